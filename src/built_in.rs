@@ -80,14 +80,14 @@ fn why_disabled(name: &str, system: &str, processor: &str, is_glibc: bool) -> St
         "Linux"
     } else {
         return format!(
-            "this modelfuzz was built without the target `{name}`\n\
+            "this modelfuzz was built without the `{name}` target\n\
              help: reinstall modelfuzz with the `built-in-targets` feature, which needs a C++ \
              compiler"
         );
     };
 
     format!(
-        "the target `{name}` needs {needs}, but this modelfuzz was built for {processor} \
+        "the `{name}` target needs {needs}, but this modelfuzz was built for {processor} \
          {system}\n\
          help: use a virtual machine, or check your system's logs with `modelfuzz validate`"
     )

@@ -108,7 +108,7 @@ impl FuzzProject {
             .map_err(|error| no_cargo(&error))?;
         if !output.status.success() {
             return Err(CommandError::usage(format!(
-                "could not build the target `{name}`; see cargo's output above"
+                "could not build the `{name}` target; see cargo's output above"
             )));
         }
 

@@ -166,7 +166,7 @@ impl Binary {
         } else if project.replaces_built_in(name)? {
             writeln!(
                 console.err,
-                "note: the target `{name}` in {} replaces the built-in target",
+                "note: the `{name}` target in {} replaces the built-in target",
                 project.manifest().display()
             )?;
             Command::new(project.build(name)?)

@@ -88,7 +88,7 @@ impl Home {
         output(command.env_clear().env("PATH", "/nonexistent"), code)
     }
 
-    /// Returns the path of a failure of the `shared_library` target.
+    /// Returns the path to a `shared_library` failure.
     fn failure(&self) -> String {
         let directory = Path::new("fuzz/artifacts/shared_library");
         let name = fs::read_dir(self.current.join(directory))
@@ -366,7 +366,7 @@ fn a_project_that_does_not_compile_is_a_usage_error() {
     home.write_project("swim", "fn main() { typo }");
     let message = output(&mut home.command("run swim"), 2);
     assert_contains(&message, "cannot find value `typo`");
-    assert_contains(&message, "could not build the target `swim`");
+    assert_contains(&message, "could not build the `swim` target");
 
     home.write("fuzz/Cargo.toml", "[package");
     for target in ["swim", "server"] {

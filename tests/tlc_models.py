@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs `modelfuzz check` on TLC's own test models: python3 tests/tlc_models.py --help.
 
-The tests of TLC contain the expected result of each model: the exit status and the numbers of states. The script reads
+TLC's tests contain each model's expected exit status and state counts. The script reads
 both from a checkout of github.com/tlaplus/tlaplus. tests/tlc-models.json has the reason of each known difference.
 """
 
@@ -25,13 +25,14 @@ REASONS = Path(__file__).with_name("tlc-models.json")
 COUNTS = re.compile(
     r"(\d+) states generated, (\d+) distinct states found, (\d+) states left on queue"
 )
-# The exit code of `modelfuzz check` for each exit status of TLC. All other statuses are errors in the spec.
+# The `modelfuzz check` exit code for each TLC exit status. All other statuses are errors in the
+# spec.
 CODES = {"SUCCESS": 0, "SAFETY": 1, "LIVENESS": 1, "DEADLOCK": 1, "ASSUMPTION": 1}
 
 
 @dataclass
 class Model:
-    """A test of TLC."""
+    """A TLC test."""
 
     name: str
     spec: str
@@ -138,7 +139,7 @@ def command(model: Model, models: Path, jar: Path | None, work: Path) -> list[st
 
 
 def difference(model: Model, line: list[str], args: argparse.Namespace) -> str | None:
-    """Runs a model. Returns how the result differs from the one of TLC."""
+    """Runs a model. Returns how the result differs from TLC's."""
     try:
         run = subprocess.run(
             [args.modelfuzz, "check", *line],
@@ -168,7 +169,7 @@ def main() -> int:
         "Exit with status 1 at a difference that is not in tests/tlc-models.json."
     )
     parser.add_argument(
-        "names", nargs="*", metavar="TEST", help="parts of the names of tests [default: all]"
+        "names", nargs="*", metavar="TEST", help="substrings of test names [default: all]"
     )
     parser.add_argument(
         "--seconds", type=int, default=60, metavar="N", help="time for each model [default: 60]"

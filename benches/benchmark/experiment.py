@@ -283,6 +283,6 @@ def plot(results: dict[Subject, dict[str, list[Trial]]], path: Path) -> None:
         axes[1][column].set_xlabel("CPU-seconds")
 
     axes[0][0].set_ylabel("distinct states of the spec")
-    axes[1][0].set_ylabel("edges of the code")
+    axes[1][0].set_ylabel("edge coverage")
     figure.legend(*axes[0][0].get_legend_handles_labels(), loc="outside right upper")
     figure.savefig(path, metadata={"Date": None})

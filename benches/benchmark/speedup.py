@@ -21,7 +21,7 @@ def time_per_find(trials: list[Result]) -> float:
 
 
 def speedup(pairs: list[Pair]) -> float:
-    """Returns the geometric mean of the speedups of the first search."""
+    """Returns the first search's geometric mean speedup."""
     ratios = []
     for first, second in pairs:
         if any(trial.is_found for trial in first + second):

@@ -101,7 +101,7 @@ fn a_dump_shows_the_failure_or_an_earlier_choice() {
 fn a_failure_of_another_program_causes_a_warning() {
     let project = Project::new();
     project.run("minimize bug", 0, "in store_entry");
-    let text = project.run("replay bug.min.txt", 1, "the stack of n1:");
+    let text = project.run("replay bug.min.txt", 1, "stack trace from n1:");
     assert!(!text.contains("warning: the schedule"), "{text}");
 
     project.compile("-O2");

@@ -78,7 +78,7 @@ CommittedIsDurable ==
   LET n == Len(committed) IN
   n = 0 \/ IsQuorum({i \in Server : n <= Len(durable[i].log) /\ durable[i].log[n] = committed[n]}, Server)
 
-\* Entries up to the match index are on the disk of the other server and equal to the leader's entries.
+\* Entries up to the match index are on the other server's disk and equal to the leader's entries.
 MatchIsDurable ==
   \A i, j \in Server :
     LET n == matchIndex[i][j] IN

@@ -28,7 +28,7 @@ After(c, e) ==
   THEN [c EXCEPT !.outgoing = {}, !.auto = FALSE]
   ELSE [incoming |-> (c.incoming \ e.leaves) \cup e.joins, outgoing |-> c.incoming, auto |-> e.auto]
 
-\* The configuration after the first n entries of a log.
+\* The configuration after the first n log entries.
 RECURSIVE ConfigurationAt(_, _)
 ConfigurationAt(l, n) ==
   LET k == LastChange(l, n) IN

@@ -16,7 +16,7 @@ Set(f, i, v) == IF f[i] = v THEN f ELSE [f EXCEPT ![i] = v]
 IsQuorum(servers, members) == Cardinality(servers \cap members) * 2 > Cardinality(members)
 
 -----------------------------------------------------------------------------
-\* The term of entry k of a log, or 0 if there is no such entry.
+\* The term of log entry k, or 0 if there is no such entry.
 TermAt(l, k) == IF k = 0 \/ k > Len(l) THEN 0 ELSE l[k].term
 
 LastTerm(l) == IF l = <<>> THEN 0 ELSE l[Len(l)].term

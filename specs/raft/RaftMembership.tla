@@ -12,13 +12,13 @@ EXTENDS RaftSnapshots, RaftPreVote
 
 IsChange(entry) == "node" \in DOMAIN entry
 
-\* The index of the latest membership change in the first n entries of a log, or 0.
+\* The index of the latest membership change in a log's first n entries, or 0.
 LastChange(l, n) ==
   IF \A k \in 1..n : ~IsChange(l[k])
   THEN 0
   ELSE CHOOSE k \in 1..n : IsChange(l[k]) /\ \A later \in (k + 1)..n : ~IsChange(l[later])
 
-\* The members after the first n entries of a log.
+\* The members after the first n log entries.
 RECURSIVE MembersAt(_, _)
 MembersAt(l, n) ==
   LET k == LastChange(l, n) IN
@@ -70,7 +70,7 @@ ApplyChange(i, k, members) ==
      ELSE UNCHANGED <<matchIndex, nextIndex>>
   /\ UNCHANGED <<termVars, roleVars, candidateVars, reads, logVars, networkVars, durable>>
 
-\* A server ignores the answer of a server that is not a member, whatever its term is.
+\* A server ignores a reply from a non-member, whatever its term.
 HandleResponseOfOther(m) ==
   /\ m.mtype \in {"AppendResponse", "HeartbeatResponse", "VoteResponse", "PreVoteResponse"}
   /\ Arrives(m, m.mtype)
@@ -115,8 +115,8 @@ MembershipNext ==
   \/ \E i \in Server : LeaderLeaves(i)
   \/ \E i \in Server : \E k \in 1..commitIndex[i] : ApplyChange(i, k, MembersAt(log[i], k))
 
-\* Replaces CommittedIsDurable: the entries are on the disks of a quorum of the members, either before or after the last
-\* change.
+\* Replaces CommittedIsDurable: a quorum of members has the entries on disk, either before or after
+\* the last change.
 CommittedIsDurableOnMembers ==
   LET n == Len(committed)
       k == LastChange(committed, n)

@@ -40,7 +40,7 @@ Refuse(m, reply) ==
   /\ messages' = messages \cup {reply}
   /\ UNCHANGED <<termVars, roleVars, candidateVars, leaderVars, logVars, outbox, durable>>
 
-\* The reply with the current term of its sender.
+\* The reply, carrying its sender's current term.
 InOwnTerm(reply) == [reply EXCEPT !.mterm = currentTerm[reply.msource]]
 
 \* A leader steps down because it receives no messages from a quorum.

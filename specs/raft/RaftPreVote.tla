@@ -13,7 +13,7 @@ StandsFromNowhere == {}
 
 PreVoteRequests(i) == {[m EXCEPT !.mtype = "PreVoteRequest"] : m \in VoteRequests(i, currentTerm[i] + 1)}
 
-\* A grant has the term of the request. A refusal has the term of the server.
+\* A grant carries the request's term. A refusal carries the server's term.
 PreVoteResponse(m, granted) ==
   [VoteResponse(m, granted) EXCEPT !.mtype = "PreVoteResponse",
                                    !.mterm = IF granted THEN m.mterm ELSE currentTerm[m.mdest]]
@@ -72,7 +72,7 @@ LosePreVote(i) ==
   /\ Follow(i, currentTerm[i], Nil)
   /\ UNCHANGED <<votedFor, logVars, networkVars, durable>>
 
-\* The answer of server m.mdest to a leader of an earlier term. It contains the server's own term.
+\* Server m.mdest's reply to a leader from an earlier term. It contains the server's own term.
 LaterTerm(m) == [AppendResponse(m, TRUE, 0, 0, 0, 0) EXCEPT !.mterm = currentTerm[m.mdest]]
 
 \* A request from a leader of an earlier term arrives.

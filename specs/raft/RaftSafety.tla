@@ -5,7 +5,7 @@
 (***************************************************************************)
 EXTENDS RaftServers
 
-\* There are never two leaders of the same term.
+\* There are never two leaders in the same term.
 ElectionSafety ==
   \A i \in Server :
     state[i] = "Leader" => \A j \in Server \ {i} : state[j] # "Leader" \/ currentTerm[j] # currentTerm[i]

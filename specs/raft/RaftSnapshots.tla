@@ -16,10 +16,10 @@ IsWrite(entry) == entry.value # 0 /\ "node" \notin DOMAIN entry /\ "joins" \noti
 \* The members after the first n entries of a log. Configurations with membership changes replace this operator.
 MembersAfter(l, n) == Server
 
-\* The state machine after the first n entries of a log: client writes in order.
+\* The state machine after the first n log entries: client writes in order.
 Machine(l, n) == LET writes == SelectSeq(SubSeq(l, 1, n), IsWrite) IN [k \in 1..Len(writes) |-> writes[k].value]
 
-\* A snapshot of the first `last` entries of leader i's log.
+\* A snapshot of the first `last` entries in leader i's log.
 PlainSnapshot(i, j, last) ==
   [mtype      |-> "SnapshotRequest",
    mterm      |-> currentTerm[i],

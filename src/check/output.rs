@@ -27,7 +27,7 @@ pub(super) struct Report<'r> {
 /// The names and values to print for a state.
 pub(super) type Fields = Vec<(String, Value)>;
 
-/// The printed parts of a counterexample: the variables of each state, or the fields of the ALIAS.
+/// What a counterexample prints: each state's variables, or the ALIAS fields.
 pub(super) struct Shown {
     pub states: Vec<Fields>,
     /// The error from evaluating the ALIAS, if any, in which case the variables are printed

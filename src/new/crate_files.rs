@@ -21,7 +21,7 @@ pub struct Language {
     pub load: &'static str,
     /// Whether the nodes have clocks.
     pub has_runtime: bool,
-    /// The rows of the README's table of files.
+    /// The rows in the README's file table.
     pub file_rows: String,
     /// The README's instructions for connecting the system.
     pub connect: String,

@@ -148,7 +148,7 @@ fn run_in(directory: &Path, args: &NewArgs, console: &mut Console<'_>) -> Ended 
     let written = changes.apply()?;
     if written.is_empty() && outline.is_none() {
         return Err(CommandError::usage(format!(
-            "the target `{}` already exists\n\
+            "the `{}` target already exists\n\
              help: add or update its spec with `--spec=FILE.tla`, or choose another name",
             args.name
         )));

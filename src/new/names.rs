@@ -29,8 +29,7 @@ const KEYWORDS: &[&str] = &[
     "trait", "true", "type", "unsafe", "use", "where", "while",
 ];
 
-/// Checks the name of a new target, which becomes the name of a directory, a crate, a feature and a
-/// binary.
+/// Checks a new target's name, which is also used for a directory, a crate, a feature and a binary.
 ///
 /// # Errors
 ///

@@ -188,7 +188,7 @@ fn has_package(manifest: &DocumentMut) -> bool {
 }
 
 fn name_is_taken(kind: &str, name: &str) -> String {
-    format!("the package already has the {kind} `{name}`\nhelp: choose another name for the target")
+    format!("the package already has a `{name}` {kind}\nhelp: choose another name for the target")
 }
 
 /// Returns a nested table of the manifest. Creates the table if necessary.

@@ -250,8 +250,7 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
     text.split(|c: char| !c.is_alphanumeric() && c != '_')
 }
 
-/// Returns the text of a spec and of the modules that it uses, without comments and without
-/// standard modules.
+/// Returns the source of a spec and the modules it uses, excluding comments and standard modules.
 fn own_text(source: &SpecSource) -> Result<String, CommandError> {
     let loaded =
         load_modules(&*source.loader, &source.root).map_err(|(sources, diagnostics)| {

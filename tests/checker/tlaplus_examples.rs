@@ -1,5 +1,5 @@
 //! Runs `modelfuzz check` on the models from github.com/tlaplus/Examples. Compares the results with
-//! those of TLC, which are in `tests/tlaplus-examples.json`.
+//! TLC's, which are in `tests/tlaplus-examples.json`.
 //!
 //! `.ci/public-specs` runs these tests every night. Environment variables control them:
 //!
@@ -299,7 +299,7 @@ fn outcome(code: Option<i32>, stdout: &str, stderr: &str) -> Outcome {
 
     let verdict = match code {
         Some(0) => "success".to_owned(),
-        // The length of the counterexample is not the depth of the search.
+        // The counterexample length is not the search depth.
         Some(1) if is_repeated => {
             let verdict = "liveness failure".to_owned();
             return Outcome {

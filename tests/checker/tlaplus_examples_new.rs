@@ -102,7 +102,7 @@ fn tlaplus_examples_have_the_same_actions_in_new_and_check() {
     assert!(counts.compared > 0, "no model was compared");
 }
 
-/// Returns the module and the configuration of each model in the manifests of the repository.
+/// Returns the module and configuration for each model in the repository's manifests.
 fn models(checkout: &Path) -> Vec<(String, String)> {
     let mut models = Vec::new();
     for path in files_below(&checkout.join("specifications")) {
@@ -260,7 +260,7 @@ fn compare_names(check: &[String], new: &[String], counts: &mut Counts) -> Resul
     }
 }
 
-/// Compares the steps of the next-state relation with those of all occurrences of all actions.
+/// Compares the next-state relation's steps with those from every action occurrence.
 /// Each step must have a name that `check` lists.
 fn compare_steps(
     mut files: SpecFiles,

@@ -93,7 +93,7 @@ fn run_tlc(jar: &Path, case: &Case) -> Outcome {
     parse_output(&text).unwrap_or_else(|| panic!("{}: TLC has no result:\n{text}", case.name))
 }
 
-/// Parses the output of TLC. Returns `None` if the verdict or one of its numbers is missing.
+/// Parses TLC's output. Returns `None` if the verdict or one of its numbers is missing.
 fn parse_output(text: &str) -> Option<Outcome> {
     if text.contains("Parsing or semantic analysis failed") || text.contains("ConfigFileException")
     {

@@ -163,7 +163,7 @@ def cause_in(line: str) -> str | None:
 
 
 def judge(code: int, cause: str | None, has_started: bool, messages: str) -> tuple[Outcome, str]:
-    """Returns the outcome and the cause of a run. `has_started` refers to libFuzzer."""
+    """Returns a run's outcome and signature. `has_started` refers to libFuzzer."""
     if code in INTERRUPTED:
         raise Error(f"a signal has stopped a run, with exit code {code}: continue the series")
 

@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::Mutex;
 
-/// The addresses of the counters of each instrumented module.
+/// Each instrumented module's counter addresses.
 static MODULES: Mutex<Vec<Range<usize>>> = Mutex::new(Vec::new());
 
 /// Registers a module's counters. `build.rs` has the linker redirect calls here.

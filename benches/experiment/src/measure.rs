@@ -17,7 +17,7 @@ const SAMPLES: u32 = 20;
 pub struct Reached {
     /// The hashes of the views.
     pub states: Vec<u64>,
-    /// The hash of the events of each node, if a contender needs traces.
+    /// A hash of each node's events, if a contender needs traces.
     pub traces: Option<[u64; 16]>,
 }
 

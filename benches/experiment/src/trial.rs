@@ -45,7 +45,7 @@ pub enum Contender {
     Code,
     /// Mutations of the inputs in which the nodes had a new sequence of events.
     Traces,
-    /// Mutations of the inputs that have reached new states of the spec. This is ModelFuzz.
+    /// Mutates inputs that reached new spec states. This is ModelFuzz.
     States,
     /// The search of `modelfuzz run`.
     Default,

@@ -1,3 +1,3 @@
-//! The fuzz target of early versions of the omnipaxos crate.
+//! The fuzz target for early omnipaxos versions.
 
 modelfuzz::fuzz_target!(omnipaxos_early_target::simulation());

@@ -1,3 +1,3 @@
-//! The fuzz target of early versions of the raft crate.
+//! The fuzz target for early versions of the `raft` crate.
 
 modelfuzz::fuzz_target!(raft_early_target::simulation());

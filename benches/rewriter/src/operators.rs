@@ -1,6 +1,6 @@
 //! Finds the mutants of a source file.
 //!
-//! | operator | mutant |
+//! | Operator | Mutant |
 //! | --- | --- |
 //! | `true`, `false` | a condition always has this value |
 //! | `operand_true`, `operand_false` | an operand of `&&` or `\|\|` has no effect |
@@ -122,7 +122,7 @@ impl Finder {
         }
     }
 
-    /// Adds the mutants of an operand of `&&` or `||`. `neutral` is the value that has no effect.
+    /// Adds mutants for an `&&` or `||` operand. `neutral` is the value that has no effect.
     /// The other value would repeat a mutant of the whole condition.
     fn operand(&mut self, operand: &Expr, neutral: bool) {
         let is_chain = matches!(operand, Expr::Binary(inner) if neutral_of(inner) == Some(neutral));
@@ -152,7 +152,7 @@ impl Finder {
         }
     }
 
-    /// Adds the mutants of the parts of a condition.
+    /// Adds mutants for a condition's subexpressions.
     fn parts(&mut self, condition: &Expr) {
         match condition {
             Expr::Paren(inner) => self.parts(&inner.expr),
@@ -381,7 +381,7 @@ mod tests {
     use super::*;
     use crate::mutant::apply;
 
-    /// Returns the operator and the code of each mutant in the body of a function.
+    /// Returns the operator and code for each mutant in a function body.
     fn mutants_in(body: &str) -> Vec<String> {
         let text = format!("fn f() {{ {body} }}");
         let (mutants, edits) = find(&text, 1).unwrap();

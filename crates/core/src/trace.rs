@@ -38,7 +38,7 @@ pub type Trace = Vec<Event>;
 /// ```
 #[derive(Clone, Debug, Eq)]
 pub struct Event {
-    /// The name of the event and of its action.
+    /// The name shared by the event and its action.
     pub name: Text,
     /// The fields as `(name, value)` pairs, in display order.
     pub fields: Vec<(Text, Value)>,

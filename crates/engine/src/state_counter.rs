@@ -75,7 +75,7 @@ impl Observer for StateCounter {
 /// The number of registers. The standard error is 1.04 / √registers = 1.15 %.
 const REGISTERS: usize = 1 << 13;
 
-/// The number of bits of a hash that select the register.
+/// The number of hash bits that select the register.
 const INDEX_BITS: u32 = REGISTERS.trailing_zeros();
 
 /// Estimates the number of distinct hashes (Flajolet, Fusy, Gandouet, Meunier: "HyperLogLog",

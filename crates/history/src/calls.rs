@@ -6,7 +6,7 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::observation::{Observation, declared};
 use modelfuzz_core::trace::{Event, Text, Value};
 
-/// The calls of an execution or of a recorded test.
+/// The calls made during an execution or a recorded test.
 ///
 /// ```
 /// use modelfuzz_core::trace::Event;

@@ -229,7 +229,7 @@ impl Checker {
         match missing.first() {
             None => Ok(()),
             Some(name) => Err(ApiError::new(format!(
-                "no call of the action `{name}` succeeded{place}, so the history cannot reveal \
+                "no call to the `{name}` action succeeded{place}, so the history cannot reveal \
                  the bugs the spec checks for\n\
                  help: record such a call, or name its operation with --action=OPERATION={name}"
             ))),
@@ -293,7 +293,7 @@ impl Checker {
         Some(*self.key_numbers.entry(key).or_insert(count))
     }
 
-    /// Returns the name and value of the key that all calls of a group have.
+    /// Returns the name and value of the key shared by all calls in a group.
     fn key_of(&self, group: &Group<'_>) -> Option<(String, Value)> {
         let independent = self.model.conventions.independent.as_ref();
         let Independent { name, .. } = independent.filter(|_| group.has_key)?;

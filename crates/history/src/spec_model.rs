@@ -317,7 +317,7 @@ impl Model for SpecModel {
     }
 
     fn bytes(&self) -> usize {
-        // These are the approximate sizes of the entries of each table.
+        // These are the approximate entry sizes for each table.
         self.evaluator.bytes()
             + 24 * self.steps.capacity()
             + 24 * self.state_numbers.capacity()

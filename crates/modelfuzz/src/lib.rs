@@ -74,7 +74,7 @@
 //!
 //! # Features
 //!
-//! | feature | effect |
+//! | Feature | Effect |
 //! | --- | --- |
 //! | `libfuzzer` | lets [`fuzz_target!`] define a binary, and adds `execute` for ordinary fuzz targets; needs Linux and a C++ compiler |
 //! | `go` | adds the `go` module, which runs Go programs as nodes |

@@ -40,7 +40,7 @@ pub struct Scope<'p> {
 /// One copy of a declaration.
 pub struct Symbol<'p> {
     pub name: &'p str,
-    /// The name of the instance, or else of the module.
+    /// The instance name, falling back to the module name.
     pub owner: &'p str,
     /// The scope of the names in the body.
     pub scope: ScopeId,

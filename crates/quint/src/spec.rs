@@ -254,7 +254,7 @@ impl Loader for UsedFiles {
     }
 }
 
-/// Returns the configuration of the root module or of the Quint file, if there is one.
+/// Returns the configuration for the root module or Quint file, if there is one.
 fn default_config(root: &Path, file: &Path) -> Result<Option<PathBuf>> {
     for config in [root, file].map(|path| path.with_extension("cfg")) {
         // Other programs keep passwords in files whose names end with `.cfg`.

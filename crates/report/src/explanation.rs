@@ -148,7 +148,7 @@ impl Explanation {
         }
     }
 
-    /// Returns the position of the first step of the stable phase, or else the number of steps.
+    /// Returns the index where the stable phase starts, or the step count if there is none.
     pub(super) fn stable_start(&self) -> usize {
         self.steps
             .partition_point(|step| step.number <= self.choices)
@@ -303,7 +303,7 @@ fn causal_cone(steps: &[ReplayStep], messages: &Messages, violation: Option<usiz
     cone
 }
 
-/// The causes that are known so far, while the steps are visited backwards.
+/// The causes found so far while walking the steps backwards.
 #[derive(Debug, Default)]
 struct Past {
     /// Positions of steps that sent or copied a relevant message.
@@ -331,7 +331,7 @@ impl Past {
                 .any(|node| self.nodes.contains(node))
     }
 
-    /// Makes the causes of a step relevant: the past of its nodes, and the origins of its messages.
+    /// Marks a step's causes as relevant: its nodes' earlier steps and its messages' origins.
     fn add(&mut self, step: &ReplayStep, messages: &Messages) {
         self.nodes.extend(active_nodes(step));
 

@@ -237,7 +237,7 @@ fn parse_head(
         && name != target.name()
     {
         return Err(CommandError::usage(format!(
-            "{path} was recorded for the target {name}, not for {}; run `modelfuzz replay {} {}`",
+            "{path} was recorded for target {name}, not for {}; run `modelfuzz replay {} {}`",
             target.name(),
             quoted_or(&name, "TARGET"),
             quoted_or(path, "FILE")

@@ -213,7 +213,7 @@ fn injected_bug(target: &dyn Target, name: &str) -> Result<String, CommandError>
     }
 
     let reason = if names.is_empty() {
-        format!("the target {} has no bugs to inject", target.name())
+        format!("target {} has no bugs to inject", target.name())
     } else if let Some(similar) = nearest(name, names.iter().copied()) {
         format!("no such bug; a bug with a similar name exists: '{similar}'")
     } else {

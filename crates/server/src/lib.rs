@@ -29,7 +29,7 @@
 //! `docs/guides/servers.md` introduces cluster files, and `docs/reference/server-environment.md`
 //! describes the sandbox.
 //!
-//! | module | content |
+//! | Module | Content |
 //! | --- | --- |
 //! | `config` | reads cluster files |
 //! | `workload` | sends the requests of clients, and reads the replies |
@@ -85,7 +85,7 @@ impl Target for Server {
     fn description(&self) -> Description {
         // No schedule may set these options. The cluster file and its variables name programs, and
         // the other options hide failures.
-        let help = "the file that describes the servers, such as redis.toml";
+        let help = "cluster file that describes the servers, such as redis.toml";
         let mut options = vec![TargetOption::new(CLUSTER, "", help)];
         options.extend(changes::OPTIONS);
 

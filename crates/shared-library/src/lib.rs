@@ -50,7 +50,7 @@ const OPTIONS: [TargetOption; 6] = [
     TargetOption::new(
         "config",
         "",
-        "TLC configuration, if it is not the .cfg file beside the spec",
+        "TLC configuration, if it is not the .cfg file next to the spec",
     ),
     // This option is opaque to us, so it could also refer to code.
     TargetOption::new(

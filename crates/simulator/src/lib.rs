@@ -6,7 +6,7 @@
 //!
 //! Nodes emit events for their own steps, and the cluster emits those that no node can observe:
 //!
-//! | event | meaning |
+//! | Event | Meaning |
 //! | --- | --- |
 //! | `DropMessage(i, j, m)` | message `m` from `i` to `j` is lost, because it was dropped or because `j` is down |
 //! | `DuplicateMessage(i, j, m)` | the network holds another copy of message `m` from `i` to `j` |

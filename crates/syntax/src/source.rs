@@ -169,7 +169,7 @@ impl SourceFile {
         (line, before.chars().count() + 1)
     }
 
-    /// Returns the offset of the first byte of a line. Lines are counted from 1.
+    /// Returns the byte offset at which a line starts. Lines are counted from 1.
     pub(crate) fn line_start(&self, line: usize) -> usize {
         self.line_starts[line - 1] as usize
     }

@@ -68,7 +68,7 @@ impl Run {
     }
 }
 
-/// Returns the CPU time of this process and of its finished child processes.
+/// Returns the CPU time used by this process and its finished children.
 fn cpu_seconds() -> f64 {
     let text = std::fs::read_to_string("/proc/self/stat").expect("this benchmark needs Linux");
     let after_name = text.rsplit_once(')').unwrap().1;

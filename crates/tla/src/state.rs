@@ -38,7 +38,7 @@ impl State {
         State::fingerprint_of(self.values().iter().map(Value::fingerprint))
     }
 
-    /// Returns the fingerprint of a state from the fingerprints of its values.
+    /// Combines value fingerprints into a state fingerprint.
     #[inline]
     pub(crate) fn fingerprint_of(fingerprints: impl Iterator<Item = u64>) -> u64 {
         let mut hash = 0x9e37_79b9_7f4a_7c15_u64;

@@ -169,8 +169,8 @@ impl Search<'_, '_> {
         states
     }
 
-    /// Stores the last steps of the stack as the context of a rejection. `last` is the state after
-    /// the line of the top frame.
+    /// Stores the last steps on the stack as context for a rejection. `last` is the state after the
+    /// line of the top frame.
     fn remember_context(&mut self, last: &State) {
         let start = self.stack.len().saturating_sub(MAX_CONTEXT);
 

@@ -357,7 +357,7 @@ fn field_names(fields: &Fields) -> String {
     names.join(", ")
 }
 
-/// Returns the first of the names that is a field of the line, with its value.
+/// Returns the first name that appears as a field in the line, with its value.
 fn find_first<'a>(fields: &'a Fields, names: &'a [String]) -> Option<(&'a str, &'a Json)> {
     for name in names {
         if let Some(value) = find(fields, name) {

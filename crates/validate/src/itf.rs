@@ -221,7 +221,7 @@ impl Checker<'_> {
     }
 }
 
-/// Returns the values of a state, in the order of the variables.
+/// Returns a state's values in variable order.
 fn read_state(state: &Json, variables: &[Symbol]) -> Result<Vec<Value>, String> {
     let fields = state.as_object().ok_or("the state is not a JSON object")?;
 

@@ -1,6 +1,6 @@
 //! Checks the logs of running systems against a TLA+ spec.
 //!
-//! Each log line is an event. It must be a step of the action of the same name, and any variables
+//! Each log line is an event. It must be a step of the action with the same name, and any variables
 //! it logs must match the spec state:
 //!
 //! ```

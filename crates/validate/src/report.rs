@@ -16,7 +16,7 @@ pub struct LogReport {
     pub log: String,
     /// Whether the spec allows the log.
     pub verdict: Verdict,
-    /// The number of lines with an event, or the number of calls of a history.
+    /// The number of event lines in a log, or calls in a history.
     pub events: u64,
     /// The number of lines that were ignored.
     pub ignored: u64,
@@ -228,7 +228,7 @@ const MAX_SHOWN: usize = 3;
 
 impl Rejection {
     /// Returns the last accepted lines with their changes, then the rejected line with the reason.
-    /// `limit` is the maximum number of accepted lines, and of changes for each of them.
+    /// `limit` caps both the accepted lines and the changes per line.
     pub fn explain(&self, limit: usize) -> String {
         let mut text = String::new();
         if self.history.is_some() {

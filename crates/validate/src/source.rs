@@ -30,7 +30,7 @@ pub(crate) struct LineCount {
     pub ignored: u64,
 }
 
-/// The events of one log or of several merged logs.
+/// The events from one log or several merged logs.
 pub(crate) trait Source {
     /// Returns the next event, or `None` at the end.
     fn next(&mut self) -> Result<Option<Record>, InputError>;

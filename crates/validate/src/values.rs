@@ -289,7 +289,7 @@ impl Values {
             });
         }
 
-        // The values of a function are in the order of its domain.
+        // Function values are in domain order.
         let domain = Set::new(pairs.iter().map(|(key, _)| key.clone()).collect());
         let mut values = Vec::with_capacity(pairs.len());
         for key in domain.iter() {

@@ -228,7 +228,7 @@ fn a_text_file_replays_with_the_recorded_options() {
     for file in [&format!("{file}.txt"), &file] {
         directory
             .micro_raft(&format!("replay {file}"), USAGE)
-            .reports("was recorded for the target canary");
+            .reports("was recorded for target canary");
     }
 }
 

@@ -127,7 +127,7 @@ fn all_formats_show_calls_by_name() {
     .prints(" put key=");
 
     let output = directory.canary(&format!("replay {file}"), USAGE);
-    output.reports("was recorded for the target shared_library");
+    output.reports("was recorded for target shared_library");
 }
 
 #[test]

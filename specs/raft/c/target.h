@@ -1,6 +1,6 @@
 /* target.h: code that the targets for Raft libraries in C share. It contains messages and disks in
- * the form of the spec, and writes the events of RaftEvents.tla and the modules that extend it. The
- * adapter of each library converts its messages, entries and writes to the types below. */
+ * the form of the spec, and writes the events of RaftEvents.tla and the modules that extend it.
+ * Each library's adapter converts its messages, entries and writes to the types below. */
 #ifndef RAFT_TARGET_H
 #define RAFT_TARGET_H
 
@@ -80,7 +80,7 @@ typedef struct rt_cluster {
     /* The effects of the current step. */
     mf_words sent;    /* numbers of messages */
     mf_words applied; /* terms and values of entries, alternating */
-    mf_words done;    /* confirmed writes */
+    mf_words done;    /* acknowledged writes */
     uint64_t applied_from;
     int wrote;  /* whether there are unsynced writes */
     int synced; /* whether the library has synced the disk itself */

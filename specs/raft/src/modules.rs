@@ -1,6 +1,6 @@
 //! The spec modules.
 
-/// Expands to the name and the text of a file in the directory of this crate.
+/// Expands to the name and contents of a file in this crate's directory.
 macro_rules! module {
     ($name:literal) => {
         (
@@ -41,7 +41,7 @@ pub const PAPER: (&str, &str) = module!("RaftPaper");
 /// The `RaftPreVote` module, which adds only pre-votes.
 pub const PRE_VOTE: (&str, &str) = module!("RaftPreVote");
 
-/// The modules of the optional parts, and the `RaftParts` module, which adds them to `RaftEvents`.
+/// The optional parts' modules, and the `RaftParts` module, which adds them to `RaftEvents`.
 pub const PARTS: [(&str, &str); 7] = [
     module!("RaftParts"),
     module!("RaftRetriedReads"),

@@ -116,7 +116,7 @@ fn stored_entries(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
     }
 }
 
-/// Observes the entries of a message up to the index that matches according to the reply.
+/// Observes a message's entries up to the match index in the reply.
 fn received_entries(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
     let message = fields.record("m");
     let reply = fields.record("reply");

@@ -92,8 +92,8 @@ impl Parts {
         self.0.contains(&part)
     }
 
-    /// Adds what these parts need to a configuration of the spec. `retried_reads` is the addition
-    /// for [`Part::RetryReads`].
+    /// Adds what these parts need to a spec configuration. `retried_reads` is the addition for
+    /// [`Part::RetryReads`].
     pub fn configure(&self, config: &str, retried_reads: &str) -> String {
         let durability = if self.has(Part::Membership) {
             "CommittedIsDurableOnMembers"
@@ -178,7 +178,7 @@ pub enum Transition {
     /// The system chooses between a simple change and joint consensus. The leader ends a joint
     /// consensus by itself.
     Auto,
-    /// Joint consensus, which the leader ends by itself.
+    /// Joint consensus, which the leader leaves automatically.
     Implicit,
     /// Joint consensus, which a client ends.
     Explicit,

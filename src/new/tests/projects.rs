@@ -238,7 +238,7 @@ fn an_error_changes_no_file() {
         ("Cargo.toml", "[package]\nname = 'x'", "the 2015 edition"),
         ("tests/lock.rs", "", "tests/lock.rs already exists"),
         ("tests/lock/notes", "", "tests/lock already exists"),
-        ("fuzz/Cargo.toml", binary, "already has the target `lock`"),
+        ("fuzz/Cargo.toml", binary, "already has a `lock` target"),
         ("fuzz/Cargo.toml", "[package", "invalid TOML: "),
         ("fuzz/Cargo.toml", "[workspace]", "has no [package]"),
         (
@@ -264,7 +264,7 @@ fn invalid_arguments_are_errors() {
     for (line, expected) in [
         (
             "old",
-            "the target `old` already exists\nhelp: add or update",
+            "the `old` target already exists\nhelp: add or update",
         ),
         (
             "old --spec=@/Lock.tla --system=c",

@@ -118,7 +118,7 @@ Spec == Init /\ [][Next]_vars
 \* Nodes with the same version have the same value.
 Consistent == \A i, j \in Node : safe[i].version = safe[j].version => safe[i].value = safe[j].value
 
-\* If the primary knows that a majority has a value, the disks of a majority contain it.
+\* If the primary knows that a majority has a value, a majority has it on disk.
 Durable == (up[Primary] /\ committed) => Majority({i \in Node : safe[i].version >= stored[Primary].version} \union {Primary})
 
 \* Coverage ignores the values and the absolute versions.

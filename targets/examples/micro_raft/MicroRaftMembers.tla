@@ -21,13 +21,13 @@ commitVars == <<commitIndex, applied, committed>>
 vars == <<messages, diskVars, roleVars, commitVars>>
 
 -----------------------------------------------------------------------------
-\* The index of the latest membership change in the first n entries of a log, or 0.
+\* The index of the latest membership change in a log's first n entries, or 0.
 LastChange(l, n) ==
   IF \A k \in 1..n : l[k].members = {}
   THEN 0
   ELSE CHOOSE k \in 1..n : l[k].members # {} /\ \A later \in (k + 1)..n : l[later].members = {}
 
-\* The members after the first n entries of a log.
+\* The members after the first n log entries.
 MembersAt(l, n) == LET k == LastChange(l, n) IN IF k = 0 THEN Server ELSE l[k].members
 
 \* A server uses the latest membership in its log, even if it is not committed.
@@ -39,14 +39,14 @@ HasEffect(l, k) ==
   /\ l[k].members = {}
   /\ \A earlier \in 1..(k - 1) : l[earlier].request # l[k].request
 
-\* The effects of the entries m+1..n of a log: the requests that change the state machine.
+\* The effects of log entries m+1..n: the requests that change the state machine.
 RECURSIVE Effects(_, _, _)
 Effects(l, m, n) ==
   IF m >= n THEN <<>>
   ELSE IF HasEffect(l, m + 1) THEN <<l[m + 1].request>> \o Effects(l, m + 1, n)
   ELSE Effects(l, m + 1, n)
 
-\* The state machine after the first n entries of a log.
+\* The state machine after the first n log entries.
 Machine(l, n) == Effects(l, 0, n)
 
 =============================================================================

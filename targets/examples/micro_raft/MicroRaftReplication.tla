@@ -87,7 +87,7 @@ Send(i, sent) ==
   /\ UNCHANGED <<diskVars, roleVars, commitVars>>
 
 -----------------------------------------------------------------------------
-\* Whether the receiver has the entry before the entries of an AppendRequest.
+\* Whether the receiver has the entry preceding those in an AppendRequest.
 Attaches(m) == HasEntry(log[m.mdest], m.mprevLogIndex, m.mprevLogTerm)
 
 AppendReply(m) ==

@@ -207,8 +207,8 @@ HandleCommit(m, sent, doubt, commits, applied) ==
   /\ Send(sent)
   /\ UNCHANGED <<up, last, tmVars, decided>>
 
-\* An abort of a committed transaction is the answer to a late vote and has no effect. The record of an abort needs no
-\* sync: if it is lost, the resource manager receives the same answer again.
+\* An abort of a committed transaction is the answer to a late vote and has no effect. An abort
+\* record needs no sync: if it is lost, the resource manager receives the same answer again.
 HandleAbort(m, doubt, commits) ==
   LET r == m.mdest
       t == m.mtxn
@@ -345,8 +345,8 @@ Fairness ==
 Termination == \A r \in RM : rm[r].doubt # 0 ~> rm[r].doubt = 0
 
 -----------------------------------------------------------------------------
-\* The coverage view: the state of each resource manager relative to the manager, without the
-\* numbers of transactions.
+\* The coverage view: each resource manager's state relative to the manager, without
+\* transaction numbers.
 
 Min(a, b) == IF a < b THEN a ELSE b
 

@@ -24,7 +24,7 @@ CRaftHeeds(i, m) == state[i] = IF m.mtype = "VoteResponse" THEN "Candidate" ELSE
 \* another leader.
 Vouched(m) == m.mprevLogIndex + Len(m.mentries)
 
-\* A reply that waits for the disk covers the written entries, which end with the entries of the request.
+\* A reply that waits for the disk covers the written entries, which end with the request's entries.
 CRaftAppendReply(m) ==
   LET l == log[m.mdest] IN
   IF Attaches(m)

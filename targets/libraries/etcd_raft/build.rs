@@ -1,7 +1,7 @@
 //! Builds the system if Go is installed, and sets `cfg(go)`.
 //!
-//! The environment variable `ETCD_RAFT_VERSION` selects the release of the library. The default is
-//! the newest one. `cfg(contexts_name_reads)` is set for releases before 3.7. If cargo-fuzz builds
+//! The `ETCD_RAFT_VERSION` environment variable selects the library release. The default is the
+//! newest one. `cfg(contexts_name_reads)` is set for releases before 3.7. If cargo-fuzz builds
 //! with code coverage, the library registers its own counters with libFuzzer.
 
 #![allow(
@@ -16,7 +16,7 @@ use std::process::Command;
 /// The environment variable that selects the release.
 const VARIABLE: &str = "ETCD_RAFT_VERSION";
 
-/// The module file and the build tag of a release, or `None` for the newest release.
+/// A release's module file and build tag, or `None` for the newest release.
 type Release = Option<(&'static str, &'static str)>;
 
 const RELEASES: [(&str, Release); 2] =
@@ -100,7 +100,7 @@ fn build_with(program: &Path, release: Release, out: &Path) -> Result<(), String
     go.arg("-o").arg(out.join("libetcd_raft.a")).arg(".");
     go.current_dir("go").env("CGO_ENABLED", "1");
 
-    // Go's cache ignores headers outside the package, but it notices a change of the flags.
+    // Go's cache ignores headers outside the package, but notices changed flags.
     let mut header = DefaultHasher::new();
     include_str!("../../../sdk/c/modelfuzz.h").hash(&mut header);
     go.env("CGO_CPPFLAGS", format!("-DHEADER_HASH={}", header.finish()));

@@ -11,7 +11,7 @@
 (***************************************************************************)
 EXTENDS RaftEvents
 
-\* The log of the first start has the members.
+\* On first boot, the log lists the members.
 HashicorpInitialLog == <<[term |-> 1, value |-> 0, members |-> Server]>>
 
 -----------------------------------------------------------------------------
@@ -101,7 +101,7 @@ Voters(i) ==
      IF j = i THEN votedFor[i] = i
      ELSE [mtype |-> "VoteResponse", mterm |-> currentTerm[i], msource |-> j, mdest |-> i, mgranted |-> TRUE] \in messages}
 
-\* A quorum voted for candidate i. The first entry of the new leader is a separate step.
+\* A quorum voted for candidate i. The new leader's first entry is a separate step.
 HashicorpBecomeLeader(i) ==
   /\ state[i] = "Candidate"
   /\ QuorumOf(i, Voters(i))
@@ -144,8 +144,8 @@ HandleTimeoutNow(m) ==
 
 AppendNoOp(i) == Extend(i, NoOp(currentTerm[i]))
 
-\* Server i sends entries of its log. Heartbeats contain no entries and no commit index. A former leader may still send
-\* requests for its old term.
+\* Server i sends log entries. Heartbeats contain no entries and no commit index. A former leader
+\* may still send requests for its old term.
 HashicorpSend(i, sent) ==
   /\ \A m \in sent :
        /\ m.mtype = "AppendRequest"

@@ -13,7 +13,7 @@ CONSTANTS
   Old,  \* A server that was the leader and has an entry that nobody else has.
   New   \* The server that starts elections. The others start one only if a leader asks them.
 
-\* The first step: the election of the old leader and its entry.
+\* The first step: the old leader's election and its entry.
 Start ==
   /\ \A i \in Server : currentTerm[i] = 1
   /\ currentTerm' = [i \in Server |-> 2]

@@ -20,7 +20,7 @@ Init ==
   /\ ble = [i \in Server |-> [ballot |-> 0, leader |-> 0, happy |-> FALSE, round |-> 0, replies |-> <<>>]]
   /\ chosen = <<>>
 
-\* For model checking: a server handles the next message of a link correctly.
+\* For model checking: a server correctly handles the next message on a link.
 On(m) ==
   CASE m.mtype = "PrepareReq" -> OnPrepareReq(m)
     [] m.mtype = "Prepare" -> OnPrepare(m)

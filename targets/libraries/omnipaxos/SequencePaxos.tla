@@ -77,7 +77,7 @@ Opening(i, d, p, j) == AcceptSync(i, j, d, <<p.seqs[j][1] + 1, 1>>, Common(d, p,
 
 Opened(p, js) == [j \in Server |-> IF j \in js THEN <<p.seqs[j][1] + 1, 1>> ELSE p.seqs[j]]
 
-\* Leader i has promises of a quorum. The latest log in them contains all chosen entries.
+\* Leader i has promises from a quorum. The latest log in them contains all chosen entries.
 Prepared(i, d, p) ==
   LET sync == p.best.sync
       own == IF sync = <<>> THEN d.log ELSE SubSeq(d.log, 1, sync[1].at) \o sync[1].suffix
@@ -119,8 +119,8 @@ Reconnected(i, j) ==
       lost == d.promise # 0 /\ Owner(d.promise) = j
   IN Does(d, IF lost THEN [Fresh("recover") EXCEPT !.buffered = paxos[i].buffered] ELSE paxos[i], <<{PrepareReq(i, j, d)}>>)
 
-\* A message of a leader. Messages of earlier leaders are refused. Messages of later leaders than the promised one do
-\* not occur.
+\* A message from a leader. Messages of earlier leaders are refused. Messages of later leaders than
+\* the promised one do not occur.
 OfLeader(m, does) ==
   LET i == m.mdest
       d == disk[i]

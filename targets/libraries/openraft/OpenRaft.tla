@@ -41,7 +41,7 @@ OpenRestart(i, commit) ==
 -----------------------------------------------------------------------------
 \* Elections.
 
-\* A response contains the current vote of the server.
+\* A response contains the server's current vote.
 OpenVoteResponse(m, granted) ==
   LET i == m.mdest IN
   [mtype     |-> "VoteResponse",

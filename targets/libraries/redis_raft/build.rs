@@ -1,4 +1,4 @@
-//! Compiles the adapter if `REDIS_RAFT_DIR` names the directory of the library, and sets
+//! Compiles the adapter if `REDIS_RAFT_DIR` points to the library's directory, and sets
 //! `cfg(redis_raft)`.
 
 #![allow(

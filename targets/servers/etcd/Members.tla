@@ -6,7 +6,7 @@ VARIABLES
     role,       \* the role of each member in Raft, or "down"
     term,       \* the term of each member in Raft
     leaders,    \* the member that has won each term
-    snapshot,   \* the index of the last snapshot of each member since its start, or 0
+    snapshot,   \* each member's last snapshot index since it started, or 0
     received,   \* whether each member has received a snapshot since its start
     revision,   \* the revision of each member since its start, or 0
     stores,     \* the entries at each revision that a member has shown

@@ -23,7 +23,7 @@ VARIABLES
   digest,       \* digest[i] is a hash of server i's data.
   leavers,      \* leavers[i] has the IDs of masters that have left their shards since server i gave view[i].
   currentEpoch, \* currentEpoch[i] is the highest epoch that server i has shown.
-  lastVote,     \* lastVote[i] is the epoch of the last vote of server i.
+  lastVote,     \* lastVote[i] is the epoch in which server i last voted.
   saved,        \* saved[i] has the values of both epochs that a restart must keep.
   votes,        \* All votes, as records.
   election,     \* election[i] is the epoch of the last election that server i has started.

@@ -79,8 +79,8 @@ thread_local! {
     static MEMBERS: RefCell<Option<MembershipConfig>> = const { RefCell::new(None) };
 }
 
-/// Returns a configuration with all nodes as members. The crate contacts nodes in the order of its
-/// hash set, so this function creates sets until the order is that of the ids.
+/// Returns a configuration with all nodes as members. The crate contacts nodes in hash set order,
+/// so this function creates sets until one iterates in id order.
 pub fn members(nodes: u8) -> MembershipConfig {
     MEMBERS.with_borrow_mut(|cached| {
         if let Some(config) = cached

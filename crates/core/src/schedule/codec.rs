@@ -3,7 +3,7 @@
 //! Each choice is eight bytes long. The first byte holds the kind's code in its high nibble and a
 //! small number in its low nibble. The second byte is the operand.
 //!
-//! | code | kind | small number | operand | other bytes |
+//! | Code | Kind | Small number | Operand | Other bytes |
 //! | --- | --- | --- | --- | --- |
 //! | 0 | deliver | count | link: the low nibbles of the sender and the receiver | their high nibbles |
 //! | 1 | reorder | depth | link | as above |

@@ -16,7 +16,7 @@ pub(super) struct Token<'a> {
 pub(super) struct Line<'a> {
     number: usize,
     rest: &'a str,
-    /// The column of the first character of `rest`.
+    /// The column where `rest` starts.
     column: usize,
 }
 

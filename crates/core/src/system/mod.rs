@@ -183,8 +183,7 @@ pub trait System {
         None
     }
 
-    /// Returns a hash of the complete state of the system, including its disks, if the system
-    /// supports it.
+    /// Hashes the complete system state, including disks, if the system supports it.
     ///
     /// modelfuzz uses it to detect nondeterminism.
     fn digest(&mut self) -> Option<u64> {

@@ -272,7 +272,7 @@ impl Execution {
         &self.text_format
     }
 
-    /// Returns a hash of the current state of the system, if the system provides one.
+    /// Returns a hash of the current system state, if the system provides one.
     pub fn digest(&mut self) -> Option<u64> {
         self.system.digest()
     }

@@ -86,8 +86,7 @@ pub struct Counters([AtomicU8; SIZE]);
 )]
 #[cfg_attr(
     windows,
-    // SAFETY: as above. The part after `$` places it between the start and stop markers of
-    // libFuzzer.
+    // SAFETY: as above. The part after `$` places it between libFuzzer's start and stop markers.
     unsafe(link_section = ".data$__libfuzzer_extra_counters")
 )]
 pub static COUNTERS: Counters = Counters::new();
@@ -98,7 +97,7 @@ impl Counters {
         Counters([const { AtomicU8::new(0) }; SIZE])
     }
 
-    /// Sets the counters of the features of one execution.
+    /// Sets the counters for one execution's features.
     ///
     /// If two features share a counter, the larger value wins, so their order does not matter.
     pub fn set(&self, features: &[Feature]) {

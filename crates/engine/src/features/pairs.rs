@@ -8,7 +8,7 @@ use modelfuzz_tla::hash::Map;
 use super::scalar::mix;
 use super::{Feature, Sink};
 
-/// A set of the relations of one [`Table`], with one bit for each relation.
+/// A bit set over the relations in one [`Table`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RelationSet(Vec<u64>);
 
@@ -117,7 +117,7 @@ impl Table {
         }
     }
 
-    /// Reports each pair of a relation in `set` and a relation of a node.
+    /// Reports every pair that combines a relation in `set` with one of a node's relations.
     pub fn report_pairs_with_node(
         &mut self,
         set: &RelationSet,

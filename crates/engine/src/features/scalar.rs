@@ -100,7 +100,7 @@ impl Place {
     }
 }
 
-/// The units of the parts of values. Without a spec, all units are names.
+/// The units assigned to value components. Without a spec, all units are names.
 #[derive(Debug, Default)]
 pub struct Units {
     types: Types,
@@ -116,7 +116,7 @@ impl Units {
         }
     }
 
-    /// Returns the position of a field of a record.
+    /// Returns a record field's position.
     pub fn field(&mut self, record: Place, name: &str) -> Place {
         let key = stable64(name.as_bytes());
         if let Some(unit) = self.fields.get(&key) {
@@ -131,7 +131,7 @@ impl Units {
         record.child(key, unit)
     }
 
-    /// Returns the position of a part of a set, sequence, tuple or function.
+    /// Returns a component's position in a set, sequence, tuple or function.
     pub fn part(&self, whole: Place, part: Part) -> Place {
         let key = match part {
             Part::Item => 1,
@@ -154,7 +154,7 @@ impl Units {
     }
 }
 
-/// Returns the label of a string: the hash of its first word, or 0 if this word contains a digit.
+/// Returns a string's label: the hash of its first word, or 0 if that word contains a digit.
 ///
 /// This gives roles and message types distinct labels, but not addresses or identifiers.
 pub fn label_of_text(text: &str) -> u64 {

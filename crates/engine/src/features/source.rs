@@ -12,8 +12,8 @@ pub enum CoverageSource {
     /// a spec, the relations come from events.
     #[default]
     Model,
-    /// The hashes of the `VIEW` of the spec, or of whole states if the spec has no view. This is the
-    /// coverage of "Model-guided Fuzzing of Distributed Systems" (OOPSLA 2025).
+    /// Hashes of the spec's `VIEW`, or of whole states if it has none. This is the coverage of
+    /// "Model-guided Fuzzing of Distributed Systems" (OOPSLA 2025).
     View,
     /// Pairs of relations in events and messages. The spec still checks the executions.
     Events,

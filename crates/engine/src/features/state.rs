@@ -1,6 +1,6 @@
 //! Splits a spec state into scalars.
 //!
-//! | value | scalars |
+//! | Value | Scalars |
 //! | --- | --- |
 //! | function of nodes | the scalars of each value, which belong to this node |
 //! | record or tuple | the scalars of each field |
@@ -16,7 +16,7 @@ use modelfuzz_tla::types::{Part, Types};
 use super::scalar::{Content, MAX_SET_SIZE, Place, Scalar, Unit, Units, label_of_text};
 use crate::observer::ModelState;
 
-/// The number of elements of a set that are read.
+/// How many set elements are read.
 const MAX_ELEMENTS: usize = 16;
 
 /// Set elements with at least this many fields are skipped. They are usually messages, and the
@@ -213,7 +213,7 @@ impl Walk<'_> {
         }
     }
 
-    /// Adds the largest value of each number in the last elements of a set.
+    /// Adds each number's maximum over a set's last elements.
     fn largest_numbers(&mut self, elements: &[Word], place: Place) {
         let start = self.scalars.len();
         for element in elements.iter().rev().take(MAX_ELEMENTS) {

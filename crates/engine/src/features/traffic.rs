@@ -15,7 +15,7 @@ use modelfuzz_tla::types::Part;
 
 use super::scalar::{Content, MAX_SET_SIZE, Place, Scalar, Unit, Units, label_of_text, mix};
 
-/// The maximum number of scalars in a message, and of remembered fields of a node.
+/// The limit on scalars per message and on remembered fields per node.
 const MAX_SCALARS: usize = 32;
 
 /// A message in flight.
@@ -25,7 +25,7 @@ pub struct Message {
     /// The label of the message's first string, such as `"AppendRequest"`.
     pub kind: u64,
     pub scalars: Rc<[Scalar]>,
-    /// Whether the features of the message were computed for the current state of its receiver.
+    /// Whether the message's features were computed for its receiver's current state.
     pub is_covered: bool,
 }
 

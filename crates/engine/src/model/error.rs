@@ -29,7 +29,7 @@ impl fmt::Display for MappingError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             MappingError::NoAction { hint } => {
-                write!(f, "no action of the spec matches this event: {hint}")
+                write!(f, "no spec action matches this event: {hint}")
             }
             MappingError::MissingField {
                 action,

@@ -102,8 +102,8 @@ impl InvariantChecker {
             .map(|invariant| (&*invariant.name, invariant.evaluated))
     }
 
-    /// Checks all invariants of a new state and returns the fingerprint of its view. `parent` is a
-    /// checked state that leads to it.
+    /// Checks all invariants in a new state and returns its view fingerprint. `parent` is a checked
+    /// state that leads to it.
     ///
     /// # Errors
     ///

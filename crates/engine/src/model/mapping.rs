@@ -135,7 +135,7 @@ pub struct Converter {
     shapes: Vec<RecordNames>,
     /// Maps a field name to the index in `shapes` of the latest record that ended with that field.
     last_fields: LiteralCache<usize>,
-    /// A stack of the components of partially converted values.
+    /// A stack holding the components of partially converted values.
     items: Vec<Word>,
 }
 

@@ -1,7 +1,7 @@
 //! The model, which steps a TLA+ spec through the system's events.
 //!
-//! Each event is a step of the operator of the same name, defined in the spec's root module or in a
-//! mapping module that extends it. Parameters are bound to event fields by name; any other fields
+//! Each event is a step of the operator with the same name, defined in the spec's root module or in
+//! a mapping module that extends it. Parameters are bound to event fields by name; any other fields
 //! are purely informational.
 //!
 //! If an event does not determine the next state, the model keeps all states that match: the
@@ -358,7 +358,7 @@ impl Model {
         Ok(())
     }
 
-    /// Fills `self.next` with the successors of all states of the frontier.
+    /// Fills `self.next` with the successors of all frontier states.
     fn find_next_states(
         &mut self,
         event: &Event,

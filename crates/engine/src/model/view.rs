@@ -68,7 +68,7 @@ fn smallest_fingerprint(value: &Value, permutations: &[Permutation]) -> u64 {
 fn permutation(names: &[Value], order: Vec<Value>) -> Option<Permutation> {
     let domain = Set::new(names.to_vec());
 
-    // The values of a function are in the order of its domain.
+    // Function values are in domain order.
     let mut values = Vec::new();
     for name in domain.iter() {
         let position = names.iter().position(|other| other == name);

@@ -242,8 +242,7 @@ impl Oracle for Durability {
             }
             // Storing an entry can lose a write, too, because it may replace another entry.
             Observation::Ends { .. } | Observation::Stored { .. } => self.check_nodes(),
-            // A leader of an older term may lack writes that the leader of a newer term
-            // acknowledged.
+            // A leader from an older term may lack writes that a newer leader acknowledged.
             Observation::Leader { node, term } if *term > self.newest_term => {
                 self.newest_term = *term;
                 self.check_leader(*node, *term)

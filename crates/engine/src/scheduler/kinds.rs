@@ -23,7 +23,7 @@ pub struct Kinds {
 }
 
 impl Default for Kinds {
-    /// Returns the kinds of a target without faults of its own.
+    /// Returns the choice kinds for a target with no custom faults.
     fn default() -> Kinds {
         Kinds::new(FaultTable::default(), &[])
     }

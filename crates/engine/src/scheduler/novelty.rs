@@ -57,7 +57,7 @@ pub struct NoveltyScheduler {
 struct Situation {
     /// Whether all candidates have the same kind. The counts of the two modes are separate.
     same_kind: bool,
-    /// A hash of the kinds of the choices, in order.
+    /// A hash of the choice kinds, in order.
     kinds: u64,
     /// The last event of the node that sent the message.
     sender: u64,
@@ -214,7 +214,7 @@ impl NoveltyScheduler {
         };
     }
 
-    /// Returns the hash of the last event of a node, or 0 before its first event.
+    /// Returns the hash of a node's last event, or 0 before its first event.
     fn last_event(&self, node: NodeId) -> u64 {
         self.last_events.get(node.index()).copied().unwrap_or(0)
     }

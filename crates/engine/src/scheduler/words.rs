@@ -3,7 +3,7 @@
 use modelfuzz_core::trace::Value;
 use modelfuzz_tla::hash::stable64;
 
-/// Returns a hash of the words of a value.
+/// Hashes the words in a value.
 pub fn words(value: &Value) -> u64 {
     let mut words = Words::default();
     words.add(value);
@@ -18,7 +18,7 @@ struct Words {
 }
 
 impl Words {
-    /// Adds a value. Only the last item of a sequence counts, and no item of a set.
+    /// Adds a value. Only a sequence's last item counts, and set elements are ignored.
     fn add(&mut self, value: &Value) {
         match value {
             Value::Int(_) | Value::Set(_) => {}

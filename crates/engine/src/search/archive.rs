@@ -55,7 +55,7 @@ pub struct Archive {
 
 #[derive(Clone, Copy, Debug)]
 struct Record {
-    /// The number of reports of the feature. An execution reports each pair once.
+    /// How often the feature was reported. An execution reports each pair once.
     hits: u32,
     /// The cost and the index of the cheapest prefix.
     cost: u32,

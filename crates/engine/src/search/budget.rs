@@ -114,7 +114,7 @@ impl Budget {
         self.input_plans += u64::from(strategy == Strategy::Input);
     }
 
-    /// Charges the selected strategy for a number of units of work.
+    /// Charges the selected strategy for some units of work.
     pub fn spend(&mut self, work: Work, count: u32) {
         let relative_time = match work {
             Work::Hit => 1,

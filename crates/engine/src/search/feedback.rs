@@ -74,7 +74,7 @@ pub struct Run<'a> {
 
 /// The choices that a scheduler makes during the execution.
 pub struct Tail<'a> {
-    /// The index of the first of these choices.
+    /// The index at which these choices start.
     pub start: usize,
     pub scheduler: &'a mut dyn Scheduler,
     pub rng: &'a mut Rng,

@@ -132,7 +132,7 @@ impl CallCounts {
         }
 
         text + &format!(
-            "{} of {} calls succeeded ({}), {} failed, {} stayed unknown\n",
+            "{} of {} calls succeeded ({}), {} failed, {} had an unknown outcome\n",
             all.succeeded,
             all.called,
             percent(all.succeeded, all.called),
@@ -150,7 +150,7 @@ impl CallCounts {
             }
 
             let mut warning = format!(
-                "only {} of {} calls of `{}` succeeded, so the run says little about this \
+                "only {} of {} calls to `{}` succeeded, so the run says little about this \
                  operation",
                 counts.succeeded,
                 counts.called,

@@ -65,7 +65,7 @@ impl Reached {
         }
     }
 
-    /// Adds the executions of another job of the same run.
+    /// Adds the executions from another job in the same run.
     pub fn merge(&mut self, other: Reached) {
         self.executions += other.executions;
         self.has_calls |= other.has_calls;
@@ -156,7 +156,7 @@ impl Reached {
 
         for name in &self.missing_calls {
             text += &format!(
-                "unknown: no call of the action `{name}` succeeded in {executions}, so the run \
+                "unknown: no call to the `{name}` action succeeded in {executions}, so the run \
                  cannot reveal the bugs the API spec checks for\n\
                  help: declare an operation for this action, and list it in `stable_calls`\n"
             );

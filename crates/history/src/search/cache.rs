@@ -34,7 +34,7 @@ pub(super) struct Cache {
     /// The first entry of each list. The hash is split, because `u128` would add padding.
     lists: Map<(u64, u64, State), u32>,
     entries: Vec<Entry>,
-    /// The bits of all sets of optional steps. Each set has `width` words.
+    /// The bits backing every set of optional steps. Each set has `width` words.
     bits: Vec<u64>,
     width: usize,
 }

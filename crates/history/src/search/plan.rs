@@ -26,7 +26,7 @@ pub(crate) struct TimedStep {
     pub later: Option<Request>,
 }
 
-/// The required steps of all clients or of one client, sorted by return time.
+/// The required steps for one client or all clients, sorted by return time.
 #[derive(Debug, Default)]
 pub(super) struct Queue {
     pub steps: Vec<usize>,
@@ -50,7 +50,7 @@ pub(crate) struct Plan {
     pub(super) steps: Vec<TimedStep>,
     /// The queue of all clients, and then one queue for each client.
     pub(super) queues: Vec<Queue>,
-    /// The positions of each required step in the first queue and in the queue of its client.
+    /// Each required step's positions in the first queue and in its client's queue.
     pub(super) positions: Vec<[usize; 2]>,
     /// A random number for each step. Their XOR identifies a set of steps.
     pub(super) hashes: Vec<u128>,

@@ -20,9 +20,9 @@ struct Frame {
     configuration: Configuration,
     /// The step that led here, or `None` for an initial state.
     step: Option<usize>,
-    /// The start of the frame's part of [`Walk::ready`].
+    /// Where the frame's entries start in [`Walk::ready`].
     ready: usize,
-    /// The start of the frame's part of [`Walk::children`].
+    /// Where the frame's entries start in [`Walk::children`].
     children: usize,
     next: Next,
     /// Whether a remaining step's result has become impossible. If so, the walk follows just one

@@ -174,7 +174,7 @@ fn has_cycle(relation: Relation) -> bool {
     paths != [0; 5]
 }
 
-/// Returns the number of levels that allow the history with one order of the versions of each key.
+/// Counts the levels that allow the history, given one version order per key.
 fn levels_of_order(case: &Case, committed: &[usize], order: [&[usize]; KEYS]) -> usize {
     let (mut depends, mut anti, mut time) = ([0; 5], [0; 5], [0; 5]);
 

@@ -36,11 +36,11 @@ pub enum AnomalyKind {
     IntermediateRead,
     /// A list element is not preceded by an earlier append from the same transaction.
     PartialWrite,
-    /// Of two reads of a list, neither is a prefix of the other.
+    /// Two reads return versions of a list where neither is a prefix of the other.
     DivergingReads,
     /// G0: a cycle of writes.
     DirtyWrite,
-    /// G1c: a cycle of writes and of reads that see them.
+    /// G1c: a cycle of write-write and write-read dependencies.
     CircularFlow,
     /// P4: a transaction reads a key, and then overwrites a write that it has not seen.
     LostUpdate,

@@ -17,7 +17,7 @@ use crate::client_order::ClientOrder;
 /// The maximum number of transactions. The search visits all cycles.
 const MAX_TRANSACTIONS: usize = 8;
 
-/// The maximum number of combinations of orders.
+/// The maximum number of order combinations.
 const MAX_ORDERS: usize = 2_000;
 
 /// The maximum number of edges that the search looks at. Transactions that share many keys have an

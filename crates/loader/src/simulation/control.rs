@@ -15,7 +15,7 @@ use crate::protocol::{
     decode_frame, encode_frame,
 };
 
-/// The size of the first read of a frame, in bytes.
+/// The number of bytes requested when first reading a frame.
 const FIRST_READ: usize = 2048;
 
 /// The maximum number of bytes that a server can print in one run, so that printing in an infinite

@@ -367,7 +367,7 @@ impl<N> Target for Simulation<N> {
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         match &self.spec {
             Some(files) => files(options),
-            None => Err(format!("the target {} has no spec", self.name).into()),
+            None => Err(format!("target {} has no spec", self.name).into()),
         }
     }
 

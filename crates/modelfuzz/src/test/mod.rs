@@ -38,7 +38,7 @@ const FAILURES: &str = "modelfuzz-failures";
 /// Given the same code, seed and number of runs, the result is always the same. These environment
 /// variables override the settings in your code:
 ///
-/// | variable | overrides |
+/// | Variable | Overrides |
 /// | --- | --- |
 /// | `MODELFUZZ_RUNS` | [`Test::runs`] |
 /// | `MODELFUZZ_SECONDS` | [`Test::time`] |

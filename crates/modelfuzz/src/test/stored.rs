@@ -103,7 +103,7 @@ fn read(target: &dyn Target, path: &Path) -> Result<(Schedule, Options), String>
         let name = option.split('=').next().expect("`split` is never empty");
         if !["--nodes", "--max-choices", "--coverage"].contains(&name) {
             return Err(format!(
-                "a test cannot apply the option `{}`\n\
+                "a test cannot apply the `{}` option\n\
                  help: make this value the target's default, and remove the option from the file",
                 modelfuzz_report::printable(option)
             ));

@@ -223,7 +223,7 @@ fn a_run_without_a_required_call_has_the_verdict_unknown() {
 
     let text = error(&with("read"), directory.path()).to_string();
     assert!(
-        text.contains("unknown: no call of the action `FinalRead` succeeded"),
+        text.contains("unknown: no call to the `FinalRead` action succeeded"),
         "{text}"
     );
 

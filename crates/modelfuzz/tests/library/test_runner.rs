@@ -376,7 +376,7 @@ fn a_file_that_cannot_be_replayed_is_an_error() {
         (format!("{head}# nodes many\n"), "invalid value \"many\""),
         (
             format!("{head}# options --inject=bad\n"),
-            "cannot apply the option `--inject=bad`",
+            "cannot apply the `--inject=bad` option",
         ),
     ] {
         let directory = tempdir().unwrap();

@@ -19,7 +19,7 @@ const LAST_STEPS: usize = 8;
 /// The maximum number of steps in the displayed order, and of calls on the extended timeline.
 const MAX_CALLS: usize = 1000;
 
-/// The maximum number of characters of a value beside the condition.
+/// The character limit for a value shown next to the condition.
 const MAX_VALUE: usize = 160;
 
 /// Returns HTML that explains why no order of the calls is correct. The HTML has its own styles.
@@ -193,7 +193,7 @@ fn add_order(explanation: &Explanation, html: &mut String) {
     push_line!(html, "</div>");
 }
 
-/// Adds a step of the order, with the new values of the variables that it changes.
+/// Appends a step to the order, with the new values of the variables it changes.
 fn add_ordered(explanation: &Explanation, position: usize, html: &mut String) {
     let ordered = &explanation.order[position];
     let before = state_before(explanation, position);

@@ -45,7 +45,7 @@ impl Lanes {
         DISTANCE * (usize::from(self.nodes) + 2)
     }
 
-    /// Returns the left edge of the text, from the edge of the page.
+    /// Returns the text's offset from the left edge of the page.
     pub(super) fn text(self) -> usize {
         LEFT + self.width() + DISTANCE / 4
     }

@@ -184,7 +184,7 @@ struct Line {
 }
 
 impl Row {
-    /// Returns the vertical position of the step in the diagram: the middle of the first line.
+    /// Returns the step's vertical position in the diagram, centred on its first line.
     fn middle(&self) -> usize {
         // The row above summarises all omitted rows.
         if self.height == 0 {

@@ -28,7 +28,7 @@ pub struct ExecutionArgs {
     #[arg(long, value_name = "NAMES")]
     pub oracles: Option<String>,
 
-    /// Enable one of the target's deliberate bugs, to confirm that modelfuzz finds it
+    /// Enable one of the target's injected bugs, to confirm that modelfuzz finds it
     #[arg(long, value_name = "BUG")]
     pub inject: Option<String>,
 

@@ -114,7 +114,7 @@ fn compare_restarts(
         )));
     }
 
-    // The first step of the log is the start of the system.
+    // The log's first step is system startup.
     let steps = log.steps.get(first + 1..)?.first_chunk::<4>()?;
     if steps.iter().any(|step| step.choice.is_none()) {
         return None;

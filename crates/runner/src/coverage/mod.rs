@@ -60,7 +60,7 @@ impl Inputs {
 
         if !target.defaults().model && profile.api.is_none() {
             return Err(CommandError::usage(format!(
-                "coverage requires a spec, but the target {} has no spec\n\
+                "coverage requires a spec, but target {} has no spec\n\
                  help: `modelfuzz run {}` counts the calls of each operation",
                 target.name(),
                 target.name()

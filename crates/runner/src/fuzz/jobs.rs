@@ -77,7 +77,7 @@ pub fn run(
     let directory = create_run_directory(prefix)?;
     writeln!(
         console.err,
-        "running {count} jobs; the output of job 1 is in {}",
+        "running {count} jobs; job 1's output is in {}",
         directory.join("1.txt").display()
     )?;
     print_recovered(prefix, current, console)?;

@@ -164,7 +164,7 @@ fn text_files_contain_their_options_and_show_later_changes() {
     );
     let (_, err, exit) = run_line(&format!("replay {other}"));
     assert!(
-        exit == Exit::Usage && err.contains("was recorded for the target gizmo, not for toy"),
+        exit == Exit::Usage && err.contains("was recorded for target gizmo, not for toy"),
         "{err}"
     );
 }

@@ -94,7 +94,7 @@ impl Processes for Servers {
     }
 
     fn dump(&mut self, _: &std::path::Path) -> Result<Vec<Vec<String>>, TargetError> {
-        unreachable!("the tests of the crate of servers check dumps")
+        unreachable!("the server crate's tests cover dumps")
     }
 }
 

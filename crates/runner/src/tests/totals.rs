@@ -187,7 +187,7 @@ get               4         4 100 %         0         0
 put               6         0   0 %         4         2  MOVED 1 (4)
 lock              2         0   0 %         0         2  no reply (2)
 unlock            0         0     -         0         0
-4 of 12 calls succeeded (33 %), 4 failed, 4 stayed unknown
+4 of 12 calls succeeded (33 %), 4 failed, 4 had an unknown outcome
 ";
     assert_eq!(totals.text(), expected);
     assert_eq!(totals.warnings(), [] as [&str; 0], "the numbers are small");
@@ -198,7 +198,7 @@ fn operations_that_do_not_succeed_get_warnings() {
     let (text, _, _) = run_line_on(&safe_store(), "check-target --runs=30");
 
     assert!(text.contains(" calls succeeded ("), "{text}");
-    assert!(text.contains("calls of `put` succeeded"), "{text}");
+    assert!(text.contains("calls to `put` succeeded"), "{text}");
     assert!(text.contains("most frequent error is: MOVED"), "{text}");
     assert!(text.contains("never called: unlock;"), "{text}");
     assert!(!text.contains("`get`"), "{text}");

@@ -59,7 +59,7 @@ struct Text {
     bytes: Vec<u8>,
     /// The start of the line that the server has not finished yet.
     line_start: usize,
-    /// The start of the output of the current process.
+    /// Where the current process's output starts.
     process_start: usize,
     /// The signature of the crash that the current process has begun to report.
     crash: Option<String>,
@@ -230,7 +230,7 @@ impl Output {
         Limit {
             node: self.name(id),
             what,
-            details: self.last_lines(id) + &self.quote("stack", id, stack),
+            details: self.last_lines(id) + &self.quote("stack trace", id, stack),
         }
     }
 
@@ -239,7 +239,7 @@ impl Output {
         if let Some(recorded) = &mut self.recorded {
             let title = String::from_utf8_lossy(title).replace('\0', " ");
             let line = format!(
-                "modelfuzz: the schedule kills the process {pid}: {}",
+                "modelfuzz: the schedule kills process {pid}: {}",
                 title.trim_end()
             );
             recorded.push((id, line.into_bytes()));
@@ -250,7 +250,7 @@ impl Output {
     fn quote(&self, title: &str, id: NodeId, lines: &[impl AsRef<str>]) -> String {
         let mut text = String::new();
         if !lines.is_empty() {
-            text = format!("\nthe {title} of {}:", self.name(id));
+            text = format!("\n{title} from {}:", self.name(id));
         }
 
         for line in lines {
@@ -337,7 +337,7 @@ impl Output {
                 )
             }
         };
-        format!("a server reported {signature}{quote}") + &self.quote("stack", id, &stack.lines)
+        format!("a server reported {signature}{quote}") + &self.quote("stack trace", id, &stack.lines)
     }
 
     fn quote_around(&self, id: NodeId, lines: &[&str], signature: usize) -> String {
@@ -392,7 +392,7 @@ impl Output {
         if let Some(signature) = signature {
             text += &self.quote_around(id, &lines, signature.line);
         }
-        text + &self.quote("stack", id, &stack.lines)
+        text + &self.quote("stack trace", id, &stack.lines)
     }
 }
 

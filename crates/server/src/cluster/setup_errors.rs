@@ -79,7 +79,7 @@ impl SetupErrors {
             ),
         };
         Err(format!(
-            "{node} does something that modelfuzz does not control: {texts}{details}\n\
+            "{node} did something that modelfuzz does not control: {texts}{details}\n\
              help: this is a modelfuzz limitation, not a bug in the server. {advice}"
         ))
     }

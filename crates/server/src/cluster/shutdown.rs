@@ -20,7 +20,7 @@ impl Cluster {
 
         if self.is_up(id) && self.failure.is_none() {
             self.notes.push(format!(
-                "{id} was still running {} s after SIGTERM, so it got SIGKILL",
+                "{id} was still running {} s after SIGTERM, so it was sent SIGKILL",
                 GRACE_PERIOD / SECOND
             ));
             self.crash(id, Crash::Keep, trace);

@@ -10,7 +10,7 @@ pub(crate) const OPTIONS: [TargetOption; 3] = [
     TargetOption::new(
         "set",
         "",
-        "values for the variables of the cluster file, such as program=/opt/etcd,size=5",
+        "values for the cluster file's variables, such as program=/opt/etcd,size=5",
     )
     .list(),
     TargetOption::new(

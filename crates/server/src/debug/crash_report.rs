@@ -56,7 +56,7 @@ const GO_PLAIN_ERRORS: [&str; 9] = [
     "sync: WaitGroup ",
 ];
 
-/// Prefixes of Go's reports of a fault in C code.
+/// Prefixes that Go uses when reporting a fault in C code.
 const GO_SIGNALS: [&str; 4] = ["SIGSEGV: ", "SIGBUS: ", "SIGILL: ", "SIGFPE: "];
 
 /// Substrings that identify frames that belong to a sanitizer or to the C library.

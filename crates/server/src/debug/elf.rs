@@ -15,7 +15,7 @@ pub(super) type Reader<'a> = &'a dyn Fn(u64, u64) -> Vec<u8>;
 /// The parts of an ELF file needed for stack traces, without the bulky debug information.
 #[derive(Debug, Default)]
 pub(super) struct Elf {
-    /// The offsets of each segment in the file, with the address of its first byte.
+    /// Each segment's file offsets and start address.
     segments: Vec<(Range<u64>, u64)>,
     symbols: Vec<u8>,
     names: Vec<u8>,

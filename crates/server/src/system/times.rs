@@ -41,7 +41,7 @@ const MAX_TIMEOUTS: usize = 3;
 /// The number of ticks of a typical `tick` choice, whose count is between 1 and 8.
 const TYPICAL_TICKS: u32 = 4;
 
-/// The maximum length of a line of output in a proposal.
+/// The maximum length of an output line quoted in a suggestion.
 const MAX_LINE_CHARS: usize = 160;
 
 /// Returns proposals for `time.per_timeout` and `time.per_tick`. Each is one line with the value,
@@ -61,7 +61,7 @@ pub(super) fn propose(servers: &mut Servers) -> Vec<String> {
     proposals.unwrap_or_else(|error| {
         let error = error.lines().next().unwrap_or_default();
         vec![format!(
-            "no proposal for `[time]`, because an experiment failed: {error}"
+            "no suggestion for `[time]`, because an experiment failed: {error}"
         )]
     })
 }
@@ -80,12 +80,12 @@ struct Reaction {
     lines: BTreeSet<String>,
 }
 
-/// The result of timeouts of one duration.
+/// The result of trying one timeout duration.
 struct Timeouts {
     length: u32,
     /// The nodes that reacted, each with the number of timeouts that it needed.
     reacted: Vec<(NodeId, usize)>,
-    /// The line of the first of these nodes.
+    /// The line that the first such node printed.
     example: String,
 }
 
@@ -115,7 +115,7 @@ impl Experiments<'_> {
     fn propose_timeout(&mut self, reactions: &[Reaction], current: u32) -> Result<String, String> {
         let Some(silence) = median_time(reactions) else {
             return Ok(format!(
-                "no proposal for `time.per_timeout` (now {current}ms)\n\
+                "no suggestion for `time.per_timeout` (now {current}ms)\n\
                  no node printed anything unusual when it was cut off for {LONGEST} ms"
             ));
         };
@@ -142,7 +142,7 @@ impl Experiments<'_> {
         let best = best.expect("the time of the silence is one of the lengths");
         if best.reacted.is_empty() {
             return Ok(format!(
-                "no proposal for `time.per_timeout` (now {current}ms)\n\
+                "no suggestion for `time.per_timeout` (now {current}ms)\n\
                  {MAX_TIMEOUTS} timeouts in a row, of up to {} ms, never made a node react as if \
                  it was cut off\n\
                  the servers may count their own ticks; `partition` and `tick` still make them \
@@ -198,7 +198,7 @@ impl Experiments<'_> {
         Ok(None)
     }
 
-    /// Gives each node timeouts until it has printed half of the lines of its reaction.
+    /// Fires timeouts on each node until it has printed half the lines in its reaction.
     ///
     /// Fewer lines may come from a probe that is due anyway. Other unusual lines do not count,
     /// because a server may complain about its clock.
@@ -322,7 +322,7 @@ impl Experiments<'_> {
         Ok(applied != Applied::Skipped)
     }
 
-    /// Returns the new lines of a node, and drops the lines of the other nodes.
+    /// Returns one node's new lines, and discards those from other nodes.
     fn take_lines(&mut self, node: NodeId) -> Vec<String> {
         let output = self.servers.take_output().into_iter();
         let own = output.filter(|(from, _)| *from == node);
@@ -380,7 +380,7 @@ fn propose_tick(
                 tick.expect("the longest time is long enough")
             )
         }
-        None => format!("no proposal for `time.per_tick` (now {current}ms)"),
+        None => format!("no suggestion for `time.per_tick` (now {current}ms)"),
     };
     format!("{proposal}\n{}", lines.join("\n"))
 }

@@ -46,7 +46,7 @@ pub(crate) struct Plans {
 /// The requests that one call sends, and the meaning of their replies.
 #[derive(Debug, Default)]
 pub(crate) struct Plan {
-    /// The name of the operation or of the status request.
+    /// The name of the operation or status request.
     pub name: String,
     /// The line and key in the cluster file, such as ``cluster.toml:7: `operations.get` ``.
     pub place: String,

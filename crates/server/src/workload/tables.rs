@@ -162,7 +162,7 @@ pub(crate) struct ResultTable {
     pub neighbours: bool,
 }
 
-/// Converts a table. Any other value is short for a table that has only the key `main_key`.
+/// Converts a table. Any other value is shorthand for a table whose only key is `main_key`.
 pub(super) fn read<T: DeserializeOwned>(value: &Value, main_key: &str) -> Result<T, String> {
     let table = match value {
         Value::Table(table) => table.clone(),
@@ -171,7 +171,7 @@ pub(super) fn read<T: DeserializeOwned>(value: &Value, main_key: &str) -> Result
     T::deserialize(table).map_err(|error| error.to_string().trim().replace('\n', " "))
 }
 
-/// Lists the entries in the order of the file. The inputs of libFuzzer depend on this order.
+/// Lists the entries in the order of the file. libFuzzer inputs depend on this order.
 pub(super) fn in_order(entries: &Entries) -> Vec<(&String, &Entry)> {
     let mut list = Vec::from_iter(entries);
     list.sort_by_key(|(_, entry)| entry.span().start);

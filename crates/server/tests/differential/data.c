@@ -17,7 +17,7 @@ static long draw_offset(void) {
     return one_in(8) ? 4080 + below(32) : below(40) - 1;
 }
 
-// Vectors and offsets have different errors for these kinds in different versions of Linux.
+// For these kinds, vector and offset errors vary between Linux versions.
 enum { ONLY_PLAIN_CALLS = EVENTFD | TIMERFD | EPOLL | DIRECTORY };
 
 static bool uses_vector(int fd) {

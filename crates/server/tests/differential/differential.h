@@ -80,7 +80,7 @@ void do_close(void), do_dup(void), do_flags(void), do_lock(void);
 
 // paths.c
 
-// The absolute path of the directory of the sequence.
+// The absolute path to the sequence's directory.
 extern char root[];
 
 const char *without_root(const char *path);

@@ -3,8 +3,8 @@
 //     differential FIRST_SEED COUNT DELAY_IN_SECONDS
 //
 // Each sequence runs in a new directory below the working directory, and no call waits. The output must
-// depend only on the seed. So the program prints no times, ports or inode numbers, and it avoids
-// calls whose results are known to depend on the user, the file system or the version of Linux.
+// depend only on the seed. The program therefore prints no times, ports or inode numbers, and
+// avoids calls whose results are known to depend on the user, file system or Linux version.
 //
 // Comments that start with "Difference" mark the cases that the program avoids, because the loader
 // does not imitate Linux. The README of the loader lists them. With -DNO_IPV6, the program runs on

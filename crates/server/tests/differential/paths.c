@@ -1,7 +1,8 @@
 // Calls that take paths.
 //
 // The calls also run on the real file system, so no path may leave the directory of the sequence. Each
-// name and each target of a link leads at least one directory down. So `..` is safe after a name.
+// name and each target of a link leads at least one directory down. This makes `..` safe after a
+// name.
 
 #include "differential.h"
 #include <dirent.h>
@@ -100,7 +101,7 @@ static void open_path(const struct path *path, int flags) {
     long fd = uses_old_call(path) ? CALL(open, path->text, flags, mode)
                                   : CALL(openat, path->at, path->text, flags, mode);
 
-    // Difference: Linux reports the slash of a link before the other faults of its target.
+    // Difference: Linux reports a link's slash before any other error in its target.
     if (has_link_with_slash && flags & O_CREAT && (fd == -ELOOP || fd == -ENOENT || fd == -ENOTDIR))
         fd = -EISDIR;
 

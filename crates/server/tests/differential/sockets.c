@@ -195,7 +195,7 @@ static void connect_repeatedly(void) {
     for (int count = 1 + below(3); count > 0; count--)
         connect_to(fd, below(ADDRESS_COUNT), one_in(2));
 
-    // After a failure, other calls have different results in different versions of Linux.
+    // After a failure, other calls' results vary between Linux versions.
     if (is_new(fd))
         close_fd(fd);
 }
@@ -301,7 +301,7 @@ void do_receive(void) {
     char data[64];
     int size = one_in(2) ? LENGTH(data) : 1 + below(12);
     int flags = sometimes(5, MSG_PEEK) | sometimes(4, MSG_DONTWAIT);
-    // Difference: with MSG_WAITALL, a Unix socket of Linux can lose the error of a reset.
+    // Difference: on Linux, a Unix socket can lose a reset error with MSG_WAITALL.
     if (kind_of(fd) != UNIX_STREAM)
         flags |= sometimes(10, MSG_WAITALL);
     if (kind_of(fd) & (UDP | UNIX_DATAGRAM | UNIX_SEQPACKET))
@@ -335,7 +335,7 @@ void do_shutdown(void) {
         return;
 
     int how = one_in(30) ? 5 : ONE_OF(SHUT_WR, SHUT_WR, SHUT_RD, SHUT_RDWR);
-    // Versions of Linux differ in the error of a later send that also has no address.
+    // Linux versions return different errors for a later send that also has no address.
     if (kind_of(fd) == UNIX_DATAGRAM)
         how = SHUT_RD;
     report(CALL(shutdown, fd, how), "shutdown(%d, %d)", fd, how);

@@ -2,9 +2,9 @@
 //
 //     process_trees FIRST_SEED COUNT DELAY_IN_SECONDS
 //
-// The output must depend only on the seed. So only one process has the turn, and the other
-// processes wait for a semaphore in shared memory. No process ends before its children, because
-// Linux removes orphans at an unknown time.
+// The output must depend only on the seed. Only one process therefore runs at a time, while the
+// others wait on a semaphore in shared memory. No process ends before its children, because Linux
+// removes orphans at an unknown time.
 
 #include "process_trees.h"
 #include <stdarg.h>

@@ -378,7 +378,7 @@ ATTEMPT(exec) {
     CALL(execve, "/bin/sh", words, environ);
 }
 
-/* Returns a copy of the path of the file, with an address of 32 bits. */
+/* Copies the file's path to a 32-bit address. */
 static char *file_in_low_memory(void) {
     int flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED;
     return strcpy(mmap(VICTIM_PAGE, 4096, PROT_READ | PROT_WRITE, flags, -1, 0), file);
@@ -417,7 +417,7 @@ static void enter_loader(void) {
     while (memcmp(found, own_instruction, 2) != 0)
         found++;
 
-    /* No `ret` follows the instruction of the loader. So its first call replaces its own page by a
+    /* No `ret` follows the loader's instruction, so its first call replaces its own page with a
      * copy that has a `ret`. */
     int rights = PROT_READ | PROT_WRITE | PROT_EXEC, flags = MAP_PRIVATE | MAP_ANONYMOUS;
     char *page = found - (long)found % 4096, replaced = found[2];

@@ -3,7 +3,7 @@
  *
  * A node suspects its peer after SUSPECT ms of silence. It confirms a write at the next heartbeat
  * of the peer, or after GIVE_UP ms of silence. A resentful node suspects its peer for ever. No node
- * can start after a loss of power. */
+ * can start after a power failure. */
 #include <arpa/inet.h>
 #include <assert.h>
 #include <fcntl.h>

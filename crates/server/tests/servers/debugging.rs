@@ -43,7 +43,7 @@ fn failure(system: &mut dyn System) -> String {
 
 /// Returns the first word of each stack frame, up to `main`.
 fn functions(failure: &str) -> Vec<&str> {
-    let (_, stack) = failure.split_once("\nthe stack of n1:\n").expect(failure);
+    let (_, stack) = failure.split_once("\nstack trace from n1:\n").expect(failure);
     let words = stack
         .lines()
         .map(|line| line.split_whitespace().next().unwrap());
@@ -196,7 +196,7 @@ fn the_notes_for_a_failure_quote_the_last_warnings() {
     events(&mut *system, "call n2 write");
     assert_eq!(
         system.processes().unwrap().notes(),
-        ["the last warnings of n2:\n  WARN the disk is slow"]
+        ["last warnings from n2:\n  WARN the disk is slow"]
     );
 
     events(&mut *system, "call n1 read");

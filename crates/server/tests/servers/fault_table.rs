@@ -54,7 +54,7 @@ pub(crate) fn kinds(optional: &[&str]) -> Kinds {
     Kinds::new(table(), &unused(optional))
 }
 
-/// The number of disk operations of a write and of a restart.
+/// The number of disk operations in a write and in a restart.
 const OPERATIONS: u8 = 4;
 
 /// Three servers. The first server cannot recover from some crashes.

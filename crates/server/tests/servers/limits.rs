@@ -77,7 +77,7 @@ fn a_limit_shows_its_place_and_proposes_allow_only_if_the_server_survives() {
 
         for part in [
             "n2 does",
-            "the output of n2:\n  needs swap",
+            "output from n2:\n  needs swap",
             "swap_on (misbehave+",
         ] {
             assert_contains(&error, part);

@@ -66,7 +66,7 @@ fn a_schedule_kills_one_process_and_the_others_continue() {
     let text = output(&mut *system, "kill n1 2\ncall n1 write\ntick 2").join("\n");
 
     for part in [
-        "kills the process 1102: /usr/bin/python3",
+        "kills process 1102: /usr/bin/python3",
         "status 9",
         "n1: a [",
         "n1: c [",

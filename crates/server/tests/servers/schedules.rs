@@ -182,7 +182,7 @@ fn a_server_that_exits_is_a_failure_with_its_output() {
         "{message}"
     );
     assert!(
-        first.contains("asked to die") && message.contains("the output of n3:"),
+        first.contains("asked to die") && message.contains("output from n3:"),
         "{message}"
     );
 

@@ -26,7 +26,7 @@ const FAILED: u16 = 6;
 const GAVE_UP: u16 = 7;
 const STREAMED: u16 = 8;
 
-/// The kind of a line in a schema.
+/// The line types in a schema.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Declares {
     /// An event.

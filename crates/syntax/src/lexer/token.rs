@@ -82,7 +82,7 @@ pub(crate) enum TokenKind {
     Dashes,
     /// Four or more `=`.
     EndModule,
-    /// The end of the module or of the file.
+    /// The end of the module or file.
     End,
     /// An invalid token. The lexer stopped here.
     Bad,

@@ -68,7 +68,7 @@ impl Parser<'_> {
         Ok(ExprKind::Function { bounds, body })
     }
 
-    /// Parses the fields of a record or of a set of records, and the closing bracket.
+    /// Parses the fields in a record or record set, and the closing bracket.
     fn fields(&mut self, between: TokenKind, what: &str) -> Parse<Vec<(Ident, Expr)>> {
         let fields = self.list(|parser| {
             let name = parser.expect_any_name("a field name")?;

@@ -83,7 +83,7 @@ impl Parser<'_> {
         Ok(self.ident(token))
     }
 
-    /// Parses the name of a module or of a field, which may be a reserved word.
+    /// Parses a module or field name, which may be a reserved word.
     pub(super) fn expect_any_name(&mut self, what: &str) -> Parse<Ident> {
         if !self.is_any_name(0) {
             return Err(self.unexpected(what));

@@ -2,9 +2,9 @@
 //!
 //! - Operators: [`expression`] reads operands and operators. [`precedence`] then groups them by
 //!   their precedence ranges, and reports groupings that are ambiguous.
-//! - Junction lists: inside an item, every token at or left of the column of the bullets has the
+//! - Junction lists: inside an item, every token at or to the left of the bullet column has the
 //!   kind [`TokenKind::Outdented`]. No rule accepts this kind, so the item ends there.
-//! - Depth: the nesting of the text and the height of the tree are bounded. Neither the parser nor
+//! - Depth: both source nesting and tree height are bounded. Neither the parser nor
 //!   the functions that traverse the tree can overflow the stack.
 
 use std::rc::Rc;

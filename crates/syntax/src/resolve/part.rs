@@ -174,7 +174,7 @@ impl<'e> LabelSearch<'_, 'e> {
     }
 }
 
-/// Returns an operand of a chain of conjuncts or disjuncts, which associates to the left.
+/// Returns one operand from a left-associative chain of conjuncts or disjuncts.
 fn chained<'e>(whole: &'e Expr, parts: &'e [Expr], number: usize) -> Result<Piece<'e>, String> {
     match (number, parts) {
         (1, [first, _]) => Ok(Piece::Expr(first)),
@@ -264,7 +264,7 @@ fn body(expr: &Expr) -> Result<Found<'_>, String> {
     })
 }
 
-/// Returns the body of an operator of a `LET`.
+/// Returns the body of a `LET` operator.
 fn operator<'e>(expr: &'e Expr, name: &str) -> Result<Found<'e>, String> {
     let ExprKind::Let(defs, _) = &*expr.kind else {
         return Err(NO_LET.to_owned());

@@ -56,8 +56,8 @@ impl Resolver {
         None
     }
 
-    /// Resolves a subexpression. The definition is at index `at` of the qualified name, and `last`
-    /// are the arguments of its last name.
+    /// Resolves a subexpression. The definition is at index `at` in the qualified name, and `last`
+    /// holds the final component's arguments.
     pub(super) fn part(
         &mut self,
         op: &OpName,
@@ -108,8 +108,8 @@ impl Resolver {
         }))
     }
 
-    /// Resolves a subexpression that is passed as an operator. Its parameters are those of the
-    /// definition and of the selectors.
+    /// Resolves a subexpression that is passed as an operator. It takes both the definition's and
+    /// the selectors' parameters.
     pub(super) fn part_operator(
         &mut self,
         op: &OpName,

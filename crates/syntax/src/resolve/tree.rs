@@ -16,8 +16,8 @@ pub struct DefId(pub u32);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct DeclId(pub u32);
 
-/// The index of a bound name in [`Resolved::locals`]: a parameter, a quantified name, or an
-/// operator or instance of a `LET`.
+/// A bound name's index in [`Resolved::locals`]: a parameter, a quantified name, or a `LET`
+/// operator or instance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LocalId(pub u32);
 
@@ -44,11 +44,12 @@ pub struct Resolved {
     pub modules: Vec<Rc<str>>,
     /// The names visible in the root module, in order.
     pub visible: Vec<(Rc<str>, Entity)>,
-    /// The constants and variables of the root module and of the modules that it extends, in order.
+    /// The constants and variables declared in the root module and the modules it extends, in
+    /// order.
     pub root_decls: Vec<DeclId>,
     /// The assumptions of all modules.
     pub assumptions: Vec<Expr>,
-    /// The assumptions of the root module and of the modules that it extends, as indices into
+    /// The assumptions in the root module and the modules it extends, as indices into
     /// `assumptions`.
     pub checked: Vec<usize>,
 }
@@ -154,7 +155,7 @@ pub struct Instance {
     pub module: ModuleId,
     /// The formal parameters of `I(p) == INSTANCE ...`.
     pub params: Vec<Param>,
-    /// The substitution of each constant and variable of the module.
+    /// The substitution for each constant and variable in the module.
     pub with: Vec<(DeclId, Arg)>,
     /// The names that the module exports. Empty for an `INSTANCE` without a name.
     pub members: Vec<(Rc<str>, Entity)>,
@@ -320,7 +321,7 @@ pub enum Builtin {
     Guarantees,
 }
 
-/// The canonical name and the number of operands of each built-in operator.
+/// Each built-in operator's canonical name and arity.
 const BUILTINS: [(&str, usize, Builtin); 24] = [
     ("~", 1, Builtin::Not),
     ("SUBSET", 1, Builtin::Powerset),

@@ -79,8 +79,7 @@ static TEXTS: &[(&str, &str)] = &[
     text!("_Possible"),
 ];
 
-/// Returns true if the module of this name consists of native operators, so that no file is
-/// searched.
+/// Returns true if the named module is implemented natively, so no file lookup is needed.
 pub fn is_standard(name: &str) -> bool {
     extended_by(name).is_some()
 }

@@ -245,7 +245,7 @@ struct Replay<'s> {
     spec: &'s Spec,
     evaluator: Evaluator,
     invariants: InvariantChecker<'s>,
-    /// The keys of the states of each level.
+    /// The state keys for each level.
     levels: &'s [Arc<Vec<Key>>],
 }
 
@@ -294,8 +294,8 @@ impl Replay<'_> {
 
     /// Returns the path to the state whose successors were being generated when the event occurred.
     fn trace_to(&mut self, event: &StopEvent) -> Trace {
-        // Collect the index of each state among the successors of its parent, from the last state
-        // to the first.
+        // Walk back from the last state, collecting each state's index among its parent's
+        // successors.
         let mut indices = Vec::new();
         let mut rank = event.rank;
         let first_states = first_states(self.levels);
@@ -322,7 +322,7 @@ impl Replay<'_> {
         trace
     }
 
-    /// Returns one successor of a state, or one initial state, with the name of its action.
+    /// Returns one successor or initial state, with its action name.
     fn successor(&mut self, state: Option<&State>, index: u64) -> Option<(String, State)> {
         let mut found = None;
         let mut at = 0;
@@ -372,7 +372,7 @@ impl Replay<'_> {
     }
 }
 
-/// Returns the number of the first state of each level.
+/// Returns the first state number in each level.
 fn first_states(levels: &[Arc<Vec<Key>>]) -> Vec<u64> {
     let mut firsts = Vec::new();
     let mut next = FIRST_PARENT;

@@ -1,7 +1,7 @@
 //! The fingerprints of permuted values, which decide which states are symmetric.
 //!
-//! No permuted value is created. The fingerprint of a value is a sum with one term for each part,
-//! so the fingerprint of the permuted value follows from those of the permuted parts.
+//! No permuted value is created. A value's fingerprint is a sum with one term per part, so the
+//! permuted value's fingerprint can be derived from its permuted parts.
 
 use crate::fast::{FastEvaluator, Kind, Word};
 use crate::hash::Map;
@@ -29,14 +29,14 @@ impl Image {
     }
 }
 
-/// A cache of the fingerprints of permuted values. Most values occur in many states.
+/// A fingerprint cache for permuted values. Most values occur in many states.
 #[derive(Default)]
 pub(super) struct Images {
     /// The fingerprints of values, one for each permutation.
     all: Vec<u64>,
-    /// Maps the fingerprint of a value to those of the permuted values.
+    /// Maps a value's fingerprint to those of its permutations.
     known: Map<u64, Image>,
-    /// Maps the fingerprint of a value to that of its first image in value order.
+    /// Maps a value's fingerprint to that of its first image in value order.
     smallest: Map<u64, u64>,
     /// The permutations that may lead to the least state.
     candidates: Vec<usize>,
@@ -72,9 +72,9 @@ impl Images {
         finder.image(value)
     }
 
-    /// Returns the fingerprints of the values of the least symmetric state. States are compared by
-    /// the fingerprints of their values, the first value first. `permutations` is a group without
-    /// the identity.
+    /// Returns the value fingerprints for the least symmetric state. States are compared by the
+    /// fingerprints of their values, the first value first. `permutations` is a group without the
+    /// identity.
     pub(super) fn least(
         &mut self,
         permutations: &[Permutation],

@@ -137,7 +137,7 @@ impl<'s> InvariantChecker<'s> {
         Ok(true)
     }
 
-    /// Returns the hash of a state or of its `VIEW`. Symmetric states have the same fingerprint.
+    /// Hashes a state or its `VIEW`. Symmetric states have the same fingerprint.
     pub(super) fn fingerprint(&mut self, state: &mut Successor<'_>) -> Result<u64, EvalError> {
         match (self.spec.view(), self.symmetry) {
             (None, None) => Ok(state.fingerprint()),
@@ -164,7 +164,7 @@ impl<'s> InvariantChecker<'s> {
         Ok(value.fingerprint())
     }
 
-    /// Returns the fingerprint of the view of the least symmetric state.
+    /// Returns the view fingerprint for the least symmetric state.
     fn symmetric_view_fingerprint(
         &mut self,
         view: ExprId,

@@ -255,7 +255,7 @@ pub enum Limit {
     States,
     /// The depth.
     Depth,
-    /// The number of successors of one state, which must be below 4,194,304.
+    /// One state's successor count, which must be below 4,194,304.
     Successors,
     /// The caller's time limit.
     Time,

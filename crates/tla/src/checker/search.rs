@@ -92,11 +92,11 @@ pub(super) struct LevelReport {
     pub possible: Vec<u64>,
 }
 
-/// The results of the levels that are complete, and the outcome of the search.
+/// The results for completed levels, and the search outcome.
 #[derive(Default)]
 pub(super) struct SearchLog {
-    /// The keys of the states of each level, in search order. They are enough to reconstruct the
-    /// path to a state.
+    /// The state keys for each level, in search order. They are enough to reconstruct the path to a
+    /// state.
     pub levels: Vec<Arc<Vec<Key>>>,
     pub generated: u64,
     pub distinct: u64,
@@ -329,7 +329,7 @@ impl<'w> Search<'w> {
         let key = keys.get(allowed)?;
 
         Some(StopEvent {
-            // Initial states are the successors of the only state of level 0.
+            // Initial states are the successors of the single state at level 0.
             rank: key.parent().map_or(0, |parent| parent - level.first),
             successor: key.index(),
             new_state: None,
@@ -366,7 +366,7 @@ impl SearchLog {
         }
     }
 
-    /// Keeps the first violation of each condition, in the order of a single worker.
+    /// Keeps each condition's first violation, in the order a single worker would find them.
     fn add_violations(&mut self, level: &Level, reports: &[LevelReport]) {
         let mut events: Vec<&StopEvent> = reports
             .iter()
@@ -455,7 +455,7 @@ pub(super) struct Level {
     pub depth: usize,
     /// The number of the first state.
     pub first: u64,
-    /// The number of successors of each state, by rank.
+    /// Each state's successor count, by rank.
     successors: Vec<AtomicU64>,
 }
 
@@ -501,12 +501,12 @@ impl Level {
         }
     }
 
-    /// Records the number of successors of the state with this rank.
+    /// Records the successor count for the state with this rank.
     pub(super) fn set_successors(&self, rank: u64, successors: u64) {
         self.successors[rank as usize].store(successors, Ordering::Relaxed);
     }
 
-    /// Returns the number of successors of all states of lower rank.
+    /// Returns the total successor count for all lower-ranked states.
     fn successors_before(&self, rank: u64) -> u64 {
         self.successors[..rank as usize]
             .iter()

@@ -18,10 +18,9 @@ const INDEX_BITS: u32 = 22;
 /// The position at which a state was found. Keys are ordered as a single worker would find the
 /// states.
 ///
-/// From high to low bits, the key of a successor holds the parent number, the index of the state
-/// among the parent's successors, and the action number. The key of an initial state holds its
-/// index and an action. Parents are numbered from [`FIRST_PARENT`], so that initial states come
-/// first.
+/// From high to low bits, a successor's key holds the parent number, its index among the parent's
+/// successors, and the action number. The key of an initial state holds its index and an action.
+/// Parents are numbered from [`FIRST_PARENT`], so that initial states come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Key(pub(super) u64);
 

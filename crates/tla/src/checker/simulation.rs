@@ -29,7 +29,7 @@ use super::{
 pub struct Simulation {
     /// The number of behaviours.
     pub behaviours: u64,
-    /// The maximum number of states of a behaviour.
+    /// The maximum number of states in a behaviour.
     pub depth: usize,
     /// The seed of all random choices.
     pub seed: u64,

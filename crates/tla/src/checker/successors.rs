@@ -329,9 +329,9 @@ pub(super) struct SuccessorHandler<'s> {
     /// The violations that do not stop the search.
     pub violations: Vec<StopEvent>,
     pub counts: ActionCounts,
-    /// The number of successors of the current state so far.
+    /// The current state's successor count so far.
     generated: u64,
-    /// The number of successors of the current state that are new.
+    /// How many of the current state's successors are new.
     distinct: u64,
     unreported_successors: u64,
     unreported_states: u64,

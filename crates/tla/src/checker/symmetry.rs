@@ -86,7 +86,7 @@ impl Symmetry {
         State::fingerprint_of(least.iter().copied())
     }
 
-    /// Returns the fingerprint of the view of the first symmetric state. `view` is the view of this
+    /// Returns the view fingerprint for the first symmetric state. `view` is the view of this
     /// state, and it only [copies values](copies_values) of variables.
     pub(super) fn fingerprint_of_view(
         &self,

@@ -34,7 +34,7 @@ pub struct TraceResult {
     pub distinct: u64,
     /// The greatest number of states on a shortest path from an initial state to any other state.
     pub depth: usize,
-    /// The number of steps of each action.
+    /// The step count for each action.
     pub actions: BTreeMap<String, u64>,
     /// Whether the log is explained.
     pub verdict: TraceVerdict,

@@ -328,8 +328,8 @@ impl<'s> Worker<'s> {
         }
     }
 
-    /// Starts the next level with the new states of this worker. `keys` are the keys of all states
-    /// of that level.
+    /// Starts the next level with the new states of this worker. `keys` holds all state keys at
+    /// that level.
     fn start_level(&mut self, keys: &[Key]) {
         let new_states = std::mem::take(&mut self.successors.new_states);
         let pending = new_states.into_iter().map(|new| {

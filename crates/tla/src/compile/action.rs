@@ -92,7 +92,7 @@ impl<'t> Compiler<'t> {
         self.exact = true;
     }
 
-    /// Compiles the conjunction of parts of a specification. See [`Compiler::relation`].
+    /// Compiles several parts of a specification as one conjunction. See [`Compiler::relation`].
     pub(super) fn relation_of_parts(
         &mut self,
         parts: &[(&'t tree::Expr, Env<'t>)],

@@ -57,7 +57,7 @@ pub(super) enum Innermost<'t> {
 /// A part of the relation that surrounds a step.
 #[derive(Clone)]
 pub(super) enum Around<'t> {
-    /// One bound of `\E`: the environment of its set, and the bindings of its names.
+    /// One `\E` bound: its set's environment and its name bindings.
     Exists(&'t Binder, Env<'t>, Vec<Rc<Binding<'t>>>),
     /// A conjunction, and the position of the step in it.
     Conjunction(&'t [Expr], usize, Env<'t>),

@@ -430,8 +430,8 @@ impl<'t> Compiler<'t> {
     }
 }
 
-/// Returns the slot and the depth of the memoised values, if this is the name of a recursive
-/// function in its own body.
+/// Returns the memoised values' slot and depth if this name refers to a recursive function from
+/// within its own body.
 pub(super) fn memo(function: &tree::Expr, env: &Env<'_>) -> Option<(SlotId, u32)> {
     let ExprKind::Local(local) = &*function.kind else {
         return None;

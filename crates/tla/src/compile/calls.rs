@@ -610,7 +610,7 @@ impl<'t> Compiler<'t> {
     }
 }
 
-/// Binds each parameter of a unit to a new slot of its frame.
+/// Binds each of a unit's parameters to a new slot in its frame.
 fn bind_slots<'t>(params: &[Param], env: &Env<'t>, frame: &Frame, primed: bool) -> Env<'t> {
     let mut env = env.clone();
     for param in params {

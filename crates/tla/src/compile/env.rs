@@ -267,7 +267,7 @@ impl<'t> Compiler<'t> {
         (slot, Rc::new(Binding::Slot { slot, depth }))
     }
 
-    /// Adds a new slot to `env` for each name of a binder, and returns the bindings of the slots.
+    /// Adds a slot to `env` for each name in a binder, and returns the slot bindings.
     pub(super) fn bind_slots(
         &mut self,
         binder: &Binder,

@@ -278,8 +278,8 @@ pub enum Kind {
     Print(Pair),
     /// `PrintT(out)`
     PrintT(Box<Expr>),
-    /// The domain of a recursive function in its own body: the slot of its memoised values, and the
-    /// number of links to that frame.
+    /// A recursive function's domain within its own body: the slot holding its memoised values, and
+    /// the number of links to that frame.
     MemoDomain(SlotId, u32),
     /// `Assert(condition, message)`
     Assert(Pair),

@@ -225,8 +225,8 @@ impl<'t> Compiler<'t> {
         inner
     }
 
-    /// Enters one instance of a path. `env` is the environment of the arguments, and `outer` is the
-    /// result of the previous step.
+    /// Enters one instance of a path. `env` is the arguments' environment, and `outer` is the
+    /// previous step's result.
     fn enter_step(
         &mut self,
         step: &'t PathStep,

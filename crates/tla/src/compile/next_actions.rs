@@ -21,7 +21,7 @@ use super::root_syntax::{Writer, same_instances, substitutions};
 pub struct NextAction {
     /// The name of the definition, without instance qualifiers.
     pub name: Rc<str>,
-    /// The parameters of its instances and of the definition. Parameters whose argument is an
+    /// The parameters taken by its instances and the definition. Parameters whose argument is an
     /// operator, a variable or a primed expression are omitted. A name that clashes with one in the
     /// root module is suffixed with an underscore.
     pub parameters: Vec<Rc<str>>,
@@ -143,7 +143,7 @@ impl<'t> Compiler<'t> {
         action
     }
 
-    /// Returns the parameters of the instances around the owner, and those of the owner.
+    /// Returns the enclosing instances' parameters and the owner's own.
     fn parameters(&self, alternative: &Alternative<'t>) -> Vec<Parameter<'t>> {
         let Some(owner) = &alternative.owner else {
             return Vec::new();

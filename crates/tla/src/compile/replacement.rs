@@ -41,7 +41,7 @@ impl<'t> Compiler<'t> {
         self.scoped_replacement(id, span).is_some() || self.replacement(id, env).is_some()
     }
 
-    /// Returns the body of a formula that the configuration names, or that of its replacement.
+    /// Returns the body of a formula named in the configuration, after any replacement.
     pub(super) fn configured_body(&self, id: DefId, env: Env<'t>) -> Option<(&'t Expr, Env<'t>)> {
         if let Meaning::Definition(id, env) = self.meaning(id, env, self.definition(id).span)
             && let Body::Expr(body) = &self.definition(id).body

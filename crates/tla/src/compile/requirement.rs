@@ -16,7 +16,7 @@ use super::{Compiler, Result};
 /// `\A i \in {1, 2} : WF_vars(Send(i)) /\ WF_vars(Commit(i))` has four requirements.
 #[derive(Clone, Debug)]
 pub struct Requirement {
-    /// The name of the property or of the specification that contains the formula.
+    /// The name of the property or specification containing the formula.
     pub name: Rc<str>,
     /// The location of the formula.
     pub span: Span,

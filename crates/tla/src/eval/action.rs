@@ -327,7 +327,7 @@ impl<'r> Machine<'r> {
         Ok(!self.run(action, &mut |_| Ok(false))?)
     }
 
-    /// Runs an action with this number of variables, of which none has been assigned yet.
+    /// Runs an action with this many variables, all still unassigned.
     fn run_separately(
         &mut self,
         action: &'r Action,
@@ -430,7 +430,7 @@ impl<'r> Machine<'r> {
 
     /// Binds the names to the combination of elements with this number.
     fn bind_at(&mut self, binders: &'r [Binder], sets: &[Elements<'r>], index: usize) -> Eval<()> {
-        // `index` has one digit for each name. The base of a digit is the size of its set.
+        // `index` has one digit for each name. Each digit's base is the size of its set.
         let mut rest = index;
         for (binder, set) in binders.iter().zip(sets) {
             self.bind(&binder.target, set.get(rest % set.len()), binder.set.site)?;

@@ -187,7 +187,7 @@ impl<'r> Machine<'r> {
         Ok(true)
     }
 
-    /// Adds the values of an expression and of its operands.
+    /// Adds the values of an expression and its operands.
     fn add_values(&mut self, expr: &'r Expr, found: &mut CulpritSites) {
         found.visited += 1;
         if found.visited > MAX_VISITED {

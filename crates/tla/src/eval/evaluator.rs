@@ -193,8 +193,7 @@ impl Evaluator {
         found.map(drop)
     }
 
-    /// Calls `visit` with each successor of a state and the name of its action, including
-    /// duplicates.
+    /// Calls `visit` with each successor state and its action name, including duplicates.
     ///
     /// If the next-state relation is a disjunction of named actions, the name is that of the
     /// disjunct. Otherwise it is the name of the relation.
@@ -214,8 +213,7 @@ impl Evaluator {
         })
     }
 
-    /// Calls `visit` with each successor of a state and the name of its action, until `visit`
-    /// returns false.
+    /// Calls `visit` with each successor state and its action name, until `visit` returns false.
     ///
     /// # Errors
     ///
@@ -275,11 +273,11 @@ impl Evaluator {
         Ok(Some(explanation.into_condition(spec, action)))
     }
 
-    /// Evaluates the conditions of an action in a state, in all parts of its disjunctions.
+    /// Evaluates an action's conditions in a state, across all disjuncts.
     ///
-    /// Returns the location of each condition that was evaluated, and whether it was false for any
-    /// values of the bound names. A condition is not evaluated if one before it is false. The
-    /// locations match [`Spec::conjuncts`].
+    /// Returns each evaluated condition's location, and whether it was false under any binding. A
+    /// condition is not evaluated if one before it is false. The locations match
+    /// [`Spec::conjuncts`].
     ///
     /// # Errors
     ///

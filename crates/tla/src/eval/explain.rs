@@ -17,8 +17,8 @@ const MAX_VALUES: usize = 16;
 /// The maximum depth of the subexpressions whose values are recorded.
 const MAX_DEPTH: usize = 6;
 
-/// The labels for a side of an equation that depends on the state, and for a side that only depends
-/// on the arguments of the action. The arguments are the fields of an event.
+/// The labels for an equation's two sides, where one depends on the state and the other only on the
+/// action's arguments. The arguments are the fields of an event.
 const STATE_AND_EVENT: [&str; 2] = ["the spec has", "the event has"];
 
 /// The labels for the sides of other equations.

@@ -114,7 +114,7 @@ pub(crate) struct Machine<'r> {
     /// The number of steps that are left after that.
     pub reserve: u64,
     pub interrupt: Option<&'r Interrupt>,
-    /// The sum of the heights of the code that is being evaluated.
+    /// The total height of the code being evaluated.
     pub depth: u32,
     pub limits: Limits,
     /// The innermost named part of the next-state relation that is running.

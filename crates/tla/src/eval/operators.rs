@@ -362,7 +362,7 @@ impl<'r> Machine<'r> {
         function.range().ok_or_else(|| self.error(site, message()))
     }
 
-    /// Returns the values of a function for the elements of a set.
+    /// Returns a function's value at each element of a set.
     fn values_on(&self, function: &Value, set: &Value, site: Site) -> Eval<Vec<Value>> {
         // Reject a value that is not a function, even if the set is empty.
         self.values_of(function, site)?;

@@ -28,8 +28,8 @@ pub fn bit(variable: usize) -> u64 {
     1 << variable.min(63)
 }
 
-/// Returns the fingerprint of a state from those of its values. It is the fingerprint of a sequence
-/// of these values.
+/// Combines value fingerprints into a state fingerprint. The result is the same as fingerprinting
+/// these values as a sequence.
 pub(crate) fn fingerprint_of_values(values: impl Iterator<Item = u64>) -> u64 {
     let terms = values
         .enumerate()

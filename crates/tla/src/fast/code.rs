@@ -289,7 +289,7 @@ pub enum Op {
         iter: Reg,
         function: Reg,
     },
-    /// Iterates over the items of a sequence, or the values of a function.
+    /// Iterates over a sequence's items or a function's values.
     StartItems {
         iter: Reg,
         kind: Form,
@@ -375,7 +375,7 @@ pub enum Form {
 pub enum Collection {
     /// A set of values in any order.
     Set,
-    /// A subset of the elements of an iterator.
+    /// A subset of an iterator's elements.
     Subset,
     Seq,
     Function,
@@ -406,7 +406,7 @@ pub struct Code {
     pub fields: Vec<Field>,
     pub functions: Vec<StrictFn>,
     pub units: Vec<Unit>,
-    /// The names of the parts of the next-state relation.
+    /// A name for each part of the next-state relation.
     pub names: Vec<Rc<str>>,
 }
 

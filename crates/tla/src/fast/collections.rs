@@ -8,7 +8,7 @@ use crate::value::Symbol;
 /// Up to this many elements, a linear search for a fingerprint is faster than a binary search.
 const MAX_LINEAR_SEARCH: usize = 256;
 
-/// The position of an argument in the domain of a function.
+/// An argument's position in a function's domain.
 pub enum Position {
     At(usize),
     /// The argument is outside the domain.
@@ -68,7 +68,7 @@ impl Heap {
         self.contains(set, element)
     }
 
-    /// Returns whether a value is of the same kind as the elements of a set.
+    /// Returns whether a value has the same kind as a set's elements.
     fn fits(&self, set: Word, value: Word) -> bool {
         // Model values come first in a set, and they can be mixed with all other values.
         let Some(last) = self.items(set).last() else {
@@ -353,7 +353,7 @@ impl Heap {
         (self.item(domain, at) == Some(key)).then_some(at)
     }
 
-    /// Returns the position of an argument of a function.
+    /// Returns an argument's position in a function's domain.
     #[inline(never)]
     pub fn position_of(&self, function: Word, key: Word) -> Option<Position> {
         let found = match function.tag() {

@@ -14,7 +14,7 @@ use crate::value::{Record, Seq, Set, Shape, Symbol, Value, fingerprint};
 /// The number of words before the items of a value.
 const HEADER: usize = 2;
 
-/// The maximum number of elements of a set such as `SUBSET S` that is stored in enumerated form.
+/// The size limit for storing a set such as `SUBSET S` in enumerated form.
 pub const MAX_ENUMERATED: usize = 4_096;
 
 /// The maximum nesting depth of an imported value. Deeper values become foreign.
@@ -26,11 +26,10 @@ const NAME_OVERHEAD: usize = 128;
 /// A string or the name of a model value.
 struct Name {
     symbol: Symbol,
-    /// The fingerprints of the string and of the model value.
+    /// The fingerprints as a string and as a model value.
     string: u64,
     model: u64,
-    /// The type of the model value with this name, which is the first letter of a name such as
-    /// `S_1`.
+    /// The type of the model value with this name: the first letter in a name such as `S_1`.
     model_type: Option<u8>,
     /// The position in the order of all names, or [`UNRANKED`] if the name was added later.
     rank: u32,
@@ -225,13 +224,13 @@ impl Heap {
         self.foreign[value.number()].fingerprint()
     }
 
-    /// Returns the text of a string or of a model value.
+    /// Returns the text of a string or model value.
     #[inline]
     pub fn symbol(&self, value: Word) -> &Symbol {
         &self.names[value.number()].symbol
     }
 
-    /// Compares the names of two strings or of two model values.
+    /// Compares two strings or two model values by name.
     #[inline]
     pub fn compare_names(&self, a: Word, b: Word) -> Ordering {
         let (a, b) = (&self.names[a.number()], &self.names[b.number()]);
@@ -260,7 +259,7 @@ impl Heap {
         fingerprint::at(at as u64 + 1, self.fingerprint(element))
     }
 
-    /// Returns the contribution of an entry to the fingerprint of its function or record.
+    /// Returns an entry's contribution to its function's or record's fingerprint.
     pub fn entry_term(&self, key: Word, value: Word) -> u64 {
         fingerprint::entry(self.fingerprint(key), self.fingerprint(value))
     }

@@ -41,7 +41,7 @@ impl Machine {
         }
     }
 
-    /// Returns the name of the part of the next-state relation that is running.
+    /// Names the part of the next-state relation that is running.
     pub fn name(&self) -> Option<&Rc<str>> {
         let number = self.control.name.checked_sub(1)?;
         Some(&self.code.names[number as usize])
@@ -50,7 +50,7 @@ impl Machine {
     /// Returns the primed variables. Those without a value are [`Word::NONE`].
     #[inline]
     pub fn next_state(&self) -> &[Word] {
-        // The registers of the primed variables follow those of the variables.
+        // Registers for primed variables follow the unprimed ones.
         let count = self.variables as u16;
         self.registers.block(count, count)
     }
@@ -427,8 +427,7 @@ fn keep_values(
     Some(true)
 }
 
-/// Returns whether a value has the given form. `count` is the length of a tuple or the shape of a
-/// record.
+/// Returns whether a value has the given form. `count` is a tuple length or a record shape.
 #[inline(never)]
 fn has_form(heap: &Heap, value: Word, form: Form, count: u16) -> Option<bool> {
     let is_function = matches!(value.tag(), tag::SEQ | tag::RECORD | tag::FUNCTION);

@@ -11,7 +11,7 @@ struct Memo {
     known: Map<u64, (Word, Word)>,
 }
 
-/// The memoised values of all recursive functions of one evaluation.
+/// The memoised values for all recursive functions in one evaluation.
 #[derive(Default)]
 pub struct Memos(Vec<Memo>);
 

@@ -53,7 +53,7 @@ pub use word::Word;
 /// are left to the complete evaluator.
 const MAX_STEPS: u64 = 1_000_000;
 
-/// The maximum number of successors of one state that the fast evaluator keeps.
+/// The maximum number of successors that the fast evaluator keeps per state.
 const MAX_SUCCESSORS: usize = 100_000;
 
 /// A state in a [`FastEvaluator`]'s memory.

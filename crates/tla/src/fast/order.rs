@@ -186,7 +186,7 @@ impl Heap {
         Difference::Decided(Ordering::Equal)
     }
 
-    /// Returns an element of the domain of a function.
+    /// Returns an element of a function's domain.
     pub fn key(&self, function: Word, at: usize) -> Word {
         match function.tag() {
             tag::RECORD => self.field_names(self.head(function).0 as u32)[at],

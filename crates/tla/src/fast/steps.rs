@@ -40,7 +40,7 @@ impl FastEvaluator {
         machine.start(before, entry.window);
         machine.steps = MAX_STEPS;
 
-        // The registers of the primed variables follow those of the variables.
+        // Registers for primed variables follow the unprimed ones.
         let first = machine.variables as Reg;
         machine.registers.set_block(
             first,

@@ -26,7 +26,7 @@ pub mod tag {
 /// The maximum nesting depth of a value in a heap.
 const MAX_DEPTH: u64 = 63;
 
-/// The maximum number of items of a value in a heap.
+/// The maximum number of items in a heap value.
 const MAX_LENGTH: usize = (1 << 22) - 1;
 
 impl Word {
@@ -148,7 +148,7 @@ impl Word {
         }
     }
 
-    /// Returns the number of items of a value in the heap.
+    /// Returns the number of items in a heap value.
     #[inline]
     pub(super) fn len(self) -> usize {
         (self.0 >> 10) as usize & MAX_LENGTH

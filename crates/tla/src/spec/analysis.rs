@@ -369,7 +369,7 @@ impl<'s> ParameterFinder<'s> {
         }
     }
 
-    /// Passes the sets of the arguments on to the parameters of an action, and visits its body.
+    /// Propagates the argument sets to an action's parameters, and visits its body.
     fn visit_call(&mut self, id: DefId, args: &[Arg]) {
         let spec = self.spec;
         let id = spec.in_place_of(id);

@@ -274,7 +274,7 @@ impl Spec {
         Some(value.clone())
     }
 
-    /// Returns the value of a constant or a constant definition of the root module.
+    /// Returns the value of a constant or constant definition in the root module.
     fn declared_constant(&self, name: &str) -> Option<Value> {
         let (def, path) = match self.tree.entity(name)? {
             Entity::Decl(id) => match self.settings.constants.get(id)? {

@@ -278,7 +278,7 @@ impl Spec {
         &self.action_constraints
     }
 
-    /// Returns the assumptions of the root module and of the modules that it extends, in order.
+    /// Returns the assumptions in the root module and the modules it extends, in order.
     pub fn assumptions(&self) -> &[(Rc<str>, ExprId)] {
         &self.assumptions
     }

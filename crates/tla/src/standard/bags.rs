@@ -89,7 +89,7 @@ fn bag(entries: Vec<(Value, i64)>) -> Value {
     Value::function(Set::from_sorted(elements), counts)
 }
 
-/// Returns the number of copies of an element in a bag.
+/// Returns an element's multiplicity in a bag.
 fn count(bag: &Value, element: &Value) -> Result<i64, String> {
     match bag.apply(element) {
         None if bag.is_function() => Ok(0),

@@ -251,14 +251,14 @@ pub(super) static FUNCTIONS: &[Native] = &[
     ),
 ];
 
-/// Returns the values of a function in the order of its domain.
+/// Returns a function's values in domain order.
 fn values(function: &Value) -> Result<&[Value], String> {
     function
         .range()
         .ok_or_else(|| format!("expected a function, found {}", describe(function)))
 }
 
-/// Returns the set of the values of a function.
+/// Returns a function's range.
 pub(super) fn range(args: &[Value]) -> Result<Value, String> {
     let set = Set::new(values(&args[0])?.to_vec());
     set.check_uniform().map_err(|error| error.to_string())?;

@@ -188,7 +188,7 @@ fn limits_are_reached_at_the_same_point() {
     );
 }
 
-/// The number of successors of a single state is also bounded.
+/// The number of successors per state is also bounded.
 #[test]
 fn one_state_cannot_go_far_beyond_the_bound() {
     let body =

@@ -111,7 +111,7 @@ impl<'a> Inference<'a> {
         }
     }
 
-    /// Binds a name of an action, but ignores the bounds of an interval.
+    /// Binds a name in an action, ignoring interval bounds.
     ///
     /// Specs guess the arguments of actions from one wide range, as in `\E term, index \in 0..n`.
     /// This does not mean that terms and indices are related.
@@ -296,7 +296,7 @@ impl<'a> Inference<'a> {
         }
     }
 
-    /// Returns the result of the common operators of standard modules.
+    /// Returns the result for common standard-module operators.
     fn standard(&mut self, name: &str, operands: &[Expr]) -> Option<Type> {
         Some(match (name, operands) {
             ("SubSeq", [sequence, bounds @ ..]) => {
@@ -353,7 +353,7 @@ impl<'a> Inference<'a> {
         self.types.use_part(function, part)
     }
 
-    /// Returns the types of the bound element and of the body.
+    /// Returns the types of the bound element and the body.
     fn bind(&mut self, bind: &Bind) -> (Type, Type) {
         (self.binders(&bind.binders), self.expr(&bind.body))
     }
@@ -431,7 +431,7 @@ impl<'a> Inference<'a> {
         *slots.entry(slot).or_insert_with(|| self.types.fresh())
     }
 
-    /// Returns the type of an argument or of a `LET` definition.
+    /// Returns the type of an argument or `LET` definition.
     fn lazy(&mut self, lazy: LazyId) -> Type {
         if let Some(known) = self.frames[self.current].lazies.get(&lazy.0) {
             return *known;

@@ -23,7 +23,7 @@ pub struct Type(u32);
 /// A part of a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Part {
-    /// An element of a set or sequence, or a value of a function.
+    /// A set element, sequence item or function value.
     Item,
     /// A function argument, or a sequence index or length.
     Key,
@@ -31,7 +31,7 @@ pub enum Part {
     Component(usize),
 }
 
-/// The types of the variables and record fields of a spec.
+/// The types of a spec's variables and record fields.
 #[derive(Clone, Debug, Default)]
 pub struct Types {
     entries: Vec<Entry>,

@@ -9,8 +9,7 @@ use super::Value;
 /// of recursion.
 pub(super) const MAX_RECURSION: u32 = 200;
 
-/// The data that a block stores in addition to its items: the domain of a function or the shape of
-/// a record.
+/// The data a block stores besides its items: a function's domain or a record's shape.
 pub(super) trait Head: Clone {
     /// Moves the values that the head owns to `out`. Called when a deeply nested value is dropped.
     fn release(&mut self, out: &mut Vec<Value>);

@@ -3,7 +3,7 @@
 //! Different values have different bytes, and no value's bytes are a prefix of another's. Each
 //! value starts with a tag:
 //!
-//! | tag | value | content |
+//! | Tag | Value | Content |
 //! | --- | --- | --- |
 //! | 0, 1 | `FALSE`, `TRUE` | |
 //! | 2 | integer | the number in zigzag encoding, written like a count |
@@ -14,9 +14,9 @@
 //! | 8 | function | count, domain in ascending order, values in the same order |
 //! | 16 to 27 | lazy set that cannot be enumerated | count, names, count, children |
 //!
-//! Counts use the shortest LEB128 encoding. The order of elements is that of `Ord` for [`Value`]. A
-//! lazy set that can be enumerated is written like an explicit set. `lazy/kind.rs` lists the tags
-//! of the others.
+//! Counts use the shortest LEB128 encoding. Elements are sorted by [`Value`]'s `Ord`
+//! implementation. A lazy set that can be enumerated is written like an explicit set.
+//! `lazy/kind.rs` lists the tags of the others.
 
 use std::rc::Rc;
 

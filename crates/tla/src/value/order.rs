@@ -288,8 +288,7 @@ fn first_differing_pair<'a>((a_keys, a): Parts<'a>, (b_keys, b): Parts<'a>) -> D
 }
 
 impl Value {
-    /// Returns the domain and the values of a function, or nothing and the elements of a set or
-    /// sequence.
+    /// Returns a function's domain and values, or just the elements for a set or sequence.
     pub(super) fn parts(&self) -> (&[Value], &[Value]) {
         match self {
             Value::Set(set) => (&[], set.as_slice()),
@@ -378,8 +377,8 @@ fn differing_models(a: &Value, b: &Value) -> Result<bool, Incomparable> {
     }
 }
 
-/// Returns the type of a model value, which is the first letter of a name such as `S_1`. Other
-/// model values have no type.
+/// Returns a model value's type: the first letter in a name such as `S_1`. Other model values have
+/// no type.
 fn type_of(model: &Symbol) -> Option<u8> {
     match model.as_str().as_bytes() {
         [letter, b'_', _, ..] => Some(*letter),

@@ -106,7 +106,7 @@ impl Permutation {
         enum Task<'v> {
             /// Pushes the image of the value.
             Permute(&'v Value),
-            /// Replaces the images of the value's parts by the image of the value.
+            /// Replaces the parts' images with the image of the whole value.
             Build(&'v Value),
         }
 

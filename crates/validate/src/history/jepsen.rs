@@ -32,7 +32,7 @@ struct Invocation {
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Caller {
     Process(Value),
-    /// The owner of all calls of this operation that name no process.
+    /// The owner of any call to this operation that names no process.
     Unnamed(Text),
 }
 

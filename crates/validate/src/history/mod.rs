@@ -221,7 +221,7 @@ fn count(calls: &[Call], report: &mut LogReport) -> Result<(), InputError> {
         return Err(InputError::new(&report.log, message, help));
     }
     if outcomes.succeeded == 0 && calls.iter().all(|call| call.items.is_empty()) {
-        let message = "no call of the history succeeded, so nothing was checked";
+        let message = "no call in the history succeeded, so nothing was checked";
         let help = "check that the clients can reach the system, and that they record results";
         return Err(InputError::new(&report.log, message, help));
     }

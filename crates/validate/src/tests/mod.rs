@@ -339,7 +339,7 @@ mod several_nodes {
     fn check(first: &str, second: &str, order: Order) -> LogReport {
         let mut validator = validator(TOKEN, "CONSTANT Node = {n1, n2} INIT Init NEXT Next");
 
-        // The names of the files are the names of the nodes.
+        // The files are named after the nodes.
         let logs = vec![
             log("logs/n2.log", second.as_bytes()),
             log("logs/n1.log", first.as_bytes()),

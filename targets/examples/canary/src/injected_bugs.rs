@@ -14,7 +14,7 @@ use std::time::SystemTime;
 
 use modelfuzz::TargetError;
 
-/// The names of the bugs and their descriptions.
+/// Bug names and descriptions.
 pub const NAMES: &[(&str, &str)] = &[
     (
         "forbidden",

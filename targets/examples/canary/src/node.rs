@@ -57,7 +57,7 @@ impl Registers {
     }
 }
 
-/// A register that counts its timeouts modulo 8. A message copies the register of the sender to the
+/// A register that counts its timeouts modulo 8. A message copies the sender's register to the
 /// receiver, and a crash resets the register to 0.
 #[derive(Debug)]
 pub struct Register(Rc<RefCell<Registers>>);

@@ -41,7 +41,7 @@ impl MicroRaft {
                 read,
             }
         } else {
-            // The term of the reply tells the sender that it is no longer the leader.
+            // The reply's term tells the sender that it is no longer the leader.
             Body::AppendResponse {
                 success: false,
                 index: prev,
@@ -138,7 +138,7 @@ impl MicroRaft {
 
     /// Updates the commit index from the leader's. Both logs match up to `end`.
     fn learn_commit(&mut self, commit: u64, end: u64) {
-        // The entries after `end` may differ from those of the leader.
+        // The entries after `end` may differ from the leader's.
         let known = if self.has(Bug::CommitPastLog) {
             commit
         } else {

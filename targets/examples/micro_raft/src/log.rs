@@ -7,7 +7,7 @@ use modelfuzz::{NodeId, Value};
 pub struct Entry {
     /// The term in which a leader created the entry.
     pub term: u64,
-    /// The number of the client's request, or 0 for the first entry of a new leader.
+    /// The client's request number, or 0 for a new leader's first entry.
     pub request: u64,
     /// The new members if the entry changes them, otherwise empty.
     pub members: Nodes,
@@ -118,7 +118,7 @@ impl Log {
         Some((index, self.entries[place].members))
     }
 
-    /// Replaces the entries up to the last entry of a snapshot by the snapshot.
+    /// Replaces the entries that a snapshot covers with the snapshot.
     pub fn compact(&mut self, snapshot: Snapshot) {
         self.entries.drain(..self.count_up_to(snapshot.last));
         self.snapshot = snapshot;

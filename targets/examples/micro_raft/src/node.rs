@@ -1,4 +1,4 @@
-//! The state of a node and the dispatch of messages. The other modules contain the parts of the
+//! Node state and message dispatch. The other modules contain the parts of the
 //! protocol.
 
 use std::collections::VecDeque;

@@ -1,4 +1,4 @@
-//! The contents of the disks: logs of the transaction manager and of the resource managers.
+//! Disk contents: the transaction manager's and resource managers' logs.
 
 use modelfuzz::Durable;
 
@@ -31,7 +31,7 @@ pub struct Ledger {
     pub aborted: Vec<u64>,
 }
 
-/// The state of the transaction manager.
+/// The transaction manager's state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Decisions {
     /// The committed transactions that the manager still needs.
@@ -43,7 +43,7 @@ pub struct Decisions {
 /// The contents of a disk. Each node uses one of the two fields.
 #[derive(Clone, Debug, Default)]
 pub struct Contents {
-    /// The state of the transaction manager.
+    /// The transaction manager's state.
     pub decisions: Decisions,
     /// A resource manager's state.
     pub ledger: Ledger,

@@ -1,4 +1,4 @@
-//! The mistakes that the spec allows with the option [`symptoms-only`](symptoms_only).
+//! The mistakes that the spec allows with the [`symptoms-only`](symptoms_only) option.
 
 /// The root module with mistakes.
 pub(crate) const MODULE: (&str, &str) = (

@@ -1,6 +1,6 @@
 //! Translates events into observations for the oracles. Each node has a log of its committed
-//! transactions. The in-doubt transaction of a resource manager is the next entry of its log. If
-//! the transaction is aborted, the entry is removed.
+//! transactions. A resource manager's in-doubt transaction is its next log entry. If the
+//! transaction is aborted, the entry is removed.
 
 use modelfuzz::observation::{Entry, Observation};
 use modelfuzz::{Event, Fields, NodeId, Value};

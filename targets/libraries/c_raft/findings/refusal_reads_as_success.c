@@ -1,12 +1,12 @@
-/* Shows that a leader of C-Raft 0.15.0 counts a refusal as a success and loses a confirmed write.
+/* Shows that a C-Raft 0.15.0 leader counts a refusal as a success and loses an acknowledged write.
  *
  *     cc refusal_reads_as_success.c -lraft -o refusal
  *     ./refusal            delays a request that starts at entry 1
  *     ./refusal control    delays a request that starts at a later entry
  *
  * The servers run in the library's own test fixture. This program only drops messages and delays
- * one request. The exit code is 1 if a confirmed write is lost, 0 if no confirmed write is lost,
- * and 2 if the scenario went wrong. */
+ * one request. The exit code is 1 if an acknowledged write is lost, 0 if none is, and 2 if the
+ * scenario went wrong. */
 #include <raft.h>
 #include <raft/fixture.h>
 #include <stdlib.h>
@@ -203,7 +203,7 @@ int main(int argc, char **argv) {
     for (unsigned i = 0; i < SERVERS; i++)
         printf("n%u applied:%s\n", i + 1, applied[i]);
     bool is_lost = second.is_confirmed && strstr(applied[N3], "second") == NULL;
-    puts(is_lost ? "BUG: a confirmed write is lost" : "no confirmed write is lost");
+    puts(is_lost ? "BUG: an acknowledged write is lost" : "no acknowledged write is lost");
 
     raft_fixture_close(&fixture);
     return is_lost ? 1 : 0;

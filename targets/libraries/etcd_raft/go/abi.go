@@ -16,8 +16,8 @@ import (
 	"go.etcd.io/raft/v3"
 )
 
-// zeros replaces the random numbers of the library, which uses them only for election timeouts. It
-// always returns the minimum.
+// zeros replaces the library's random numbers, which it uses only for election timeouts. It always
+// returns the minimum.
 type zeros struct{}
 
 func (zeros) Read(to []byte) (int, error) {
@@ -51,7 +51,7 @@ func mf_schema() *C.char { return schemaText }
 
 //export mf_create
 func mf_create(config *C.mf_config) *C.mf_system {
-	// The handle holds the addresses of both lists of words: see words.root.
+	// The handle holds the addresses of both word lists: see words.root.
 	roots := (*[2]unsafe.Pointer)(C.calloc(2, C.size_t(unsafe.Sizeof(unsafe.Pointer(nil)))))
 	handle := (*C.mf_system)(unsafe.Pointer(roots))
 

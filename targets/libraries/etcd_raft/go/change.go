@@ -113,7 +113,7 @@ func changeOf(entry *entry) *change {
 
 	change, err := decoded(entry)
 	if err != nil {
-		panic("could not decode a change of members: " + err.Error())
+		panic("could not decode a membership change: " + err.Error())
 	}
 	return change
 }

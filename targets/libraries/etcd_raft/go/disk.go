@@ -14,7 +14,7 @@ type disk struct {
 	entries []*entry
 }
 
-// hardState contains the data of a node that is not in its log.
+// hardState holds the node data that is not in the log.
 type hardState struct{ term, vote, commit uint64 }
 
 // base is the snapshot at the beginning of the log.
@@ -22,7 +22,7 @@ type base struct {
 	last, term uint64
 	// written is the state machine: client writes in order.
 	written []uint64
-	// members are the members after the last entry of the snapshot.
+	// members is the membership as of the snapshot's last entry.
 	members members
 }
 
@@ -35,7 +35,7 @@ func (b base) data() []byte {
 	return data
 }
 
-// numbersOf decodes the state machine of a snapshot.
+// numbersOf decodes a snapshot's state machine.
 func numbersOf(data []byte) []uint64 {
 	var numbers []uint64
 	for bytes := range slices.Chunk(data, 8) {
@@ -44,7 +44,7 @@ func numbersOf(data []byte) []uint64 {
 	return numbers
 }
 
-// write stores the data of a Ready.
+// write stores a Ready's data.
 func (d *disk) write(ready raft.Ready) {
 	if !raft.IsEmptySnap(ready.Snapshot) {
 		d.base, d.entries = baseOf(snapshotOf(ready)), nil

@@ -9,8 +9,8 @@ type asked struct {
 	done          bool
 }
 
-// readBook contains the reads of each leader, in order. If heartbeats contain the number of the
-// read, starting at 1, the spec uses this number. Otherwise, it uses the context.
+// readBook holds each leader's reads, in order. If heartbeats contain the number of the read,
+// starting at 1, the spec uses this number. Otherwise, it uses the context.
 type readBook map[leadership][]asked
 
 func (b readBook) add(leader, term uint64, read asked) {
@@ -49,7 +49,7 @@ func (b readBook) answer(leader, term, context uint64) uint64 {
 	return 0
 }
 
-// firstRead is the number of the first call of the operation read.
+// firstRead is the number of the first read call.
 const firstRead = 1001
 
 // retried decides whether a read repeats an earlier read, as in specs/raft/src/parts.rs. It returns

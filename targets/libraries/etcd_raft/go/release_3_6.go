@@ -56,10 +56,10 @@ func entriesOf(all []pb.Entry) []*entry {
 func snapshotOf(ready raft.Ready) *pb.Snapshot  { return &ready.Snapshot }
 func step(node *raft.RawNode, m *message) error { return node.Step(m.Message) }
 
-// entrySize returns the size of an entry for the limit of a message.
+// entrySize returns how much an entry counts towards the message size limit.
 func entrySize(entry *entry) uint64 { return uint64(entry.Size()) }
 
-// newEntry creates an entry of a client, to measure its size.
+// newEntry creates a client entry, to measure its size.
 func newEntry(data []byte) *entry { return &entry{pb.Entry{Term: 1, Index: 1, Data: data}} }
 
 func writtenState(ready raft.Ready) hardState {

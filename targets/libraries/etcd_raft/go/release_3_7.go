@@ -25,10 +25,10 @@ func entriesOf(all []*pb.Entry) []*entry        { return all }
 func snapshotOf(ready raft.Ready) *pb.Snapshot  { return ready.Snapshot }
 func step(node *raft.RawNode, m *message) error { return node.Step(m) }
 
-// entrySize returns the size of an entry for the limit of a message.
+// entrySize returns how much an entry counts towards the message size limit.
 func entrySize(entry *entry) uint64 { return uint64(proto.Size(entry)) }
 
-// newEntry creates an entry of a client, to measure its size.
+// newEntry creates a client entry, to measure its size.
 func newEntry(data []byte) *entry {
 	return &pb.Entry{Term: new(uint64(1)), Index: new(uint64(1)), Data: data}
 }

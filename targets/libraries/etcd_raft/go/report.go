@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// report emits the events of an action, in the order of the steps in the spec.
+// report emits an action's events in the order the spec takes its steps.
 type report struct {
 	out     *words
 	reads   readBook
@@ -67,7 +67,7 @@ func (r *report) rest(explained pb.MessageType) {
 	}
 }
 
-// separateMessages writes the messages of a leader that have separate events.
+// separateMessages writes the leader messages that have their own events.
 func (r *report) separateMessages() {
 	for _, sent := range r.outcome.messages {
 		switch sent.message.GetType() {
@@ -79,7 +79,7 @@ func (r *report) separateMessages() {
 	}
 }
 
-// role writes a new role. It returns the type of the messages that this event contains.
+// role writes a new role. It returns the message type that this event contains.
 func (r *report) role() pb.MessageType {
 	before, after := r.before.role, r.after.role
 	sameTerm := r.after.term == r.before.term
@@ -101,7 +101,7 @@ func (r *report) role() pb.MessageType {
 	return none
 }
 
-// asks writes that a node asks for votes. It returns the type of the requests.
+// asks writes that a node asks for votes. It returns the request type.
 func (r *report) asks(name uint32, requests pb.MessageType) pb.MessageType {
 	chosen := func(kind pb.MessageType) bool { return kind == requests }
 	r.event(name, r.self(), messages(r.outcome.messages, r.reads, chosen))
@@ -115,8 +115,8 @@ func (r *report) sends(kind pb.MessageType) bool {
 	})
 }
 
-// timeout writes that a node started an election, if it did. It returns the type of the messages
-// that this event contains.
+// timeout writes that a node started an election, if it did. It returns the message type that
+// this event contains.
 func (r *report) timeout() pb.MessageType {
 	switch {
 	case r.sends(pb.MsgPreVote):
@@ -130,7 +130,7 @@ func (r *report) timeout() pb.MessageType {
 // none is a message type that nodes never send to each other.
 const none = pb.MsgHup
 
-// arrival writes that a message arrived, together with the reply. It returns the type of the reply.
+// arrival writes that a message arrived, together with the reply. It returns the reply type.
 func (r *report) arrival(m *message) pb.MessageType {
 	if m.GetTerm() < r.before.term && m.GetType() != pb.MsgPreVote {
 		return r.earlier(m)
@@ -247,7 +247,7 @@ func (r *report) values(index uint64) func(*words) {
 	return numbers(append(slices.Clip(disk.base.written), written(later)...))
 }
 
-// written returns the writes of clients in some entries. The first entry of a new leader is not a
+// written returns the writes of clients in some entries. A new leader's first entry is not a
 // write.
 func written(all []*entry) []uint64 {
 	var written []uint64

@@ -2,7 +2,7 @@ package main
 
 import "strings"
 
-// The numbers of the lines in the schema.
+// Line numbers in the schema.
 const (
 	eventTimeout = iota
 	eventHandleVoteRequest

@@ -18,7 +18,7 @@ type system struct {
 	reads         readBook
 	out, returned words
 	failure       string
-	// failureText is the description of the failure in C memory.
+	// failureText is the failure description, in C memory.
 	failureText unsafe.Pointer
 }
 
@@ -206,7 +206,7 @@ func (s *system) synced(n *node) {
 	})
 }
 
-// end writes the remaining events, and the messages and writes of the node.
+// end writes the remaining events, and the node's messages and writes.
 func (s *system) end(report *report, explained pb.MessageType) {
 	report.rest(explained)
 	if report.outcome.wrote {
@@ -227,7 +227,7 @@ func (s *system) end(report *report, explained pb.MessageType) {
 	}
 }
 
-// digest returns a hash of the memory and the disks of all nodes.
+// digest hashes every node's memory and disk.
 func (s *system) digest() uint64 {
 	hash := fnv.New64a()
 	for _, n := range s.nodes {

@@ -15,7 +15,7 @@ const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 /// Whether this build contains the system, which needs Go.
 pub const IS_BUILT: bool = cfg!(go);
 
-/// Whether the library identifies a read by the context of the request. Releases before 3.7 do.
+/// Whether the library identifies a read by its request context. Releases before 3.7 do.
 pub const CONTEXTS_NAME_READS: bool = cfg!(contexts_name_reads);
 
 /// The module that describes how etcd's messages differ from those in Raft.tla.

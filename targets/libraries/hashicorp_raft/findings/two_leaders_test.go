@@ -12,7 +12,7 @@ import (
 
 // A term must have one leader. Two leaders acknowledge different writes for the same log index.
 func TestTwoServersLeadTheSameTerm(t *testing.T) {
-	// With the simulated clock of synctest, the load of the machine does not matter.
+	// With synctest's simulated clock, machine load does not matter.
 	synctest.Test(t, func(t *testing.T) { electWhileAddingServer(t, true) })
 }
 
@@ -155,7 +155,7 @@ func (n *network) handleDuringElection(c call) error {
 	return errTimeout
 }
 
-// controlled is a transport that passes each request to the network of the test.
+// controlled is a transport that passes each request to the test network.
 type controlled struct {
 	*raft.InmemTransport
 	network *network

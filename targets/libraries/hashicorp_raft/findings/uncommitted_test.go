@@ -28,7 +28,7 @@ func TestFollowerAppliesUncommittedEntries(t *testing.T) {
 		time.Sleep(time.Millisecond)
 	}
 
-	// The disk of the next leader is slow when it writes its first entry.
+	// The next leader's disk is slow when it writes its first entry.
 	stalls <- 1500 * time.Millisecond
 	next := waitForLeader(t, others)
 	for next.LastIndex() == last {

@@ -62,8 +62,8 @@ func (n *node) stored(logs []*raft.Log) {
 	}
 }
 
-// storedFromRequest reports that the node stored entries of a request. If its log ended before its
-// snapshot, the snapshot can already contain some of these entries.
+// storedFromRequest reports that the node stored entries from a request. If its log ended before
+// its snapshot, the snapshot can already contain some of these entries.
 func (n *node) storedFromRequest(first, last uint64) {
 	snapshot := n.store.snapshots.index()
 	if first <= snapshot {

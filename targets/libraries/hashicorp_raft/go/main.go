@@ -1,5 +1,5 @@
-// The node program of the target hashicorp_raft: an unchanged github.com/hashicorp/raft, with a
-// transport and stores that modelfuzz controls.
+// The node program for the hashicorp_raft target: an unmodified github.com/hashicorp/raft, with
+// a transport and stores that modelfuzz controls.
 package main
 
 import (

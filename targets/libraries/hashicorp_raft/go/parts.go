@@ -17,8 +17,8 @@ type parts struct {
 	// refusesOlder refuses a snapshot without all entries that the node has applied. raft installs
 	// it, so its state machine goes back.
 	refusesOlder bool
-	// keepsMembers refuses a snapshot if a later entry of the log changes the members. raft keeps
-	// the entry, but uses the members of the snapshot.
+	// keepsMembers refuses a snapshot if a later log entry changes the membership. raft keeps the
+	// entry, but uses the snapshot's members.
 	keepsMembers bool
 	// dropsTransfers drops a request to start an election if the node is already a candidate. raft
 	// accepts the request, and can then start an election without a majority.

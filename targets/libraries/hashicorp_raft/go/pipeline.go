@@ -19,7 +19,7 @@ type pipeline struct {
 // maxPipelined is the number of requests without a response, as in raft's own transport.
 const maxPipelined = 2
 
-// pipelined is a request of a pipeline.
+// pipelined is a request in a pipeline.
 type pipelined struct {
 	start    time.Time
 	request  *raft.AppendEntriesRequest

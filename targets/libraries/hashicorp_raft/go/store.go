@@ -14,7 +14,7 @@ type store struct {
 	*raft.InmemStore
 	snapshots snapshots
 	node      *node
-	// loading indicates whether the store still gets the contents of the disk.
+	// loading indicates whether the store is still being filled from disk.
 	loading bool
 	// held has the term of a vote if it is written together with the candidate.
 	held []byte
@@ -146,7 +146,7 @@ func (s *store) DeleteRange(first, last uint64) error {
 	// The entries are reported as applied before they are reported as compacted.
 	for index := first; index <= last; index++ {
 		log := new(raft.Log)
-		// There can be gaps before a snapshot of the leader.
+		// There can be gaps before a snapshot from the leader.
 		if s.GetLog(index, log) == nil {
 			s.compacted = append(s.compacted, log)
 		}

@@ -28,7 +28,7 @@ type transport struct {
 	elections chan struct{}
 }
 
-// answer is a response, or an error of the other node.
+// answer is a response or an error from the other node.
 type answer struct {
 	response any
 	failure  string

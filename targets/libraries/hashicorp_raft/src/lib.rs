@@ -64,7 +64,7 @@ const PARTS: [(&str, &str, &str); 4] = [
 /// are members.
 const STORED: &str = "  CommittedIsStored\n";
 
-/// The module with the steps of the library.
+/// The module that defines the library's steps.
 const STEPS: (&str, &str) = ("HashicorpRaft.tla", include_str!("../HashicorpRaft.tla"));
 
 /// Returns the `hashicorp_raft` target.

@@ -41,7 +41,7 @@ fn a_snapshot_equals_its_prefix() {
     }
 }
 
-/// Checks that the recorded schedule of a bug fails, unless the bug is ignored.
+/// Checks that a bug's recorded schedule fails, unless the bug is ignored.
 ///
 /// `others` are the bugs that both runs ignore. FINDINGS.md describes the bugs.
 #[track_caller]

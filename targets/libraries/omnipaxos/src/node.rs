@@ -1,4 +1,4 @@
-//! A node that runs a server of the omnipaxos crate.
+//! A node that runs an omnipaxos server.
 
 use modelfuzz::{AdapterError, Boot, Context, Event, Links, Node, NodeId, Request, Value as Term};
 use modelfuzz::{TargetOption, assert_always};
@@ -26,7 +26,7 @@ pub const TAKE_OVER: &str = "take-over";
 /// The number of messages for which each server reserves memory.
 const BUFFER: usize = 16;
 
-/// The settings of a cluster.
+/// Cluster settings.
 #[derive(Clone, Copy, Debug)]
 pub struct Settings {
     pub resend_ticks: u64,

@@ -1,6 +1,6 @@
-//! The storage of a server and the contents of the simulated disk. The crate assumes that every
-//! write is durable when the call returns. The node therefore writes to its disk and syncs it
-//! before it sends messages.
+//! Server storage and the simulated disk's contents. The crate assumes that every write is
+//! durable when the call returns. The node therefore writes to its disk and syncs it before it
+//! sends messages.
 
 use std::cell::{Ref, RefCell};
 use std::rc::Rc;

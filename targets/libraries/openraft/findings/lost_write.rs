@@ -37,7 +37,7 @@ type RpcResult<T> = Result<T, RPCError<u64, (), RaftError<u64>>>;
 
 /// The answer arrives after n1 has stepped down, but within the timeout of 50 ms.
 #[tokio::test(start_paused = true)]
-#[should_panic(expected = "a confirmed write is lost")]
+#[should_panic(expected = "an acknowledged write is lost")]
 async fn a_slow_answer_to_a_heartbeat_loses_a_write() {
     change_leader_during_heartbeat(40).await;
 }
@@ -85,7 +85,7 @@ async fn change_leader_during_heartbeat(answer_millis: u64) {
     let applied = cluster.state().stores[&leader].data().applied.clone();
     assert!(
         applied.contains(&"confirmed 3"),
-        "a confirmed write is lost: the leader n{leader} applied {applied:?}"
+        "an acknowledged write is lost: the leader n{leader} applied {applied:?}"
     );
     assert_eq!(applied, ["confirmed 3", "confirmed 4", "last"]);
 }
@@ -104,7 +104,7 @@ struct ClusterState {
     stores: BTreeMap<u64, Store>,
     /// Two servers reach each other if a group contains both.
     groups: &'static [&'static [u64]],
-    /// The delay of the next answer, by the sender and the receiver of the request.
+    /// The next reply's delay, keyed by the request's sender and receiver.
     answer_millis: BTreeMap<(u64, u64), u64>,
 }
 
@@ -252,7 +252,7 @@ impl RaftNetwork<Types> for Connection {
     }
 }
 
-/// The log and the state machine of a server, in memory.
+/// A server's in-memory log and state machine.
 #[derive(Clone, Default)]
 struct Store(Arc<Mutex<StoreData>>);
 

@@ -23,7 +23,7 @@ pub enum Content {
     Response(Asked, Answer),
 }
 
-/// The data of a request that its sender needs when the response arrives.
+/// The request data that the sender needs when the response arrives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Asked {
     /// The term of the request.

@@ -102,7 +102,7 @@ impl RaftNetworkFactory<Types> for Calls {
     }
 }
 
-/// The connection of a server to one other server.
+/// A server's connection to one peer.
 #[derive(Debug)]
 pub struct Connection {
     to: u64,

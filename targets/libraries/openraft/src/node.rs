@@ -1,4 +1,4 @@
-//! A node that runs a server of the openraft crate.
+//! A node that runs an openraft server.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -19,7 +19,7 @@ use crate::server::{ELECTION_TIMEOUT, HEARTBEAT_TIMEOUT, Parts, Process};
 use crate::storage::{Contents, Storage, Write};
 use crate::types::{Types, Write as ClientWrite};
 
-/// The settings of a cluster.
+/// Cluster settings.
 #[derive(Debug)]
 pub struct Settings {
     pub bug: Option<Bug>,

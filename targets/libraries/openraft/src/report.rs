@@ -10,7 +10,7 @@ use crate::types::{Entry, Vote, record};
 
 /// What triggered a node's action.
 pub enum Cause {
-    /// The node restarts after a crash, with these contents of its disk.
+    /// The node restarts after a crash, with these disk contents.
     Restart(Contents),
     /// The timer fires, or a tick passes.
     Time,
@@ -64,7 +64,7 @@ pub struct Outcome {
     pub next: u64,
 }
 
-/// An action of a node, from which the events are derived.
+/// A node action, from which the events are derived.
 pub struct Report<'a> {
     pub id: NodeId,
     /// The number of nodes in the cluster.
@@ -78,7 +78,7 @@ pub struct Report<'a> {
 }
 
 impl Report<'_> {
-    /// Returns the events that are visible immediately, in the order of the steps in the spec.
+    /// Returns the events that are visible immediately, in the spec's step order.
     pub fn before_sync(&self, cause: &Cause) -> Vec<Event> {
         let mut events = Vec::new();
         events.extend(self.cause(cause));
@@ -145,7 +145,7 @@ impl Report<'_> {
         )
     }
 
-    /// Returns the event for the cause of the action, or `None` if the spec has no step for it.
+    /// Returns the event for the action's cause, or `None` if the spec has no step for it.
     fn cause(&self, cause: &Cause) -> Option<Event> {
         match cause {
             Cause::Restart(contents) => Some(self.restarted(contents)),
@@ -174,7 +174,7 @@ impl Report<'_> {
             .with("log", message::entries(contents.log.iter().copied()))
     }
 
-    /// Returns the event of a new election. Only a higher term shows that an election has started.
+    /// Returns the event for a new election. Only a higher term shows that an election has started.
     fn timeout(&self) -> Option<Event> {
         if self.now.term() <= self.before.term() {
             return None;

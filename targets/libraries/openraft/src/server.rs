@@ -1,4 +1,4 @@
-//! A server of the openraft crate with its runtime, storage and network.
+//! An openraft server with its runtime, storage and network.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,7 +27,7 @@ pub const ELECTION_TIMEOUT: Duration = Duration::from_millis(ELECTION + 2);
 
 /// The interfaces that a server uses.
 pub struct Parts {
-    /// The storage of the log and the vote.
+    /// Log and vote storage.
     pub storage: Storage,
     pub calls: Calls,
     pub state_machine: StateMachine,

@@ -22,7 +22,7 @@ use crate::types::{Entry, StorageError, Types, Vote, Write as Value, record};
 pub struct Record {
     /// The term in which the entry was proposed.
     pub term: u64,
-    /// The client's value, or 0 for the first entry of a new leader.
+    /// The client's value, or 0 for a new leader's first entry.
     pub value: u64,
 }
 
@@ -61,8 +61,8 @@ impl Contents {
         self.log[index as usize - 1].term
     }
 
-    /// Returns the crate's id of an entry. The disk stores only the term, so the leader is always
-    /// 0.
+    /// Returns the crate's id for an entry. The disk stores only the term, so the leader is
+    /// always 0.
     fn id(&self, index: u64) -> LogId<u64> {
         LogId::new(CommittedLeaderId::new(self.term(index), 0), index)
     }
@@ -98,7 +98,7 @@ pub struct Storage {
 }
 
 impl Storage {
-    /// Creates storage from the disk of a server in a cluster of `nodes` nodes.
+    /// Creates storage from a server's disk, for a cluster of `nodes` nodes.
     pub fn load(contents: Contents, nodes: u8) -> Storage {
         Storage {
             shared: Arc::new(Mutex::new(Shared {
@@ -129,7 +129,7 @@ impl Storage {
         shared.writes.push(write);
     }
 
-    /// Converts an entry of the disk to the crate's type.
+    /// Converts an on-disk entry to the crate's type.
     fn entry(&self, contents: &Contents, index: u64) -> Entry {
         let payload = if index == 0 {
             EntryPayload::Membership(membership(self.nodes))

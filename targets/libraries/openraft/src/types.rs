@@ -9,7 +9,7 @@ use crate::storage::Record;
 pub struct Write(pub u64);
 
 openraft::declare_raft_types!(
-    /// The parameters of the crate.
+    /// The crate's parameters.
     pub Types:
         D = Write,
         R = (),

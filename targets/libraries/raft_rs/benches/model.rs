@@ -1,10 +1,10 @@
-//! Measures steps per second of a Raft spec that is as large as etcd's, with events of raft-rs:
-//! `cargo bench -p raft_rs_target --bench model`.
+//! Measures steps per second for a Raft spec as large as etcd's, using raft-rs events: `cargo
+//! bench -p raft_rs_target --bench model`.
 //!
 //! The benchmark records the events of random schedules and checks them again: `steps` without
-//! invariants, and `invariants` with the invariants and the view. Afterwards, the
-//! benchmark runs the search of the fuzzer for a minute and prints the memory. An argument
-//! selects benchmarks by name.
+//! invariants, and `invariants` with the invariants and the view. The benchmark then runs
+//! the fuzzer's search for a minute and prints its memory usage. An argument selects
+//! benchmarks by name.
 
 #![expect(
     clippy::disallowed_methods,
@@ -66,7 +66,7 @@ fn record(traces: u64) -> Vec<Vec<Event>> {
     recorded
 }
 
-/// Removes invariants and the view from the configuration of a spec.
+/// Removes invariants and the view from a spec configuration.
 fn without_invariants(mut spec: SpecFiles) -> SpecFiles {
     let config = spec.files.iter_mut().find(|(name, _)| *name == spec.config);
     let (_, text) = config.expect("the spec has a configuration");

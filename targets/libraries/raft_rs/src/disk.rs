@@ -5,7 +5,7 @@ use raft::eraftpb::{Entry, EntryType, Snapshot};
 
 use crate::change::{Change, Members};
 
-/// The value of the first entry of a new leader. Client values are greater.
+/// The value in a new leader's first entry. Client values are greater.
 pub const NO_OP: u64 = 0;
 
 /// A log entry on disk.
@@ -23,20 +23,20 @@ impl Record {
     /// Converts an entry from the crate's type.
     pub fn of(entry: &Entry) -> Record {
         let is_change = entry.entry_type != EntryType::EntryNormal;
-        // The crate uses the data of a change itself, so the adapter's bytes are in the context.
+        // The crate itself uses a change's data, so the adapter's bytes go in the context.
         let bytes = if is_change {
             &entry.context
         } else {
             &entry.data
         };
 
-        // The entries that a leader appends by itself have no bytes.
+        // Entries that a leader appends on its own are empty.
         let value = match bytes.first_chunk() {
             Some(value) => u64::from_le_bytes(*value),
             None => NO_OP,
         };
 
-        // The change follows the eight bytes of the value.
+        // The change follows the eight-byte value.
         let change = is_change.then(|| Change::of_context(bytes.get(8..)));
         Record {
             term: entry.term,

@@ -13,7 +13,7 @@ modelfuzz::injected_bugs! {
     AckBeforeSync("ack_before_sync", "replies are sent before their promises are durable"),
     SkipPreVote("skip_pre_vote", "with pre-vote=on, nodes start elections without pre-votes"),
     HastyTransfer("hasty_transfer",
-        "with transfer=on, leaders transfer the leadership to nodes that lack entries"),
+        "with transfer=on, leaders transfer leadership to nodes that lack entries"),
     LossySnapshot("lossy_snapshot", "with snapshots=on, snapshots lack the last write"),
     RemovedLeaderStays("removed_leader_stays",
         "with membership=on, a leader that is no longer a member stays the leader (see \
@@ -58,7 +58,7 @@ pub fn forge_vote<S: Storage>(node: &mut RawNode<S>) {
 
     let voted = node.raft.prs().votes();
     let voters = node.raft.prs().conf().voters().ids();
-    // The order of the set is not defined, so the smallest number is used.
+    // The set is unordered, so the smallest number is used.
     let silent = voters.iter().filter(|id| !voted.contains_key(id)).min();
     let Some(silent) = silent else { return };
 

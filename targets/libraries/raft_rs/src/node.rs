@@ -47,7 +47,7 @@ pub(crate) struct Running {
     pub soft_state: SoftState,
     /// The committed entries that are not yet applied.
     pub committed: VecDeque<Entry>,
-    /// The receivers of the snapshots whose failure the crate does not know yet.
+    /// The receivers of failed snapshots that have not yet been reported to the crate.
     pub failed_snapshots: Vec<u64>,
     pub clients: Clients,
     pub timers: Timers,
@@ -173,7 +173,7 @@ impl Running {
         self.raft.raft.state == StateRole::Leader
     }
 
-    /// Passes the reports of the transport and of the storage to the crate.
+    /// Passes transport and storage reports to the crate.
     fn finish_background_work(&mut self, cx: &mut Context<'_, RaftNode>) {
         for peer in std::mem::take(&mut self.failed_snapshots) {
             self.handle(Input::SnapshotFailed(peer), cx);

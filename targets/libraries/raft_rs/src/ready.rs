@@ -267,7 +267,7 @@ impl Running {
     }
 }
 
-/// Writes the data of a `Ready` to disk. The crate can read the data immediately.
+/// Writes a `Ready`'s data to disk. The crate can read the data immediately.
 fn write(raft: &mut RawNode<Log>, ready: &mut Ready, disk: &mut Disk<Contents>, bug: Option<Bug>) {
     if !ready.snapshot().is_empty() {
         let base = Base::of(ready.snapshot());

@@ -39,7 +39,7 @@ pub enum Cause {
     Other,
 }
 
-/// The relevant fields of a message that arrives.
+/// The relevant fields of an incoming message.
 pub struct Arrival {
     pub kind: MessageType,
     pub from: u64,
@@ -117,7 +117,7 @@ impl Outcome {
     }
 }
 
-/// An action of a node, from which the events are derived.
+/// A node action, from which the events are derived.
 pub struct Report<'a> {
     pub id: NodeId,
     /// The state after the action.
@@ -133,7 +133,7 @@ pub struct Report<'a> {
 }
 
 impl Report<'_> {
-    /// Reports the events in the order of the steps in the spec.
+    /// Reports the events in the spec's step order.
     pub fn emit(&self, cause: Cause, clients: &mut Clients, mut emit: impl FnMut(Event)) {
         let is_tick = matches!(cause, Cause::Tick);
         let caused = self.cause(cause, &mut emit);
@@ -161,7 +161,7 @@ impl Report<'_> {
     fn reads_done(&self, clients: &mut Clients, emit: &mut impl FnMut(Event)) {
         let mut done = Vec::new();
 
-        // The reads of a follower come from a message, which has its own event.
+        // A follower's reads come from a message, which has its own event.
         if self.before.role == StateRole::Leader && self.raft.term == self.before.term {
             for read in &self.outcome.reads {
                 let number = message::read_number(&read.request_ctx);
@@ -246,7 +246,7 @@ impl Report<'_> {
         None
     }
 
-    /// Reports that the node asks for votes. Returns the type of the requests.
+    /// Reports that the node asks for votes. Returns the request type.
     fn asks_for(
         &self,
         name: &'static str,
@@ -270,7 +270,7 @@ impl Report<'_> {
             .filter(move |(message, _)| message.msg_type == kind)
     }
 
-    /// Reports that a message arrived, together with the reply. Returns the type of the reply.
+    /// Reports that a message arrived, together with the reply. Returns the reply type.
     fn arrival(&self, arrival: Arrival, emit: &mut impl FnMut(Event)) -> Option<MessageType> {
         let arrived = ("m", arrival.described);
         let earlier = arrival.term < self.before.term;
@@ -360,8 +360,8 @@ impl Report<'_> {
         }
     }
 
-    /// Returns the index from which a leader continues to send entries to a node that answered. If
-    /// the leader has already sent entries in this action, this is the index of the first of them.
+    /// Returns the index from which a leader continues to send entries to a node that answered.
+    /// The index of the first entry that the leader has already sent in this action, if any.
     fn next_index(&self, peer: u64) -> u64 {
         let next = match self.raft.prs().get(peer) {
             Some(progress) if self.raft.state == StateRole::Leader => progress.next_idx,
@@ -445,7 +445,7 @@ impl Report<'_> {
         Value::Set(described)
     }
 
-    /// Returns the event of a restart with the log on disk. `first` is the index of the first
+    /// Returns the restart event, with the log on disk. `first` is the index of the first
     /// entry, if it is not 1.
     fn restarted(&self) -> Event {
         let log = message::entries(self.raft.raft_log.all_entries().iter().map(Record::of));

@@ -1,4 +1,4 @@
-//! The target's options, and the resulting configuration of the crate.
+//! The target's options, and the resulting crate configuration.
 
 use modelfuzz::{NodeId, Options, TargetError, TargetOption};
 use raft::Config;
@@ -45,12 +45,12 @@ pub const OPTIONS: [TargetOption; 5] = [
 /// A node's size limits. A write's payload is 8 bytes, and its entry is 14.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// The bytes of the entries in an AppendRequest, and of the committed entries in a `Ready`. A
-    /// single entry may be larger.
+    /// The entry bytes in an AppendRequest, and the committed entry bytes in a `Ready`. A single
+    /// entry may be larger.
     pub batch_bytes: u64,
     /// The maximum number of in-flight AppendRequests per node.
     pub inflight: usize,
-    /// The bytes of data in the uncommitted entries of a leader. A single entry may be larger.
+    /// The data bytes in a leader's uncommitted entries. A single entry may be larger.
     pub uncommitted_bytes: u64,
 }
 
@@ -74,7 +74,7 @@ impl Limits {
     }
 }
 
-/// The settings of a cluster.
+/// Cluster settings.
 #[derive(Clone)]
 pub struct Settings {
     /// The enabled optional parts of Raft.

@@ -26,7 +26,7 @@ pub struct Log {
 }
 
 impl Log {
-    /// Loads the log from the disk of a node in a cluster of `nodes` nodes.
+    /// Loads the log from a node's disk, for a cluster of `nodes` nodes.
     pub fn load(contents: &Contents, nodes: u8) -> Log {
         let hard_state = HardState {
             term: contents.term,

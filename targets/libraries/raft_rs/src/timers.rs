@@ -174,7 +174,7 @@ impl Running {
         }
     }
 
-    /// Starts the timer of a transfer. The leader ignores a repeated request and a removed node.
+    /// Starts the transfer timer. The leader ignores a repeated request and a removed node.
     fn begin_transfer(&mut self, to: u64) {
         let current = self.timers.transfer.as_ref();
         let is_repeated = current.is_some_and(|transfer| transfer.to == to);
@@ -208,7 +208,7 @@ impl Running {
         );
     }
 
-    /// Checks that only a transfer skips the pre-votes and the protection of a leader.
+    /// Checks that only a transfer bypasses pre-votes and leader protection.
     fn watch_vote_requests(&self, cause: &Cause, first_message: usize) {
         let arrived = match cause {
             Cause::Message(arrival) => Some(arrival.kind),

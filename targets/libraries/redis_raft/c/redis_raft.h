@@ -1,4 +1,4 @@
-/* redis_raft.h: clusters of servers of RedisRaft's library. README.md describes the adapter. */
+/* redis_raft.h: server clusters built on RedisRaft's library. README.md describes the adapter. */
 #ifndef REDIS_RAFT_H
 #define REDIS_RAFT_H
 

@@ -12,7 +12,7 @@ from cluster import Cluster, wait_until
 
 
 def votes_of_n3(cluster):
-    """Returns the candidate and the epoch of each vote of n3."""
+    """Returns the candidate and epoch for each vote that n3 cast."""
     lines = [line for node, line in cluster.lines() if node == "n3"]
     return [line.split()[-2:] for line in lines if "+vote-for-leader" in line]
 

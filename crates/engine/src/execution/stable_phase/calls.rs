@@ -337,12 +337,12 @@ impl StablePhase<'_> {
         let (detail, mut reason) = match missing {
             Missing::Success if attempts.is_empty() => (
                 format!("{NOT_ACCEPTED}{name}"),
-                format!("{wait}, but no node accepted a call of {name}\n"),
+                format!("{wait}, but no node accepted a call to {name}\n"),
             ),
             Missing::Success => (
                 format!("{NO_SUCCESS}{name} succeeds"),
                 format!(
-                    "{wait}, but none of {} calls of {name} succeeded\n",
+                    "{wait}, but none of {} calls to {name} succeeded\n",
                     attempts.len()
                 ),
             ),
@@ -359,11 +359,11 @@ impl StablePhase<'_> {
             Some((node, Outcome::Refused(error) | Outcome::Unknown(error))) => {
                 let error = one_line(error);
                 reason += &format!(
-                    "the last call got an error from {node}: {}\n",
+                    "the last call received an error from {node}: {}\n",
                     shorten(&error)
                 );
             }
-            Some((node, _)) => reason += &format!("the last call got no answer from {node}\n"),
+            Some((node, _)) => reason += &format!("the last call received no reply from {node}\n"),
             None => {}
         }
 

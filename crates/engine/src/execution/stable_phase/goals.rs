@@ -39,9 +39,9 @@ pub(super) struct Goals {
     moment: Moment,
     /// The indices of the requirements that no loop has satisfied.
     open: Vec<usize>,
-    /// The position of the model at the start of the wait.
+    /// The model's position when the wait began.
     start: usize,
-    /// The position of the model at the start of the rounds for which `<>[]P` must hold.
+    /// The model's position before the rounds in which `<>[]P` must hold.
     lasting_since: usize,
 }
 

@@ -205,7 +205,7 @@ impl StablePhase<'_> {
     }
 }
 
-/// Returns the series of a round, and the position of the node that has its turn.
+/// Returns a round's series and the position of the node whose turn it is.
 ///
 /// In series `n`, each node takes `n` consecutive turns. With one turn each, two candidates could
 /// keep starting elections in the same term.

@@ -6,7 +6,7 @@ use super::settings::DeliveryFaults;
 use super::*;
 use crate::scheduler::toy::{Relay, pending};
 
-/// Returns the next choices of a round of `n1` and `n2` that began after message 3.
+/// Returns the next choices in a round between `n1` and `n2` that began after message 3.
 fn deliveries(old_messages: OldMessages) -> Vec<String> {
     let links = pending(&[(0, 1, &[2, 3, 5]), (0, 2, &[1, 4]), (1, 0, &[6])]);
     let mut rounds = Rounds::new(3, &Kinds::default());

@@ -189,8 +189,8 @@ fn the_report_has_the_outage_and_the_time() {
     let target = members(Quirk::NeedsAllNodes).tolerates_minority();
     let expected = "\
 failure: liveness: no call of write succeeds
-  after the schedule, n3 was down, and the other nodes ran for 800 ticks, but none of 28 calls of write succeeded
-  the last call got no answer from n2
+  after the schedule, n3 was down, and the other nodes ran for 800 ticks, but none of 28 calls to write succeeded
+  the last call received no reply from n2
   help: if the operation need not succeed, list other operations in `stable_calls`
 ";
     assert_eq!(

@@ -5,7 +5,7 @@ use super::*;
 
 const DESCRIPTION: &str = "# modelfuzz schedule, format 1\n# target toy\n# options --nodes=4\n";
 
-/// The bytes of `heal` and of `call n2 0`.
+/// The encoding of `heal` and `call n2 0`.
 const HEAL: [u8; 8] = [0xb0, 0, 0, 0, 0, 0, 0, 0];
 const WRITE: [u8; 8] = [0xc1, 1, 0, 0, 0, 0, 0, 0];
 
@@ -136,7 +136,7 @@ fn inputs_that_cannot_be_written_stay() {
     let (directory, prefix) = directory();
     drop(execute(&prefix, HEAL));
 
-    // The name of the recorder's file is valid, but the longer name of the artifact is not.
+    // The recorder's file name is valid, but the longer artifact name is not.
     let long = format!("{}/{}", directory.path().display(), "a".repeat(230));
     let recorder = fs::read_dir(directory.path().join(DIRECTORY))
         .unwrap()

@@ -1,6 +1,6 @@
 //! The life cycle of a TCP connection, and what each fault looks like to the peer.
 //!
-//! | event | what the peer sees |
+//! | Event | What the peer sees |
 //! | --- | --- |
 //! | `close`, or a killed process | FIN; RST if the socket had unread data or `SO_LINGER` of zero |
 //! | a power failure | silence; after the restart, RST in reply to its next packet |

@@ -58,7 +58,7 @@ struct Task {
     is_streaming: bool,
 }
 
-/// All clients of one copy of the cluster.
+/// All clients in one copy of the cluster.
 #[derive(Clone, Debug)]
 pub(crate) struct Clients {
     pub plans: Rc<Plans>,

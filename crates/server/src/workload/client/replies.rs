@@ -33,7 +33,7 @@ pub(crate) enum Outcome {
     Unknown(String),
 }
 
-/// The outcomes of all tasks of one plan.
+/// The outcome of every task in a plan.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Record {
     /// The text of the last successful reply.
@@ -178,7 +178,7 @@ impl Clients {
         let is_item = matches!(answer.content, Content::Item(_));
         if !is_item && std::mem::replace(has_outcome, true) {
             return Err(format!(
-                "the call with the id {} already has an outcome",
+                "the call with id {} already has an outcome",
                 answer.id
             ));
         }

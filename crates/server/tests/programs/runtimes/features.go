@@ -1,4 +1,4 @@
-// Uses the features of Go that most servers need, and prints a line for each.
+// Exercises the Go features that most servers need, and prints a line for each.
 package main
 
 import (

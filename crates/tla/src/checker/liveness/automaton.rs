@@ -1,15 +1,15 @@
 //! An automaton that accepts the behaviours that satisfy some formulas.
 //!
 //! A state of the automaton is a set of formulas that the rest of the behaviour must satisfy. Each
-//! step of the behaviour takes a transition: the step satisfies the test of the transition, and the
-//! steps after it satisfy the formulas of the next state. `<>F` is either satisfied now or
-//! postponed. A behaviour is accepted if no formula is postponed forever.
+//! step in the behaviour takes a transition: the step satisfies the transition's test, and later
+//! steps satisfy the next state's formulas. `<>F` is either satisfied now or postponed. A behaviour
+//! is accepted if no formula is postponed forever.
 
 use crate::hash::Map;
 
 use super::normal::{Normal, Test, index_of};
 
-/// The maximum number of states and of transitions from one state.
+/// The limit on states, and on transitions per state.
 const MAX_SIZE: usize = 10_000;
 
 /// A step of the automaton.

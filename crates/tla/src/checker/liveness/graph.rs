@@ -369,7 +369,7 @@ impl<'s> Explorer<'s> {
         let mut visit = |_: &str, mut state: Successor<'_>| {
             self.generated += 1;
 
-            // Constraints read the level of the new state, and actions that of the previous state.
+            // Constraints see the new state's level, whereas actions see the previous state's.
             self.invariants.set_level(self.level + 1);
             let fingerprint = fingerprint(&mut self.invariants, &mut state);
             self.invariants.set_level(self.level);

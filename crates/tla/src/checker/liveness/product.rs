@@ -222,8 +222,7 @@ impl<'g> Product<'g> {
         None
     }
 
-    /// Returns the number of conditions: the recurrences of the case, and the eventualities of the
-    /// automaton.
+    /// Counts the conditions: the case's recurrences plus the automaton's eventualities.
     fn conditions(&self) -> usize {
         self.recurrences.len() + self.automaton.eventualities
     }

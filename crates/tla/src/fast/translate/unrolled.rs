@@ -24,7 +24,7 @@ pub struct Constants {
 }
 
 impl<'a> Translator<'a> {
-    /// Returns the elements of all sets of a quantifier if the loop can be unrolled.
+    /// Returns the elements of every set a quantifier ranges over, if the loop can be unrolled.
     pub fn constants(&mut self, bind: &'a Bind) -> Option<Vec<Constants>> {
         let constants = bind
             .binders

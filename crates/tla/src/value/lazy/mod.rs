@@ -404,7 +404,7 @@ impl Value {
         }
     }
 
-    /// Returns the number of elements of a set, as far as it is known without enumerating the set.
+    /// Returns what is known about a set's cardinality without enumerating it.
     pub(super) fn estimated_size(&self) -> Size {
         match self {
             Value::Set(set) => Size::Exactly(set.len() as u128),

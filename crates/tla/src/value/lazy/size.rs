@@ -1,6 +1,6 @@
 //! The sizes of sets that are not enumerated.
 
-/// The number of elements of a set, as far as it is known. `u128::MAX` means that many or more.
+/// What is known about a set's cardinality. `u128::MAX` means that many or more.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::value) enum Size {
     Exactly(u128),

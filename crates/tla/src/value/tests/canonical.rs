@@ -195,8 +195,7 @@ fn infinite_sets_round_trip() {
     }
 }
 
-/// Returns all pairs of a table of small numbers and a set of nodes. The values differ only
-/// slightly.
+/// Pairs every table of small numbers with every node set. The values differ only slightly.
 fn similar_values() -> Vec<Value> {
     let nodes: Set = ["n1", "n2", "n3"].into_iter().map(Value::model).collect();
     let subsets = Value::Set(nodes.clone()).powerset().unwrap();

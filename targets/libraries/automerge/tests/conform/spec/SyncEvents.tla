@@ -1,5 +1,5 @@
 ---------------------------- MODULE SyncEvents ----------------------------
-\* modelfuzz checks each event of the system against the operator with the same name.
+\* modelfuzz checks each system event against the operator with the same name.
 \* By default, this is the action in Sync.tla.
 \* Define an operator here if an event does not match an action.
 \* modelfuzz does not evaluate the next-state relation, so each operator must repeat its conditions.

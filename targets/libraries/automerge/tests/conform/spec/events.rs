@@ -4,7 +4,7 @@
 
 use modelfuzz::{Event, NodeId, Value};
 
-/// Creates the event of a step `Edit(i, change, doc)`, where `i \in Peer`, `change \in Nat`, `doc \in SUBSET Nat`.
+/// Creates the event for a step `Edit(i, change, doc)`, where `i \in Peer`, `change \in Nat`, `doc \in SUBSET Nat`.
 pub fn edit(i: NodeId, change: impl Into<Value>, doc: impl Into<Value>) -> Event {
     Event::new("EditEvent")
         .with("i", i)
@@ -12,7 +12,7 @@ pub fn edit(i: NodeId, change: impl Into<Value>, doc: impl Into<Value>) -> Event
         .with("doc", doc)
 }
 
-/// Creates the event of a step `Receive(i, j, doc)`, where `i \in Peer`, `j \in Peer`, `doc \in SUBSET Nat`.
+/// Creates the event for a step `Receive(i, j, doc)`, where `i \in Peer`, `j \in Peer`, `doc \in SUBSET Nat`.
 pub fn receive(i: NodeId, j: NodeId, doc: impl Into<Value>) -> Event {
     Event::new("ReceiveEvent")
         .with("i", i)
@@ -20,12 +20,12 @@ pub fn receive(i: NodeId, j: NodeId, doc: impl Into<Value>) -> Event {
         .with("doc", doc)
 }
 
-/// Creates the event of a step `Save(i)`, where `i \in Peer`.
+/// Creates the event for a step `Save(i)`, where `i \in Peer`.
 pub fn save(i: NodeId) -> Event {
     Event::new("Save").with("i", i)
 }
 
-/// Creates the event of a step `Start(i, doc)`, where `i \in Peer`, `doc \in SUBSET Nat`.
+/// Creates the event for a step `Start(i, doc)`, where `i \in Peer`, `doc \in SUBSET Nat`.
 pub fn start(i: NodeId, doc: impl Into<Value>) -> Event {
     Event::new("StartEvent").with("i", i).with("doc", doc)
 }

@@ -1,4 +1,4 @@
-//! The spec of the target. If its actions change, run `modelfuzz new` again.
+//! The target's spec. If its actions change, run `modelfuzz new` again.
 
 pub mod events;
 
