@@ -262,7 +262,10 @@ fn a_run_in_which_no_call_succeeds_has_the_verdict_unknown() {
 fn a_system_that_never_serves_a_call_gets_no_verdict() {
     // A reply needs a heartbeat, and the stable phase ends before the next heartbeat.
     let cluster = Cluster::new("time.per_tick = '1ms'\ncheck.stable_rounds = 1");
-    let parts = ["the last call received no reply", "unknown: no call succeeded"];
+    let parts = [
+        "the last call received no reply",
+        "unknown: no call succeeded",
+    ];
 
     cluster.run("-runs=1000", UNKNOWN, &parts);
     cluster.run("-runs=1000 --jobs=2", UNKNOWN, &parts[1..]);

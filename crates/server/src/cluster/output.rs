@@ -337,7 +337,8 @@ impl Output {
                 )
             }
         };
-        format!("a server reported {signature}{quote}") + &self.quote("stack trace", id, &stack.lines)
+        format!("a server reported {signature}{quote}")
+            + &self.quote("stack trace", id, &stack.lines)
     }
 
     fn quote_around(&self, id: NodeId, lines: &[&str], signature: usize) -> String {

@@ -43,7 +43,9 @@ fn failure(system: &mut dyn System) -> String {
 
 /// Returns the first word of each stack frame, up to `main`.
 fn functions(failure: &str) -> Vec<&str> {
-    let (_, stack) = failure.split_once("\nstack trace from n1:\n").expect(failure);
+    let (_, stack) = failure
+        .split_once("\nstack trace from n1:\n")
+        .expect(failure);
     let words = stack
         .lines()
         .map(|line| line.split_whitespace().next().unwrap());

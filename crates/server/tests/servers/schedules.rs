@@ -63,6 +63,36 @@ fn the_schedule_decides_when_a_write_arrives() {
 }
 
 #[test]
+fn a_call_with_a_count_is_made_that_many_times() {
+    let mut system = register("").start();
+
+    let found = events(&mut *system, "call n1 write x3\ncall n1 read");
+
+    assert_eq!(results(&found).last(), Some(&"call = 4, result = 3"));
+}
+
+#[test]
+fn schedules_can_name_every_node_of_a_large_cluster() {
+    // n17 is 16 away from n1, so the two would be confused if a node had only three or four bits.
+    let ports = "'{port}', '{port.n1}', '{port.n17}', '{port.n20}'";
+    let mut system = cluster_of("register", ports, "nodes = 20").start();
+
+    for (choices, reader, expected) in [
+        ("deliver n1->n20 8", "n20", 1),
+        ("deliver n1->n20 8", "n17", 0),
+        ("partition {n17}\ntick", "n20", 1),
+        ("partition {n17}\ntick", "n17", 0),
+    ] {
+        let schedule = format!("call n1 write\n{choices}\ncall {reader} read");
+        assert_eq!(
+            last_result(&events(&mut *system, &schedule)),
+            expected,
+            "{schedule}"
+        );
+    }
+}
+
+#[test]
 fn a_crash_can_lose_writes_that_are_not_synced() {
     let mut system = register("").start();
 
