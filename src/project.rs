@@ -393,6 +393,9 @@ mod tests {
             "--no-default-features",
             "--features=raft_rs",
         ]);
+
+        // jaq and protobuf select different features, but no shared package depends on this one.
+        program.retain(|package, _| !package.starts_with("bytes "));
         program.retain(|package, _| target.contains_key(package));
         target.retain(|package, _| program.contains_key(package));
 

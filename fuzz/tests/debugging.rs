@@ -81,7 +81,7 @@ fn a_dump_shows_the_failure_or_an_earlier_choice() {
     project.run(
         "replay bug --format=dump --out=second --at=1",
         0,
-        "after 1 choices",
+        "after 1 choice",
     );
     assert!(project.has("second/n1/data"));
 
@@ -122,6 +122,6 @@ fn a_schedule_cannot_print_control_characters_in_a_warning() {
     let head = "# modelfuzz schedule, format 1\n# uses processor = Z80\x1b[2J\n";
     project.write("stranger", head);
 
-    let warning = "another processor\n  recorded: Z80\u{fffd}[2J\n";
+    let warning = "a different processor\n  recorded: Z80\u{fffd}[2J\n";
     project.run("replay stranger --oracles=none", 0, warning);
 }

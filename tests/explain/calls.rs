@@ -121,7 +121,7 @@ fn calls_are_shown_with_their_replies() {
        call 9: delete(key = "a") on n2 has an unknown outcome: timeout
        call 7: put(key = "a", value = 7) on n1 returns "OK"
 
-no failure in 1 choices
+no failure in 1 choice
 "#;
     assert_eq!(text(&explanation), expected);
 
@@ -139,7 +139,7 @@ fn the_messages_of_a_tick_are_folded() {
     let explanation = explain(&[], 201);
     let summary = "201 messages are delivered: n1->n2 100, n1->n3 101";
 
-    let expected = format!("   1. tick n1 8\n       {summary}\n\nno failure in 1 choices\n");
+    let expected = format!("   1. tick n1 8\n       {summary}\n\nno failure in 1 choice\n");
     assert_eq!(text(&explanation), expected);
     assert_eq!(
         text_with_output(&explanation).matches("receives").count(),

@@ -34,5 +34,5 @@ pub use output::{create, file_name, print_message};
 pub use quote::{join_options, printable, quoted, quoted_or, shell_command, split_options};
 pub use recording::{End, Message, RecordedEvent, Recording, ReplayStep, SpecStep};
 pub use repro_file::{RecordedStep, ReproFile, ReproFileError};
-pub use text::{itf, text, text_with_output};
+pub use text::{counted, itf, text, text_with_output};
 pub use trace_spec::{MODULE as TRACE_MODULE, TraceSpecError, trace_spec};

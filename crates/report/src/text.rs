@@ -47,7 +47,11 @@ fn print(explanation: &Explanation, shows_output: bool) -> String {
              help: remove calls whose outcomes are unknown, or list definite failures in \
              `definite_errors`"
         ),
-        None => push_line!(text, "\nno failure in {} choices", explanation.choices),
+        None => push_line!(
+            text,
+            "\nno failure in {}",
+            counted(explanation.choices, "choice")
+        ),
     }
     text
 }
@@ -195,4 +199,10 @@ pub fn itf(explanation: &Explanation) -> String {
         "{:#}\n",
         modelfuzz_tla::itf::trace(&variables, &states, &actions)
     )
+}
+
+/// Formats a count with a noun that has a regular plural, as in "1 choice" or "2 choices".
+pub fn counted(count: usize, noun: &str) -> String {
+    let suffix = if count == 1 { "" } else { "s" };
+    format!("{count} {noun}{suffix}")
 }

@@ -178,6 +178,11 @@ fn parse_output(output: &str) -> Option<Vec<Report>> {
             continue;
         }
 
+        // A setup error can arrive before the first execution.
+        if message.starts_with(NO_VERDICT) {
+            break;
+        }
+
         let report = reports.last_mut().expect("an execution has begun");
         if let Some(choice) = message.strip_prefix(APPLIED) {
             report.choices += 1;

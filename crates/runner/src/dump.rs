@@ -58,7 +58,8 @@ pub(super) fn run(
             let count = at.unwrap_or(choices.len());
             writeln!(
                 console.out,
-                "wrote the state after {count} choices to {directory}"
+                "wrote the state after {} to {directory}",
+                modelfuzz_report::counted(count, "choice")
             )?;
         }
     }

@@ -204,8 +204,9 @@ fn minimize_directory(
     }
     writeln!(
         console.out,
-        "{} signatures; {passed} files do not fail with these options",
-        groups.len()
+        "{}; {} did not fail with these options",
+        counted(groups.len(), "signature"),
+        counted(passed, "file")
     )?;
 
     if groups.is_empty() {
@@ -326,9 +327,9 @@ impl Minimizer<'_> {
         let choices = &minimized.schedule.0;
         writeln!(
             console.out,
-            "{signature}\n  {} files, such as {path}; minimised to {} choices:",
-            group.len(),
-            choices.len()
+            "{signature}\n  {}, such as {path}; minimised to {}:",
+            counted(group.len(), "file"),
+            counted(choices.len(), "choice")
         )?;
         for choice in choices {
             writeln!(

@@ -307,7 +307,7 @@ fn all_commands_reject_invalid_text_files_and_leave_them_unchanged() {
     }
     assert_eq!(directory.text("newer"), newer);
 
-    directory.write("wrong", "# modelfuzz schedule, format 1\nwrite x\n");
+    directory.write("wrong", "# modelfuzz schedule, format 1\ncrash x\n");
     directory
         .canary("replay wrong", USAGE)
         .reports("wrong is not a schedule: line 2, column 7");

@@ -100,7 +100,7 @@ fn merge_reports_a_schedule_that_fails() {
     directory.write("corpus/input", bytes(FAILING_SCHEDULE));
 
     let output = directory.canary("merge --inject=panic pruned corpus", FAILURE);
-    output.reports("corpus/input fails");
+    output.reports("corpus/input, which fails");
     assert!(directory.files("pruned").is_empty());
 }
 

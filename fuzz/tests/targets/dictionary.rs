@@ -40,12 +40,16 @@ fn an_invalid_entry_is_an_error() {
 #[cfg(feature = "raft_rs")]
 #[test]
 fn built_in_entries_match_their_comments() {
+    use modelfuzz_core::operation::{Operation, Operations};
+
     let path = repository("dictionaries/raft_rs.dict");
     let entries = modelfuzz_runner::dictionary::read(&path).unwrap();
 
+    let operations = Operations::new([Operation::write(), Operation::read()]).unwrap();
+    let format = operations.into();
     let text = std::fs::read_to_string(path).unwrap();
     for entry in &entries {
-        let lines = modelfuzz_runner::dictionary::entry(entry, &Default::default());
+        let lines = modelfuzz_runner::dictionary::entry(entry, &format);
         assert!(text.contains(&lines), "{lines}");
     }
     assert!(!entries.is_empty());

@@ -167,7 +167,7 @@ fn check_directory(bug: &str, signature: &str) {
     let output = directory.canary(&format!("minimize found --out=out {options}"), FAILURE);
     output.prints(signature);
     output.prints("2 files, such as found/file; minimised to 6 choices:");
-    output.prints("1 signatures; 2 files do not fail");
+    output.prints("1 signature; 2 files did not fail");
     assert_eq!(
         directory.files("out").len(),
         2,
@@ -178,5 +178,5 @@ fn check_directory(bug: &str, signature: &str) {
     // The text files of schedules are not counted.
     directory
         .canary(&format!("minimize out --runs=1 {options}"), FAILURE)
-        .prints("1 files, such as out/");
+        .prints("1 file, such as out/");
 }

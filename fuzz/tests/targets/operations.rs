@@ -259,7 +259,7 @@ fn check_target_and_coverage_count_calls() {
     assert!(!output.stdout.contains("client:"), "{output:#?}");
 
     let output = run(&library("NO_CALLS"), "check-target --runs=5", FAILURE);
-    output.prints("the target declares operations, but no node accepts calls");
+    output.prints("and let a node accept it");
 
     let directory = library("CALLS");
     directory.write("Any.tla", SPEC);

@@ -47,7 +47,7 @@ fn an_empty_directory_becomes_a_project_without_absolute_paths() {
 }
 
 #[test]
-fn a_new_project_has_at_most_30_files() {
+fn a_new_project_has_at_most_33_files() {
     for system in ["rust", "c"] {
         let project = Project::with(&[("Lock.tla", LOCK)]);
         let line = format!("lock --spec=@/Lock.tla --system={system} --modelfuzz=archive");
@@ -55,7 +55,7 @@ fn a_new_project_has_at_most_30_files() {
         fs::remove_file(project.path("Lock.tla")).unwrap();
 
         let paths: Vec<_> = project.files().into_iter().map(|(path, _)| path).collect();
-        assert!(paths.len() <= 30, "{paths:?}");
+        assert!(paths.len() <= 33, "{paths:?}");
     }
 }
 

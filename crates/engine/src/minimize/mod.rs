@@ -363,7 +363,8 @@ impl<R: Runner> Minimizer<'_, R> {
 fn count(choice: Choice) -> Option<u8> {
     match choice {
         Choice::Deliver { count, .. } => Some(count),
-        Choice::Call { call, .. } => Some(call.count),
+        // Merging numbered calls would change their values.
+        Choice::Call { call, .. } if call.number == 0 => Some(call.count),
         _ => None,
     }
 }

@@ -75,7 +75,7 @@ fn the_files_of_a_directory_are_grouped_by_signature() {
     );
     assert!(out.starts_with(&expected), "{out}");
     assert!(
-        out.ends_with("1 signatures; 1 files do not fail with these options\n"),
+        out.ends_with("1 signature; 1 file did not fail with these options\n"),
         "{out}"
     );
 

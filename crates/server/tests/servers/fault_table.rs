@@ -357,7 +357,7 @@ fn pauses_have_low_and_high_points_and_some_end_in_a_crash() {
         assert!(has_point(1..9) && has_point(257..1025));
 
         let kinds = Vec::from_iter(choices.iter().map(|choice| word(*choice)));
-        let race = ["pause", "write", "tick", "crash"];
+        let race = ["pause", "call", "tick", "crash"];
         let races = kinds.windows(4).filter(|window| *window == race).count();
         assert!(8 * races > count(&choices, &["pause"]), "{races}");
     }

@@ -72,7 +72,7 @@ fn a_server_that_trusts_its_disk_fails_within_1000_executions() {
         ("no-checksum", "in /node/value was flipped"),
         ("no-length", "/node/value was cut"),
         ("no-file", "/node/value was removed"),
-        ("no-directory-sync", "were not synced: /node/value"),
+        ("no-directory-sync", "directory entries on n1: /node/value"),
     ] {
         let failure = search("checksum", mistake, 1000).expect(mistake);
         assert!(failure.starts_with("linearizability"), "{failure}");

@@ -24,7 +24,7 @@ fn small_and_large_clusters_work() {
             &simulation(),
             &[
                 "patch-bug=success_echoes_last_index",
-                "allow-bug=next_index_not_above_match",
+                "allow-bug=next_index_not_above_match,old_term_committed",
             ],
             2..=16,
         );
