@@ -9,6 +9,7 @@ use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::failure::{KnownFailures, Signature};
 use modelfuzz_engine::minimize::{self, FailedRun, Minimized};
+use modelfuzz_report::counted;
 use modelfuzz_report::shell_command;
 
 use super::Runner;

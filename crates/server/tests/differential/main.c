@@ -2,8 +2,8 @@
 //
 //     differential FIRST_SEED COUNT DELAY_IN_SECONDS
 //
-// Each sequence runs in a new directory below the working directory, and no call waits. The output must
-// depend only on the seed. The program therefore prints no times, ports or inode numbers, and
+// Each sequence runs in a new directory below the working directory, and no call waits. The output
+// must depend only on the seed. The program therefore prints no times, ports or inode numbers, and
 // avoids calls whose results are known to depend on the user, file system or Linux version.
 //
 // Comments that start with "Difference" mark the cases that the program avoids, because the loader

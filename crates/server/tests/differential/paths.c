@@ -1,8 +1,8 @@
 // Calls that take paths.
 //
-// The calls also run on the real file system, so no path may leave the directory of the sequence. Each
-// name and each target of a link leads at least one directory down. This makes `..` safe after a
-// name.
+// The calls also run on the real file system, so no path may leave the directory of the sequence.
+// Each name and each target of a link leads at least one directory down. This makes `..` safe after
+// a name.
 
 #include "differential.h"
 #include <dirent.h>
