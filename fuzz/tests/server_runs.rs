@@ -70,9 +70,10 @@ impl Cluster {
         fs::write(self.0.path().join(name), text).unwrap();
     }
 
-    /// Runs a command and checks its exit code and that its output contains all `parts`.
+    /// Runs a command and checks its exit code and that its output contains all `parts`. Returns
+    /// the output.
     #[track_caller]
-    fn run(&self, command: &str, code: i32, parts: &[&str]) {
+    fn run(&self, command: &str, code: i32, parts: &[&str]) -> String {
         let output = Command::new(env!("CARGO_BIN_EXE_server"))
             .args(modelfuzz_report::split_options(command).unwrap())
             .arg("--cluster=cluster.toml")
@@ -85,6 +86,7 @@ impl Cluster {
         for part in parts {
             assert!(text.contains(part), "{command}: no `{part}` in\n{text}");
         }
+        text
     }
 }
 
@@ -315,4 +317,40 @@ fn a_failure_without_any_choice_stops_the_run_at_once() {
         &SPEC.replace(": ~suspects[i]", ": suspects[i]"),
     );
     cluster.run(run, FUZZ_FAILURE, &[stops, "modelfuzz: 1 executions"]);
+}
+
+/// A read for `http_register.c` that treats a 404 as a missing value.
+const HTTP_READ: &str = "request = 'GET /value'
+    expected_errors = '^404'
+    result = 'if $status == 404 then null else . end'";
+
+/// Returns a cluster that runs `http_register.c`, given the keys of its `read` operation.
+fn http_register(read: &str) -> Cluster {
+    let cluster = Cluster::of("http_register.c");
+    let text = format!(
+        "nodes = 1
+        server.command = ['{{here}}/a.out', '{{port}}']
+        client.protocol = 'http'
+        check.api = 'Register'
+        [operations]
+        write = 'PUT /value {{value}}'
+        [operations.read]
+        {read}"
+    );
+    cluster.write("cluster.toml", &text);
+    cluster.write("calls", "call n1 read\ncall n1 write\ncall n1 read");
+    cluster
+}
+
+#[test]
+fn only_an_unclassified_404_gets_a_warning() {
+    let run = "-runs=20 -seed=1 --disable=crash";
+    let warning = "`operations.read`: HTTP 404 counts as an unknown outcome";
+
+    let naive = http_register("request = 'GET /value'");
+    naive.run(run, SUCCESS, &[warning]);
+    naive.run(&format!("{run} --jobs=2"), SUCCESS, &[warning]);
+
+    let text = http_register(HTTP_READ).run(run, SUCCESS, &[]);
+    assert!(!text.contains(warning), "{text}");
 }

@@ -32,7 +32,7 @@ pub fn run(name: &str, command: &[String], console: &mut Console<'_>) -> Ended {
     writeln!(console.out, "{}", draft.summary)?;
     writeln!(
         console.out,
-        "Created {name}, which lists the remaining steps. Next, run:"
+        "Created {name}, which lists the remaining steps. The first is:"
     )?;
     writeln!(console.out, "  {}", draft.next_step)?;
     Ok(Exit::Success.into())

@@ -27,6 +27,9 @@ const SETTLE: i64 = 3 * SECOND;
 /// A request that draws a reply, if only an error, in every built-in text protocol.
 const REQUEST: &[u8] = b"GET / HTTP/1.0\r\n\r\n";
 
+/// The example read for HTTP. Unless a 404 counts as a result, a lost key goes unnoticed.
+const HTTP_GET: &str = r#"{ request = "GET /{key}", expected_errors = "^404", result = "if $status == 404 then null else . end" }"#;
+
 /// A starter cluster file for a command.
 #[derive(Debug)]
 pub struct Draft {
@@ -268,8 +271,8 @@ fn next_steps(
     match listener {
         None => steps.push("If the server has clients, make it listen on `{port}`.".to_owned()),
         Some(Listener { port, .. }) if !has_port_placeholder(command) => steps.push(format!(
-            "Add an option to `command` so that the server listens on `{{port}}` instead of \
-             {port}."
+            "Make the server listen on `{{port}}` instead of {port}, either in `command` or in a \
+             configuration file listed in `server.files`."
         )),
         Some(_) => {}
     }
@@ -293,7 +296,7 @@ fn next_steps(
 /// Returns the client tables, with commented-out example operations.
 fn workload(protocol: Option<&str>) -> String {
     let [set, get] = match protocol {
-        Some("http") => [r#""PUT /{key} {value}""#, r#""GET /{key}""#],
+        Some("http") => [r#""PUT /{key} {value}""#, HTTP_GET],
         Some(_) => [r#""SET {key} {value}""#, r#""GET {key}""#],
         None => [
             r#"{ arguments = ["key", "value"] }"#,
@@ -306,7 +309,9 @@ fn workload(protocol: Option<&str>) -> String {
     };
 
     format!(
-        "[client]\n{client}\n\n[check]\n# api = \"KeyValue\"\n\n[operations]\n# set = {set}\n# get = {get}\n"
+        "[client]\n\
+         # For protocols that need a client program, see docs/guides/workloads.md.\n\
+         {client}\n\n[check]\n# api = \"KeyValue\"\n\n[operations]\n# set = {set}\n# get = {get}\n"
     )
 }
 

@@ -76,7 +76,7 @@ impl Servers {
         let warnings = check_requests(&file, &mut cluster);
         setup_errors.check(warnings.as_ref().err().map(String::as_str))?;
         for warning in warnings?.into_iter().chain(file.unchecked_warning()) {
-            warn_once(warning);
+            warn_once(format!("warning: {warning}"));
         }
 
         start.formed.reuse_copies();
@@ -94,13 +94,13 @@ impl Servers {
 }
 
 /// Prints a warning, unless it was printed before. `check-target` starts the cluster many times.
-fn warn_once(warning: String) {
+pub(crate) fn warn_once(warning: String) {
     static PRINTED: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
     let mut printed = PRINTED.lock().unwrap_or_else(PoisonError::into_inner);
     if !printed.contains(&warning) {
         // The pipe may have been closed.
-        let _ = writeln!(io::stderr(), "warning: {warning}");
+        let _ = writeln!(io::stderr(), "{warning}");
         printed.push(warning);
     }
 }

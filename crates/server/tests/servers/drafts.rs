@@ -34,6 +34,7 @@ fn a_draft_has_the_port_the_protocol_and_the_startup_time() {
         assert_contains(&text, r#""{here}/server.py", "{port}", "19001"]"#);
         assert_contains(&text, &format!("\nprotocol = \"{protocol}\"\n"));
         assert_contains(&text, "\nsettle_time = \"5s\"\n");
+        assert_eq!(text.contains("$status == 404"), protocol == "http");
 
         setup.write(
             "cluster.toml",
@@ -49,7 +50,9 @@ fn a_draft_has_the_port_the_protocol_and_the_startup_time() {
 fn a_draft_asks_for_the_parts_that_the_command_lacks() {
     let fixed = draft(&Setup::new(), "\0", "");
     assert_contains(&fixed.next_step, "`{port}` instead of 5000");
+    assert_contains(&fixed.next_step, "`server.files`");
     assert_contains(&fixed.text, "# command = ");
+    assert_contains(&fixed.text, "docs/guides/workloads.md");
     assert_contains(&fixed.text, "Set `nodes = 3`");
 
     let cluster = draft(&Setup::new(), "1\n", "{port} {port.n2}");

@@ -11,6 +11,7 @@ use super::connections::Incoming;
 use super::program::{self, Answer, Content};
 use super::{Clients, Purpose, TaskId};
 use crate::config::port;
+use crate::system::warn_once;
 use crate::workload::Plan;
 use crate::workload::filter::{Context, Filter, Hits};
 use crate::workload::protocol::{self, Redirect, Reply};
@@ -209,6 +210,7 @@ impl Clients {
         }
 
         let (plan, step, is_streaming) = (task.plan.clone(), task.step, task.is_streaming);
+        let is_checked = matches!(task.purpose, Purpose::Call(_)) && !plan.check.is_off;
         let matches = |pattern: &Option<Regex>| {
             pattern
                 .as_ref()
@@ -219,7 +221,11 @@ impl Clients {
                 return self.redirect(id, redirect, &reply.text, trace);
             }
             let is_definite = matches(&plan.failed);
-            if reply.is_error || is_definite || matches(&plan.unknown) {
+            let is_classified = is_definite || matches(&plan.unknown);
+            if is_checked && !is_classified && reply.status == Some(404) {
+                warn_about_not_found(&plan);
+            }
+            if reply.is_error || is_classified {
                 return self.fail(id, reply.text, is_definite, trace);
             }
         }
@@ -476,6 +482,17 @@ impl Clients {
         };
         trace.push(event.with("result", result));
     }
+}
+
+fn warn_about_not_found(plan: &Plan) {
+    // A job's parent forwards single lines with this prefix.
+    warn_once(format!(
+        "modelfuzz: warning: {}: HTTP 404 counts as an unknown outcome, which can hide data loss; \
+         if it means that the key is missing, set `expected_errors = \"^404\"` and \
+         `result = \"if $status == 404 then null else . end\"`; otherwise check the path, or match \
+         it with `definite_errors` or `indefinite_errors`",
+        plan.place
+    ));
 }
 
 fn error_event(name: &'static str, call: u64, error: &str) -> Event {
