@@ -354,3 +354,12 @@ fn only_an_unclassified_404_gets_a_warning() {
     let text = http_register(HTTP_READ).run(run, SUCCESS, &[]);
     assert!(!text.contains(warning), "{text}");
 }
+
+#[test]
+fn the_node_count_must_not_contradict_the_cluster_file() {
+    let cluster = http_register(HTTP_READ);
+    for command in ["-runs=1 --nodes=3", "replay calls --nodes=2"] {
+        cluster.run(command, USAGE, &["the cluster file sets `nodes = 1`"]);
+    }
+    cluster.run("replay calls --nodes=1", SUCCESS, &[]);
+}

@@ -10,6 +10,8 @@ use crate::{Api, Disabled, KnownFailure, Liveness};
 /// The result of [`Target::profile`](crate::Target::profile).
 #[derive(Clone, Debug, Default)]
 pub struct Profile {
+    /// The node count, if a cluster file sets it.
+    pub fixed_nodes: Option<u8>,
     /// The operations that clients can call.
     pub operations: Operations,
     /// The API spec that call results are checked against.

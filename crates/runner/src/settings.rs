@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::system::System;
-use modelfuzz_core::{Options, Target};
+use modelfuzz_core::{Options, Runtime, Target};
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_report::{ExecutionLog, ReproFile};
@@ -179,6 +179,18 @@ fn set_options(
     }
     for (name, value) in &args.extra {
         options.extra.insert(name.clone(), one_line(name, value)?);
+    }
+
+    // Only here can an explicit `--nodes` be told from the default. An invalid cluster file is
+    // reported when the system starts.
+    if let Some(nodes) = args.nodes
+        && target.description().runtime == Runtime::Processes
+        && let Ok(profile) = target.profile(options)
+        && let Some(fixed) = profile.fixed_nodes
+        && fixed != nodes
+    {
+        let reason = format!("the cluster file sets `nodes = {fixed}`; change or remove that key");
+        return Err(invalid("nodes", nodes, reason));
     }
     Ok(())
 }

@@ -100,14 +100,22 @@ impl Source {
     }
 
     fn describe(&self, error: &toml::de::Error) -> String {
+        // serde names Rust types, which mean nothing in a cluster file.
+        let message = error
+            .message()
+            .replace("expected u8", "expected an integer from 0 to 255")
+            .replace("expected u32", "expected an integer from 0 to 4294967295")
+            .replace("expected i64", "expected an integer")
+            .replace("expected a nonzero usize", "expected a positive integer");
+
         let start = error.span().map_or(usize::MAX, |span| span.start);
         match self
             .positions
             .iter()
             .rfind(|(_, position)| **position == start)
         {
-            Some((key, _)) => self.error(key, error.message()),
-            None => format!("{}: {}", self.location(start), error.message()),
+            Some((key, _)) => self.error(key, message),
+            None => format!("{}: {message}", self.location(start)),
         }
     }
 

@@ -37,10 +37,11 @@ pub(crate) struct ClusterFile {
     extends: Option<String>,
 
     /// The number of nodes, which are named n1, n2 and so on. If omitted, `--nodes` decides.
+    /// Otherwise, a different `--nodes` is an error.
     ///
     /// Example: `nodes = 5`
     #[cfg_attr(test, schemars(range(min = 1, max = super::MAX_NODES)))]
-    pub nodes: Option<u8>,
+    pub nodes: Option<i64>,
 
     /// Default values for `{var.NAME}` placeholders. `--set=NAME=VALUE` overrides them.
     ///

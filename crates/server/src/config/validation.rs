@@ -66,6 +66,15 @@ impl ClusterFile {
     }
 
     fn validate_time(&self) -> Result<(), String> {
+        for (key, duration) in [
+            ("time.per_tick", self.time.per_tick),
+            ("time.per_timeout", self.time.per_timeout),
+        ] {
+            if duration.0 == 0 {
+                return self.invalid(key, "expected at least \"1ms\", or no time would pass");
+            }
+        }
+
         if let Some(date) = self.time.start_date
             && time::midnight(date).is_none()
         {
@@ -117,11 +126,11 @@ impl ClusterFile {
 
     /// Returns the number of nodes, after checking every node name and node placeholder.
     pub(crate) fn node_count(&self, default: u8) -> Result<u8, String> {
-        let nodes = self.nodes.unwrap_or(default);
-        if !(1..=MAX_NODES).contains(&nodes) {
+        let nodes = self.nodes.unwrap_or(default.into());
+        let Ok(nodes @ 1..=MAX_NODES) = u8::try_from(nodes) else {
             let message = format!("invalid value {nodes}: expected 1 to {MAX_NODES}");
             return Err(self.source.error("nodes", message));
-        }
+        };
 
         let check = |key: &str, texts: &[String]| {
             for text in texts {
