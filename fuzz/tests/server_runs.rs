@@ -363,3 +363,31 @@ fn the_node_count_must_not_contradict_the_cluster_file() {
     }
     cluster.run("replay calls --nodes=1", SUCCESS, &[]);
 }
+
+#[test]
+fn a_wrong_type_is_a_failure_unless_the_healthy_cluster_returns_it() {
+    let cluster = http_register(HTTP_READ);
+    let signature = "linearizability: read returned a result of the wrong type";
+    cluster.run(
+        "-runs=200 -seed=1 -exact_artifact_path=found",
+        FUZZ_FAILURE,
+        &[signature],
+    );
+    cluster.run("replay found.txt", FAILURE, &[signature]);
+
+    let always = http_register(&HTTP_READ.replace("else .", "else \"text\""));
+    always.run(
+        "replay calls",
+        USAGE,
+        &["cannot compare", "`result` filter"],
+    );
+}
+
+#[test]
+fn a_request_that_never_worked_is_the_first_suspect() {
+    let parts = [
+        "liveness: no call of read succeeds",
+        "note: `read` never succeeded on the healthy cluster",
+    ];
+    http_register("request = 'GET /typo'").run("-runs=10", FUZZ_FAILURE, &parts);
+}

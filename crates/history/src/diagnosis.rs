@@ -111,7 +111,8 @@ impl SpecModel {
             )
         } else if error.message.contains("cannot compare") {
             "TLA+ cannot compare values of different types; use the spec's types for call \
-             arguments and results, or change the spec"
+             arguments and results (in a cluster file, convert the reply with a `result` filter), \
+             or change the spec"
                 .to_owned()
         } else {
             "fix the spec, or the calls' arguments and results".to_owned()

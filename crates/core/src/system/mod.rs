@@ -260,6 +260,13 @@ pub trait Processes {
         Vec::new()
     }
 
+    /// Returns an operation's results from the trial calls on the healthy cluster, which precede
+    /// all executions. The list is empty if no call succeeded, and `None` if none was tried.
+    fn healthy_results(&self, operation: &str) -> Option<&[Value]> {
+        let _ = operation;
+        None
+    }
+
     /// Lists the known failures that the current execution has tolerated, as indices into the
     /// profile's `known_failures`.
     fn tolerated_failures(&self) -> Vec<usize> {

@@ -4,14 +4,19 @@
 //! Calls are linearizable if each call takes effect at some time between its start and its return
 //! (Herlihy and Wing, 1990).
 
+use std::collections::BTreeMap;
+
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::observation::Observation;
 use modelfuzz_core::operation::Operation;
 use modelfuzz_core::oracle::OracleKind;
+use modelfuzz_core::system::Processes;
 use modelfuzz_core::trace::Event;
 use modelfuzz_core::{Api, Consistency};
 use modelfuzz_history::{ApiError, Call, Checker, Explanation, History, Monitor, Outcome, Verdict};
+use modelfuzz_tla::shorten;
 
+use super::result_types::ResultTypes;
 use crate::failure::{Failure, ISOLATION, SEQUENTIAL, Signature};
 use crate::observer::Observer;
 
@@ -33,6 +38,9 @@ pub(crate) struct CallCheck {
     is_undecided: bool,
     /// The number of executions in which a search has reached its limit.
     pub undecided: u64,
+    consistency: Consistency,
+    /// Each operation's result types on the healthy cluster.
+    healthy_types: BTreeMap<String, ResultTypes>,
 }
 
 impl CallCheck {
@@ -50,7 +58,18 @@ impl CallCheck {
             explanation: None,
             is_undecided: false,
             undecided: 0,
+            consistency: api.consistency,
+            healthy_types: BTreeMap::new(),
         })
+    }
+
+    /// Learns the operations' result types, so that other types are failures instead of setup errors.
+    pub fn learn_types(&mut self, operations: &[Operation], processes: &dyn Processes) {
+        for Operation { name, .. } in operations {
+            let results = processes.healthy_results(name).unwrap_or_default();
+            self.healthy_types
+                .insert(name.to_string(), ResultTypes::of(results));
+        }
     }
 
     /// Resets for a new execution.
@@ -89,9 +108,35 @@ impl CallCheck {
             Ok(Verdict::Rejected(explanation)) => {
                 return Err(self.reject(explanation, observation, event));
             }
-            Err(error) => return Err(Failure::from_setup_error(error.to_string())),
+            Err(error) => {
+                let failure = self.wrong_type(&self.history.calls[index], &error, event);
+                return Err(failure.unwrap_or_else(|| Failure::from_setup_error(error.to_string())));
+            }
         }
         Ok(())
+    }
+
+    /// Returns a failure if the type of a call's result explains an error.
+    fn wrong_type(&self, call: &Call, error: &ApiError, event: &Event) -> Option<Failure> {
+        let Outcome::Success(result) = &call.outcome else {
+            return None;
+        };
+        if error.call != Some(call.number) {
+            return None;
+        }
+        let mismatch = self.healthy_types.get(&*call.operation)?.mismatch(result)?;
+
+        let signature = Signature {
+            oracle: oracle_name(self.consistency),
+            detail: format!("{} returned a result of the wrong type", call.operation),
+        };
+        let reason = format!(
+            "{}\n{mismatch}\n\
+             help: if this reply is legitimate, convert it with `result`, or match it with \
+             `indefinite_errors`",
+            shorten(&call.to_string())
+        );
+        Some(Failure::new(signature, event.to_string(), reason))
     }
 
     /// Ends the streams of a node that has crashed.
@@ -164,13 +209,17 @@ impl CallCheck {
             reason = format!("{call}, so this call must have no effect\n{reason}");
         }
 
-        let oracle = match explanation.consistency {
-            Consistency::Linearizable => OracleKind::Linearizability.name(),
-            Consistency::Sequential => SEQUENTIAL,
-            other => unreachable!("the checker does not implement {other:?}"),
-        };
+        let oracle = oracle_name(explanation.consistency);
         self.explanation = Some(explanation);
         Failure::new(Signature { oracle, detail }, event.to_string(), reason)
+    }
+}
+
+fn oracle_name(consistency: Consistency) -> &'static str {
+    match consistency {
+        Consistency::Linearizable => OracleKind::Linearizability.name(),
+        Consistency::Sequential => SEQUENTIAL,
+        other => unreachable!("the checker does not implement {other:?}"),
     }
 }
 

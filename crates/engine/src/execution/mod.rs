@@ -3,6 +3,7 @@
 mod assertions;
 mod call_check;
 mod checkpoint;
+mod result_types;
 mod stable_phase;
 #[cfg(test)]
 mod tests;
@@ -27,7 +28,7 @@ use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::schedule::{Choice, Configuration, Schedule};
 use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::{Event, Trace, Value};
-use modelfuzz_core::{Options, Owner, Profile, Runtime, Target, TargetError};
+use modelfuzz_core::{ApiSpec, Options, Owner, Profile, Runtime, Target, TargetError};
 use modelfuzz_history::{Explanation, History};
 use modelfuzz_tla::LoadError;
 use modelfuzz_tla::value::Symbol;
@@ -156,7 +157,7 @@ impl Execution {
     ///
     /// Fails if the options are invalid for the target or the spec has errors.
     pub fn new(target: &dyn Target, options: &Options) -> Result<Execution, SetUpError> {
-        let system = target.system(options)?;
+        let mut system = target.system(options)?;
 
         // A system may override the node count in the options, as a cluster file does.
         let options = &Options {
@@ -187,8 +188,14 @@ impl Execution {
         if let Some(api) = &profile.api
             && api.is_checked(options.oracles)
         {
-            let check = CallCheck::new(api, &profile.operations);
-            calls = Some(check.map_err(|error| SetUpError::Options(error.to_string()))?);
+            let mut check = CallCheck::new(api, &profile.operations)
+                .map_err(|error| SetUpError::Options(error.to_string()))?;
+
+            // In the user's own spec, an evaluation error may be the spec's fault.
+            if let (ApiSpec::BuiltIn(_), Some(processes)) = (&api.spec, system.processes()) {
+                check.learn_types(&profile.operations, processes);
+            }
+            calls = Some(check);
         }
         let needs_observations = calls.is_some() || !oracles.is_empty();
 
@@ -482,7 +489,18 @@ impl Execution {
             return failure;
         };
 
-        for note in processes.notes() {
+        let mut notes = Vec::new();
+        if let Some(name) = failure.unsuccessful_operation()
+            && let Some([]) = processes.healthy_results(name)
+        {
+            notes.push(format!(
+                "`{name}` never succeeded on the healthy cluster either, so check its request in \
+                 the cluster file before suspecting the server"
+            ));
+        }
+        notes.extend(processes.notes());
+
+        for note in notes {
             if !failure.reason.contains(&note) {
                 failure.reason = format!("{}\nnote: {note}", failure.reason.trim_end());
             }

@@ -1,5 +1,6 @@
 //! The cluster as a system that executes choices.
 
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
@@ -8,7 +9,7 @@ use std::time::Duration;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::system::{Applied, Movement, PendingLinks, Processes, Status, System, Time};
-use modelfuzz_core::trace::Trace;
+use modelfuzz_core::trace::{Trace, Value};
 use modelfuzz_core::{CheckError, TargetError};
 use modelfuzz_validate::EventReader;
 
@@ -46,6 +47,7 @@ pub(crate) struct Servers {
     /// A frozen execution. Each tail runs in copies of its processes.
     snapshot: Option<Cluster>,
     start: Start,
+    healthy_results: BTreeMap<String, Vec<Value>>,
     setup_errors: SetupErrors,
     dependencies: Dependencies,
     affinity: Option<Affinity>,
@@ -73,9 +75,10 @@ impl Servers {
 
         // Startup output may explain why no request succeeds, but not a later failure.
         start.formed.output.forget();
-        let warnings = check_requests(&file, &mut cluster);
-        setup_errors.check(warnings.as_ref().err().map(String::as_str))?;
-        for warning in warnings?.into_iter().chain(file.unchecked_warning()) {
+        let trial = check_requests(&file, &mut cluster);
+        setup_errors.check(trial.as_ref().err().map(String::as_str))?;
+        let trial = trial?;
+        for warning in trial.warnings.into_iter().chain(file.unchecked_warning()) {
             warn_once(format!("warning: {warning}"));
         }
 
@@ -85,6 +88,7 @@ impl Servers {
             cluster,
             snapshot: None,
             start,
+            healthy_results: trial.results,
             dependencies: Dependencies::new(&setup_errors.used_files),
             setup_errors,
             affinity: Affinity::current(),
@@ -246,6 +250,10 @@ impl System for Servers {
 impl Processes for Servers {
     fn take_output(&mut self) -> Vec<(NodeId, String)> {
         self.cluster.output.take_lines()
+    }
+
+    fn healthy_results(&self, operation: &str) -> Option<&[Value]> {
+        self.healthy_results.get(operation).map(Vec::as_slice)
     }
 
     fn tolerated_failures(&self) -> Vec<usize> {

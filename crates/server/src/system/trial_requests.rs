@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::{Domain, Operation};
 use modelfuzz_core::schedule::Call;
-use modelfuzz_core::trace::Trace;
+use modelfuzz_core::trace::{Trace, Value};
 use modelfuzz_loader::protocol::SECOND;
 
 use crate::cluster::Cluster;
@@ -23,16 +23,21 @@ const TIMEOUT: i64 = 5 * SECOND;
 /// Every plan's record, keyed by its location in the cluster file.
 type Records = BTreeMap<String, Record>;
 
-/// Sends every request to every node of a healthy cluster, and returns any warnings.
+/// What the trial requests revealed.
+#[derive(Debug, Default)]
+pub(crate) struct Trial {
+    pub warnings: Vec<String>,
+    /// The results of every operation that was tried, by name.
+    pub results: BTreeMap<String, Vec<Value>>,
+}
+
+/// Sends every request to every node of a healthy cluster.
 ///
 /// # Errors
 ///
 /// Returns a message for the user if no server accepts requests, if no operation succeeds, or if a
 /// filter finds nothing.
-pub(crate) fn check_requests(
-    file: &ClusterFile,
-    cluster: &mut Cluster,
-) -> Result<Vec<String>, String> {
+pub(crate) fn check_requests(file: &ClusterFile, cluster: &mut Cluster) -> Result<Trial, String> {
     let plans = &*file.plans;
     if !plans.start.is_empty() {
         cluster.send_start_requests(&mut Trace::new());
@@ -42,7 +47,7 @@ pub(crate) fn check_requests(
         // Limitations that affect only copies, such as a running child, should still surface at
         // startup.
         cluster.operate(TIMEOUT, &mut Trace::new());
-        return Ok(Vec::new());
+        return Ok(Trial::default());
     }
 
     let mut warnings = check_ports(cluster)?;
@@ -52,9 +57,12 @@ pub(crate) fn check_requests(
 
     // The failure explains all missing replies.
     if let Some(failure) = failure.as_ref().and_then(|text| text.lines().next()) {
-        return Ok(vec![format!(
-            "the first requests already cause a failure: {failure}"
-        )]);
+        return Ok(Trial {
+            warnings: vec![format!(
+                "the first requests already cause a failure: {failure}"
+            )],
+            ..Trial::default()
+        });
     }
 
     for plan in plans.calls.iter().chain(&plans.status) {
@@ -78,7 +86,14 @@ pub(crate) fn check_requests(
         }
     }
     warnings.extend(check_operations(plans, &records, cluster)?);
-    Ok(warnings)
+
+    let mut results = BTreeMap::new();
+    for plan in &plans.calls {
+        if let Some(record) = records.get(&plan.place) {
+            results.insert(plan.name.clone(), record.results.clone());
+        }
+    }
+    Ok(Trial { warnings, results })
 }
 
 /// Returns a warning for each server that accepts no requests. Fails if no server accepts them.

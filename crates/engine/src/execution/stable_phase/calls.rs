@@ -39,6 +39,12 @@ impl Failure {
         self.signature.oracle == LIVENESS
             && (detail.starts_with(NOT_ACCEPTED) || detail.starts_with(NO_SUCCESS))
     }
+
+    /// Returns the operation that this failure reports as called without success.
+    pub(crate) fn unsuccessful_operation(&self) -> Option<&str> {
+        let rest = self.signature.detail.strip_prefix(NO_SUCCESS)?;
+        rest.split(' ').next()
+    }
 }
 
 /// Returns the positions of the operations that must succeed, in the order of their calls.

@@ -40,6 +40,8 @@ pub(crate) struct Record {
     /// The text of the last successful reply.
     pub last_success: Option<String>,
     pub last_error: Option<String>,
+    /// The result of every successful task.
+    pub results: Vec<Value>,
     /// Whether a stream has had an item.
     pub has_items: bool,
     /// Whether each filter field or pattern has ever matched, keyed by its source text.
@@ -451,7 +453,10 @@ impl Clients {
     fn record(&mut self, plan: &Plan, outcome: &Outcome) {
         if let Some(record) = self.records.of(plan) {
             match outcome {
-                Outcome::Success(reply, _) => record.last_success = Some(shorten(&reply.text)),
+                Outcome::Success(reply, result) => {
+                    record.last_success = Some(shorten(&reply.text));
+                    record.results.push(result.clone());
+                }
                 Outcome::Failed(error) | Outcome::Unknown(error) => {
                     record.last_error = Some(shorten(error))
                 }
