@@ -391,3 +391,24 @@ fn a_request_that_never_worked_is_the_first_suspect() {
     ];
     http_register("request = 'GET /typo'").run("-runs=10", FUZZ_FAILURE, &parts);
 }
+
+#[test]
+fn the_verdict_is_unknown_if_known_failures_end_every_execution() {
+    let cluster = http_register("request = 'GET /typo'");
+    let run = "-runs=6 -seed=1 --max-choices=5 --known-failure='no call of read -- a test'";
+    let parts = ["unknown: known failures ended every execution"];
+
+    cluster.run(run, UNKNOWN, &parts);
+    cluster.run(&format!("{run} --jobs=2"), UNKNOWN, &parts);
+}
+
+#[test]
+fn a_run_without_reads_gets_a_warning() {
+    let run = "-runs=5 -seed=1 --disable=crash";
+    let warning = "the API spec checked no result";
+
+    let cluster = http_register(HTTP_READ);
+    assert!(!cluster.run(run, SUCCESS, &[]).contains(warning));
+    cluster.run(&format!("{run} --disable=read"), SUCCESS, &[warning]);
+    http_register(&format!("{HTTP_READ}\nweight = 0")).run(run, SUCCESS, &[warning]);
+}

@@ -102,6 +102,12 @@ impl Actions {
         Ok(actions)
     }
 
+    /// Returns whether any action constrains its result.
+    pub fn restrict_results(&self) -> bool {
+        let mut actions = self.all.iter().flat_map(|(_, action)| action);
+        actions.any(|action| action.plain.is_some())
+    }
+
     /// Returns the code of all actions.
     pub fn ids(&self) -> Vec<ActionId> {
         let actions = self.all.iter().flat_map(|(_, action)| action);

@@ -64,6 +64,8 @@ pub struct Monitor {
     successors: Vec<State>,
     /// The `RequiredActions` of the spec that have not succeeded in any execution.
     pub missing_actions: Vec<String>,
+    /// Whether the spec constrains results, but no execution has produced such a result.
+    pub lacks_results: bool,
 }
 
 impl Monitor {
@@ -72,6 +74,7 @@ impl Monitor {
         let required = checker.model.conventions.required.iter();
         Monitor {
             missing_actions: required.map(ToString::to_string).collect(),
+            lacks_results: checker.joins_transactions() || checker.actions.restrict_results(),
             checker,
             parts: Map::default(),
             successors: Vec::new(),
@@ -104,6 +107,9 @@ impl Monitor {
         observation: &Observation,
     ) -> Result<Verdict, ApiError> {
         let call = &history.calls[index];
+        if self.lacks_results && self.is_checked_result(call, observation)? {
+            self.lacks_results = false;
+        }
 
         // A commit can change the order of all earlier transactions.
         if self.checker.joins_transactions() {
@@ -260,6 +266,28 @@ impl Monitor {
             self.checker.search(&[group], self.checker.limit)?,
             Found::Rejected(_)
         ))
+    }
+
+    /// Returns whether an observation carries a result or stream item that the spec constrains.
+    fn is_checked_result(
+        &mut self,
+        call: &Call,
+        observation: &Observation,
+    ) -> Result<bool, ApiError> {
+        if self.checker.api().unchecked.contains(&*call.operation) {
+            return Ok(false);
+        }
+
+        Ok(match observation {
+            Observation::Streamed { .. } => true,
+            Observation::Returned { .. } if self.checker.restricts_result(&call.operation) => true,
+            Observation::Returned { .. } if !self.checker.joins_transactions() => {
+                let operation = self.checker.operation(call)?;
+                let second = operation.and_then(|operation| operation.second.clone());
+                second.is_some_and(|second| second.plain.is_some())
+            }
+            _ => false,
+        })
     }
 
     /// Adds a new call to its part.

@@ -332,6 +332,13 @@ impl Execution {
             .map_or(&[], |calls| &calls.monitor.missing_actions)
     }
 
+    /// Returns whether the API spec constrains results, but has not seen one so far.
+    pub(crate) fn lacks_results(&self) -> bool {
+        self.calls
+            .as_ref()
+            .is_some_and(|calls| calls.monitor.lacks_results)
+    }
+
     /// Returns the argument by which the last history was partitioned.
     pub(crate) fn separating_argument(&self) -> Option<&str> {
         self.calls.as_ref()?.monitor.separating_argument()

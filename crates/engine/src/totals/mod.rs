@@ -46,6 +46,8 @@ pub struct Totals {
     /// The execution's own count of these phases at the last [`Totals::begin`].
     unfinished_before: u64,
     has_api: bool,
+    /// Whether the API spec has yet to see a result that it constrains.
+    lacks_results: bool,
     /// The argument by which some histories were partitioned.
     separating_argument: Option<String>,
     known: KnownFailures,
@@ -80,6 +82,7 @@ impl Totals {
             unfinished: 0,
             unfinished_before: 0,
             has_api: profile.api.is_some(),
+            lacks_results: false,
             separating_argument: None,
             matches: vec![0; known.entries().len()],
             known,
@@ -119,6 +122,7 @@ impl Totals {
         self.undecided += u64::from(execution.undecided_histories() > self.undecided_before);
         self.unfinished += u64::from(execution.unfinished_stable_phases() > self.unfinished_before);
 
+        self.lacks_results = execution.lacks_results();
         let missing = execution.missing_calls();
         self.reached
             .missing_calls
@@ -140,6 +144,7 @@ impl Totals {
             return false;
         };
         self.matches[position] += 1;
+        self.reached.suppressed += 1;
         true
     }
 
@@ -197,6 +202,13 @@ impl Totals {
                     .to_owned(),
             );
         }
+        if self.lacks_results && self.reached.has_success {
+            warnings.push(
+                "the API spec checked no result, so lost writes would go unnoticed; make sure that \
+                 a read operation is enabled, has a weight above 0, and succeeds"
+                    .to_owned(),
+            );
+        }
 
         if self.undecided > 0 {
             warnings.push(format!(
@@ -214,12 +226,7 @@ impl Totals {
             ));
         }
 
-        let mut ended = 0;
-        for (entry, count) in self.known.entries().iter().zip(&self.matches) {
-            if !entry.is_tolerated {
-                ended += count;
-            }
-        }
+        let ended = self.reached.suppressed;
         if has_enough && 2 * ended > self.reached.executions {
             warnings.push(format!(
                 "known failures ended {} of the executions, so they may hide other failures; \

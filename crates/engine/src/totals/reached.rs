@@ -15,6 +15,8 @@ use crate::execution::Execution;
 pub struct Reached {
     /// The number of executions.
     pub executions: u64,
+    /// The number of executions that a known failure ended.
+    pub suppressed: u64,
     /// Whether the target declares operations, or a call was made.
     pub has_calls: bool,
     /// Whether a call has succeeded, during a schedule or after it.
@@ -68,6 +70,7 @@ impl Reached {
     /// Adds the executions from another job in the same run.
     pub fn merge(&mut self, other: Reached) {
         self.executions += other.executions;
+        self.suppressed += other.suppressed;
         self.has_calls |= other.has_calls;
         self.has_success |= other.has_success;
         self.missing_calls
@@ -146,6 +149,11 @@ impl Reached {
         };
 
         let mut text = String::new();
+        if self.suppressed > 0 && self.suppressed == self.executions {
+            text += "unknown: known failures ended every execution, so none was checked in full\n\
+                     help: narrow their signatures, or disable the fault or operation that causes them\n";
+        }
+
         if self.has_calls && !self.has_success {
             text += &format!(
                 "unknown: no call succeeded in {executions}, so no result was checked\n\

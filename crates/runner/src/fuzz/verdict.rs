@@ -21,6 +21,7 @@ struct JobFile(#[serde(with = "Fields")] Reached);
 #[serde(remote = "Reached")]
 struct Fields {
     executions: u64,
+    suppressed: u64,
     has_calls: bool,
     has_success: bool,
     missing_calls: Vec<String>,
