@@ -412,3 +412,18 @@ fn a_run_without_reads_gets_a_warning() {
     cluster.run(&format!("{run} --disable=read"), SUCCESS, &[warning]);
     http_register(&format!("{HTTP_READ}\nweight = 0")).run(run, SUCCESS, &[warning]);
 }
+
+#[test]
+fn reports_show_the_http_messages_of_clients() {
+    let cluster = http_register(HTTP_READ);
+    let parts = [
+        "call 1 receives from n1: HTTP 404",
+        "call 2 sends to n1: PUT /value 2",
+        "call 3 receives from n1: HTTP 200 2",
+    ];
+    cluster.run("replay calls", SUCCESS, &parts);
+
+    cluster.run("replay calls --format=html --out=report.html", SUCCESS, &[]);
+    let html = fs::read_to_string(cluster.0.path().join("report.html")).unwrap();
+    assert!(parts.iter().all(|part| html.contains(part)), "{html}");
+}

@@ -60,6 +60,11 @@ pub trait Observer {
         let _ = (node, line);
     }
 
+    /// Reports a client's request or reply, as a line for reports.
+    fn client_message(&mut self, line: &str) {
+        let _ = line;
+    }
+
     /// Reports an event of the system. The visits that it causes follow.
     fn event(&mut self, event: &Event) {
         let _ = event;
@@ -113,6 +118,11 @@ impl<A: Observer + ?Sized, B: Observer + ?Sized> Observer for (&mut A, &mut B) {
     fn output(&mut self, node: NodeId, line: &str) {
         self.0.output(node, line);
         self.1.output(node, line);
+    }
+
+    fn client_message(&mut self, line: &str) {
+        self.0.client_message(line);
+        self.1.client_message(line);
     }
 
     fn event(&mut self, event: &Event) {

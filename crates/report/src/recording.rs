@@ -35,6 +35,8 @@ pub struct ReplayStep {
     pub time: Option<Duration>,
     /// The movements of messages, in order.
     pub movements: Vec<Movement>,
+    /// The clients' HTTP requests and replies, in order.
+    pub client_messages: Vec<String>,
     /// The events, in order.
     pub events: Vec<RecordedEvent>,
     /// The lines that nodes printed, in order. They have no control characters except tabs.
@@ -119,6 +121,7 @@ impl ReplayStep {
             done,
             time: None,
             movements: Vec::new(),
+            client_messages: Vec::new(),
             events: Vec::new(),
             output: Vec::new(),
         }
@@ -255,6 +258,14 @@ impl Observer for Recording {
         match &mut self.interrupted {
             Some(step) => step.output.push((node, line)),
             None => self.current_step().output.push((node, line)),
+        }
+    }
+
+    fn client_message(&mut self, line: &str) {
+        let line = printable(line).replace('\n', " ");
+        match &mut self.interrupted {
+            Some(step) => step.client_messages.push(line),
+            None => self.current_step().client_messages.push(line),
         }
     }
 

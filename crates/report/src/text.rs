@@ -126,6 +126,9 @@ fn add_steps(
             Some(summary) if !shows_output => push_line!(text, "       {summary}"),
             _ => add_messages(explanation, step, text),
         }
+        for line in &step.client_messages {
+            push_line!(text, "       {line}");
+        }
 
         if shows_output {
             for (node, line) in &step.output {

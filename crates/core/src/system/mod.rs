@@ -246,6 +246,12 @@ pub trait Processes {
     /// node's denotes the client.
     fn take_output(&mut self) -> Vec<(NodeId, String)>;
 
+    /// Describes the clients' HTTP requests and replies since the last call or reset, one per line.
+    /// They are recorded only while [`System::watch_messages`] is enabled.
+    fn take_client_messages(&mut self) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Looks for a thread that is still busy-waiting after the stable phase, and adds its stack
     /// trace to the [notes](Processes::notes). If there is no failure to report, prints a warning
     /// instead.

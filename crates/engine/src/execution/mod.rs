@@ -423,6 +423,9 @@ impl Execution {
             for (node, line) in processes.take_output() {
                 observer.output(node, &line);
             }
+            for line in processes.take_client_messages() {
+                observer.client_message(&line);
+            }
         }
     }
 

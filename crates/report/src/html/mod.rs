@@ -320,6 +320,9 @@ fn lines(explanation: &Explanation, position: usize, step: &ReplayStep) -> Vec<L
     if step.folded_messages().is_none() {
         add_messages(explanation, step, &mut lines);
     }
+    for line in &step.client_messages {
+        add_start(&mut lines, "message", line);
+    }
     for event in explanation.shown_events(step) {
         add_event(explanation, event, &mut lines);
     }

@@ -97,7 +97,7 @@ fn join_chunks(mut bytes: &[u8]) -> Vec<u8> {
 }
 
 /// Returns the start of some text on a single line, or the size of binary data.
-fn excerpt(bytes: &[u8]) -> String {
+pub(crate) fn excerpt(bytes: &[u8]) -> String {
     const MAX_BYTES: usize = 200;
 
     let start = String::from_utf8_lossy(&bytes[..bytes.len().min(MAX_BYTES)]);

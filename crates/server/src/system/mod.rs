@@ -232,6 +232,7 @@ impl System for Servers {
 
     fn watch_messages(&mut self, on: bool) {
         self.cluster.movements = on.then(Vec::new);
+        self.cluster.clients.messages = on.then(Vec::new);
         self.cluster.output.recorded = on.then(Vec::new);
     }
 
@@ -250,6 +251,11 @@ impl System for Servers {
 impl Processes for Servers {
     fn take_output(&mut self) -> Vec<(NodeId, String)> {
         self.cluster.output.take_lines()
+    }
+
+    fn take_client_messages(&mut self) -> Vec<String> {
+        let messages = self.cluster.clients.messages.as_mut();
+        messages.map(std::mem::take).unwrap_or_default()
     }
 
     fn healthy_results(&self, operation: &str) -> Option<&[Value]> {

@@ -17,6 +17,7 @@ use modelfuzz_core::schedule::Call;
 use modelfuzz_core::trace::{Text, Trace, Value};
 use modelfuzz_loader::protocol::{Command, Connection, STANDARD_INPUT, STANDARD_OUTPUT};
 
+use crate::cluster::message::excerpt;
 use crate::cluster::setup_errors::SetupErrors;
 use crate::config::port;
 use crate::config::template::Scope;
@@ -78,6 +79,8 @@ pub(crate) struct Clients {
     /// The outcome of the last bootstrap step.
     pub form_outcome: Option<Outcome>,
     pub records: Recorder,
+    /// The HTTP requests and replies for reports, while messages are being watched.
+    pub messages: Option<Vec<String>>,
 }
 
 /// The state of the conversation with the client program.
@@ -121,6 +124,7 @@ impl Clients {
             has_spec,
             form_outcome: None,
             records: Recorder::default(),
+            messages: None,
         }
     }
 
@@ -319,6 +323,13 @@ impl Clients {
         if task.plan.steps.len() > 1 || task.plan.stream.is_some() {
             let open = self.connections.open.get_mut(&connection);
             open.expect("the connection is open").owner = Some(id);
+        }
+
+        if protocol == Protocol::Http
+            && let (Some(messages), Purpose::Call(call)) = (&mut self.messages, task.purpose)
+        {
+            let request = excerpt(task.request.as_bytes());
+            messages.push(format!("call {call} sends to {node}: {request}"));
         }
 
         for request in preface.into_iter().chain([task.request.as_str()]) {

@@ -10,6 +10,7 @@ use regex_lite::Regex;
 use super::connections::Incoming;
 use super::program::{self, Answer, Content};
 use super::{Clients, Purpose, TaskId};
+use crate::cluster::message::excerpt;
 use crate::config::port;
 use crate::system::warn_once;
 use crate::workload::Plan;
@@ -112,6 +113,16 @@ impl Clients {
             let Some(id) = id else {
                 return self.handle_extra_reply(connection, &reply);
             };
+
+            if let (Some(messages), Some(status)) = (&mut self.messages, reply.status)
+                && let Some(Purpose::Call(call)) = task.map(|task| task.purpose)
+            {
+                let mut line = format!("call {call} receives from {}: HTTP {status}", open.node);
+                if let Some((_, body)) = reply.text.split_once(' ') {
+                    line += &format!(" {}", excerpt(body.as_bytes()));
+                }
+                messages.push(line);
+            }
 
             // A stream keeps its place until the task ends and closes the connection.
             if !is_stream {
