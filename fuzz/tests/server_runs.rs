@@ -427,3 +427,25 @@ fn reports_show_the_http_messages_of_clients() {
     let html = fs::read_to_string(cluster.0.path().join("report.html")).unwrap();
     assert!(parts.iter().all(|part| html.contains(part)), "{html}");
 }
+
+#[test]
+fn another_cluster_does_not_inherit_a_recording() {
+    // The empty schedule fails, so every run finds the same input.
+    let name = "crash-da39a3ee5e6b4b0d3255bfef95601890afd80709";
+    let cluster = http_register("request = 'GET /typo'");
+    let read = |name: &str| fs::read_to_string(cluster.0.path().join(name)).unwrap();
+    for _ in 0..2 {
+        cluster.run("-runs=10", FUZZ_FAILURE, &[&format!("{name} ")]);
+    }
+
+    cluster.write(
+        "cluster.toml",
+        &read("cluster.toml").replace("nodes = 1", "nodes = 2"),
+    );
+    cluster.run("-runs=10", FUZZ_FAILURE, &[&format!("{name}-new ")]);
+    assert!(read(&format!("{name}.txt")).contains("# nodes 1"));
+    assert!(read(&format!("{name}-new.txt")).contains("# nodes 2"));
+
+    let exact = format!("-runs=10 -exact_artifact_path={name}");
+    cluster.run(&exact, FUZZ_FAILURE, &["records another setup"]);
+}

@@ -63,7 +63,15 @@ pub(crate) fn fail(failure: &Failure, input: &[u8], log: &ExecutionLog) -> ! {
         .get()
         .expect("the context is installed before libFuzzer starts");
 
-    let path = match context.artifacts.store(input) {
+    let schedule = Schedule::from_bytes(input, context.choices);
+    let file = context.file.clone().with_schedule(schedule);
+    let file = if failure.signature.oracle == CRASH {
+        file.with_signature(&failure.signature)
+    } else {
+        file.with_execution(log, Some(failure))
+    };
+
+    let path = match context.artifacts.store(input, &file) {
         Ok(path) => path,
         Err(error) => {
             // Keep the recorder's file so that the next run can recover the input.
@@ -81,8 +89,7 @@ pub(crate) fn fail(failure: &Failure, input: &[u8], log: &ExecutionLog) -> ! {
     };
     print_message(format_args!("\n{report}"));
 
-    let schedule = Schedule::from_bytes(input, context.choices);
-    let choices = failure.choices_of(&schedule);
+    let choices = failure.choices_of(&file.schedule);
     let names = context.file.text_format.faults_and_operations(choices);
     for note in context
         .known_bugs
@@ -91,12 +98,6 @@ pub(crate) fn fail(failure: &Failure, input: &[u8], log: &ExecutionLog) -> ! {
         print_message(format_args!("  {note}\n"));
     }
 
-    let file = context.file.clone().with_schedule(schedule);
-    let file = if failure.signature.oracle == CRASH {
-        file.with_signature(&failure.signature)
-    } else {
-        file.with_execution(log, Some(failure))
-    };
     if let Err(error) = write_text_beside(Path::new(&path), &file) {
         print_message(format_args!("modelfuzz: {error}\n"));
     }

@@ -170,6 +170,16 @@ impl ReproFile {
         }
     }
 
+    /// Returns whether both files record the same failure with the same target, options and
+    /// dependencies.
+    pub fn has_same_origin(&self, other: &ReproFile) -> bool {
+        self.target == other.target
+            && self.options == other.options
+            && self.nodes == other.nodes
+            && self.dependencies == other.dependencies
+            && self.failure.as_deref().map(str::trim) == other.failure.as_deref().map(str::trim)
+    }
+
     /// Returns whether the bytes of a file have this format.
     pub fn is_text(bytes: &[u8]) -> bool {
         bytes.starts_with(MAGIC.as_bytes())

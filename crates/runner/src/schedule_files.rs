@@ -18,7 +18,7 @@ use super::options::add_recorded_options;
 use crate::Settings;
 use crate::files;
 use crate::settings::dependencies;
-use crate::{CommandError, Console, ExecutionArgs, KnownBugs, ReproFile};
+use crate::{CommandError, Console, ExecutionArgs, KnownBugs, ReproFile, print_message};
 
 /// The maximum size of a schedule file.
 const MAX_BYTES: u64 = 16 << 20;
@@ -479,21 +479,33 @@ pub(crate) fn create_directory(path: &str) -> Result<PathBuf, CommandError> {
 ///
 /// Returns an error if a file cannot be written.
 pub(crate) fn write_failure(directory: &Path, file: &ReproFile) -> Result<PathBuf, CommandError> {
-    let path = directory.join(format!("failure-{}", file_name(&file.schedule.to_bytes())));
+    let mut path = directory.join(format!("failure-{}", file_name(&file.schedule.to_bytes())));
+    while has_other_recording(&path, file) {
+        path.as_mut_os_string().push("-new");
+    }
+
     write_schedule(&path, &file.schedule)?;
     write_text_beside(&path, file)?;
     Ok(path)
 }
 
+/// Returns whether the text file beside an input comes from another setup or failure than `file`.
+pub(crate) fn has_other_recording(input: &Path, file: &ReproFile) -> bool {
+    let bytes = read_bytes(&text_path(input).to_string_lossy()).unwrap_or_default();
+    ReproFile::parse_comments(&String::from_utf8_lossy(&bytes))
+        .is_ok_and(|existing| !existing.has_same_origin(file))
+}
+
 /// Writes the text file that describes a libFuzzer input, and returns its path.
 ///
 /// An existing file with the same schedule is kept, since it may contain the user's notes or record
-/// the behaviour before a fix.
+/// the behaviour before a fix. A warning points out if it comes from another setup or failure.
 ///
 /// # Errors
 ///
 /// Returns an error if the file cannot be written or has different contents.
 pub fn write_text_beside(path: &Path, file: &ReproFile) -> Result<PathBuf, CommandError> {
+    let is_stale = has_other_recording(path, file);
     let path = text_path(path);
     if cfg!(fuzzing) {
         let directory = files::directory(&path);
@@ -502,6 +514,12 @@ pub fn write_text_beside(path: &Path, file: &ReproFile) -> Result<PathBuf, Comma
     }
 
     write_repro_file(&path, file)?;
+    if is_stale {
+        print_message(format_args!(
+            "modelfuzz: warning: kept {}, which records another setup or failure\n",
+            path.display()
+        ));
+    }
     Ok(path)
 }
 

@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 
 use crate::fuzz::flags::{flag_value, is_flag_on};
 use crate::fuzz::recorded_input::input_name;
-use crate::{CommandError, print_message, writable};
+use crate::schedule_files::has_other_recording;
+use crate::{CommandError, ReproFile, print_message, writable};
 
 /// The location of artifacts: the files to which libFuzzer writes failing inputs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -67,8 +68,8 @@ impl Artifacts {
     /// # Errors
     ///
     /// Returns an error if the file cannot be written.
-    pub fn store(&self, input: &[u8]) -> Result<String, CommandError> {
-        let path = self.path(input);
+    pub fn store(&self, input: &[u8], recording: &ReproFile) -> Result<String, CommandError> {
+        let path = self.path(input, recording);
 
         // cargo-fuzz only shows files that have changed, so rewrite the file even if it is
         // identical. While libFuzzer minimises, the exact path can also be the previous input.
@@ -81,7 +82,7 @@ impl Artifacts {
     }
 
     /// Returns the path of the file that contains a failing input, or will contain it.
-    fn path(&self, input: &[u8]) -> String {
+    fn path(&self, input: &[u8], recording: &ReproFile) -> String {
         if let Some(exact) = &self.exact {
             return relative(exact);
         }
@@ -92,13 +93,15 @@ impl Artifacts {
                 return file.to_string_lossy().into_owned();
             }
         }
-        self.free_path(input)
+        self.free_path(input, recording)
     }
 
-    /// Returns a path for a failing input that does not clash with a different file.
-    pub fn free_path(&self, input: &[u8]) -> String {
+    /// Returns a path for a failing input that does not clash with a different file or recording.
+    pub fn free_path(&self, input: &[u8], recording: &ReproFile) -> String {
         let mut path = relative(&format!("{}crash-{}", self.prefix, input_name(input)));
-        while std::fs::read(&path).is_ok_and(|bytes| bytes != input) {
+        while std::fs::read(&path).is_ok_and(|bytes| bytes != input)
+            || has_other_recording(Path::new(&path), recording)
+        {
             path += "-new";
         }
         path
@@ -221,7 +224,7 @@ mod tests {
     }
 
     fn path(line: &str) -> String {
-        Artifacts::from_arguments(&arguments(line)).path(b"abc")
+        Artifacts::from_arguments(&arguments(line)).path(b"abc", &ReproFile::default())
     }
 
     const NAME: &str = "crash-a9993e364706816aba3e25717850c26c9cd0d89d";
