@@ -300,7 +300,7 @@ fn a_failure_without_any_choice_stops_the_run_at_once() {
         "Peers.tla",
         &SPEC.replace("Trust(i) ==", "Trust(i) == suspects[i] /\\"),
     );
-    cluster.run(run, FUZZ_FAILURE, &[stops, "modelfuzz: 1 executions"]);
+    cluster.run(run, FUZZ_FAILURE, &[stops, "modelfuzz: 1 execution,"]);
     cluster.run(
         &format!("{run} --jobs=2"),
         FUZZ_FAILURE,
@@ -316,7 +316,7 @@ fn a_failure_without_any_choice_stops_the_run_at_once() {
         "Peers.tla",
         &SPEC.replace(": ~suspects[i]", ": suspects[i]"),
     );
-    cluster.run(run, FUZZ_FAILURE, &[stops, "modelfuzz: 1 executions"]);
+    cluster.run(run, FUZZ_FAILURE, &[stops, "modelfuzz: 1 execution,"]);
 }
 
 /// A read for `http_register.c` that treats a 404 as a missing value.

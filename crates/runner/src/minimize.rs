@@ -96,10 +96,10 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
 
     writeln!(
         console.out,
-        "minimised from {} to {} choices in {} executions, {} ms\nreplay: {}",
+        "minimised from {} to {} choices in {}, {} ms\nreplay: {}",
         input.schedule.0.len(),
         minimized.schedule.0.len(),
-        minimized.executions,
+        counted(minimized.executions as usize, "execution"),
         time.as_millis(),
         shell_command(
             &["replay", target.name(), &out],

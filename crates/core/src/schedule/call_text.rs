@@ -128,8 +128,24 @@ pub(super) fn parse_call(
 
     call.operation = u8::try_from(position).expect("the operations were checked");
     parse_arguments(line, &operations[position], &mut call)?;
+    reject_fresh_argument(line, &operations[position])?;
     call.count = parse_count(line)?;
     Ok(Choice::Call { node, call })
+}
+
+/// Fails if the next word names a fresh argument, which a schedule cannot set.
+fn reject_fresh_argument(line: &Line<'_>, operation: &Operation) -> Result<(), TextError> {
+    let token = line.clone().next_name();
+    for (name, domain) in &operation.arguments {
+        if name == token.text && matches!(domain, Domain::Fresh) {
+            let expected = format!(
+                "no `{name}=` (a fresh value is the call's number, as in `call 7 n1 {}`)",
+                operation.name
+            );
+            return Err(line.error(token, expected));
+        }
+    }
+    Ok(())
 }
 
 /// Parses an optional suffix such as `x3`.
@@ -162,6 +178,7 @@ fn parse_arguments(
     let mut missing = Vec::from_iter(operation.chosen_arguments().enumerate());
 
     while !missing.is_empty() {
+        reject_fresh_argument(line, operation)?;
         let token = line.next_name();
         let Some(found) = missing.iter().position(|(_, (name, _))| name == token.text) else {
             let names = Vec::from_iter(missing.iter().map(|(_, (name, _))| format!("`{name}=`")));
@@ -255,6 +272,7 @@ mod tests {
                 r#"expected one of "", "a b", a, a_b"#,
             ),
             ("call n1 get_all key=1", "expected the end of the line"),
+            ("call n1 move value=7", "a fresh value is the call's number"),
             ("call n1 get_all x9", "expected a count from x1 to x8"),
             ("call 256 n1 get_all", "expected a number from 0 to 255"),
         ];

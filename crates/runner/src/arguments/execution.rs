@@ -20,7 +20,7 @@ pub struct ExecutionArgs {
     #[arg(long = "max-choices", value_name = "N", value_parser = number(1, MAX_CHOICES))]
     pub choices: Option<usize>,
 
-    /// Run the system without checking it against the spec
+    /// Run the system without checking it against the spec; the API spec is still checked
     #[arg(long)]
     pub no_model: bool,
 

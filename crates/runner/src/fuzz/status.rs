@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use modelfuzz_engine::features::SIZE;
 use modelfuzz_engine::search::Statistics;
+use modelfuzz_report::counted;
 
 use crate::{Progress, print_message};
 
@@ -98,8 +99,8 @@ impl Status {
             count => format!("{count} checked by the spec, "),
         };
         print_message(format_args!(
-            "modelfuzz: {} executions, {checked}{} features, {counters}{} s{selected}\n",
-            statistics.executions,
+            "modelfuzz: {}, {checked}{} features, {counters}{} s{selected}\n",
+            counted(statistics.executions as usize, "execution"),
             statistics.features,
             self.start.elapsed().as_secs()
         ));
@@ -132,8 +133,8 @@ impl Status {
 
         // Keep this short, because the terminal truncates long lines.
         Some(format!(
-            "{} executions ({:.0}/s), {} features (last {} s ago), {failures} failure{}",
-            statistics.executions,
+            "{} ({:.0}/s), {} features (last {} s ago), {failures} failure{}",
+            counted(statistics.executions as usize, "execution"),
             statistics.executions as f64 / now.as_secs_f64(),
             self.features,
             (now - self.last_feature).as_secs(),

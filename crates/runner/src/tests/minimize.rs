@@ -45,7 +45,7 @@ fn minimize_needs_a_failure_and_respects_its_limits() {
     assert_eq!(exit, Exit::Success);
     assert!(
         err.contains("stopped at the --runs")
-            && out.contains("from 7 to 7 choices in 1 executions"),
+            && out.contains("from 7 to 7 choices in 1 execution,"),
         "{out}"
     );
 
@@ -163,6 +163,6 @@ fn a_time_limit_keeps_the_best_schedule_so_far() {
     crate::minimize::run(&Toy, &args, &mut console).unwrap();
 
     let text = String::from_utf8([out, err].concat()).unwrap();
-    assert!(text.contains("to 7 choices in 1 executions"), "{text}");
+    assert!(text.contains("to 7 choices in 1 execution,"), "{text}");
     assert!(text.contains("--seconds limit"), "{text}");
 }
