@@ -449,3 +449,31 @@ fn another_cluster_does_not_inherit_a_recording() {
     let exact = format!("-runs=10 -exact_artifact_path={name}");
     cluster.run(&exact, FUZZ_FAILURE, &["records another setup"]);
 }
+
+#[test]
+fn reports_show_the_http_messages_of_a_client_program() {
+    let cluster = Cluster::of("http_register.c");
+    cluster.write(
+        "client.py",
+        r"import json, socket, sys
+for line in sys.stdin:
+    with socket.create_connection(('127.0.0.1', 7001)) as server:
+        server.send(b'GET /value HTTP/1.0\r\n\r\n')
+        server.recv(999)
+    print(json.dumps({'id': json.loads(line)['id'], 'result': None}), flush=True)",
+    );
+    cluster.write(
+        "cluster.toml",
+        "nodes = 1
+        server.command = ['{here}/a.out', '{port}']
+        client.command = ['/usr/bin/python3', '-S', '{here}/client.py']
+        operations.read.check = false",
+    );
+    cluster.write("calls", "call n1 read");
+
+    let parts = [
+        "the client sends to n1: GET /value",
+        "n1 sends to the client: HTTP 404 Not Found",
+    ];
+    cluster.run("replay calls", SUCCESS, &parts);
+}

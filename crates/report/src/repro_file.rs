@@ -171,11 +171,12 @@ impl ReproFile {
     }
 
     /// Returns whether both files record the same failure with the same target, options and
-    /// dependencies.
+    /// dependencies, and with the same events if both have any.
     pub fn has_same_origin(&self, other: &ReproFile) -> bool {
         self.target == other.target
             && self.options == other.options
             && self.nodes == other.nodes
+            && (self.steps.is_empty() || other.steps.is_empty() || self.steps == other.steps)
             && self.dependencies == other.dependencies
             && self.failure.as_deref().map(str::trim) == other.failure.as_deref().map(str::trim)
     }

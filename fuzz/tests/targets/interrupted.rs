@@ -300,12 +300,12 @@ fn check_stopped(corpus: &Corpus) {
 
     let statistics = printed
         .lines()
-        .rfind(|line| line.contains(" executions, "))
+        .rfind(|line| line.contains(" execution") && line.contains(" features, "))
         .unwrap();
     let samples = log::read(&corpus.directory.path().join("log")).unwrap();
     let executions = samples.last().unwrap().executions;
     assert!(
-        statistics.contains(&format!("modelfuzz: {executions} executions, ")),
+        statistics.contains(&format!("modelfuzz: {executions} execution")),
         "{executions}: {printed}"
     );
 

@@ -51,7 +51,9 @@ impl ResultTypes {
                 && let Some(found) = types.difference(known).next()
             {
                 let expected = Vec::from_iter(known.iter().copied()).join(" or ");
-                return Some(format!("`{path}` is {found}, but was {expected} on the healthy cluster"));
+                return Some(format!(
+                    "`{path}` is {found}, but was {expected} on the healthy cluster"
+                ));
             }
         }
         None
@@ -70,6 +72,9 @@ mod tests {
         let mismatch = types.mismatch(&nested(Value::str(""))).unwrap();
         assert!(mismatch.starts_with("`result[].offset` is a string, but was an integer"));
         assert_eq!(types.mismatch(&nested(Value::NIL)), None);
-        assert_eq!(ResultTypes::of(&[Value::NIL]).mismatch(&Value::Int(1)), None);
+        assert_eq!(
+            ResultTypes::of(&[Value::NIL]).mismatch(&Value::Int(1)),
+            None
+        );
     }
 }

@@ -47,7 +47,7 @@ pub(crate) fn label(packet: &Packet) -> Option<String> {
 
 /// Summarises a packet that starts an HTTP/1 message, as in `PUT /keys/a {"value":1}` or
 /// `HTTP 404 Not Found`. Many servers write the body separately, so bare JSON is shown as well.
-fn http_label(bytes: &[u8]) -> Option<String> {
+pub(super) fn http_label(bytes: &[u8]) -> Option<String> {
     if bytes.starts_with(b"{\"") || bytes.starts_with(b"[{") {
         return Some(excerpt(bytes));
     }

@@ -141,6 +141,8 @@ impl Cluster {
     }
 
     fn send(&mut self, from: End, to: NodeId, packet: Packet) {
+        self.record_client_message(from.host, to, &packet);
+
         let is_recorded = self.movements.is_some();
         let described = is_recorded.then(|| (message::describe(&packet), message::label(&packet)));
         let number = self.network.send(from, to, packet, self.now);
@@ -156,6 +158,22 @@ impl Cluster {
                     waits: false,
                 },
             );
+        }
+    }
+
+    /// Records an HTTP message to or from the client program.
+    fn record_client_message(&mut self, from: NodeId, to: NodeId, packet: &Packet) {
+        let program = self.client_program();
+        let (sender, receiver) = match (program == Some(from), program == Some(to)) {
+            (true, false) => ("the client".to_owned(), to.to_string()),
+            (false, true) => (from.to_string(), "the client".to_owned()),
+            _ => return,
+        };
+
+        if let (Some(messages), Packet::Data(bytes)) = (&mut self.clients.messages, packet)
+            && let Some(label) = message::http_label(bytes)
+        {
+            messages.push(format!("{sender} sends to {receiver}: {label}"));
         }
     }
 
