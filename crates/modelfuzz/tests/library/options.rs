@@ -87,7 +87,12 @@ fn the_search_continues_after_a_known_failure() {
         test.runs(20).try_run()
     };
 
-    let summary = run(simulation().known_failure("below two", "not fixed yet")).unwrap();
+    // Only short schedules can avoid a second timeout.
+    let known = || simulation().known_failure("below two", "not fixed yet");
+    let error = run(known()).unwrap_err().to_string();
+    assert!(error.contains("ended every execution"), "{error}");
+
+    let summary = run(known().max_choices(5)).unwrap();
     assert!(
         summary
             .totals
