@@ -413,7 +413,12 @@ fn a_job_ends_with_its_parent_process() {
             .current_dir(corpus.directory.path());
         let mut parent = corpus.spawn(&mut shell);
 
-        wait_until(|| corpus.directory.files("corpus").len() > corpus.before.len());
+        // The startup check briefly creates a hidden file, before any signal handler exists.
+        wait_until(|| {
+            let mut names = corpus.directory.files("corpus");
+            names.retain(|name| !name.starts_with('.'));
+            names.len() > corpus.before.len()
+        });
         let job: u32 = corpus.directory.text("process").trim().parse().unwrap();
 
         send(signal, parent.0.id());
