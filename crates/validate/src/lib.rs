@@ -30,7 +30,7 @@
 //!
 //! let Verdict::Rejected(rejection) = report.verdict else { panic!("{report:?}") };
 //! assert_eq!(rejection.line, 2);
-//! assert_eq!(rejection.cause, "conformance: Acquire needs holder = 0");
+//! assert_eq!(rejection.signature, "conformance: Acquire needs holder = 0");
 //! # Ok::<(), modelfuzz_tla::LoadError>(())
 //! ```
 

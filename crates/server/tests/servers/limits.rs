@@ -76,7 +76,7 @@ fn a_limit_shows_its_place_and_proposes_allow_only_if_the_server_survives() {
         let error = setup.start_error();
 
         for part in [
-            "n2 does",
+            "n2 did",
             "output from n2:\n  needs swap",
             "swap_on (misbehave+",
         ] {

@@ -64,7 +64,7 @@ fn the_schedule_decides_when_a_write_arrives() {
 
 #[test]
 fn a_call_with_a_count_is_made_that_many_times() {
-    let mut system = register("").start();
+    let mut system = cluster_of("register", "'{port}'", "nodes = 1").start();
 
     let found = events(&mut *system, "call n1 write x3\ncall n1 read");
 
@@ -74,16 +74,15 @@ fn a_call_with_a_count_is_made_that_many_times() {
 #[test]
 fn schedules_can_name_every_node_of_a_large_cluster() {
     // n17 is 16 away from n1, so the two would be confused if a node had only three or four bits.
-    let ports = "'{port}', '{port.n1}', '{port.n17}', '{port.n20}'";
+    let ports = "'{port}', '{port.n17}'";
     let mut system = cluster_of("register", ports, "nodes = 20").start();
 
-    for (choices, reader, expected) in [
-        ("deliver n1->n20 8", "n20", 1),
-        ("deliver n1->n20 8", "n17", 0),
-        ("partition {n17}\ntick", "n20", 1),
-        ("partition {n17}\ntick", "n17", 0),
+    for (choices, expected) in [
+        ("deliver n1->n17 8", 1),
+        ("partition {n20}\ntick", 1),
+        ("partition {n17}\ntick", 0),
     ] {
-        let schedule = format!("call n1 write\n{choices}\ncall {reader} read");
+        let schedule = format!("call n1 write\n{choices}\ncall n17 read");
         assert_eq!(
             last_result(&events(&mut *system, &schedule)),
             expected,
