@@ -116,12 +116,12 @@ fn a_history_needs_the_calls_that_can_show_a_loss() {
         (
             "EventualSet",
             "add(value = 1); read -> {}",
-            "no call to the `FinalRead` action succeeded",
+            "no call to the `FinalRead` action succeeded,",
         ),
         (
             "EventualSet",
             "add(key = 2, value = 1); final_read(key = 1) -> {}",
-            "no call to the `FinalRead` action succeeded",
+            "no call to the `FinalRead` action succeeded with key = 2,",
         ),
         ("Queue", "enqueue(value = 1); dequeue -> !", "`Dequeue`"),
         (
