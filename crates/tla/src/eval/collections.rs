@@ -336,9 +336,22 @@ impl<'r> Machine<'r> {
 
     /// Creates a set. Fails if its elements cannot be compared with each other.
     pub fn checked_set(&self, values: Vec<Value>, site: Site) -> Eval<Value> {
-        Set::checked(values)
-            .map(Value::Set)
-            .map_err(|error| self.error(site, error.to_string()))
+        Value::checked_set(values).map_err(|error| self.set_error(&error, site))
+    }
+
+    /// Fails if a value cannot be distinguished from the other arguments of a function.
+    pub fn check_key(&self, key: &Value, site: Site) -> Eval<()> {
+        key.require_unambiguous()
+            .map_err(|error| self.set_error(&error, site))
+    }
+
+    /// Fails if a key that was not found may nevertheless be in a function's domain.
+    pub fn check_missing_key(&self, function: &Value, key: &Value, site: Site) -> Eval<()> {
+        match function {
+            Value::Function(_) => self.check_key(key, site),
+            // The arguments of sequences and records contain no sets.
+            _ => Ok(()),
+        }
     }
 
     pub fn record(&mut self, shape: &'r Rc<Shape>, values: &'r [Expr]) -> Eval<Value> {

@@ -211,8 +211,11 @@ impl<'r> Machine<'r> {
         match (&after.kind, &before.kind) {
             (Kind::Primed(after), Kind::Var(before)) if after == before => {
                 let old = &self.state[*before as usize];
-                self.assigned(*after)
-                    .is_some_and(|new| old.fingerprint() != new.fingerprint())
+                self.assigned(*after).is_some_and(|new| {
+                    old.fingerprint() != new.fingerprint()
+                        && !old.is_ambiguous()
+                        && !new.is_ambiguous()
+                })
             }
             (Kind::Tuple(after), Kind::Tuple(before)) if after.len() == before.len() => after
                 .iter()

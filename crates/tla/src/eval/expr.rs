@@ -472,13 +472,13 @@ impl<'r> Machine<'r> {
     fn updated(&mut self, value: &Value, path: &'r [Expr], update: &'r Update) -> Eval<Value> {
         let (step, rest) = path.split_first().expect("an update has a path");
 
-        let place = match self.peek(step) {
-            Some(key) => place_of(value, key),
-            None => place_of(value, &*self.eval_ref(step)?),
-        };
-        let place = match place {
+        let key = self.eval_ref(step)?;
+        let place = match place_of(value, &key) {
             Place::At(place) => place,
-            Place::Outside => return Ok(value.clone()),
+            Place::Outside => {
+                self.check_missing_key(value, &key, step.site)?;
+                return Ok(value.clone());
+            }
             Place::NoFunction => {
                 let message = format!(
                     "EXCEPT: expected a function or a record, found {}",

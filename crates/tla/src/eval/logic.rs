@@ -189,17 +189,20 @@ impl<'r> Machine<'r> {
 
     fn in_domain(&mut self, pair: &'r Pair, site: Site) -> Eval<bool> {
         let [element, function] = &**pair;
-        if let (Some(element), Some(function)) = (self.peek(element), self.peek(function))
-            && let Some(found) = function.in_domain(element)
-        {
-            return Ok(found);
+        if let (Some(element), Some(function)) = (self.peek(element), self.peek(function)) {
+            return self.has_key(function, element, site);
         }
 
         let element = self.eval_ref(element)?;
         let function = self.eval_ref(function)?;
-        match function.in_domain(&element) {
-            Some(found) => Ok(found),
-            None => Err(self.no_domain(&function, site)),
+        self.has_key(&function, &element, site)
+    }
+
+    fn has_key(&self, function: &Value, key: &Value, site: Site) -> Eval<bool> {
+        match function.in_domain(key) {
+            Some(true) => Ok(true),
+            Some(false) => self.check_missing_key(function, key, site).map(|()| false),
+            None => Err(self.no_domain(function, site)),
         }
     }
 

@@ -103,6 +103,7 @@ impl<'r> Machine<'r> {
         if let (Binary::Merge, Kind::Binary(Binary::MapsTo, entry)) = (operator, &right.kind) {
             let [key, value] = &**entry;
             let key = self.eval_ref(key)?;
+            self.check_key(&key, site)?;
             let value = self.eval_ref(value)?;
             let merged = left.merge_entry(&key, &value);
             // `k :> v` is always a function, so only the left operand can be invalid.
@@ -137,7 +138,10 @@ impl<'r> Machine<'r> {
                     .concat(self.seq(&right, "\\o", site)?);
                 Ok(Value::Seq(joined))
             }
-            Binary::MapsTo => Ok(Value::single(left.into_value(), right.into_value())),
+            Binary::MapsTo => {
+                self.check_key(&left, site)?;
+                Ok(Value::single(left.into_value(), right.into_value()))
+            }
             Binary::Merge => left
                 .merge(&right)
                 .ok_or_else(|| self.no_merge(&left, &right, site)),
@@ -155,6 +159,10 @@ impl<'r> Machine<'r> {
     ) -> Eval<Value> {
         let item = self.eval(item)?;
         if operator == Binary::Union {
+            if item.is_ambiguous() {
+                return self.checked_set([set.as_slice(), &[item]].concat(), site);
+            }
+
             let set = set.insert(item);
             set.check_uniform()
                 .map_err(|error| self.error(site, error.to_string()))?;
@@ -418,7 +426,9 @@ impl<'r> Machine<'r> {
         for (element, count) in entries {
             self.count_step(site)?;
             self.set_slot(*slot, Slot::Value(element));
-            mapped.push((self.eval(value)?, count));
+            let element = self.eval(value)?;
+            self.check_key(&element, site)?;
+            mapped.push((element, count));
         }
 
         bags::sum(mapped).map_err(|message| self.error(site, format!("BagOfAll: {message}")))

@@ -3,7 +3,9 @@
 
 use crate::value::{Set, Value};
 
-use super::{Form, Higher, Native, Special, describe, operator, strict, unpack};
+use super::{
+    Form, Higher, Native, Special, describe, operator, require_unambiguous, strict, unpack,
+};
 
 /// The `Bags` module.
 pub(super) static BAGS: &[Native] = &[
@@ -115,11 +117,13 @@ fn set_to_bag(args: &[Value]) -> Result<Value, String> {
 }
 
 fn bag_in(args: &[Value]) -> Result<Value, String> {
+    require_unambiguous(args)?;
     let [element, bag] = unpack(args);
     Ok(Value::Bool(count(bag, element)? > 0))
 }
 
 fn copies_in(args: &[Value]) -> Result<Value, String> {
+    require_unambiguous(args)?;
     let [element, bag] = unpack(args);
     count(bag, element).map(Value::Int)
 }

@@ -250,6 +250,13 @@ fn elements(value: &Value) -> Result<&Set, String> {
     value.as_set().map_err(|error| error.to_string())
 }
 
+/// Fails unless `==` is exact for the arguments and their parts.
+fn require_unambiguous(args: &[Value]) -> Result<(), String> {
+    args.iter()
+        .try_for_each(Value::require_unambiguous)
+        .map_err(|error| error.to_string())
+}
+
 fn int(value: &Value) -> Result<i64, String> {
     match value {
         Value::Int(value) => Ok(*value),

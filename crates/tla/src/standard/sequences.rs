@@ -3,8 +3,8 @@
 use crate::value::{Seq, Set, Value};
 
 use super::{
-    Binary, Form, Higher, Native, Special, Unary, describe, elements, int, operator, strict, text,
-    unpack,
+    Binary, Form, Higher, Native, Special, Unary, describe, elements, int, operator,
+    require_unambiguous, strict, text, unpack,
 };
 
 /// The `Sequences` module.
@@ -117,6 +117,7 @@ pub(super) fn orders(set: &Set, limit: usize) -> Option<Vec<Vec<Value>>> {
 }
 
 fn contains(args: &[Value]) -> Result<Value, String> {
+    require_unambiguous(args)?;
     let [items, item] = unpack(args);
     Ok(Value::Bool(seq(items)?.iter().any(|other| other == item)))
 }
@@ -137,6 +138,7 @@ fn last(args: &[Value]) -> Result<Value, String> {
 }
 
 fn is_prefix(args: &[Value]) -> Result<Value, String> {
+    require_unambiguous(args)?;
     let is_prefix = match unpack(args) {
         [Value::Str(prefix), Value::Str(text)] => text.as_str().starts_with(prefix.as_str()),
         [prefix, items] => seq(items)?.as_slice().starts_with(seq(prefix)?.as_slice()),
@@ -166,6 +168,7 @@ fn flatten(args: &[Value]) -> Result<Value, String> {
 }
 
 fn all_sub_seqs(args: &[Value]) -> Result<Value, String> {
+    require_unambiguous(args)?;
     let items = seq(&args[0])?;
     // Each element is either kept or omitted, so there are up to 2^n subsequences.
     if items.len() > MAX_RESULTS.ilog2() as usize {
@@ -196,6 +199,7 @@ fn replace(args: &[Value], times: usize) -> Result<Value, String> {
         return Ok(Value::string(&text));
     }
 
+    require_unambiguous(args)?;
     let new = seq(&args[0])?.as_slice();
     let old = seq(&args[1])?.as_slice();
     let whole = seq(&args[2])?.as_slice();
@@ -260,13 +264,12 @@ fn values(function: &Value) -> Result<&[Value], String> {
 
 /// Returns a function's range.
 pub(super) fn range(args: &[Value]) -> Result<Value, String> {
-    let set = Set::new(values(&args[0])?.to_vec());
-    set.check_uniform().map_err(|error| error.to_string())?;
-    Ok(Value::Set(set))
+    Value::checked_set(values(&args[0])?.to_vec()).map_err(|error| error.to_string())
 }
 
 /// Checks whether all values of a function are distinct.
 fn is_injective(args: &[Value]) -> Result<Value, String> {
+    require_unambiguous(args)?;
     let values = values(&args[0])?;
     Ok(Value::Bool(Set::new(values.to_vec()).len() == values.len()))
 }

@@ -7,6 +7,7 @@ mod depth;
 mod errors;
 mod exploring;
 mod functions;
+mod infinite_sets;
 mod instances;
 mod libraries;
 mod mutations;

@@ -22,6 +22,8 @@ impl Head for () {
 struct Data<H: Head> {
     hash: u64,
     depth: u32,
+    /// Whether an item is [ambiguous](Value::is_ambiguous).
+    is_ambiguous: bool,
     head: H,
     items: Box<[Value]>,
 }
@@ -46,6 +48,7 @@ impl<H: Head> Block<H> {
         Block(Rc::new(Data {
             hash,
             depth,
+            is_ambiguous: has_ambiguous(&items),
             head,
             items: items.into_boxed_slice(),
         }))
@@ -61,6 +64,8 @@ impl<H: Head> Block<H> {
         Block(Rc::new(Data {
             hash,
             depth,
+            is_ambiguous: items[index].is_ambiguous()
+                || (self.0.is_ambiguous && has_ambiguous(&items)),
             head: self.0.head.clone(),
             items,
         }))
@@ -89,6 +94,7 @@ impl<H: Head> Block<H> {
         Block(Rc::new(Data {
             hash,
             depth,
+            is_ambiguous: self.0.is_ambiguous || items[index].is_ambiguous(),
             head,
             items: items.into_boxed_slice(),
         }))
@@ -101,6 +107,7 @@ impl<H: Head> Block<H> {
         Block(Rc::new(Data {
             hash,
             depth: self.0.depth,
+            is_ambiguous: self.0.is_ambiguous && has_ambiguous(&items),
             head: self.0.head.clone(),
             items: items.into_boxed_slice(),
         }))
@@ -122,6 +129,11 @@ impl<H: Head> Block<H> {
     }
 
     #[inline]
+    pub(super) fn is_ambiguous(&self) -> bool {
+        self.0.is_ambiguous
+    }
+
+    #[inline]
     pub(super) fn items(&self) -> &[Value] {
         &self.0.items
     }
@@ -138,6 +150,10 @@ impl<H: Head> Block<H> {
             data.release(out);
         }
     }
+}
+
+fn has_ambiguous(items: &[Value]) -> bool {
+    items.iter().any(Value::is_ambiguous)
 }
 
 impl<H: Head> Data<H> {

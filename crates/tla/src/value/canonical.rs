@@ -12,7 +12,7 @@
 //! | 6 | sequence | count, elements |
 //! | 7 | record | count, names in ascending order (strings without a tag), their values |
 //! | 8 | function | count, domain in ascending order, values in the same order |
-//! | 16 to 27 | lazy set that cannot be enumerated | count, names, count, children |
+//! | 16 to 28 | lazy set that cannot be enumerated | count, names, count, children |
 //!
 //! Counts use the shortest LEB128 encoding. Elements are sorted by [`Value`]'s `Ord`
 //! implementation. A lazy set that can be enumerated is written like an explicit set.

@@ -90,6 +90,12 @@ pub enum SetError {
         /// The set.
         set: String,
     },
+    /// The operation must distinguish a value from others, but the value is or contains a set such
+    /// as `Nat \ {0}`, whose elements cannot be compared one by one.
+    Ambiguous {
+        /// The value.
+        value: String,
+    },
     /// Two values cannot be compared.
     Incomparable(Incomparable),
     /// Lazy sets are nested deeper than 200 levels.
@@ -112,6 +118,12 @@ impl SetError {
     pub(super) fn undecided(set: &Value) -> SetError {
         SetError::Undecided {
             set: set.short().to_string(),
+        }
+    }
+
+    pub(super) fn ambiguous(value: &Value) -> SetError {
+        SetError::Ambiguous {
+            value: value.short().to_string(),
         }
     }
 
@@ -167,6 +179,11 @@ impl fmt::Display for SetError {
             SetError::WrongKind { value, set } => {
                 write!(f, "cannot check whether {value} is an element of {set}")
             }
+            SetError::Ambiguous { value } => write!(
+                f,
+                "cannot compare {value} with other values, because this requires enumerating an \
+                 infinite or very large set"
+            ),
             SetError::Incomparable(error) => error.fmt(f),
             SetError::TooDeep => f.write_str("sets of sets are nested deeper than 200 levels"),
         }

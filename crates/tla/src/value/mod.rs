@@ -10,7 +10,8 @@
 //!
 //! Each mathematical value has one representation. Equality, order, fingerprints and canonical
 //! bytes therefore agree. Compound values carry the fingerprint of their contents. Sets such as
-//! `Nat` are stored as their definition (see [`Lazy`]).
+//! `Nat` are stored as their definition (see [`Lazy`]). They are the exception: if they cannot be
+//! enumerated, `==` compares their definitions, and only [`Value::try_eq`] is reliable.
 //!
 //! Values may be nested deeply. No operation on them uses recursion beyond 200 levels, so they
 //! cannot overflow the stack. Lazy sets that would be deeper are rejected with

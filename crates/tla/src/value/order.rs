@@ -388,6 +388,10 @@ fn type_of(model: &Symbol) -> Option<u8> {
 
 /// Checks whether two sets with different definitions may still be equal.
 fn undecided(a: &Value, b: &Value) -> bool {
+    if !a.is_ambiguous() && !b.is_ambiguous() {
+        return false;
+    }
+
     match (a.normal(), b.normal()) {
         (Normal::Elements(_), Normal::Elements(_)) => false,
         (Normal::Opaque(a), Normal::Opaque(b)) => a.may_equal(b),

@@ -281,6 +281,7 @@ impl Value {
     pub fn contains(&self, value: &Value) -> Result<bool, SetError> {
         match self {
             Value::Set(set) if set.contains(value) => Ok(true),
+            Value::Set(set) if value.is_ambiguous() => value.is_among(set.as_slice()),
             Value::Set(set) => {
                 check_kind(set, value)?;
                 Ok(false)
@@ -392,7 +393,7 @@ impl Value {
     /// Fails if this value or an element is not a set, if this set cannot be enumerated, or if sets
     /// are nested too deeply.
     pub fn big_union(&self) -> Result<Value, SetError> {
-        Value::union_all(self.as_set()?.as_slice().to_vec())
+        Value::union_all(self.elements_with_duplicates()?)
     }
 }
 

@@ -37,6 +37,8 @@ pub(super) enum Kind {
     Intersection([Value; 2]),
     /// `S \ T`.
     Difference([Value; 2]),
+    /// `{a, b}`, where an element is [ambiguous](super::ambiguous).
+    Listed(Vec<Value>),
 }
 
 impl Kind {
@@ -55,6 +57,7 @@ impl Kind {
             Kind::Union(_) => 25,
             Kind::Intersection(_) => 26,
             Kind::Difference(_) => 27,
+            Kind::Listed(_) => 28,
         }
     }
 
@@ -77,6 +80,7 @@ impl Kind {
             | Kind::Intersection(sets)
             | Kind::Difference(sets) => sets,
             Kind::Records { sets, .. } | Kind::Product(sets) | Kind::Union(sets) => sets,
+            Kind::Listed(elements) => elements,
         }
     }
 
@@ -113,6 +117,7 @@ impl Kind {
                 false
             }
 
+            (Kind::Listed(elements), _) => value.is_among(elements)?,
             (Kind::Union(sets), _) => any_contains(sets, value)?,
             (Kind::Intersection([left, right]), _) => {
                 left.contains(value)? && right.contains(value)?
@@ -151,6 +156,7 @@ impl Kind {
                 .iter()
                 .map(Value::estimated_size)
                 .fold(Size::Exactly(0), Size::plus),
+            Kind::Listed(elements) => Size::AtMost(elements.len() as u128),
             Kind::Intersection(sets) => {
                 let (smaller, _) = smaller_first(sets);
                 match smaller.estimated_size().upper_bound() {
@@ -227,6 +233,12 @@ impl Kind {
                 intersect(&small.enumerate(limit)?, other)
             }
             Kind::Difference([left, right]) => subtract(&left.enumerate(limit)?, right),
+            Kind::Listed(elements) => {
+                let element = elements.iter().find(|element| element.is_ambiguous());
+                Err(SetError::ambiguous(
+                    element.expect("the set would be explicit otherwise"),
+                ))
+            }
         }
     }
 
@@ -252,6 +264,7 @@ impl Kind {
                 }
                 out.push(Piece::Text("]"));
             }
+            Kind::Listed(elements) => listed("{", elements, ", ", "}", out),
             Kind::Product(sets) => listed("(", sets, " \\X ", ")", out),
             Kind::Union(sets) => listed("(", sets, " \\cup ", ")", out),
             Kind::Intersection(sets) => listed("(", sets, " \\cap ", ")", out),

@@ -1,6 +1,7 @@
 //! Lazy sets: sets that are stored as their definition, such as `Nat` or `SUBSET S`, and enumerated
 //! only when necessary.
 
+mod ambiguous;
 mod element;
 mod kind;
 mod size;
@@ -209,6 +210,7 @@ impl Lazy {
             (25, _) => Value::union_all(children),
             (26, [left, right]) => left.intersect(right),
             (27, [left, right]) => left.difference(right),
+            (28, _) => Value::checked_set(children),
             _ => return None,
         };
         set.ok()

@@ -39,7 +39,7 @@ impl Size {
     /// Returns the size of `[S -> T]`, where `self` is the size of `S` and `range` the size of `T`.
     pub fn functions_to(self, range: Size) -> Size {
         match (self, range) {
-            (Size::Exactly(0), _) => Size::Exactly(1),
+            (Size::Exactly(0), _) | (_, Size::Exactly(1)) => Size::Exactly(1),
             (Size::Exactly(_) | Size::Infinite, Size::Exactly(0)) => Size::Exactly(0),
             (Size::Exactly(domain), Size::Exactly(range)) => Size::Exactly(power(range, domain)),
             // The domain may be empty, in which case there is one function, even for an empty
@@ -48,7 +48,6 @@ impl Size {
                 Size::Exactly(domain) | Size::AtMost(domain),
                 Size::Exactly(range) | Size::AtMost(range),
             ) => Size::AtMost(power(range, domain).max(1)),
-            // A function with an infinite domain cannot be listed, even if it is the only one.
             (Size::Infinite, Size::Exactly(_) | Size::Infinite)
             | (Size::Exactly(_), Size::Infinite) => Size::Infinite,
             _ => Size::Unknown,
