@@ -118,7 +118,8 @@ impl Summary<'_> {
             writeln!(
                 out,
                 "note: the spec rejects events whose values are outside these bounds: {}\n\
-                 help: if a set only keeps the model small for TLC, replace it with `Nat`",
+                 help: if a set only keeps the model small for TLC, replace it with `Nat`; for a \
+                 constant, write `Name <- Nat` in Fuzz.cfg",
                 bounds.join(", ")
             )?;
         }

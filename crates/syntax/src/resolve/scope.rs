@@ -199,9 +199,20 @@ impl Resolver {
             if let Some(span) = self.place(known) {
                 diagnostic = diagnostic.label(span, "first defined here");
             }
-            self.report(
-                diagnostic.note("a name in scope cannot be defined again; rename one of the two"),
-            );
+            diagnostic =
+                diagnostic.note("a name in scope cannot be defined again; rename one of the two");
+
+            if let (Entity::Def(first, _), Entity::Def(second, _)) = (known, &entity)
+                && self.out.def(*second).span == name.span
+                && self.out.def(*first).module != self.out.def(*second).module
+            {
+                diagnostic = diagnostic.note(format!(
+                    "to replace the first definition, give this one another name, such as \
+                     `Other`, and add `CONSTANT {} <- Other` to the configuration",
+                    name.name
+                ));
+            }
+            self.report(diagnostic);
         }
 
         self.scopes.insert(name.name.clone(), entity);

@@ -16,7 +16,7 @@ use crate::value::{Symbols, Value};
 pub(super) struct Configured {
     pub settings: Settings,
     pub models: Vec<(Rc<str>, Value)>,
-    /// Warnings about constants that do not exist.
+    /// Warnings about values that are probably mistakes.
     pub warnings: Vec<Diagnostic>,
 }
 
@@ -153,6 +153,7 @@ impl Configurator<'_> {
             return;
         }
 
+        self.warn_about_standard_set(assignment);
         let value = self.value(&assignment.value);
         if let Some(module) = &assignment.module {
             self.replace_in(module, name, &Replacement::Value(value));
@@ -165,6 +166,20 @@ impl Configurator<'_> {
             // declares a model value.
             None if matches!(&value, Value::Model(model) if model.as_str() == &*name.name) => {}
             None => self.unknown.push(name.clone()),
+        }
+    }
+
+    /// Warns about `Value = Nat`, which TLC also reads as a model value.
+    fn warn_about_standard_set(&mut self, assignment: &Assignment) {
+        let name = &assignment.name.name;
+        if let ConstantKind::ModelValue(set) = &assignment.value.kind
+            && matches!(&**set, "Nat" | "Int" | "BOOLEAN")
+            && set != name
+        {
+            let message = format!("`{name} = {set}` assigns a model value, not the set `{set}`");
+            let note = format!("to use the set, write `{name} <- {set}`");
+            let warning = Diagnostic::new(assignment.value.span, message).note(note);
+            self.configured.warnings.push(warning);
         }
     }
 

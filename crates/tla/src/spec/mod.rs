@@ -321,7 +321,7 @@ impl Spec {
         &self.possible
     }
 
-    /// Returns warnings about parts of the configuration that have no effect.
+    /// Returns warnings about parts of the configuration that are probably mistakes.
     pub fn warnings(&self) -> &[Diagnostic] {
         &self.warnings
     }

@@ -376,3 +376,20 @@ fn specifications_are_found_behind_definitions() {
         );
     }
 }
+
+#[test]
+fn a_model_value_named_after_a_standard_set_suggests_a_replacement() {
+    let body = "EXTENDS Naturals\nCONSTANT Value";
+    let errors = spec(body, "CONSTANT Value = Nat").checker_only_errors();
+    assert_eq!(errors[0].notes, ["to use the set, write `Value <- Nat`"]);
+
+    assert!(spec(body, "CONSTANT Value <- Nat").warnings().is_empty());
+}
+
+#[test]
+fn redefining_an_inherited_operator_suggests_a_replacement() {
+    let errors = load_errors("EXTENDS Sequences\nHead(s) == 1", "");
+    assert!(errors.contains("`CONSTANT Head <- Other`"), "{errors}");
+
+    assert!(!load_errors("A == 1\nA == 2", "").contains("<-"));
+}
