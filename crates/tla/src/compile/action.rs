@@ -570,7 +570,7 @@ impl<'t> Compiler<'t> {
             ..Info::leaf()
         };
         let arities = self.unit_call_info(unit, &mut info);
-        let args: Box<[Argument]> = self.arguments(args, &arities, span, &mut info)?;
+        let args: Box<[Argument]> = self.call_arguments(unit, args, &arities, span, &mut info)?;
 
         let call = Box::new(CallExpr {
             unit,

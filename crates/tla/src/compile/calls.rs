@@ -245,7 +245,7 @@ impl<'t> Compiler<'t> {
     }
 
     /// Compiles the arguments of a call for parameters with these arities.
-    pub(super) fn arguments(
+    fn arguments(
         &mut self,
         args: &[Rc<Binding<'t>>],
         arities: &[usize],
@@ -257,6 +257,25 @@ impl<'t> Compiler<'t> {
             arguments.push(self.argument(arg, *arity, span, info)?);
         }
         Ok(arguments.into_boxed_slice())
+    }
+
+    /// Compiles the arguments of a call to a known unit.
+    pub(super) fn call_arguments(
+        &mut self,
+        unit: UnitId,
+        args: &[Rc<Binding<'t>>],
+        arities: &[usize],
+        span: Span,
+        info: &mut Info,
+    ) -> Result<Box<[Argument]>> {
+        let mut own = Info::leaf();
+        let arguments = self.arguments(args, arities, span, &mut own)?;
+        self.record_unit_call(unit, &own, span);
+
+        // The argument list is not a level of its own.
+        own.height -= 1;
+        info.add(&own);
+        Ok(arguments)
     }
 
     /// Compiles one argument of a unit, and decides when it is evaluated.
@@ -414,12 +433,12 @@ impl<'t> Compiler<'t> {
         })
     }
 
-    /// Compiles the units that were postponed.
+    /// Compiles the units that were postponed, and checks the calls to all units.
     pub(super) fn compile_pending(&mut self) -> Result<()> {
         while let Some(pending) = self.pending.pop() {
             self.compile_unit(&pending)?;
         }
-        Ok(())
+        self.check_unit_arguments()
     }
 
     /// Returns the unit for a recursive `LET` operator.
@@ -581,7 +600,7 @@ impl<'t> Compiler<'t> {
         let arities = self.unit_call_info(unit, &mut info);
         assert_eq!(arities.len(), args.len(), "the resolver checks arities");
 
-        let args = self.arguments(args, &arities, span, &mut info)?;
+        let args = self.call_arguments(unit, args, &arities, span, &mut info)?;
         let call = Box::new(CallExpr { unit, hops, args });
         Ok(self.code(Kind::Call(call), info, span))
     }

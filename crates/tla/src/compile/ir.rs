@@ -63,6 +63,8 @@ pub struct Program {
     pub expressions: Vec<Entry<Expr>>,
     /// The actions that can be run from outside.
     pub actions: Vec<Entry<Action>>,
+    /// The location of each `\cdot` in the next-state relation.
+    pub composed_steps: Vec<Span>,
 }
 
 /// The origin of a piece of code.
@@ -434,6 +436,8 @@ pub struct Composition {
     pub second: Action,
     /// The variables that the second action reads without a prime.
     pub read: Box<[VarId]>,
+    /// Whether the next-state relation contains this composition, which makes it one spec step.
+    pub is_single_step: bool,
 }
 
 /// Code that assigns primed variables.

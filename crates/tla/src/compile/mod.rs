@@ -41,6 +41,7 @@ use crate::resolve::tree::{self, DeclId, DefId, InstanceId, Path, Resolved};
 use crate::source::{FileId, Span};
 use crate::value::Value;
 
+use composition::UnitArguments;
 use env::{Env, Frame, Substitution};
 use info::{Code, Ids, Info};
 use ir::{Entry, Expr, ExprId, InlinedCall, Kind, Program, Site, SiteInfo, UnitId, VarId};
@@ -111,6 +112,8 @@ pub struct Compiler<'t> {
     is_step_given: bool,
     /// The variables that second actions of `\cdot` read without a prime.
     intermediate: Ids,
+    /// The arguments that second actions of `\cdot` may read through unit parameters.
+    unit_arguments: UnitArguments,
     /// The innermost `ENABLED` that is being compiled.
     enabled: Option<EnabledScope<'t>>,
     /// The variable for the result of the action.
@@ -178,6 +181,7 @@ impl<'t> Compiler<'t> {
             composition: None,
             is_step_given: false,
             intermediate: Ids::default(),
+            unit_arguments: UnitArguments::default(),
             enabled: None,
             output: None,
             changes_state: false,

@@ -11,7 +11,6 @@ use crate::resolve::tree::{
 use crate::source::Span;
 
 use super::action::ActionCode;
-use super::composition::not_in_composition;
 use super::env::{Binding, Env, Substitution};
 use super::expr::release_bindings;
 use super::info::{Code, Info};
@@ -65,7 +64,12 @@ impl<'t> Compiler<'t> {
     }
 
     /// Fails if a unit parameter is read in a different state from that of the call.
-    pub(super) fn check_param(&self, depth: u32, is_call_primed: bool, span: Span) -> Result<()> {
+    pub(super) fn check_param(
+        &mut self,
+        depth: u32,
+        is_call_primed: bool,
+        span: Span,
+    ) -> Result<()> {
         // The caller has compiled the argument without a prime, and the unit cannot add one.
         if self.primed && !is_call_primed {
             return Err(Diagnostic::new(
@@ -75,10 +79,7 @@ impl<'t> Compiler<'t> {
         }
         // An argument from outside the `\cdot` may hold its value from the first state.
         if self.composition.is_some_and(|outside| depth <= outside) {
-            return Err(not_in_composition(
-                span,
-                "a parameter of a recursive operator",
-            ));
+            self.read_param_in_composition(depth, span)?;
         }
 
         Ok(())

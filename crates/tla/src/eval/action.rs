@@ -3,7 +3,7 @@
 //! Conjuncts run from left to right. If a conjunct can be true in several ways, the rest runs once
 //! for each of them, as a continuation. The assignments are undone afterwards.
 
-use crate::compile::ir::{Action, Binder, CallExpr, Composition, Expr, Site, VarId};
+use crate::compile::ir::{Action, Binder, CallExpr, Expr, Site, VarId};
 use crate::value::Value;
 
 use super::frames::{Elements, Next, combinations};
@@ -13,7 +13,7 @@ use super::{Eval, Machine};
 pub(crate) type Continuation<'k, 'r> = &'k mut dyn FnMut(&mut Machine<'r>) -> Eval<bool>;
 
 /// The height of one action inside another.
-const HEIGHT: u32 = 4;
+pub(super) const HEIGHT: u32 = 4;
 
 /// Actions in general.
 impl<'r> Machine<'r> {
@@ -97,11 +97,13 @@ impl<'r> Machine<'r> {
     ) -> Eval<bool> {
         let mark = self.trail.len();
         let passed = self.passed;
+        let intermediate = self.intermediate.len();
 
         let more = self.conjuncts_from(parts, later, next);
 
         self.undo(mark);
         self.passed = passed;
+        self.intermediate.truncate(intermediate);
         more
     }
 
@@ -168,19 +170,28 @@ impl<'r> Machine<'r> {
         more
     }
 
-    /// Checks whether an action can be true.
+    /// Checks whether an action can be true. If so, its intermediate states remain recorded until
+    /// the caller removes them.
     pub(super) fn is_possible(&mut self, action: &'r Action) -> Eval<bool> {
         let depth = self.depth;
         self.add_depth(HEIGHT, Site::default())?;
 
         // The continuation stops the action at its first solution.
-        let more = self.run(action, &mut |_| Ok(false));
+        let mut intermediate = Vec::new();
+        let more = self.run(action, &mut |machine| {
+            intermediate.clone_from(&machine.intermediate);
+            Ok(false)
+        });
+        if self.intermediate.is_empty() {
+            self.intermediate = intermediate;
+        }
+
         self.depth = depth;
         Ok(!more?)
     }
 
     /// Undoes all but the first `mark` assignments.
-    fn undo(&mut self, mark: usize) {
+    pub(super) fn undo(&mut self, mark: usize) {
         while self.trail.len() > mark
             && let Some(var) = self.trail.pop()
         {
@@ -198,7 +209,7 @@ impl<'r> Machine<'r> {
     }
 
     #[inline]
-    fn assign_value(&mut self, var: VarId, value: Value, site: Site) -> Eval<bool> {
+    pub(super) fn assign_value(&mut self, var: VarId, value: Value, site: Site) -> Eval<bool> {
         match &mut self.next[var as usize] {
             place @ Next::Unknown => {
                 *place = Next::Value(value);
@@ -307,28 +318,16 @@ impl<'r> Machine<'r> {
         self.add_depth(HEIGHT, Site::default())?;
 
         let variables = self.program.variables.len() + substituted;
+        let explanation = self.explanation.take();
         // The continuation stops at the first solution, so a stopped action is enabled.
         let more = self.run_separately(action, variables, &mut |_| Ok(false));
+        self.explanation = explanation;
         self.depth = depth;
         Ok(!more?)
     }
 
-    /// Checks whether a composed action leads to the given next state.
-    #[inline(never)]
-    pub fn composed(&mut self, action: &'r Action, site: Site) -> Eval<bool> {
-        if self.next.iter().any(|next| matches!(next, Next::Unknown)) {
-            return Err(self.error(
-                site,
-                "`\\cdot` cannot be a condition before all primed variables have a value",
-            ));
-        }
-
-        // All variables are assigned, so the action only compares values. It stops if they match.
-        Ok(!self.run(action, &mut |_| Ok(false))?)
-    }
-
     /// Runs an action with this many variables, all still unassigned.
-    fn run_separately(
+    pub(super) fn run_separately(
         &mut self,
         action: &'r Action,
         variables: usize,
@@ -337,7 +336,7 @@ impl<'r> Machine<'r> {
         let unassigned = vec![Next::Unknown; variables];
         let assigned = std::mem::replace(self.next, unassigned);
         let trail = std::mem::take(self.trail);
-        let explanation = self.explanation.take();
+        let intermediate = std::mem::take(&mut self.intermediate);
         let has_read_next = self.has_read_next.get();
         self.next_version += 1;
 
@@ -348,7 +347,7 @@ impl<'r> Machine<'r> {
         self.next_version += 1;
         *self.next = assigned;
         *self.trail = trail;
-        self.explanation = explanation;
+        self.intermediate = intermediate;
         more
     }
 }
@@ -384,7 +383,11 @@ impl<'r> Machine<'r> {
     ) -> Eval<bool> {
         let sets = self.binder_sets(binders)?;
         let count = combinations(&sets);
-        self.all_from(binders, &sets, (0, count), body, next)
+
+        let intermediate = self.intermediate.len();
+        let more = self.all_from(binders, &sets, (0, count), body, next);
+        self.intermediate.truncate(intermediate);
+        more
     }
 
     /// Runs the conjunction for the combinations of elements starting at `index`. The first name
@@ -437,139 +440,5 @@ impl<'r> Machine<'r> {
             rest /= set.len();
         }
         Ok(())
-    }
-}
-
-/// Action composition.
-impl<'r> Machine<'r> {
-    /// Runs `A \cdot B`: each step of `B` from each state that `A` leads to.
-    #[inline(never)]
-    pub(super) fn compose(
-        &mut self,
-        composition: &'r Composition,
-        site: Site,
-        next: Continuation<'_, 'r>,
-    ) -> Eval<bool> {
-        let Composition {
-            first,
-            second,
-            read,
-        } = composition;
-        let depth = self.depth;
-        self.add_depth(HEIGHT, site)?;
-
-        for between in self.outcomes(first, site)? {
-            let state = self.intermediate_state(between, read, site)?;
-            for outcome in self.second_outcomes(&state, second, site)? {
-                self.count_step(site)?;
-                let mark = self.trail.len();
-                let more = match self.assign_all(outcome, site) {
-                    Ok(true) => next(self),
-                    // The outcome contradicts an earlier assignment, so try the next outcome.
-                    Ok(false) => Ok(true),
-                    Err(error) => Err(error),
-                };
-                self.undo(mark);
-                if !more? {
-                    return Ok(false);
-                }
-            }
-        }
-
-        self.depth = depth;
-        Ok(true)
-    }
-
-    /// Returns the state after the first action. Variables that it leaves unassigned keep their
-    /// values, unless the second action reads them.
-    fn intermediate_state(
-        &self,
-        values: Vec<Option<Value>>,
-        read: &[VarId],
-        site: Site,
-    ) -> Eval<Vec<Value>> {
-        let mut state = Vec::with_capacity(values.len());
-        for (var, value) in (0..).zip(values) {
-            match value {
-                Some(value) => state.push(value),
-                None if read.contains(&var) => {
-                    let name = self.variable_name(var);
-                    let message = format!(
-                        "the first action of `\\cdot` does not assign variable `{name}`, \
-                         which the second action reads"
-                    );
-                    return Err(self.error(site, message));
-                }
-                None => state.push(self.variable(var, site)?.clone()),
-            }
-        }
-
-        Ok(state)
-    }
-
-    /// Assigns the given values. Returns false if a variable already has a different value.
-    fn assign_all(&mut self, values: Vec<Option<Value>>, site: Site) -> Eval<bool> {
-        for (var, value) in values.into_iter().enumerate() {
-            if let Some(value) = value
-                && !self.assign_value(var as u32, value, site)?
-            {
-                return Ok(false);
-            }
-        }
-        Ok(true)
-    }
-
-    /// Returns the values that each step of an action assigns to the variables.
-    fn outcomes(&mut self, action: &'r Action, site: Site) -> Eval<Vec<Vec<Option<Value>>>> {
-        let mut found = Vec::new();
-        self.run_separately(action, self.next.len(), &mut |machine| {
-            machine.count_step(site)?;
-            let variables = 0..machine.next.len() as u32;
-            let values = variables.map(|var| machine.assigned(var).cloned());
-            found.push(values.collect());
-            Ok(true)
-        })?;
-
-        Ok(found)
-    }
-
-    /// Returns the values that each step of the second action assigns, starting from the
-    /// intermediate state.
-    fn second_outcomes(
-        &mut self,
-        state: &[Value],
-        action: &Action,
-        site: Site,
-    ) -> Eval<Vec<Vec<Option<Value>>>> {
-        // A machine borrows its state, so the intermediate state needs another machine.
-        let (mut next, mut trail) = (vec![Next::Unknown; self.next.len()], Vec::new());
-        let mut machine = Machine {
-            program: self.program,
-            state,
-            slots: &mut *self.slots,
-            next: &mut next,
-            trail: &mut trail,
-            output: &mut *self.output,
-            registers: &mut *self.registers,
-            true_disjuncts: &mut *self.true_disjuncts,
-            next_version: self.next_version,
-            has_read_next: false.into(),
-            base: self.base,
-            steps: self.steps,
-            reserve: self.reserve,
-            interrupt: self.interrupt,
-            depth: self.depth,
-            limits: self.limits,
-            name: None,
-            explanation: None,
-            passed: 0,
-            seeks_witness: false,
-        };
-
-        let found = machine.outcomes(action, site);
-        self.next_version = machine.next_version;
-        self.steps = machine.steps;
-        self.reserve = machine.reserve;
-        found
     }
 }

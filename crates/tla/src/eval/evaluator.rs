@@ -64,6 +64,9 @@ struct ActionRun<'c> {
     explain: bool,
 }
 
+/// Receives an action name, a successor and its intermediate states. Returns false to stop.
+type Visitor<'v> = dyn FnMut(&str, State, &[State]) -> bool + 'v;
+
 impl Evaluator {
     /// Creates an evaluator with the default limits.
     pub fn new(spec: &Spec) -> Evaluator {
@@ -159,7 +162,8 @@ impl Evaluator {
             args: &[],
             explain: false,
         };
-        self.run(spec, &run, &mut |_, state| visit(state)).map(drop)
+        self.run(spec, &run, &mut |_, state, _| visit(state))
+            .map(drop)
     }
 
     /// Adds all successors of a state under one action to `out`, without duplicates.
@@ -175,6 +179,19 @@ impl Evaluator {
         args: &[Value],
         out: &mut Vec<State>,
     ) -> Result<(), EvalError> {
+        self.step_through(spec, action, state, args, out).map(drop)
+    }
+
+    /// Finds successors like [`Evaluator::step`]. For those that take several spec steps, returns
+    /// the index in `out` and the intermediate states of the first path.
+    pub(crate) fn step_through(
+        &mut self,
+        spec: &Spec,
+        action: ActionId,
+        state: &State,
+        args: &[Value],
+        out: &mut Vec<State>,
+    ) -> Result<Vec<(usize, Vec<State>)>, EvalError> {
         // `out` may already contain states. These do not count as duplicates.
         let first = out.len();
         let run = ActionRun {
@@ -184,13 +201,17 @@ impl Evaluator {
             explain: false,
         };
 
-        let found = self.run(spec, &run, &mut |_, state| {
+        let mut paths = Vec::new();
+        self.run(spec, &run, &mut |_, state, intermediate| {
             if !out[first..].contains(&state) {
+                if !intermediate.is_empty() {
+                    paths.push((out.len(), intermediate.to_vec()));
+                }
                 out.push(state);
             }
             true
-        });
-        found.map(drop)
+        })?;
+        Ok(paths)
     }
 
     /// Calls `visit` with each successor state and its action name, including duplicates.
@@ -236,7 +257,8 @@ impl Evaluator {
             args: &[],
             explain: false,
         };
-        self.run(spec, &run, visit).map(drop)
+        self.run(spec, &run, &mut |name, state, _| visit(name, state))
+            .map(drop)
     }
 
     /// Finds out why an action with these arguments is disabled in a state.
@@ -261,7 +283,7 @@ impl Evaluator {
             args,
             explain: true,
         };
-        let explanation = self.run(spec, &run, &mut |_, _| {
+        let explanation = self.run(spec, &run, &mut |_, _, _| {
             is_possible = true;
             true
         })?;
@@ -295,7 +317,7 @@ impl Evaluator {
             args,
             explain: true,
         };
-        let explanation = self.run(spec, &run, &mut |_, _| true)?;
+        let explanation = self.run(spec, &run, &mut |_, _, _| true)?;
 
         let explanation = explanation.expect("the run asked for an explanation");
         Ok(explanation.into_evaluated(spec))
@@ -306,7 +328,7 @@ impl Evaluator {
         &mut self,
         spec: &Spec,
         run: &ActionRun<'_>,
-        visit: &mut dyn FnMut(&str, State) -> bool,
+        visit: &mut Visitor<'_>,
     ) -> Result<Option<Box<Explanation>>, EvalError> {
         let result = self.try_run(spec, run, visit);
         if result.is_err() {
@@ -319,7 +341,7 @@ impl Evaluator {
         &mut self,
         spec: &Spec,
         run: &ActionRun<'_>,
-        visit: &mut dyn FnMut(&str, State) -> bool,
+        visit: &mut Visitor<'_>,
     ) -> Eval<Option<Box<Explanation>>> {
         let program = spec.program();
         let mut machine = Machine::new(program, run.state, &mut self.scratch, self.limits);
@@ -346,7 +368,7 @@ impl Evaluator {
         let result = machine.run(&entry.code, &mut |machine| {
             let (name, span) = machine.name.unwrap_or((&entry.name, entry.span));
             let state = machine.successor(name, span)?;
-            Ok(visit(name, state))
+            Ok(visit(name, state, &machine.intermediate))
         });
         self.action_steps = self.action_steps.saturating_add(machine.steps_taken());
         result?;

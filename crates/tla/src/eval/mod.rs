@@ -8,6 +8,7 @@
 mod action;
 mod cached;
 mod collections;
+mod composition;
 mod culprit;
 mod disjunction;
 mod evaluator;
@@ -25,6 +26,7 @@ use std::sync::Arc;
 use crate::compile::ir::{Expr, Program, Site, SlotId};
 use crate::diagnostic::{Diagnostic, floor_char_boundary};
 use crate::source::Span;
+use crate::state::State;
 use crate::value::Value;
 
 use frames::{Next, Slot};
@@ -124,6 +126,8 @@ pub(crate) struct Machine<'r> {
     pub explanation: Option<Box<explain::Explanation>>,
     /// The number of conjuncts that were true on the way to the current one.
     pub passed: u32,
+    /// The states between the spec steps that the running action has composed with `\cdot`.
+    pub intermediate: Vec<State>,
     /// Whether `\E` tries the elements in a different order, to find a witness sooner.
     pub seeks_witness: bool,
 }
@@ -173,6 +177,7 @@ impl<'r> Machine<'r> {
             name: None,
             explanation: None,
             passed: 0,
+            intermediate: Vec::new(),
             seeks_witness: false,
         }
     }

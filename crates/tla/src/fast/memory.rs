@@ -14,6 +14,7 @@ impl FastEvaluator {
     pub fn reset(&mut self) {
         self.machine.heap.reset();
         self.exported = None;
+        self.intermediate.clear();
     }
 
     /// Returns the memory size in 8-byte words.

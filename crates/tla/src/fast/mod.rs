@@ -91,6 +91,8 @@ pub struct FastEvaluator {
     fallbacks: u64,
     /// The last state that the complete evaluator has read.
     exported: Option<(StateRef, State)>,
+    /// The intermediate states of composed actions, by the offset of the state they lead to.
+    intermediate: Map<u32, Vec<StateRef>>,
     /// Whether to compare each result with that of the complete evaluator.
     is_compared: bool,
 }
@@ -114,6 +116,7 @@ impl FastEvaluator {
             variables,
             fallbacks: 0,
             exported: None,
+            intermediate: Map::default(),
             is_compared: false,
         }
     }
@@ -225,9 +228,15 @@ impl FastEvaluator {
         let args: Vec<Value> = args.iter().map(|arg| self.value(*arg)).collect();
         let state = self.last_exported(state);
         let mut found = Vec::new();
-        self.complete
-            .step(spec, action, &state, &args, &mut found)?;
+        let paths = self
+            .complete
+            .step_through(spec, action, &state, &args, &mut found)?;
         out.extend(found.iter().map(|state| self.import(state)));
+
+        for (index, path) in paths {
+            let path = path.iter().map(|state| self.import(state)).collect();
+            self.intermediate.insert(out[first + index].0, path);
+        }
         Ok(())
     }
 

@@ -1,14 +1,55 @@
 //! Conditions on steps, which read the variables of two states.
 
 use super::code::Reg;
-use super::{FastEvaluator, StateRef};
+use super::{FastEvaluator, StateRef, compare_values};
 use crate::compile::ir::ExprId;
+use crate::eval::EvalError;
+use crate::spec::Spec;
+use crate::value::Value;
 
 /// The maximum number of elements that quantifiers visit for one condition. The complete evaluator
 /// finds a true disjunct of a large condition sooner.
 const MAX_STEPS: u64 = 10_000;
 
 impl FastEvaluator {
+    /// Returns the states through which [`FastEvaluator::step`] reached one of its results.
+    ///
+    /// There is one state for each `\cdot`, except for compositions that are part of the next-state
+    /// relation. If several paths lead to the successor, this is the first.
+    pub fn intermediate_states(&self, successor: StateRef) -> &[StateRef] {
+        self.intermediate
+            .get(&successor.0)
+            .map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns whether a condition is true for the step from `before` to `after`.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Evaluator::eval_step`](crate::Evaluator::eval_step).
+    pub fn eval_step(
+        &mut self,
+        spec: &Spec,
+        condition: ExprId,
+        before: StateRef,
+        after: StateRef,
+    ) -> Result<bool, EvalError> {
+        let fast = self.holds_for_step(condition, before, after);
+        if let Some(holds) = fast
+            && !self.is_compared
+        {
+            return Ok(holds);
+        }
+
+        let (before, after) = (self.last_exported(before), self.last_exported(after));
+        let complete = self.complete.eval_step(spec, condition, &before, &after);
+        if let Some(holds) = fast {
+            let expected = complete.clone().map(Value::Bool);
+            compare_values(spec, condition, &Value::Bool(holds), &expected)?;
+        }
+        complete
+    }
+
     /// Returns whether a condition is true for the step from `before` to `after`. Returns `None` if
     /// only the complete evaluator can decide this.
     pub(crate) fn holds_for_step(

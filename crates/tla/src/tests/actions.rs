@@ -415,6 +415,34 @@ fn names_in_a_composed_action_refer_to_the_intermediate_state() {
 }
 
 #[test]
+fn recursive_operators_compose_actions() {
+    let body = |next: &str| {
+        format!(
+            r"{HEAD}Add(k) == x' = x + k /\ y' = x
+RECURSIVE Repeat(_, _), Each(_)
+Repeat(k, n) == IF n = 1 THEN Add(k) ELSE Add(k) \cdot Repeat(k, n - 1)
+Each(s) == IF s = <<>> THEN UNCHANGED vars ELSE Each(Tail(s)) \cdot Repeat(Head(s), 2)
+Next == TRUE /\ {next}"
+        )
+    };
+
+    for (next, expected) in [
+        ("Repeat(2, 3)", "Next [6, 4]"),
+        ("Each(<<1, 10>>)", "Next [22, 21]"),
+        (r"\E k \in {x + 1} : Repeat(k, 3)", "Next [3, 2]"),
+    ] {
+        let spec = spec(&body(next), "INIT Init NEXT Next");
+        assert_eq!(successors(&spec, &initial(&spec)[0]), [expected]);
+    }
+
+    // TLA+ would evaluate these arguments again in every intermediate state.
+    for next in ["Repeat(x + 1, 3)", "LET k == x IN Each(<<k>>)"] {
+        let errors = super::load_errors(&body(next), "INIT Init NEXT Next");
+        assert!(errors.contains("must not read variables"), "{errors}");
+    }
+}
+
+#[test]
 fn unsupported_composed_actions_are_errors() {
     let errors =
         |next: &str| super::load_errors(&format!("{HEAD}Next == {next}"), "INIT Init\nNEXT Next");
