@@ -32,6 +32,11 @@ fn explanation(formula: &str) -> Vec<String> {
     let failure = failure(formula, "INVARIANT P");
     assert_eq!(failure.signature.to_string(), "invariant: P");
 
+    lines(&failure)
+}
+
+/// Returns the lines of a report, without the heading and the locations.
+fn lines(failure: &Failure) -> Vec<String> {
     let lines = failure.reason.lines().skip(1).map(str::trim);
     lines
         .filter(|line| !line.starts_with("at "))
@@ -103,12 +108,13 @@ fn a_negated_existence_shows_its_witness() {
 
 #[test]
 fn a_formula_without_a_single_culprit_shows_the_variables_that_it_reads() {
-    let formula = r"\E i \in 1..2 : ~up[i]";
+    let formula = r"{i \in 1..2 : ~up[i]} # {}";
     assert_eq!(
         explanation(formula),
         [
             "this is false",
             formula,
+            r"{i \in 1..2 : ~up[i]} = {}",
             "in this state",
             "up = <<TRUE, TRUE>>"
         ]
@@ -141,4 +147,83 @@ for i = 2, k = 1, this is false
     seen[i][k] = 0
 ";
     assert_eq!(failure.reason, expected);
+}
+
+#[test]
+fn a_missing_record_is_compared_with_the_nearest_element() {
+    let sent = r"{[to |-> i, log |-> seen[i]] : i \in 1..2}";
+    for set in [sent, &format!(r"DOMAIN [s \in {sent} |-> 1]")] {
+        let formula = format!(r"LET m == [to |-> 1, log |-> <<other, 8>>, n |-> 1] IN m \in {set}");
+        let expected = "\
+    m.n: the value has 1, the nearest element has nothing
+    m.to: the value has 1, the nearest element has 2
+    the nearest element is [log |-> <<0, 8>>, to |-> 2]
+";
+        let reason = failure(&formula, "").reason;
+        assert!(reason.ends_with(expected), "{reason}");
+    }
+}
+
+#[test]
+fn a_false_existence_shows_the_false_conjunct_of_each_candidate() {
+    let formula = r"\E i \in 1..2 : LET s == seen[i] IN s[1] = 0 /\ other > 0";
+    let failure = failure(formula, "");
+    assert_eq!(failure.signature.detail, format!("Step needs {formula}"));
+
+    let expected = "\
+every candidate fails:
+  for i = 2, this is false
+      other > 0
+    at M.tla:7:54
+      other = 0
+  for i = 1, this is false
+      s[1] = 0
+    at M.tla:7:42
+      s[1] = 5
+";
+    assert!(failure.reason.ends_with(expected), "{failure}");
+}
+
+#[test]
+fn the_candidates_with_the_fewest_false_conjuncts_come_first() {
+    let lines = explanation(r"\E i \in 1..50 : i < other /\ i = 40");
+    assert_eq!(lines[3], "for i = 40, this is false");
+    assert!(lines.contains(&"and 47 more".to_owned()), "{lines:?}");
+}
+
+#[test]
+fn a_quantified_action_shows_its_other_candidates() {
+    let failure = failure(r"\E i \in 1..2 : i > 1 /\ other > i /\ other' = i", "");
+    assert_eq!(
+        lines(&failure),
+        [
+            "other > i",
+            "other = 0",
+            "i = 2",
+            "the nearest candidate is i = 2; others fail as well:",
+            "for i = 1, this is false",
+            "i > 1"
+        ]
+    );
+}
+
+#[test]
+fn a_composed_action_shows_the_false_condition_of_its_second_step() {
+    let failure = failure(r"(other' = 5) \cdot (other < 3 /\ other' = 0)", "");
+    assert_eq!(lines(&failure), ["other < 3", "other = 5"]);
+}
+
+#[test]
+fn comparisons_are_not_listed_with_their_truth_values() {
+    let formula = r"~(other = 0) \/ other > 3";
+    assert_eq!(lines(&failure(formula, "")), [formula, "other = 0"]);
+}
+
+#[test]
+fn long_definitions_are_named_and_long_values_are_wrapped() {
+    let formula =
+        r"LET Big(n) == {1000000 + n + other + element : element \in 1..60} IN 7 \in Big(1)";
+    let lines = lines(&failure(formula, ""));
+    assert!(lines[1].starts_with("Big(1) = {1000002, "), "{lines:?}");
+    assert!(lines.iter().all(|line| line.len() <= 100), "{lines:?}");
 }

@@ -32,6 +32,31 @@ pub struct Comparison {
 }
 
 impl Comparison {
+    /// Compares a record or another function with the most similar of `elements`: the one that
+    /// differs in the fewest fields, and then in the fewest innermost parts.
+    pub(crate) fn with_nearest(
+        place: &str,
+        value: &Value,
+        elements: &[Value],
+    ) -> Option<Comparison> {
+        let functions = elements.iter().filter(|element| element.is_function());
+        let comparisons = functions.map(|element| Comparison {
+            place: place.to_owned(),
+            first: ("the value has", value.clone()),
+            second: ("the nearest element has", element.clone()),
+        });
+
+        let domain = value.domain()?;
+        comparisons.min_by_key(|comparison| {
+            let element = &comparison.second.1;
+            let keys = domain.union(&element.domain().expect("the element is a function"));
+            let differing = keys
+                .iter()
+                .filter(|key| value.apply(key) != element.apply(key));
+            (differing.count(), comparison.differences().len())
+        })
+    }
+
     /// Describes the differences, one per line, such as
     /// `log[2].term: the spec has 1, the event has 2`.
     pub fn differences(&self) -> Vec<String> {

@@ -2,13 +2,14 @@
 //! the spec.
 
 use super::MappingError;
+use super::describe::describe;
 use super::stable_phase::{AFTER_HEALING, STABLE_ROUNDS};
 use crate::failure::{Failure, INVARIANT, SPEC, Signature, one_line, place};
 use modelfuzz_core::trace::Event;
 use modelfuzz_tla::source::SourceMap;
-use modelfuzz_tla::{
-    Culprit, EvalError, Evaluator, ExprId, FailedCondition, Requirement, Spec, State,
-};
+use modelfuzz_tla::{EvalError, FailedCondition, Requirement};
+
+pub use super::describe::{describe_culprit, describe_invariant, describe_step};
 
 const ORACLE: &str = "conformance";
 
@@ -33,78 +34,6 @@ pub fn forbidden(event: &Event, conditions: &[FailedCondition], sources: &Source
 
     let signature = signature(format!("{name} needs {}", closest.text));
     Failure::new(signature, event.to_string(), reason)
-}
-
-/// Returns the text of a false condition, its location and its values.
-fn describe(condition: &FailedCondition, sources: &SourceMap) -> String {
-    let place = place(condition.span, sources);
-    let mut text = format!("    {}\n  at {place}\n", condition.text);
-    if let Some(culprit) = &condition.culprit {
-        return text + &describe_culprit(culprit, sources);
-    }
-
-    // Compound values can be large, so show only how they differ.
-    let compared = condition.compared.as_ref().filter(|pair| pair.has_parts());
-    if let Some(compared) = compared {
-        for difference in compared.differences() {
-            text += &format!("    {difference}\n");
-        }
-    }
-
-    for (expression, value) in &condition.values {
-        let is_shown = compared.is_some_and(|compared| compared.covers(value));
-        if !is_shown {
-            text += &format!("    {expression} = {value}\n");
-        }
-    }
-    text
-}
-
-/// Returns the false part of a formula, with its bound names, its location and its values.
-pub fn describe_culprit(culprit: &Culprit, sources: &SourceMap) -> String {
-    let mut text = String::new();
-    if !culprit.bound.is_empty() {
-        text += "for ";
-    }
-    for (name, value) in &culprit.bound {
-        text += &format!("{name} = {value}, ");
-    }
-
-    let part = one_line(sources.text(culprit.span));
-    let place = place(culprit.span, sources);
-    text += &format!("this is false\n    {part}\n  at {place}\n");
-
-    for (expression, value) in &culprit.values {
-        text += &format!("    {} = {value}\n", one_line(expression));
-    }
-    text
-}
-
-/// Explains why an invariant is false in a state.
-pub fn describe_invariant(spec: &Spec, invariant: ExprId, state: &State) -> String {
-    let mut text = String::new();
-    if let Some(culprit) = Evaluator::new(spec).culprit(spec, invariant, state) {
-        text = describe_culprit(&culprit, spec.sources());
-        if !culprit.is_partial {
-            return text;
-        }
-    }
-
-    let mut variables = String::new();
-    for &index in spec.reads(invariant).iter() {
-        let line = format!(
-            "    {} = {}\n",
-            spec.variables()[index],
-            state.values()[index]
-        );
-        if !text.contains(&line) {
-            variables += &line;
-        }
-    }
-    if !variables.is_empty() {
-        text += &format!("in this state\n{variables}");
-    }
-    text
 }
 
 /// Reports an event without an action. `hint` explains the problem.

@@ -10,6 +10,7 @@
 //!
 //! An execution's states all live in one [`FastEvaluator`], whose memory the next execution reuses.
 
+mod describe;
 mod diagnostics;
 mod error;
 pub mod failures;

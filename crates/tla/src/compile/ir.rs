@@ -487,6 +487,15 @@ impl Expr {
         }
     }
 
+    /// Returns a quantifier's set as written in the spec, without the early conditions that the
+    /// compiler added.
+    pub fn written_set(&self) -> &Expr {
+        match &self.kind {
+            Kind::When(pair) => &pair[1],
+            _ => self,
+        }
+    }
+
     /// Calls `visit` with the operands that are evaluated in the same frame, except those that
     /// depend on names bound here.
     pub fn operands<'e>(&'e self, visit: &mut dyn FnMut(&'e Expr)) {

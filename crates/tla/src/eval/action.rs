@@ -369,6 +369,9 @@ impl<'r> Machine<'r> {
                     self.explain_empty_set(&binder.set);
                 }
             }
+            return self.for_each_binding(binders, &mut |machine| {
+                machine.run_candidate(binders, body, next)
+            });
         }
 
         self.for_each_binding(binders, &mut |machine| machine.run(body, next))

@@ -163,7 +163,7 @@ impl<'r> Machine<'r> {
     }
 
     /// Runs one nested loop for each name. The last name has the outermost loop.
-    fn for_each_of_all(
+    pub(super) fn for_each_of_all(
         &mut self,
         binders: &'r [Binder],
         sets: &[Elements<'r>],

@@ -1,20 +1,29 @@
 //! Finds the innermost false part of a formula, and the values for which this part is false.
 
+use std::cmp::Reverse;
 use std::rc::Rc;
 
-use crate::compile::ir::{Bind, Expr, Kind, PathAccess, Site, Target};
+use crate::compile::ir::{Bind, Binder, Expr, Kind, Site, Target};
+use crate::difference::Comparison;
 use crate::source::Span;
 use crate::spec::Spec;
 use crate::value::Value;
 
-use super::frames::Slot;
+use super::frames::combinations;
+use super::operands::{Mismatch, Operands};
 use super::{Eval, Machine};
 
 /// The maximum number of values for a culprit.
 const MAX_VALUES: usize = 16;
 
-/// The maximum number of subexpressions that are evaluated for these values.
-const MAX_VISITED: usize = 100;
+/// The maximum number of candidates in an explanation.
+pub(super) const MAX_CANDIDATES: usize = 3;
+
+/// The number of candidates after which the search for nearer ones stops.
+const MAX_EXAMINED: usize = 1_000;
+
+/// Bound names with their values, from the outermost to the innermost.
+pub(super) type Bindings = Vec<(Rc<str>, Value)>;
 
 /// The innermost false part of a false formula.
 ///
@@ -28,7 +37,16 @@ pub struct Culprit {
     pub bound: Vec<(Rc<str>, Value)>,
     /// The source text and value of each operand, including those in the part's premises.
     pub values: Vec<(String, Value)>,
-    /// Whether the part may read more of the state than `values` shows.
+    /// The two sides of an equation between compound values.
+    pub compared: Option<Comparison>,
+    /// For `m \in S`, the record `m` and the most similar element of `S`.
+    pub nearest: Option<Comparison>,
+    /// For `\E` or a disjunction, why each of the nearest elements or disjuncts fails. The nearest
+    /// candidate has the fewest false conjuncts, and comes first.
+    pub candidates: Vec<Culprit>,
+    /// The number of elements or disjuncts that `candidates` omits.
+    pub omitted: usize,
+    /// Whether the part may read more of the state than the other fields show.
     pub is_partial: bool,
 }
 
@@ -36,38 +54,87 @@ pub struct Culprit {
 #[derive(Default)]
 pub(super) struct CulpritSites {
     site: Site,
-    pub bound: Vec<(Rc<str>, Value)>,
-    values: Vec<(Site, Value)>,
-    is_partial: bool,
-    visited: usize,
+    pub bound: Bindings,
+    operands: Operands,
+    candidates: Vec<CulpritSites>,
+    omitted: usize,
+    /// The number of true conjuncts before the false part.
+    passed: usize,
+    /// The number of later conjuncts that are not true either. Counted only for candidates.
+    missed: usize,
 }
 
 impl CulpritSites {
+    /// Returns whether the culprit says more than the operands of the whole formula.
+    pub(super) fn refines(&self, formula: &Expr) -> bool {
+        self.site != formula.site
+            || !self.bound.is_empty()
+            || !self.candidates.is_empty()
+            || matches!(self.operands.mismatch, Some(Mismatch::Missing(..)))
+    }
+
+    /// Adds a candidate if it is one of the nearest.
+    fn add_candidate(&mut self, mut candidate: CulpritSites) {
+        // Nested alternatives are represented by the nearest one, which keeps the report flat.
+        if !candidate.candidates.is_empty() {
+            let mut inner = candidate.candidates.swap_remove(0);
+            inner.bound.splice(0..0, candidate.bound);
+            inner.passed += candidate.passed;
+            inner.missed += candidate.missed;
+            inner.operands.is_partial = true;
+            candidate = inner;
+        }
+
+        self.candidates.push(candidate);
+        self.candidates
+            .sort_by_key(|found| (found.missed, Reverse(found.passed)));
+        self.candidates.truncate(MAX_CANDIDATES);
+    }
+
     pub(super) fn into_culprit(self, spec: &Spec) -> Culprit {
         let span = spec.span_of(self.site);
 
         let mut values: Vec<(String, Value)> = Vec::new();
-        for (site, value) in self.values {
+        for operand in self.operands.values {
             // A compiler-generated operand carries the location of the whole part.
-            let place = spec.span_of(site);
-            if place == span {
+            if spec.span_of(operand.site) == span {
                 continue;
             }
 
-            let text = spec.sources().text(place);
-            let is_bound = self.bound.contains(&(text.into(), value.clone()));
-            let pair = (text.to_owned(), value);
+            let text = operand.text(spec);
+            let is_bound = self
+                .bound
+                .contains(&(text.as_str().into(), operand.value.clone()));
+            let pair = (text, operand.value);
             if !is_bound && !values.contains(&pair) {
                 values.push(pair);
             }
         }
 
-        let is_partial = self.is_partial || values.is_empty() || values.len() > MAX_VALUES;
+        let candidates = self.candidates.into_iter();
+        let candidates: Vec<Culprit> = candidates.map(|found| found.into_culprit(spec)).collect();
+
+        let mismatch = self.operands.mismatch;
+        let is_partial = self.operands.is_partial
+            || self.omitted > 0
+            || values.len() > MAX_VALUES
+            || candidates.iter().any(|candidate| candidate.is_partial)
+            || (values.is_empty() && candidates.is_empty() && mismatch.is_none());
         values.truncate(MAX_VALUES);
+
+        let (compared, nearest) = match mismatch {
+            Some(found @ Mismatch::Unequal(..)) => (found.into_comparison(spec), None),
+            Some(found @ Mismatch::Missing(..)) => (None, found.into_comparison(spec)),
+            None => (None, None),
+        };
         Culprit {
             span,
             bound: self.bound,
             values,
+            compared,
+            nearest,
+            candidates,
+            omitted: self.omitted,
             is_partial,
         }
     }
@@ -79,25 +146,40 @@ impl<'r> Machine<'r> {
     pub(super) fn find_culprit(&mut self, formula: &'r Expr) -> Option<CulpritSites> {
         // The search must not use up the step budget of the evaluation that it explains.
         let steps = (self.steps, self.reserve);
-        let found = self.attempt(|machine| machine.descend(formula));
+        let found = self.attempt(|machine| machine.descend(formula, &mut 0));
         (self.steps, self.reserve) = steps;
         found
     }
 
+    /// Finds the culprit of `A` in a false formula `[A]_v`.
+    pub(super) fn find_step_culprit(&mut self, formula: &'r Expr) -> Option<CulpritSites> {
+        match &formula.kind {
+            Kind::Let(slots, body) => {
+                self.clear_slots(slots);
+                self.find_step_culprit(body)
+            }
+            Kind::Or(parts) => self.find_culprit(&parts[0]),
+            _ => self.find_culprit(formula),
+        }
+    }
+
     /// Runs an evaluation that may fail, and restores the depth and the frame.
-    fn attempt<T>(&mut self, eval: impl FnOnce(&mut Self) -> Eval<T>) -> Option<T> {
+    pub(super) fn attempt<T>(&mut self, eval: impl FnOnce(&mut Self) -> Eval<T>) -> Option<T> {
         let before = (self.depth, self.base);
         let result = eval(self);
         (self.depth, self.base) = before;
         result.ok()
     }
 
-    fn descend(&mut self, formula: &'r Expr) -> Eval<CulpritSites> {
+    /// Follows a false formula to its innermost false part. `examined` counts the candidates of the
+    /// whole search.
+    fn descend(&mut self, formula: &'r Expr, examined: &mut usize) -> Eval<CulpritSites> {
         let mut found = CulpritSites::default();
         let mut premises = Vec::new();
+        let is_candidate = *examined > 0;
 
         let mut part = formula.only_disjunct();
-        while let Some(inner) = self.false_part(part, &mut premises, &mut found)? {
+        while let Some(inner) = self.false_part(part, is_candidate, &mut premises, &mut found)? {
             part = inner.only_disjunct();
         }
         found.site = part.site;
@@ -110,26 +192,101 @@ impl<'r> Machine<'r> {
             {
                 part = &bind.body;
             }
+            self.add_values(part, found.site, &mut found.operands);
+        } else {
+            found.operands = self.operands_of(part);
+            self.add_candidates(part, examined, &mut found);
         }
 
-        self.add_values(part, &mut found);
         for premise in premises {
-            self.add_values(premise, &mut found);
+            self.add_values(premise, premise.site, &mut found.operands);
         }
         Ok(found)
+    }
+
+    /// Explains a false `\E` or disjunction by its alternatives instead of its operands.
+    fn add_candidates(&mut self, part: &'r Expr, examined: &mut usize, found: &mut CulpritSites) {
+        let count = match &part.kind {
+            Kind::Exists(bind) => self
+                .attempt(|machine| machine.examine_elements(bind, examined, found))
+                .unwrap_or(0),
+            // The operands are enough to understand a simple disjunction.
+            Kind::Or(parts) if found.operands.is_partial => {
+                let possible = parts
+                    .iter()
+                    .filter(|part| !matches!(part.kind, Kind::Const(_)));
+                for part in possible.clone() {
+                    self.examine(part, Vec::new(), examined, found);
+                }
+                possible.count()
+            }
+            _ => return,
+        };
+
+        if !found.candidates.is_empty() {
+            found.operands = Operands::default();
+            found.omitted = count.saturating_sub(found.candidates.len());
+        }
+    }
+
+    /// Examines the elements of a false `\E`, and returns their number.
+    fn examine_elements(
+        &mut self,
+        bind: &'r Bind,
+        examined: &mut usize,
+        found: &mut CulpritSites,
+    ) -> Eval<usize> {
+        let mut sets = Vec::new();
+        for binder in &bind.binders {
+            sets.push(self.elements(binder.set.written_set())?);
+        }
+
+        self.for_each_of_all(&bind.binders, &sets, &mut |machine| {
+            let bound = machine.bound_names(&bind.binders);
+            machine.examine(&bind.body, bound, examined, found);
+            Ok(*examined < MAX_EXAMINED)
+        })?;
+        Ok(combinations(&sets))
+    }
+
+    fn examine(
+        &mut self,
+        body: &'r Expr,
+        bound: Bindings,
+        examined: &mut usize,
+        found: &mut CulpritSites,
+    ) {
+        *examined += 1;
+        if let Some(mut candidate) = self.attempt(|machine| machine.descend(body, examined)) {
+            candidate.bound.splice(0..0, bound);
+            found.add_candidate(candidate);
+        }
+    }
+
+    /// Counts the conjuncts that are false or cannot be evaluated.
+    fn count_missed(&mut self, conjuncts: &'r [Expr]) -> usize {
+        let values = conjuncts
+            .iter()
+            .map(|part| self.attempt(|machine| machine.eval_bool(part)));
+        values.filter(|value| *value != Some(true)).count()
     }
 
     /// Returns the operand that makes an expression false, if one operand alone does so.
     fn false_part(
         &mut self,
         expr: &'r Expr,
+        is_candidate: bool,
         premises: &mut Vec<&'r Expr>,
         found: &mut CulpritSites,
     ) -> Eval<Option<&'r Expr>> {
         match &expr.kind {
             Kind::And(parts) => {
-                for part in parts {
+                for (index, part) in parts.iter().enumerate() {
                     if !self.eval_bool(part)? {
+                        found.passed += index;
+                        if is_candidate {
+                            found.missed += self.count_missed(&parts[index + 1..]);
+                        }
                         return Ok(Some(part));
                     }
                 }
@@ -172,86 +329,22 @@ impl<'r> Machine<'r> {
             return Ok(false);
         }
 
-        for binder in &bind.binders {
+        found.bound.extend(self.bound_names(&bind.binders));
+        Ok(true)
+    }
+
+    /// Returns a quantifier's names with their current values.
+    pub(super) fn bound_names(&self, binders: &[Binder]) -> Bindings {
+        let mut bound = Vec::new();
+        for binder in binders {
             let slots = match &binder.target {
                 Target::Slot(slot) => std::slice::from_ref(slot),
                 Target::Tuple(slots) => slots,
             };
             for (name, slot) in binder.names.iter().zip(slots) {
-                let Slot::Value(value) = self.slot(*slot) else {
-                    unreachable!("a bound name has no value");
-                };
-                found.bound.push((name.clone(), value.clone()));
+                bound.push((name.clone(), self.eval_slot(*slot)));
             }
         }
-        Ok(true)
+        bound
     }
-
-    /// Adds the values of an expression and its operands.
-    fn add_values(&mut self, expr: &'r Expr, found: &mut CulpritSites) {
-        found.visited += 1;
-        if found.visited > MAX_VISITED {
-            found.is_partial = true;
-            return;
-        }
-
-        if let Kind::Let(slots, _) = &expr.kind {
-            self.clear_slots(slots);
-        } else if let Some(value) = self.attempt(|machine| machine.eval(expr))
-            && is_informative(expr, &value)
-        {
-            found.values.push((expr.site, value));
-        }
-
-        let mut operands = Vec::new();
-        match &expr.kind {
-            Kind::Const(_) | Kind::Var(_) | Kind::Primed(_) | Kind::Slot(_) => {}
-            // The value of `log[i]` is enough, because the rest of `log` does not matter.
-            Kind::Path(path) => {
-                for step in &path.steps {
-                    if let PathAccess::Index(index, _) = step {
-                        operands.push(index);
-                    }
-                }
-            }
-            Kind::Lazy(_, lazy) | Kind::Volatile(lazy) => {
-                operands.push(&self.program.lazies[lazy.0 as usize].expr);
-            }
-            _ => {
-                expr.operands(&mut |operand| operands.push(operand));
-                found.is_partial |= operands.is_empty() || has_body(expr);
-            }
-        }
-
-        for operand in operands {
-            self.add_values(operand, found);
-        }
-    }
-}
-
-/// Checks whether a value tells the reader something. The result of a comparison follows from its
-/// operands.
-fn is_informative(expr: &Expr, value: &Value) -> bool {
-    match expr.kind {
-        Kind::Const(_) => false,
-        Kind::Var(_) | Kind::Primed(_) | Kind::Slot(_) | Kind::Path(_) => true,
-        _ => !matches!(value, Value::Bool(_)),
-    }
-}
-
-/// Checks whether an expression has further code besides its [operands](Expr::operands).
-fn has_body(expr: &Expr) -> bool {
-    matches!(
-        expr.kind,
-        Kind::All(_)
-            | Kind::Exists(_)
-            | Kind::Choose(_)
-            | Kind::Filter(_)
-            | Kind::Map(_)
-            | Kind::Function(_)
-            | Kind::Higher(_)
-            | Kind::InFilter(_)
-            | Kind::Member(_)
-            | Kind::Except(_)
-    )
 }

@@ -60,8 +60,8 @@ struct ActionRun<'c> {
     action: ActionId,
     state: &'c [Value],
     args: &'c [Value],
-    /// Whether to search for the condition that disables the action.
-    explain: bool,
+    /// The search for the condition that disables the action, if one is requested.
+    explanation: Option<Box<Explanation>>,
 }
 
 /// Receives an action name, a successor and its intermediate states. Returns false to stop.
@@ -160,9 +160,9 @@ impl Evaluator {
             action,
             state: &[],
             args: &[],
-            explain: false,
+            explanation: None,
         };
-        self.run(spec, &run, &mut |_, state, _| visit(state))
+        self.run(spec, run, &mut |_, state, _| visit(state))
             .map(drop)
     }
 
@@ -198,11 +198,11 @@ impl Evaluator {
             action,
             state: state.values(),
             args,
-            explain: false,
+            explanation: None,
         };
 
         let mut paths = Vec::new();
-        self.run(spec, &run, &mut |_, state, intermediate| {
+        self.run(spec, run, &mut |_, state, intermediate| {
             if !out[first..].contains(&state) {
                 if !intermediate.is_empty() {
                     paths.push((out.len(), intermediate.to_vec()));
@@ -255,9 +255,9 @@ impl Evaluator {
             action,
             state: state.values(),
             args: &[],
-            explain: false,
+            explanation: None,
         };
-        self.run(spec, &run, &mut |name, state, _| visit(name, state))
+        self.run(spec, run, &mut |name, state, _| visit(name, state))
             .map(drop)
     }
 
@@ -281,9 +281,9 @@ impl Evaluator {
             action,
             state: state.values(),
             args,
-            explain: true,
+            explanation: Some(Box::new(Explanation::new(args.len()))),
         };
-        let explanation = self.run(spec, &run, &mut |_, _, _| {
+        let explanation = self.run(spec, run, &mut |_, _, _| {
             is_possible = true;
             true
         })?;
@@ -315,9 +315,9 @@ impl Evaluator {
             action,
             state: state.values(),
             args,
-            explain: true,
+            explanation: Some(Box::new(Explanation::listing())),
         };
-        let explanation = self.run(spec, &run, &mut |_, _, _| true)?;
+        let explanation = self.run(spec, run, &mut |_, _, _| true)?;
 
         let explanation = explanation.expect("the run asked for an explanation");
         Ok(explanation.into_evaluated(spec))
@@ -327,7 +327,7 @@ impl Evaluator {
     fn run(
         &mut self,
         spec: &Spec,
-        run: &ActionRun<'_>,
+        run: ActionRun<'_>,
         visit: &mut Visitor<'_>,
     ) -> Result<Option<Box<Explanation>>, EvalError> {
         let result = self.try_run(spec, run, visit);
@@ -340,7 +340,7 @@ impl Evaluator {
     fn try_run(
         &mut self,
         spec: &Spec,
-        run: &ActionRun<'_>,
+        run: ActionRun<'_>,
         visit: &mut Visitor<'_>,
     ) -> Eval<Option<Box<Explanation>>> {
         let program = spec.program();
@@ -361,9 +361,7 @@ impl Evaluator {
         for (slot, arg) in entry.params.iter().zip(run.args) {
             machine.set_slot(*slot, Slot::Value(arg.clone()));
         }
-        if run.explain {
-            machine.explanation = Some(Box::new(Explanation::new(run.args.len())));
-        }
+        machine.explanation = run.explanation;
 
         let result = machine.run(&entry.code, &mut |machine| {
             let (name, span) = machine.name.unwrap_or((&entry.name, entry.span));
@@ -435,6 +433,27 @@ impl Evaluator {
 
         let found = self.with_machine(spec, expr, state, |machine, code| {
             Ok(machine.find_culprit(code))
+        });
+        self.reset();
+        found.ok()?.map(|found| found.into_culprit(spec))
+    }
+
+    /// Finds out why the step from `before` to `after` violates an action property `[A]_v`. Returns
+    /// `None` if the property is true or cannot be evaluated.
+    pub fn step_culprit(
+        &mut self,
+        spec: &Spec,
+        expr: ExprId,
+        before: &State,
+        after: &State,
+    ) -> Option<Culprit> {
+        if self.eval_step(spec, expr, before, after).ok()? {
+            return None;
+        }
+
+        self.set_next(after);
+        let found = self.with_machine(spec, expr, before, |machine, code| {
+            Ok(machine.find_step_culprit(code))
         });
         self.reset();
         found.ok()?.map(|found| found.into_culprit(spec))

@@ -1,15 +1,18 @@
 //! Finds the condition that disables an action, and the values that explain it.
 
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
-use crate::compile::ir::{Action, ActionId, Expr, Kind, Site, VarId};
+use crate::compile::ir::{Action, ActionId, Binder, Expr, Kind, Site, VarId};
 use crate::difference::Comparison;
 use crate::source::Span;
 use crate::spec::Spec;
 use crate::value::Value;
 
-use super::Machine;
-use super::culprit::{Culprit, CulpritSites};
+use super::action::Continuation;
+use super::culprit::{Bindings, Culprit, CulpritSites, MAX_CANDIDATES};
+use super::operands::{LEFT_AND_RIGHT, is_informative, operand_text};
+use super::{Eval, Machine};
 
 /// The maximum number of values in an explanation.
 const MAX_VALUES: usize = 16;
@@ -20,9 +23,6 @@ const MAX_DEPTH: usize = 6;
 /// The labels for an equation's two sides, where one depends on the state and the other only on the
 /// action's arguments. The arguments are the fields of an event.
 const STATE_AND_EVENT: [&str; 2] = ["the spec has", "the event has"];
-
-/// The labels for the sides of other equations.
-const LEFT_AND_RIGHT: [&str; 2] = ["the left side has", "the right side has"];
 
 /// The labels for two values of a primed variable.
 const FIRST_AND_SECOND: [&str; 2] = ["an earlier condition has", "this condition has"];
@@ -43,8 +43,12 @@ pub struct FailedCondition {
     pub values: Vec<(String, Value)>,
     /// The two values that should be equal, if the condition is an equation.
     pub compared: Option<Comparison>,
-    /// The false case, if the condition has a false `\A`. It explains more than `values`.
+    /// The innermost false part, if it explains more than `values`.
     pub culprit: Option<Culprit>,
+    /// The names that the action's `\E` quantifiers have bound, with their values.
+    pub bound: Vec<(Rc<str>, Value)>,
+    /// The false conditions for the next best values of these names.
+    pub other_candidates: Vec<Culprit>,
 }
 
 /// The search for the condition that disables an action.
@@ -61,10 +65,44 @@ pub(crate) struct Explanation {
     /// The two sides, if the condition is an equation.
     sides: Option<Sides>,
     culprit: Option<CulpritSites>,
+    /// Whether only `evaluated` is needed, which is much faster.
+    only_lists: bool,
+    /// The names that the running `\E` quantifiers have bound.
+    scope: Bindings,
+    /// The scope of the best condition.
+    bound: Bindings,
+    /// The scopes in which the action got furthest, best first.
+    candidates: Vec<Candidate>,
 }
 
-/// A part of a condition: its location, and the variable if the part is a primed variable.
-type Part = (Site, Option<VarId>);
+/// The best false condition for one choice of bound values.
+struct Candidate {
+    bound: Bindings,
+    passed: u32,
+    culprit: CulpritSites,
+}
+
+/// A part of a condition.
+#[derive(Clone, Copy)]
+enum Part {
+    /// An operand, and the expression that contains it.
+    Operand(Site, Site),
+    /// A primed variable.
+    Primed(VarId),
+}
+
+impl Part {
+    fn of(operand: &Expr, parent: Site) -> Part {
+        Part::Operand(operand.site, parent)
+    }
+
+    fn text(self, spec: &Spec) -> String {
+        match self {
+            Part::Operand(site, parent) => operand_text(spec, site, parent).to_owned(),
+            Part::Primed(variable) => format!("{}'", spec.variables()[variable as usize]),
+        }
+    }
+}
 
 /// The two sides of an equation, each with a label and its value.
 struct Sides {
@@ -80,6 +118,19 @@ impl Explanation {
             arguments,
             ..Explanation::default()
         }
+    }
+
+    /// Starts a run that only lists the evaluated conditions.
+    pub(super) fn listing() -> Explanation {
+        Explanation {
+            only_lists: true,
+            ..Explanation::default()
+        }
+    }
+
+    /// Returns whether a condition after this many true conjuncts replaces the best one.
+    fn is_improved_by(&self, passed: u32) -> bool {
+        !self.only_lists && self.condition.is_none_or(|(_, best)| passed > best)
     }
 
     /// Returns the location of each condition that was evaluated, and whether it was ever false.
@@ -117,6 +168,8 @@ impl Explanation {
                 values: Vec::new(),
                 compared: None,
                 culprit: None,
+                bound: Vec::new(),
+                other_candidates: Vec::new(),
             };
         };
 
@@ -125,17 +178,33 @@ impl Explanation {
         for (part, value) in self.values {
             // An argument can share the whole condition's location, in which case its value would
             // be mistaken for the condition's.
-            if part.0 != site && part.1.is_none() && spec.span_of(part.0) == span {
+            if let Part::Operand(operand, _) = part
+                && operand != site
+                && spec.span_of(operand) == span
+            {
                 continue;
             }
-            let text = part_text(spec, part);
+            let text = part.text(spec);
             if !text.is_empty() && !values.iter().any(|(known, _)| *known == text) {
                 values.push((text, value));
             }
         }
 
+        let mut other_candidates = Vec::new();
+        for Candidate {
+            bound, mut culprit, ..
+        } in self.candidates
+        {
+            // Candidates for other names belong to another disjunct of the action.
+            let names = bound.iter().map(|(name, _)| name);
+            if bound != self.bound && names.eq(self.bound.iter().map(|(name, _)| name)) {
+                culprit.bound.splice(0..0, bound);
+                other_candidates.push(culprit.into_culprit(spec));
+            }
+        }
+
         let compared = self.sides.map(|sides| Comparison {
-            place: part_text(spec, sides.part),
+            place: sides.part.text(spec),
             first: sides.first,
             second: sides.second,
         });
@@ -147,14 +216,9 @@ impl Explanation {
             values,
             compared,
             culprit: self.culprit.map(|found| found.into_culprit(spec)),
+            bound: self.bound,
+            other_candidates,
         }
-    }
-}
-
-fn part_text(spec: &Spec, (site, variable): Part) -> String {
-    match variable {
-        Some(variable) => format!("{}'", spec.variables()[variable as usize]),
-        None => spec.sources().text(spec.span_of(site)).to_owned(),
     }
 }
 
@@ -194,19 +258,77 @@ impl<'r> Machine<'r> {
         };
 
         let passed = self.passed.saturating_add(more);
-        if explanation.condition.is_none_or(|(_, best)| passed > best) {
+        let guard = expr.filter(|_| matches!(conjunct, Action::Guard(_)));
+        if explanation.is_improved_by(passed) {
+            explanation.bound.clone_from(&explanation.scope);
             explanation.values.clear();
             explanation.condition = Some((site, passed));
             explanation.sides = self.compare(conjunct, expr, explanation.arguments);
             self.record_values(conjunct, expr, &mut explanation);
 
-            let guard = expr.filter(|_| matches!(conjunct, Action::Guard(_)));
-            let culprit = guard.and_then(|guard| self.find_culprit(guard));
-            explanation.culprit = culprit.filter(|found| !found.bound.is_empty());
+            explanation.culprit = guard.and_then(|guard| {
+                self.find_culprit(guard)
+                    .filter(|found| found.refines(guard))
+            });
+        }
+        if let Some(guard) = guard {
+            self.record_candidate(guard, passed, &mut explanation);
         }
 
         self.depth = depth;
         self.explanation = Some(explanation);
+    }
+
+    /// Records a false condition if its scope is one of the best.
+    fn record_candidate(&mut self, guard: &'r Expr, passed: u32, explanation: &mut Explanation) {
+        let Explanation {
+            scope, candidates, ..
+        } = explanation;
+        if scope.is_empty() {
+            return;
+        }
+
+        let rank = candidates.partition_point(|known| known.passed >= passed);
+        if rank == MAX_CANDIDATES || candidates[..rank].iter().any(|known| known.bound == *scope) {
+            return;
+        }
+        let Some(culprit) = self.find_culprit(guard) else {
+            return;
+        };
+
+        candidates.retain(|known| known.bound != *scope);
+        let bound = scope.clone();
+        candidates.insert(
+            rank,
+            Candidate {
+                bound,
+                passed,
+                culprit,
+            },
+        );
+        candidates.truncate(MAX_CANDIDATES);
+    }
+
+    /// Runs the body of `\E` for the current elements, and records them for the explanation.
+    #[cold]
+    pub(super) fn run_candidate(
+        &mut self,
+        binders: &'r [Binder],
+        body: &'r Action,
+        next: Continuation<'_, 'r>,
+    ) -> Eval<bool> {
+        let bound = self.bound_names(binders);
+        let Some(explanation) = self.explanation.as_mut().filter(|found| !found.only_lists) else {
+            return self.run(body, next);
+        };
+        let outer = explanation.scope.len();
+        explanation.scope.extend(bound);
+
+        let more = self.run(body, next);
+        if let Some(explanation) = &mut self.explanation {
+            explanation.scope.truncate(outer);
+        }
+        more
     }
 
     /// Records an empty set that a name ranges over, unless a condition was reached after more true
@@ -216,23 +338,15 @@ impl<'r> Machine<'r> {
         let Some(mut explanation) = self.explanation.take() else {
             return;
         };
-        // Show the set as written in the spec, without the early conditions that the compiler
-        // added.
-        let set = if let Kind::When(pair) = &set.kind {
-            &pair[1]
-        } else {
-            set
-        };
+        let set = set.written_set();
 
-        if explanation
-            .condition
-            .is_none_or(|(_, best)| self.passed > best)
-        {
+        if explanation.is_improved_by(self.passed) {
+            explanation.bound.clone_from(&explanation.scope);
             explanation.values.clear();
             explanation.sides = None;
             explanation.culprit = None;
             explanation.condition = Some((set.site, self.passed));
-            self.record_value(set, &mut explanation);
+            self.record_value(set, set.site, &mut explanation);
             self.record_operands(set, MAX_DEPTH, &mut explanation);
         }
 
@@ -294,7 +408,7 @@ impl<'r> Machine<'r> {
                 };
                 let assigned = self.assigned(*variable)?.clone();
                 (
-                    (value.site, Some(*variable)),
+                    Part::Primed(*variable),
                     labels,
                     assigned,
                     self.eval(value).ok()?,
@@ -308,7 +422,7 @@ impl<'r> Machine<'r> {
                     _ => (left, right, LEFT_AND_RIGHT),
                 };
                 (
-                    (first.site, None),
+                    Part::of(first, expr?.site),
                     labels,
                     self.eval(first).ok()?,
                     self.eval(second).ok()?,
@@ -333,16 +447,16 @@ impl<'r> Machine<'r> {
     ) {
         match conjunct {
             Action::Assign(variable, value) => {
-                self.record_variable(*variable, value.site, explanation);
-                self.record_value(value, explanation);
+                self.record_variable(*variable, explanation);
+                self.record_value(value, value.site, explanation);
             }
-            Action::Unchanged(variables, site) => {
+            Action::Unchanged(variables, _) => {
                 let has_changed = |variable: &&VarId| {
                     let assigned = self.assigned(**variable);
                     assigned.is_some() && assigned != self.state.get(**variable as usize)
                 };
                 if let Some(variable) = variables.iter().find(has_changed) {
-                    self.record_variable(*variable, *site, explanation);
+                    self.record_variable(*variable, explanation);
                 }
             }
             _ => {
@@ -354,11 +468,11 @@ impl<'r> Machine<'r> {
     }
 
     /// Records the value that a primed variable already has.
-    fn record_variable(&self, variable: VarId, site: Site, explanation: &mut Explanation) {
+    fn record_variable(&self, variable: VarId, explanation: &mut Explanation) {
         if let Some(value) = self.assigned(variable) {
             explanation
                 .values
-                .push(((site, Some(variable)), value.clone()));
+                .push((Part::Primed(variable), value.clone()));
         }
     }
 
@@ -368,7 +482,7 @@ impl<'r> Machine<'r> {
         let mut operands = Vec::new();
         expr.operands(&mut |operand| operands.push(operand));
         for operand in &operands {
-            self.record_value(operand, explanation);
+            self.record_value(operand, expr.site, explanation);
         }
 
         if depth > 0 {
@@ -378,13 +492,15 @@ impl<'r> Machine<'r> {
         }
     }
 
-    fn record_value(&mut self, expr: &'r Expr, explanation: &mut Explanation) {
-        if matches!(expr.kind, Kind::Const(_)) || explanation.values.len() >= MAX_VALUES {
+    fn record_value(&mut self, expr: &'r Expr, parent: Site, explanation: &mut Explanation) {
+        if explanation.values.len() >= MAX_VALUES {
             return;
         }
         // An operand can fail if the condition never evaluated it, as in a branch of an IF.
-        if let Ok(value) = self.eval(expr) {
-            explanation.values.push(((expr.site, None), value));
+        if let Ok(value) = self.eval(expr)
+            && (is_informative(expr, &value) || matches!(expr.kind, Kind::Lazy(..)))
+        {
+            explanation.values.push((Part::of(expr, parent), value));
         }
     }
 }

@@ -16,6 +16,7 @@ mod explain;
 mod expr;
 pub(crate) mod frames;
 mod logic;
+mod operands;
 mod operators;
 mod registers;
 
