@@ -10,8 +10,7 @@ use modelfuzz_tla::source::Span;
 
 /// Returns the text of a configuration, with a comment after each constant in `guessed`.
 ///
-/// The text omits the statements that only a model checker uses: constraints, symmetry, properties
-/// and the deadlock check.
+/// The text omits the statements that only a model checker uses; see [`omission_note`].
 pub fn config_text(config: &Config, guessed: &[String]) -> String {
     let mut text = String::new();
     if !config.assignments.is_empty() || !config.substitutions.is_empty() {
@@ -45,6 +44,7 @@ pub fn config_text(config: &Config, guessed: &[String]) -> String {
         ("SPECIFICATION", config.specification.as_slice()),
         ("VIEW", config.view.as_slice()),
         ("INVARIANT", config.invariants.as_slice()),
+        ("PROPERTY", config.properties.as_slice()),
     ];
     for (keyword, names) in statements {
         for name in names {
@@ -52,6 +52,34 @@ pub fn config_text(config: &Config, guessed: &[String]) -> String {
         }
     }
     text
+}
+
+/// Names the statements that [`config_text`] omits, if there are any.
+pub fn omission_note(config: &Config) -> Option<String> {
+    let statements = [
+        ("CONSTRAINT", config.constraints.as_slice()),
+        ("ACTION_CONSTRAINT", config.action_constraints.as_slice()),
+        ("SYMMETRY", config.symmetry.as_slice()),
+        ("ALIAS", config.alias.as_slice()),
+        ("POSTCONDITION", config.postconditions.as_slice()),
+        ("_POSSIBLE", config.possible.as_slice()),
+    ];
+
+    let mut omitted = Vec::new();
+    for (keyword, names) in statements {
+        omitted.extend(names.iter().map(|name| format!("{keyword} {}", name.name)));
+    }
+    if matches!(config.check_deadlock, Some((true, _))) {
+        omitted.push("CHECK_DEADLOCK TRUE".to_owned());
+    }
+
+    if omitted.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "Fuzz.cfg omits these model checker statements: {}",
+        omitted.join(", ")
+    ))
 }
 
 /// Returns the `[Module] ` prefix of a value that applies only to one module.

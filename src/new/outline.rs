@@ -21,7 +21,7 @@ use modelfuzz_tla::source::SourceMap;
 use modelfuzz_tla::{Declarations, Evaluator, LoadError, Spec};
 
 use super::actions::{Action, Events};
-use super::constants::config_text;
+use super::constants::{config_text, omission_note};
 use super::mapping;
 use super::names::distinct_names;
 use crate::spec_source::{
@@ -190,6 +190,8 @@ impl Outline {
             assignment.module.is_some() || spec.has_name(&assignment.name.name)
         });
 
+        let omitted = draft.omit_unsupported_properties(&spec);
+
         let nodes = Nodes::adopt(&mut draft, &spec, &declarations);
         let spec = draft.load().map_err(|error| error.to_string())?;
         let mut outline = Outline::of(&draft, &spec, &nodes, guessed);
@@ -197,6 +199,8 @@ impl Outline {
             return Err(no_action(&outline, root));
         }
 
+        outline.notes.extend(omitted);
+        outline.notes.extend(omission_note(&draft.config));
         outline.notes.extend(check_initial_states(&spec, root)?);
         outline.check(&draft, &nodes)?;
         Ok(outline)

@@ -138,11 +138,10 @@ pub fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
 }
 
 fn note_properties(spec: &Spec, console: &mut Console<'_>) -> Result<(), CommandError> {
-    for property in &spec.config().properties {
+    for name in spec.properties().liveness_names() {
         writeln!(
             console.err,
-            "note: PROPERTY {} is not checked against logs",
-            property.name
+            "note: the liveness part of PROPERTY {name} is not checked against logs"
         )?;
     }
     Ok(())

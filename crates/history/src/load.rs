@@ -80,7 +80,7 @@ pub(crate) fn load(spec: &ApiSpec) -> Result<Spec, ApiError> {
     };
     let spec = loaded.map_err(|error| invalid(&error.render()))?;
 
-    // Reject statements such as PROPERTY, or the user would rely on a check that never runs.
+    // Reject statements such as SYMMETRY, or the user would rely on a check that never runs.
     if let Some(error) = spec.checker_only_errors().first() {
         return Err(invalid(&error.render(spec.sources())));
     }

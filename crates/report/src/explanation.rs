@@ -9,7 +9,7 @@ use modelfuzz_core::schedule::fault::Fault;
 use modelfuzz_core::schedule::{Choice, Schedule};
 use modelfuzz_core::system::Moved;
 use modelfuzz_core::trace::Event;
-use modelfuzz_engine::failure::{ASSERTION, CHECK, CRASH, Failure, INVARIANT, LIVENESS};
+use modelfuzz_engine::failure::{ASSERTION, CHECK, CRASH, Failure, LIVENESS};
 use modelfuzz_engine::model::INTERNAL_ACTION;
 use modelfuzz_history as history;
 use modelfuzz_tla::State;
@@ -247,12 +247,12 @@ impl Explanation {
         (states, actions)
     }
 
-    /// Returns the state that violates an invariant, then the state before it.
+    /// Returns the state that violates an invariant or a property, then the state before it.
     fn violating_states(&self) -> (Vec<State>, Vec<String>) {
         let (Some(failure), Some((before, after))) = (&self.failure, &self.rejected) else {
             return (Vec::new(), Vec::new());
         };
-        if failure.signature.oracle != INVARIANT {
+        if !failure.signature.is_violation() {
             return (Vec::new(), Vec::new());
         }
 

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use modelfuzz_engine::model::failures::{describe_invariant, describe_step};
 use modelfuzz_tla::value::{Set, Symbol, Value};
 use modelfuzz_tla::{Comparison, EvalError, Evaluator, Spec, State, state_changes};
 use serde_json::Value as Json;
@@ -115,7 +116,7 @@ impl Checker<'_> {
         Ok(nearest)
     }
 
-    /// Checks the invariants in a state, and continues from this state.
+    /// Checks the invariants and properties in a state, and continues from this state.
     fn accept(&mut self, found: Candidate) -> Result<(), Verdict> {
         let variables = self.spec.variables();
         let changes = match &self.state {
@@ -131,6 +132,7 @@ impl Checker<'_> {
                 return Err(self.reject(&format!("invariant: {name}"), reason, help));
             }
         }
+        self.check_properties(&found.state)?;
 
         self.accepted.push(AcceptedLine {
             log: self.report.log.clone(),
@@ -151,6 +153,42 @@ impl Checker<'_> {
 
         self.state = Some(found.state);
         Ok(())
+    }
+
+    /// Checks the safety properties for the next state and the step to it.
+    fn check_properties(&mut self, state: &State) -> Result<(), Verdict> {
+        let spec = self.spec;
+        let properties = spec.properties();
+
+        let is_initial = self.state.is_none();
+        let initially = properties.initially.iter().filter(|_| is_initial);
+        for (name, predicate) in initially.chain(&properties.always) {
+            let holds = self.evaluator.holds(spec, *predicate, state);
+            if !holds.map_err(|error| self.failed(&error))? {
+                return Err(
+                    self.reject_property(name, &describe_invariant(spec, *predicate, state))
+                );
+            }
+        }
+
+        let Some(before) = &self.state else {
+            return Ok(());
+        };
+        for (name, action) in &properties.steps {
+            let holds = self.evaluator.eval_step(spec, *action, before, state);
+            if !holds.map_err(|error| self.failed(&error))? {
+                return Err(
+                    self.reject_property(name, &describe_step(spec, *action, before, state))
+                );
+            }
+        }
+        Ok(())
+    }
+
+    fn reject_property(&self, name: &str, why: &str) -> Verdict {
+        let reason = format!("the property {name} is false\n{}", why.trim_end());
+        let help = "the spec allows this state, so fix the spec or its property";
+        self.reject(&format!("property: {name}"), reason, help)
     }
 
     fn reject_step(&self, nearest: Option<Candidate>, values: &[Value]) -> Verdict {

@@ -50,6 +50,23 @@ impl Draft<'_> {
         Spec::load(&Memory::new(target.files), &target.root, &target.config)
     }
 
+    /// Removes the properties that a target could not load, and returns a note for each.
+    pub fn omit_unsupported_properties(&mut self, spec: &Spec) -> Vec<String> {
+        let properties = &mut self.config.properties;
+
+        let mut notes = Vec::new();
+        for part in &spec.properties().liveness {
+            let name = &part.name.name;
+            if let Err(error) = &part.formula
+                && let Some(index) = properties.iter().position(|known| known.name == *name)
+            {
+                properties.remove(index);
+                notes.push(format!("Fuzz.cfg omits PROPERTY {name}: {}", error.message));
+            }
+        }
+        notes
+    }
+
     /// Checks that the spec loads, that all assumptions hold, and that there is an initial state.
     pub fn first_obstacle(&self) -> Option<Obstacle> {
         let obstacle = |progress, message| Obstacle {

@@ -102,6 +102,28 @@ fn accepts(outline: &Outline, field: &'static str, events: &[(&'static str, u8)]
 }
 
 #[test]
+fn properties_are_kept_and_omissions_are_named() {
+    let body = r"CONSTANT Node
+VARIABLE done
+Init == done = {}
+Mark(i) == done' = done \cup {i}
+Next == \E i \in Node : Mark(i)
+Once == [][done = {}]_done
+Unsupported == \A i \in done : <>(done = {i})
+Few == Cardinality(done) < 3";
+    let config = "CONSTANT Node = {a, b, c} INIT Init NEXT Next \
+                  PROPERTIES Once Unsupported CONSTRAINT Few";
+    let outline = read(body, Some(config)).unwrap();
+
+    assert!(accepts(&outline, "i", &[("Mark", 1)]));
+    assert!(!accepts(&outline, "i", &[("Mark", 1), ("Mark", 2)]));
+
+    let notes = outline.notes.join("\n");
+    assert!(notes.contains("omits PROPERTY Unsupported"), "{notes}");
+    assert!(notes.contains("CONSTRAINT Few"), "{notes}");
+}
+
+#[test]
 fn a_named_instance_adds_neither_actions_nor_constants() {
     let outline = case("Tally");
     assert_eq!(shown(&outline), ["Mark(i)"]);

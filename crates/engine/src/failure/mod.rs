@@ -24,11 +24,16 @@ pub struct Signature {
 }
 
 impl Signature {
+    /// Returns whether the spec allowed the step, but an invariant or a safety property is false.
+    pub fn is_violation(&self) -> bool {
+        [INVARIANT, PROPERTY].contains(&self.oracle)
+    }
+
     /// Parses a signature. Returns `None` unless it starts with an oracle name.
     pub fn parse(text: &str) -> Option<Signature> {
         let (name, detail) = text.split_once(": ")?;
         let others = [
-            ASSERTION, CHECK, CRASH, INVARIANT, ISOLATION, SEQUENTIAL, SPEC,
+            ASSERTION, CHECK, CRASH, INVARIANT, ISOLATION, PROPERTY, SEQUENTIAL, SPEC,
         ];
         let mut oracles = OracleKind::ALL
             .into_iter()
@@ -220,6 +225,9 @@ pub const SPEC: &str = "spec";
 /// The oracle name for invariants.
 pub const INVARIANT: &str = "invariant";
 
+/// The oracle name for the safety parts of a `PROPERTY`.
+pub const PROPERTY: &str = "property";
+
 /// The oracle name for the calls of a sequentially consistent API.
 pub(crate) const SEQUENTIAL: &str = "sequential consistency";
 
@@ -250,7 +258,7 @@ mod tests {
     #[test]
     fn the_signatures_of_all_oracles_survive_a_round_trip() {
         let of_calls = [SEQUENTIAL, ISOLATION];
-        let others = [ASSERTION, CHECK, CRASH, INVARIANT, SPEC];
+        let others = [ASSERTION, CHECK, CRASH, INVARIANT, PROPERTY, SPEC];
 
         for oracle in [
             &OracleKind::ALL.map(OracleKind::name)[..],

@@ -40,12 +40,6 @@ impl Model {
         names
     }
 
-    /// Returns the name of each invariant and the number of its evaluations. An invariant is
-    /// evaluated after each step that changes one of its variables.
-    pub fn evaluated(&self) -> impl Iterator<Item = (&str, u64)> {
-        self.checker.evaluated()
-    }
-
     /// Returns the parts of the spec that the fast evaluator does not support.
     pub fn slow_parts(&self) -> Vec<Condition> {
         let spans = self.evaluator.unsupported(&self.spec);

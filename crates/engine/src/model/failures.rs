@@ -3,8 +3,9 @@
 
 use super::MappingError;
 use super::describe::describe;
+use super::properties::PropertyKind;
 use super::stable_phase::{AFTER_HEALING, STABLE_ROUNDS};
-use crate::failure::{Failure, INVARIANT, SPEC, Signature, one_line, place};
+use crate::failure::{Failure, INVARIANT, PROPERTY, SPEC, Signature, one_line, place};
 use modelfuzz_core::trace::Event;
 use modelfuzz_tla::source::SourceMap;
 use modelfuzz_tla::{EvalError, FailedCondition, Requirement};
@@ -114,13 +115,22 @@ fn signature(detail: String) -> Signature {
     }
 }
 
-/// Reports a false invariant. `why` is the result of [`describe_invariant`].
-pub fn broken(name: &str, event: &str, why: &str) -> Failure {
+/// Reports a false invariant or safety property. `why` is the result of [`describe_invariant`] or
+/// [`describe_step`].
+pub fn broken(kind: PropertyKind, name: &str, event: &str, why: &str) -> Failure {
+    let (oracle, when) = match kind {
+        PropertyKind::Invariant => (INVARIANT, "after this step"),
+        PropertyKind::Initial => (PROPERTY, "in an initial state"),
+        PropertyKind::Always => (PROPERTY, "after this step"),
+        PropertyKind::Action => (PROPERTY, "for this step"),
+        PropertyKind::Liveness => unreachable!("no single step violates a liveness property"),
+    };
+
     let signature = Signature {
-        oracle: INVARIANT,
+        oracle,
         detail: name.to_owned(),
     };
-    let reason = format!("the invariant {name} is false after this step\n{why}");
+    let reason = format!("the {oracle} {name} is false {when}\n{why}");
     Failure::new(signature, event.to_owned(), reason)
 }
 

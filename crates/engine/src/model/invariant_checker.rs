@@ -1,4 +1,4 @@
-//! Checks the invariants of new states and computes their views.
+//! Checks invariants and safety properties on every step, and computes the views of new states.
 //!
 //! The value of an expression depends only on the variables that it reads. If a step does not
 //! change these variables, the expression is not evaluated again.
@@ -7,6 +7,7 @@ use std::rc::Rc;
 
 use super::failures;
 use super::frontier::CheckedState;
+use super::properties::PropertyKind;
 use super::view;
 use crate::failure::Failure;
 use modelfuzz_core::Options;
@@ -15,10 +16,15 @@ use modelfuzz_tla::fast::{self, FastEvaluator, StateRef};
 use modelfuzz_tla::value::Permutation;
 use modelfuzz_tla::{EvalError, ExprId, Spec};
 
-/// Checks invariants and evaluates views.
+/// Checks invariants and safety properties, and evaluates views.
 #[derive(Debug)]
 pub struct InvariantChecker {
-    invariants: Vec<Condition>,
+    /// The predicates for every state.
+    states: Vec<Check>,
+    /// The predicates for the initial states.
+    initial: Vec<Check>,
+    /// The action properties.
+    steps: Vec<Check>,
     /// `None` means that the view is the whole state.
     view: Option<Condition>,
     /// The permutations of nodes. Views that differ only by a permutation count as equal.
@@ -30,27 +36,19 @@ pub struct InvariantChecker {
 /// An expression with the variables that it reads.
 #[derive(Debug)]
 struct Condition {
-    name: Rc<str>,
     expr: ExprId,
     /// The variables as a bit set, as in [`FastEvaluator::changed_variables`].
     reads: u64,
-    /// The number of evaluations.
-    evaluated: u64,
 }
 
 impl Condition {
-    fn new(spec: &Spec, name: &str, expr: ExprId) -> Condition {
+    fn new(spec: &Spec, expr: ExprId) -> Condition {
         let mut reads = 0;
         for variable in spec.reads(expr).iter() {
             reads |= fast::bit(*variable);
         }
 
-        Condition {
-            name: name.into(),
-            expr,
-            reads,
-            evaluated: 0,
-        }
+        Condition { expr, reads }
     }
 
     /// Returns whether the expression reads one of the changed variables.
@@ -59,8 +57,73 @@ impl Condition {
     }
 }
 
+/// An invariant, or one conjunct of a property.
+#[derive(Debug)]
+struct Check {
+    name: Rc<str>,
+    kind: PropertyKind,
+    condition: Condition,
+    /// The number of evaluations.
+    evaluated: u64,
+}
+
+impl Check {
+    fn all(spec: &Spec, kind: PropertyKind, parts: &[(Rc<str>, ExprId)]) -> Vec<Check> {
+        let checks = parts.iter().map(|(name, expr)| Check {
+            name: name.clone(),
+            kind,
+            condition: Condition::new(spec, *expr),
+            evaluated: 0,
+        });
+        checks.collect()
+    }
+
+    fn in_state(
+        &mut self,
+        spec: &Spec,
+        evaluator: &mut FastEvaluator,
+        state: StateRef,
+        event: &str,
+    ) -> Result<(), Failure> {
+        self.evaluated += 1;
+        let expr = self.condition.expr;
+        let holds = evaluator.holds(spec, expr, state);
+        if holds.map_err(|error| self.faulty(spec, &error, event))? {
+            return Ok(());
+        }
+
+        let why = failures::describe_invariant(spec, expr, &evaluator.export(state));
+        Err(failures::broken(self.kind, &self.name, event, &why))
+    }
+
+    fn for_step(
+        &mut self,
+        spec: &Spec,
+        evaluator: &mut FastEvaluator,
+        [before, after]: [StateRef; 2],
+        event: &str,
+    ) -> Result<(), Failure> {
+        self.evaluated += 1;
+        let expr = self.condition.expr;
+        let holds = evaluator.eval_step(spec, expr, before, after);
+        if holds.map_err(|error| self.faulty(spec, &error, event))? {
+            return Ok(());
+        }
+
+        let (before, after) = (evaluator.export(before), evaluator.export(after));
+        let why = failures::describe_step(spec, expr, &before, &after);
+        Err(failures::broken(self.kind, &self.name, event, &why))
+    }
+
+    fn faulty(&self, spec: &Spec, error: &EvalError, event: &str) -> Failure {
+        let mut failure = failures::faulty(event, error, spec.sources());
+        failure.reason += &format!("note: while checking the {} {}\n", self.kind, self.name);
+        failure
+    }
+}
+
 impl InvariantChecker {
-    /// Creates a checker for the invariants and the view of a spec. Without a view, the whole
+    /// Creates a checker for a spec's invariants, properties and view. Without a view, the whole
     /// state counts.
     pub fn new(spec: &mut Spec, options: &Options) -> Result<InvariantChecker, Diagnostic> {
         let view = match &options.view {
@@ -74,40 +137,62 @@ impl InvariantChecker {
             Vec::new()
         };
 
-        let mut invariants = Vec::new();
-        for (name, expr) in spec.invariants() {
-            invariants.push(Condition::new(spec, name, *expr));
-        }
+        let properties = spec.properties();
+        let mut states = Check::all(spec, PropertyKind::Invariant, spec.invariants());
+        states.extend(Check::all(spec, PropertyKind::Always, &properties.always));
 
         Ok(InvariantChecker {
-            invariants,
-            view: view.map(|expr| Condition::new(spec, "VIEW", expr)),
+            states,
+            initial: Check::all(spec, PropertyKind::Initial, &properties.initially),
+            steps: Check::all(spec, PropertyKind::Action, &properties.steps),
+            view: view.map(|expr| Condition::new(spec, expr)),
             permutations,
             skips_views: false,
         })
     }
 
+    fn checks(&self) -> impl Iterator<Item = &Check> {
+        self.states.iter().chain(&self.initial).chain(&self.steps)
+    }
+
     /// Returns all expressions that the checker evaluates.
     pub fn expressions(&self) -> impl Iterator<Item = ExprId> {
-        self.invariants
-            .iter()
+        self.checks()
+            .map(|check| &check.condition)
             .chain(&self.view)
             .map(|condition| condition.expr)
     }
 
-    /// Returns the name of each invariant and the number of its evaluations.
-    pub fn evaluated(&self) -> impl Iterator<Item = (&str, u64)> {
-        self.invariants
-            .iter()
-            .map(|invariant| (&*invariant.name, invariant.evaluated))
+    /// Returns the name, kind and evaluation count of each invariant and property conjunct.
+    pub fn evaluated(&self) -> impl Iterator<Item = (&str, PropertyKind, u64)> {
+        self.checks()
+            .map(|check| (&*check.name, check.kind, check.evaluated))
     }
 
-    /// Checks all invariants in a new state and returns its view fingerprint. `parent` is a checked
-    /// state that leads to it.
+    /// Checks the properties that apply only to initial states. [`InvariantChecker::check`] omits
+    /// them, because a restored state has no parent either.
     ///
     /// # Errors
     ///
-    /// Fails if an invariant is false or an expression cannot be evaluated.
+    /// Fails if a predicate is false or cannot be evaluated.
+    pub fn check_initial(
+        &mut self,
+        spec: &Spec,
+        evaluator: &mut FastEvaluator,
+        state: StateRef,
+    ) -> Result<(), Failure> {
+        for check in &mut self.initial {
+            check.in_state(spec, evaluator, state, "Init")?;
+        }
+        Ok(())
+    }
+
+    /// Checks a new state and the step to it, and returns the state's view fingerprint. `parent` is
+    /// the checked state from which the evaluator computed `state`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if an invariant or a property is false, or if an expression cannot be evaluated.
     pub fn check(
         &mut self,
         spec: &Spec,
@@ -116,33 +201,52 @@ impl InvariantChecker {
         parent: Option<&CheckedState>,
         event: &str,
     ) -> Result<u64, Failure> {
-        let faulty = |error| failures::faulty(event, &error, spec.sources());
         let changes = match parent {
             Some(parent) => evaluator.changed_variables(parent.state, state),
             // All variables count as changed.
             None => u64::MAX,
         };
 
-        for invariant in &mut self.invariants {
+        for check in &mut self.states {
             // Without a parent, even an invariant that reads no variable needs a check.
-            if parent.is_some() && !invariant.depends_on(changes) {
-                continue;
+            if parent.is_none() || check.condition.depends_on(changes) {
+                check.in_state(spec, evaluator, state, event)?;
             }
-
-            invariant.evaluated += 1;
-            let holds = evaluator.holds(spec, invariant.expr, state);
-            if !holds.map_err(faulty)? {
-                let why =
-                    failures::describe_invariant(spec, invariant.expr, &evaluator.export(state));
-                return Err(failures::broken(&invariant.name, event, &why));
-            }
+        }
+        if let Some(parent) = parent
+            && !self.steps.is_empty()
+        {
+            self.check_steps(spec, evaluator, [parent.state, state], event)?;
         }
 
         if self.skips_views {
             return Ok(0);
         }
         self.view(spec, evaluator, state, parent, changes)
-            .map_err(faulty)
+            .map_err(|error| failures::faulty(event, &error, spec.sources()))
+    }
+
+    /// Checks the action properties for each spec step between two states. There are several steps
+    /// if an event's operator composes them with `\cdot`.
+    fn check_steps(
+        &mut self,
+        spec: &Spec,
+        evaluator: &mut FastEvaluator,
+        [mut before, last]: [StateRef; 2],
+        event: &str,
+    ) -> Result<(), Failure> {
+        let intermediate = evaluator.intermediate_states(last).to_vec();
+        for after in intermediate.into_iter().chain([last]) {
+            let changes = evaluator.changed_variables(before, after);
+            for check in &mut self.steps {
+                // `[A]_v` allows every step that leaves `v` unchanged.
+                if check.condition.depends_on(changes) {
+                    check.for_step(spec, evaluator, [before, after], event)?;
+                }
+            }
+            before = after;
+        }
+        Ok(())
     }
 
     /// Returns the hash of a state's view, even if views are skipped. Returns `None` if the spec

@@ -19,6 +19,7 @@ mod invariant_checker;
 mod literal_cache;
 mod mapping;
 mod mark;
+mod properties;
 mod requirements;
 mod single_steps;
 mod stable_phase;
@@ -28,7 +29,7 @@ mod view;
 
 use std::rc::Rc;
 
-use crate::failure::{self, Failure};
+use crate::failure::Failure;
 use crate::observer::{ModelState, Observer, Visit};
 use modelfuzz_core::oracle::OracleKind;
 use modelfuzz_core::trace::Event;
@@ -50,6 +51,7 @@ pub use diagnostics::Condition;
 pub use error::MappingError;
 pub use frontier::INTERNAL_ACTION;
 pub(crate) use mark::Mark;
+pub use properties::{Property, PropertyKind, PropertyStatus};
 pub use stable_phase::AFTER_HEALING;
 pub use view::MAX_SYMMETRIC_NODES;
 
@@ -148,7 +150,7 @@ impl Model {
         Model::new(spec, requirements, ignored, options)
     }
 
-    /// Creates a model from a spec that is loaded already. `PROPERTY` and other statements that
+    /// Creates a model from a spec that is loaded already. Liveness properties and statements that
     /// only a model checker supports have no effect.
     ///
     /// # Errors
@@ -256,6 +258,8 @@ impl Model {
         for position in 0..self.initial.len() {
             let state = self.initial[position];
             let checked = self.check_state(state, None, "Init")?;
+            self.checker
+                .check_initial(&self.spec, &mut self.evaluator, state)?;
             observer.visit(Visit {
                 action: "",
                 from: 0,
@@ -520,7 +524,7 @@ impl Model {
 
     /// Returns whether a failure only excludes its state. Errors in the spec always end the check.
     fn may_skip(&self, failure: &Failure) -> bool {
-        self.violations == Violations::Skip && failure.signature.oracle == failure::INVARIANT
+        self.violations == Violations::Skip && failure.signature.is_violation()
     }
 
     /// Checks a state and returns it with its view.

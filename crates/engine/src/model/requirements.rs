@@ -24,6 +24,8 @@ pub(super) struct Path {
     ends: Vec<usize>,
     /// Whether a condition can have a value at a position.
     known: Map<(ExprId, usize, bool), bool>,
+    /// How often each requirement was evaluated, by index, in all executions.
+    evaluations: Map<usize, u64>,
 }
 
 impl Path {
@@ -80,6 +82,17 @@ impl Model {
         indices
     }
 
+    /// Returns how often the requirements of a property were evaluated, or `None` if it has none.
+    pub(super) fn liveness_evaluations(&self, name: &str) -> Option<u64> {
+        let mut total = None;
+        for (index, requirement) in self.requirements.iter().enumerate() {
+            if *requirement.name == *name {
+                *total.get_or_insert(0) += self.path.evaluations.get(&index).unwrap_or(&0);
+            }
+        }
+        total
+    }
+
     pub(crate) fn is_fairness(&self, index: usize) -> bool {
         self.requirements[index].fair_action.is_some()
     }
@@ -105,6 +118,7 @@ impl Model {
     ///
     /// Fails if a condition cannot be evaluated, or if an internal step fails.
     pub(crate) fn fulfils(&mut self, index: usize, start: usize) -> Result<bool, Failure> {
+        *self.path.evaluations.entry(index).or_default() += 1;
         self.evaluate(index, start, |behaviour, formula| {
             behaviour.can_be(formula, 0, true)
         })

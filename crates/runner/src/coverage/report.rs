@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::ChoiceKind;
-use modelfuzz_engine::model::{Condition, Model};
+use modelfuzz_engine::model::{Condition, Model, PropertyKind, PropertyStatus};
 use modelfuzz_engine::totals::Reached;
 use modelfuzz_report::{Block, Document};
 use serde::Serialize;
@@ -109,11 +109,7 @@ impl Report {
                 .flat_map(Model::slow_parts)
                 .map(|part| [part.place, part.text])
                 .collect(),
-            invariants: model
-                .into_iter()
-                .flat_map(Model::evaluated)
-                .map(|(name, times)| (name.to_owned(), times))
-                .collect(),
+            invariants: invariant_evaluations(model),
             choices: faults.all_kinds().map(choices).collect(),
             conditions: conditions.count,
             states: coverage.states.estimate(),
@@ -311,9 +307,9 @@ impl Gaps {
             }
         }
 
-        for (invariant, evaluations) in model.into_iter().flat_map(Model::evaluated) {
+        for (invariant, evaluations) in invariant_evaluations(model) {
             if evaluations == 0 {
-                gaps.invariants_never_evaluated.push(invariant.to_owned());
+                gaps.invariants_never_evaluated.push(invariant);
             }
         }
 
@@ -374,6 +370,18 @@ impl Gaps {
         }
         lines
     }
+}
+
+fn invariant_evaluations(model: Option<&Model>) -> BTreeMap<String, u64> {
+    let mut counts = BTreeMap::new();
+    for property in model.into_iter().flat_map(Model::properties) {
+        if property.kind == PropertyKind::Invariant
+            && let PropertyStatus::Evaluated(count) = property.status
+        {
+            counts.insert(property.name, count);
+        }
+    }
+    counts
 }
 
 fn estimate_row(name: &str, estimate: &Estimate) -> Vec<String> {

@@ -31,6 +31,15 @@ pub struct Properties {
     pub liveness: Vec<Liveness>,
 }
 
+impl Properties {
+    /// Returns the names of the properties that have a liveness part.
+    pub fn liveness_names(&self) -> Vec<&str> {
+        let mut names = Vec::from_iter(self.liveness.iter().map(|part| &*part.name.name));
+        names.dedup();
+        names
+    }
+}
+
 /// A part of a property that is about whole behaviours.
 #[derive(Clone, Debug)]
 pub struct Liveness {
@@ -164,6 +173,17 @@ impl<'t> Compiler<'t> {
             formula,
         });
         Ok(())
+    }
+
+    /// Returns whether a formula consists only of conditions on single states and steps.
+    pub(super) fn is_checked_stepwise(&mut self, expr: &'t Expr, env: &Env<'t>) -> Result<bool> {
+        let mut parts = PropertyParts::default();
+        let result = self.collect_property_parts(expr, env, &mut parts);
+        release_bindings(&parts.fresh);
+        result?;
+
+        let mut kinds = parts.found.iter().map(|(kind, ..)| kind);
+        Ok(kinds.all(|kind| matches!(kind, Kind::Initially | Kind::Always | Kind::Step)))
     }
 
     /// Splits a property into its conjuncts, and finds the kind of each.

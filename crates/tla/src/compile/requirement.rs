@@ -34,6 +34,8 @@ struct Collector<'c, 't> {
     arguments: Vec<(Rc<str>, Value)>,
     /// Whether `[]` precedes the current part.
     is_always: bool,
+    /// Whether the formula is a property, whose safety parts are checked separately.
+    is_property: bool,
     found: Vec<Requirement>,
 }
 
@@ -50,10 +52,10 @@ impl<'t> Compiler<'t> {
         path: &'t Path,
     ) -> Result<Vec<Requirement>> {
         let parts = self.specification_parts(def, path)?;
-        self.requirements(name, &parts.fairness, parts.fresh)
+        self.requirements(name, &parts.fairness, parts.fresh, false)
     }
 
-    /// Compiles the requirements of a property.
+    /// Compiles the requirements of a property: the parts that single steps cannot decide.
     ///
     /// # Errors
     ///
@@ -67,7 +69,7 @@ impl<'t> Compiler<'t> {
         let mut fresh = Vec::new();
         let env = self.enter_instances(path, &Env::default(), &mut fresh);
         let body = self.configured_body(def, env);
-        self.requirements(name, body.as_slice(), fresh)
+        self.requirements(name, body.as_slice(), fresh, true)
     }
 
     fn requirements(
@@ -75,6 +77,7 @@ impl<'t> Compiler<'t> {
         name: &Rc<str>,
         parts: &[(&'t Expr, Env<'t>)],
         mut fresh: Vec<Rc<Binding<'t>>>,
+        is_property: bool,
     ) -> Result<Vec<Requirement>> {
         self.is_step_given = true;
         let mut collector = Collector {
@@ -84,6 +87,7 @@ impl<'t> Compiler<'t> {
             },
             arguments: Vec::new(),
             is_always: false,
+            is_property,
             found: Vec::new(),
         };
 
@@ -102,6 +106,9 @@ impl<'t> Compiler<'t> {
         env: &Env<'t>,
         collector: &mut Collector<'_, 't>,
     ) -> Result<()> {
+        if collector.is_property && !collector.is_always && self.is_checked_stepwise(expr, env)? {
+            return Ok(());
+        }
         if !self.is_temporal(expr, env) {
             return self.add_requirement(expr, env, collector);
         }

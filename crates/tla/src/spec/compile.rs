@@ -69,7 +69,7 @@ impl Spec {
         }
     }
 
-    /// Compiles the statements that only the model checker evaluates.
+    /// Compiles the properties, and the statements that only the model checker evaluates.
     fn compile_checks(&mut self, config: &Config, errors: &mut Vec<Diagnostic>) {
         for name in &config.properties {
             errors.extend(self.compile_property(name).err());
@@ -131,8 +131,8 @@ impl Spec {
         self.compiler().fairness(&name.name, def, &path)
     }
 
-    /// Compiles the fairness conditions of the `SPECIFICATION` and all `PROPERTY` statements, for
-    /// checking individual behaviours.
+    /// Compiles the fairness conditions of the `SPECIFICATION` and the liveness parts of all
+    /// `PROPERTY` statements, for checking individual behaviours.
     ///
     /// # Errors
     ///

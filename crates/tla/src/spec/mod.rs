@@ -328,32 +328,15 @@ impl Spec {
 
     /// Reports the configuration statements that only the model checker supports. Other users of a
     /// spec must reject these statements, so that none is silently ignored.
-    ///
-    /// A liveness property is not an error, because it is one of the [`Spec::requirements`].
     pub fn checker_only_errors(&self) -> Vec<Diagnostic> {
-        let Properties {
-            initially,
-            always,
-            steps,
-            ..
-        } = &self.properties;
-
         let config = &self.config;
-        let mut about_safety = config.properties.clone();
-        about_safety.retain(|property| {
-            let mut parts = initially.iter().chain(always).chain(steps);
-            parts.any(|(name, _)| *name == property.name)
-        });
-
         let statements = [
-            ("PROPERTY", about_safety.as_slice()),
             ("POSTCONDITION", config.postconditions.as_slice()),
             ("SYMMETRY", config.symmetry.as_slice()),
             ("ALIAS", config.alias.as_slice()),
             ("_POSSIBLE", config.possible.as_slice()),
         ];
-        let note =
-            "remove it from this configuration; a condition on single states can be an INVARIANT";
+        let note = "remove it from this configuration";
 
         let mut errors = Vec::new();
         for (keyword, names) in statements {

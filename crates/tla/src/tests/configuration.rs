@@ -139,7 +139,6 @@ fn statements_for_the_model_checker_are_listed() {
         T == TRUE";
 
     for (statement, what) in [
-        ("PROPERTY P", "PROPERTY"),
         ("SYMMETRY S", "SYMMETRY"),
         ("ALIAS A", "ALIAS"),
         ("POSTCONDITION T", "POSTCONDITION"),
@@ -155,9 +154,12 @@ fn statements_for_the_model_checker_are_listed() {
     }
 
     assert!(
-        spec(body, "INIT Init NEXT Next INVARIANT T VIEW A CONSTRAINT T")
-            .checker_only_errors()
-            .is_empty()
+        spec(
+            body,
+            "INIT Init NEXT Next INVARIANT T VIEW A CONSTRAINT T PROPERTY P"
+        )
+        .checker_only_errors()
+        .is_empty()
     );
 }
 

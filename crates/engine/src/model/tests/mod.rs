@@ -1,9 +1,11 @@
 //! Tests using a small spec in which nodes pass a token and flip a coin that no event reports.
 mod arguments;
 mod memory;
+mod properties;
 mod reports;
 
 use super::*;
+use crate::failure;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::trace::Value;
 use modelfuzz_tla::value::Value as Tla;

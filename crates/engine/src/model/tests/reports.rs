@@ -27,7 +27,7 @@ fn a_state_that_violates_an_invariant_is_shown() {
     assert_eq!(recorder.rejected, ["Pass"]);
 
     // The initial state and each Pass need a check. Take does not change `passes`.
-    assert_eq!(Vec::from_iter(model.evaluated()), [("FewPasses", 4)]);
+    assert_eq!(model.properties()[0].status, PropertyStatus::Evaluated(4));
 }
 
 #[test]

@@ -205,12 +205,6 @@ fn a_node_need_not_make_progress_during_its_outage() {
 
 #[test]
 fn formulas_that_no_execution_can_check_are_errors() {
-    let error = setup_error(&players(&[], &[], "[](x[i] < 3)"));
-    assert!(
-        error.contains("only supported by `modelfuzz check`"),
-        "{error}"
-    );
-
     let error = setup_error(&players(&[], &[], "\\A n \\in 0..other : <>(x[i] = n)"));
     assert!(error.contains("a set that depends on the state"), "{error}");
 }
