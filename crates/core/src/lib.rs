@@ -27,6 +27,7 @@ mod scoped_target;
 mod serialize;
 mod signature;
 mod spec_files;
+pub mod state;
 pub mod system;
 mod target;
 pub mod trace;

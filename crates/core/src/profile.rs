@@ -21,6 +21,8 @@ pub struct Profile {
     /// The names of events that need no action in the spec. Any other event without an action is an
     /// error in the target.
     pub ignored_events: Vec<&'static str>,
+    /// The spec variable that holds the messages, if state reports are to be matched with it.
+    pub message_variable: Option<&'static str>,
     /// The failures that a run counts instead of reporting.
     pub known_failures: Vec<KnownFailure>,
     /// The parent of the `findings` directory, which holds the stored failures for known bugs.

@@ -7,9 +7,10 @@ use serde_core::ser::{self, Serialize, Serializer};
 use crate::node::NodeId;
 use crate::trace::{Event, Text, Value};
 
-/// Marker names for the newtypes that become nodes and sets. No real Rust type can have these
-/// names.
+/// Marker names for the newtypes that become nodes, constants and sets. No real Rust type can have
+/// these names.
 const NODE: &str = "modelfuzz::NodeId";
+const CONSTANT: &str = "modelfuzz::Constant";
 const SET: &str = "modelfuzz::Set";
 
 /// The field that holds a variant's name.
@@ -130,6 +131,24 @@ pub fn as_set<T: Serialize, S: Serializer>(items: &T, serializer: S) -> Result<S
 impl Serialize for NodeId {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_newtype_struct(NODE, &self.0)
+    }
+}
+
+/// Lets a value be a field of a struct that is passed to [`Value::from_serde`].
+impl Serialize for Value {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match self {
+            Value::Bool(truth) => truth.serialize(serializer),
+            Value::Int(number) => number.serialize(serializer),
+            Value::Str(text) => text.serialize(serializer),
+            Value::Node(node) => node.serialize(serializer),
+            Value::Constant(name) => serializer.serialize_newtype_struct(CONSTANT, name),
+            Value::Seq(items) => items.serialize(serializer),
+            Value::Set(items) => as_set(items, serializer),
+            Value::Record(fields) => {
+                serializer.collect_map(fields.iter().map(|(name, value)| (name, value)))
+            }
+        }
     }
 }
 
@@ -287,6 +306,7 @@ impl Serializer for Converter {
             (NODE, Value::Int(number)) => {
                 plain(NodeId(u8::try_from(number).expect("a node is a byte")))
             }
+            (CONSTANT, Value::Str(name)) => plain(Value::Constant(name)),
             (SET, Value::Seq(items) | Value::Set(items)) => plain(sorted_set(items)),
             (SET, Value::Record(fields)) if fields.is_empty() => plain(Value::Set(Vec::new())),
             (SET, other) => Err(Error(format!(
@@ -332,8 +352,8 @@ impl Serializer for Converter {
         Ok(Entries::default())
     }
 
-    fn serialize_struct(self, name: &'static str, _: usize) -> Result<Fields, Error> {
-        Ok(Fields(Name::Struct(name), Vec::new()))
+    fn serialize_struct(self, name: &'static str, len: usize) -> Result<Fields, Error> {
+        Ok(Fields(Name::Struct(name), Vec::with_capacity(len)))
     }
 
     fn serialize_struct_variant(

@@ -50,7 +50,7 @@ impl Default for Options {
             max_choices: DEFAULT_CHOICES,
             model: true,
             oracles: Selection::default(),
-            frontier: 16,
+            frontier: 1000,
             view: None,
             symmetry: false,
             compare_evaluators: false,

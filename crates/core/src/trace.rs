@@ -4,9 +4,12 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::hash::{Hash, Hasher};
+use std::panic::Location;
+use std::sync::Arc;
 
 use crate::interned::intern;
 use crate::node::NodeId;
+use crate::state::{STATE_EVENT, StateReport};
 
 /// The name prefix that marks an event as an observation, as in `observe Applied`.
 ///
@@ -46,6 +49,12 @@ pub struct Event {
     /// reports, and is ignored when comparing events.
     #[doc(hidden)]
     pub after_sync: bool,
+    /// The Rust code that emitted the event. It is ignored when comparing events.
+    #[doc(hidden)]
+    pub location: Option<&'static Location<'static>>,
+    /// The state after the event, if the system reports its state.
+    #[doc(hidden)]
+    pub report: Option<Arc<StateReport>>,
 }
 
 impl Event {
@@ -55,6 +64,8 @@ impl Event {
             name: intern(name.as_ref()),
             fields: Vec::new(),
             after_sync: false,
+            location: None,
+            report: None,
         }
     }
 
@@ -74,7 +85,9 @@ impl Event {
 
 impl PartialEq for Event {
     fn eq(&self, other: &Event) -> bool {
-        same_text(&self.name, &other.name) && same_fields(&self.fields, &other.fields)
+        same_text(&self.name, &other.name)
+            && same_fields(&self.fields, &other.fields)
+            && self.report == other.report
     }
 }
 
@@ -85,11 +98,20 @@ impl Hash for Event {
         for (_, value) in &self.fields {
             value.hash(state);
         }
+        if let Some(report) = &self.report {
+            report.hash(state);
+        }
     }
 }
 
 impl fmt::Display for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(report) = &self.report
+            && self.name == STATE_EVENT
+        {
+            return report.fmt(f);
+        }
+
         write!(f, "{}(", self.name)?;
         for (index, (name, value)) in self.fields.iter().enumerate() {
             let separator = if index == 0 { "" } else { ", " };
@@ -155,7 +177,7 @@ impl Value {
     }
 
     /// Creates a record.
-    pub fn record<const N: usize>(fields: [(&str, Value); N]) -> Value {
+    pub fn record<'a>(fields: impl IntoIterator<Item = (&'a str, Value)>) -> Value {
         Value::Record(
             fields
                 .into_iter()

@@ -70,6 +70,11 @@ pub trait Observer {
         let _ = event;
     }
 
+    /// Reports a step that the model has inferred from a node's state. Its visit follows.
+    fn inferred(&mut self, action: &str, node: Option<NodeId>) {
+        let _ = (action, node);
+    }
+
     /// Reports a model state that violates an invariant. A failure follows.
     fn rejected(&mut self, visit: Visit<'_>) {
         let _ = visit;
@@ -128,6 +133,11 @@ impl<A: Observer + ?Sized, B: Observer + ?Sized> Observer for (&mut A, &mut B) {
     fn event(&mut self, event: &Event) {
         self.0.event(event);
         self.1.event(event);
+    }
+
+    fn inferred(&mut self, action: &str, node: Option<NodeId>) {
+        self.0.inferred(action, node);
+        self.1.inferred(action, node);
     }
 
     fn visit(&mut self, visit: Visit<'_>) {

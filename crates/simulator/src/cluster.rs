@@ -9,10 +9,12 @@ use super::clock::Clock;
 use super::faults::{Faults, LastingFaults};
 use super::network::{Network, Route};
 use super::node::{Boot, Context, Disk, Links, Node, SendWhen};
+use super::state::Reported;
 use modelfuzz_core::environment;
 use modelfuzz_core::node::{NodeId, NodeSet};
 use modelfuzz_core::operation::Workload;
 use modelfuzz_core::schedule::{Choice, LinkRef, NodeRef, Unsynced};
+use modelfuzz_core::state::Trigger;
 use modelfuzz_core::system::PendingLinks;
 use modelfuzz_core::system::{Applied, Moved, Movement, Status, System, Time};
 use modelfuzz_core::trace::{Event, Trace, Value};
@@ -50,6 +52,7 @@ pub(crate) struct Host<N: Node> {
     pub(crate) node: Option<N>,
     pub(crate) disk: Disk<N::Durable>,
     pub(crate) faults: LastingFaults,
+    pub(crate) reported: Reported,
 }
 
 impl<N: Node> Default for Host<N> {
@@ -58,6 +61,7 @@ impl<N: Node> Default for Host<N> {
             node: None,
             disk: Disk::default(),
             faults: LastingFaults::default(),
+            reported: Reported::default(),
         }
     }
 }
@@ -75,7 +79,7 @@ pub struct Cluster<N: Node> {
     pub(crate) faults: Faults,
     /// The messages that the node sent in the current call. The vector is reused to avoid
     /// allocations.
-    sent: Vec<(NodeId, N::Message, SendWhen)>,
+    pub(crate) sent: Vec<(NodeId, N::Message, SendWhen)>,
     pub(crate) workload: Workload,
     /// The first adapter error in this execution.
     pub(crate) mistake: Option<String>,
@@ -205,6 +209,13 @@ impl<N: Node> Cluster<N> {
         let callback = Callback::begin(id);
         host.node = Some(N::OWNER.run(|| N::start(id, nodes, &self.options, boot, &mut cx)));
         callback.end(trace);
+
+        let unsynced = host.reported.unsynced;
+        let trigger = match boot {
+            Boot::First => Trigger::Local,
+            Boot::Restart => Trigger::Restart { unsynced },
+        };
+        self.report_state(id, trigger, true, trace);
         self.send_messages(id);
     }
 
@@ -215,7 +226,10 @@ impl<N: Node> Cluster<N> {
         let host = &mut self.hosts[id.index()];
         match unsynced {
             Unsynced::Lost => host.disk.lose_unsynced(),
-            Unsynced::Kept => N::OWNER.run(|| host.disk.sync()),
+            Unsynced::Kept => {
+                N::OWNER.run(|| host.disk.sync());
+                host.reported.unsynced = 0;
+            }
         }
 
         let node = host.node.take().expect("only running nodes crash");
@@ -252,11 +266,10 @@ impl<N: Node> Cluster<N> {
         self.network.discard_waiting(id);
 
         let kept = Value::Bool(unsynced == Unsynced::Kept);
-        trace.push(
-            Event::new("Crash")
-                .with("i", Value::Node(id))
-                .with("kept", kept),
-        );
+        let event = Event::new("Crash")
+            .with("i", Value::Node(id))
+            .with("kept", kept);
+        trace.push(self.with_report(event, Trigger::Crash, Some(id)));
     }
 
     /// Passes an input to a node.
@@ -294,6 +307,7 @@ impl<N: Node> Cluster<N> {
         }
 
         N::OWNER.run(|| disk.sync());
+        self.hosts[id.index()].reported.unsynced = 0;
         self.network.release(id);
 
         let first_event = trace.len();
@@ -318,6 +332,17 @@ impl<N: Node> Cluster<N> {
         trace: &mut Trace,
         act: impl FnOnce(&mut N, &mut Context<'_, N>),
     ) {
+        self.call_for(Trigger::Local, id, trace, act);
+    }
+
+    fn call_for(
+        &mut self,
+        trigger: Trigger,
+        id: NodeId,
+        trace: &mut Trace,
+        act: impl FnOnce(&mut N, &mut Context<'_, N>),
+    ) {
+        let first_event = trace.len();
         let nodes = self.size();
         let host = &mut self.hosts[id.index()];
         let node = host.node.as_mut().expect("only running nodes are called");
@@ -337,6 +362,8 @@ impl<N: Node> Cluster<N> {
         let callback = Callback::begin(id);
         N::OWNER.run(|| act(node, &mut cx));
         callback.end(trace);
+
+        self.report_state(id, trigger, trace.len() > first_event, trace);
         self.send_messages(id);
     }
 
@@ -405,6 +432,7 @@ impl<N: Node> System for Cluster<N> {
             for host in &mut self.hosts {
                 host.node = None;
                 host.disk.wipe();
+                host.reported = Reported::default();
                 host.faults.end();
             }
         });
@@ -543,7 +571,10 @@ impl<N: Node> Cluster<N> {
         let (number, message) = self.network.take(route);
 
         self.record(route, number, Moved::Delivered);
-        self.handle(route.to, trace, |node, cx| {
+
+        let trigger = Trigger::Received(self.spec_messages(route, &message));
+        self.sync_before_input(route.to, trace);
+        self.call_for(trigger, route.to, trace, |node, cx| {
             node.receive(route.from, message, cx)
         });
     }
@@ -592,7 +623,10 @@ impl<N: Node> Cluster<N> {
         let (number, message) = self.network.take(route);
 
         self.record(route, number, Moved::Lost);
-        trace.push(message_event::<N>("DropMessage", route, &message));
+
+        let event = message_event::<N>("DropMessage", route, &message);
+        let trigger = Trigger::Lost(self.spec_messages(route, &message));
+        trace.push(self.with_report(event, trigger, None));
 
         for id in [route.from, route.to] {
             if self.is_up(id) {
@@ -612,7 +646,14 @@ impl<N: Node> Cluster<N> {
         self.release_message(route, 0, trace);
         // Cloning the message runs the system's code.
         let (original, message) = N::OWNER.run(|| self.network.duplicate(route));
-        trace.push(message_event::<N>("DuplicateMessage", route, message));
+        let event = message_event::<N>("DuplicateMessage", route, message);
+        let message = self
+            .network
+            .head(route)
+            .expect("the original is still in flight");
+        let trigger = Trigger::Duplicated(self.spec_messages(route, message));
+        trace.push(self.with_report(event, trigger, None));
+
         self.record(route, self.network.newest(), Moved::Copied { of: original });
 
         Some(Choice::Duplicate {

@@ -34,6 +34,7 @@ pub mod foreign;
 mod network;
 mod node;
 mod snapshot;
+mod state;
 mod time;
 
 pub use checks::{Checks, Verdict};

@@ -3,6 +3,8 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use serde_core::Serialize;
+
 use super::callback;
 use super::clock::{Clock, Timer};
 use super::faults::{Faults, LastingFaults};
@@ -227,7 +229,12 @@ impl<N: Node> Context<'_, N> {
 
     /// Emits an event, to be checked against the spec and shown in reports. [`Event::from_serde`]
     /// builds one from a struct or enum.
-    pub fn emit(&mut self, event: Event) {
+    #[track_caller]
+    pub fn emit(&mut self, mut event: Event) {
+        if N::OWNER == Owner::System {
+            event.location.get_or_insert(std::panic::Location::caller());
+        }
+
         callback::flush(self.trace);
         self.trace.push(event);
     }
@@ -430,4 +437,42 @@ pub trait Node: Sized {
     ///
     /// The message kinds and numbers in this value guide the search, even without a spec.
     fn describe(message: &Self::Message) -> Value;
+
+    /// Returns the node's state as a struct or map whose fields are named after spec variables:
+    ///
+    /// ```ignore
+    /// #[derive(Serialize)]
+    /// #[serde(rename_all = "camelCase")]
+    /// struct State<'a> {
+    ///     current_term: u64,
+    ///     log: &'a [Entry],
+    /// }
+    ///
+    /// fn state(&self) -> impl Serialize {
+    ///     State { current_term: self.term, log: &self.log }
+    /// }
+    /// ```
+    ///
+    /// After every input, modelfuzz searches for spec steps that lead to this state, and fails the
+    /// execution if there are none. On node `n2`, `log` is compared with `log[n2]` if the variable is
+    /// indexed by node. Variables and record fields that you omit may have any value.
+    ///
+    /// The default, `()`, reports no state, and so does `None`.
+    fn state(&self) -> impl Serialize {}
+
+    /// Returns [`Node::state`] as a value. Only async, C and Go nodes override this.
+    #[doc(hidden)]
+    fn state_value(&mut self) -> Value {
+        Value::from_serde(&self.state())
+    }
+
+    /// Translates a message to the spec's messages, for `Simulation::message_variable`. The default
+    /// is the single value from [`Node::describe`].
+    ///
+    /// Return several values if the code batches what the spec sends one by one, or none if the spec
+    /// does not model the message. Record fields that you omit may have any value.
+    fn spec_messages(from: NodeId, to: NodeId, message: &Self::Message) -> Vec<Value> {
+        let _ = (from, to);
+        vec![Self::describe(message)]
+    }
 }

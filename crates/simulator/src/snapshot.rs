@@ -5,6 +5,7 @@ use super::cluster::Cluster;
 use super::faults::LastingFaults;
 use super::network::Network;
 use super::node::{Disk, Durable, Node};
+use super::state::Reported;
 use modelfuzz_core::operation::Workload;
 use modelfuzz_core::system::Movement;
 
@@ -30,6 +31,7 @@ pub struct Snapshot<N: Restorable> {
     nodes: Vec<Option<N::Saved>>,
     disks: Vec<Disk<N::Durable>>,
     faults: Vec<LastingFaults>,
+    reported: Vec<Reported>,
     network: Network<N::Message>,
     clock: Clock<N>,
     workload: Workload,
@@ -55,6 +57,11 @@ impl<N: Restorable> Cluster<N> {
             nodes,
             disks,
             faults: self.hosts.iter().map(|host| host.faults.clone()).collect(),
+            reported: self
+                .hosts
+                .iter()
+                .map(|host| host.reported.clone())
+                .collect(),
             network: self.network.clone(),
             clock: self.clock.clone(),
             workload: self.workload.clone(),
@@ -75,6 +82,7 @@ impl<N: Restorable> Cluster<N> {
         for (index, host) in self.hosts.iter_mut().enumerate() {
             host.disk = snapshot.disks[index].clone();
             host.faults = snapshot.faults[index].clone();
+            host.reported = snapshot.reported[index].clone();
             if let Some(saved) = &snapshot.nodes[index] {
                 host.node = Some(N::restore(saved, &self.options));
             }

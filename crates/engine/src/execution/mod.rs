@@ -175,7 +175,10 @@ impl Execution {
 
         let model = if options.model {
             let files = target.spec(options)?;
-            Some(Model::load(&files, &profile.ignored_events, options).map_err(SetUpError::Spec)?)
+            let mut model =
+                Model::load(&files, &profile.ignored_events, options).map_err(SetUpError::Spec)?;
+            model.set_message_variable(profile.message_variable);
+            Some(model)
         } else {
             None
         };
@@ -535,6 +538,13 @@ impl Execution {
         }
         // The next choice reuses the memory.
         self.trace = trace;
+
+        if let Some(model) = &mut self.model
+            && !self.model_stopped
+        {
+            let ended = model.end_choice(observer);
+            self.accept_model_failure(ended)?;
+        }
 
         if let Some(panic) = panics::caught() {
             return Err(panic);

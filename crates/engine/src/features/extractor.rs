@@ -384,6 +384,12 @@ impl Observer for Extractor {
         self.traffic.event(event, node, &mut self.units);
     }
 
+    fn inferred(&mut self, action: &str, _: Option<NodeId>) {
+        if self.uses_relations() {
+            self.hashes.push(stable64(action.as_bytes()));
+        }
+    }
+
     fn visit(&mut self, visit: Visit<'_>) {
         if self.source == CoverageSource::View && self.hashes.last() != Some(&visit.to) {
             self.hashes.push(visit.to);

@@ -7,6 +7,7 @@ use super::properties::PropertyKind;
 use super::stable_phase::{AFTER_HEALING, STABLE_ROUNDS};
 use crate::failure::{Failure, INVARIANT, PROPERTY, SPEC, Signature, one_line, place};
 use modelfuzz_core::trace::Event;
+use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::source::SourceMap;
 use modelfuzz_tla::{EvalError, FailedCondition, Requirement};
 
@@ -95,6 +96,20 @@ pub fn ambiguous(event: &Event, states: usize, limit: usize) -> Failure {
     )
 }
 
+/// Reports a failure that may be due to a limit of modelfuzz. `doubt` names the limit and a remedy.
+pub(super) fn undecided(failure: &Failure, doubt: &str) -> Failure {
+    let details = failure.details().trim_end().replace('\n', "\n  ");
+    Failure::from_setup_error(format!(
+        "cannot decide whether the system follows its spec: {doubt}\n\
+         note: this may or may not be a bug\n  {details}"
+    ))
+}
+
+/// Reports a definition that the model needs but cannot compile.
+pub(super) fn uncompilable(error: &Diagnostic, sources: &SourceMap) -> Failure {
+    Failure::from_setup_error(error.describe_styled(sources, false))
+}
+
 /// Reports an evaluation error, which is a problem in the spec rather than the system.
 pub fn faulty(event: &str, error: &EvalError, sources: &SourceMap) -> Failure {
     let signature = Signature {
@@ -108,7 +123,7 @@ pub fn faulty(event: &str, error: &EvalError, sources: &SourceMap) -> Failure {
     Failure::new(signature, event.to_owned(), reason)
 }
 
-fn signature(detail: String) -> Signature {
+pub(super) fn signature(detail: String) -> Signature {
     Signature {
         oracle: ORACLE,
         detail: one_line(&detail),

@@ -20,6 +20,8 @@ pub struct CheckedState {
     pub state: StateRef,
     /// The fingerprint of the view.
     pub view: u64,
+    /// Tells apart states that read the same reported message as different spec messages.
+    pub variant: u64,
 }
 
 /// An insertion-ordered set of states.
@@ -81,6 +83,12 @@ impl Frontier {
         is_new
     }
 
+    /// Replaces all states with others that are known to be distinct.
+    pub fn replace(&mut self, states: &[CheckedState]) {
+        self.clear();
+        self.states.extend_from_slice(states);
+    }
+
     /// Removes the states that `keep` does not accept.
     pub fn retain(&mut self, mut keep: impl FnMut(StateRef) -> bool) {
         self.states.retain(|checked| keep(checked.state));
@@ -96,6 +104,15 @@ const BOUND: &str = "InternalSteps";
 
 /// The maximum number of consecutive internal steps if the module does not define [`BOUND`].
 const DEFAULT_BOUND: usize = 4;
+
+/// Returns how many steps the spec may take in a row without any sign of them in the system.
+pub fn internal_bound(spec: &Spec) -> usize {
+    match spec.constant(BOUND) {
+        // A negative bound allows no steps.
+        Some(Value::Int(bound)) => usize::try_from(bound).unwrap_or(0),
+        _ => DEFAULT_BOUND,
+    }
+}
 
 /// The internal steps of a spec.
 #[derive(Debug, Default)]
@@ -114,14 +131,9 @@ impl InternalSteps {
         let defined = spec
             .definition(INTERNAL_ACTION)
             .is_some_and(|definition| definition.params.is_empty());
-        let bound = match spec.constant(BOUND) {
-            // A negative bound allows no steps.
-            Some(Value::Int(bound)) => usize::try_from(bound).unwrap_or(0),
-            _ => DEFAULT_BOUND,
-        };
 
         InternalSteps {
-            bound: defined.then_some(bound),
+            bound: defined.then(|| internal_bound(spec)),
             ..InternalSteps::default()
         }
     }

@@ -2,12 +2,14 @@
 
 use super::Model;
 use super::frontier::CheckedState;
+use super::matching::History;
 use crate::failure::Failure;
 
 /// The states that matched the events up to some point.
 #[derive(Debug)]
 pub(crate) struct Mark {
     states: Vec<CheckedState>,
+    history: Option<History>,
     position: usize,
     generation: u64,
 }
@@ -16,6 +18,7 @@ impl Model {
     pub(crate) fn mark(&self) -> Mark {
         Mark {
             states: self.frontier.states().to_vec(),
+            history: self.history.clone(),
             position: self.path.len(),
             generation: self.generation,
         }
@@ -28,6 +31,7 @@ impl Model {
         }
 
         self.path.rewind(mark.position);
+        self.history.clone_from(&mark.history);
         self.restore_frontier(&mark.states);
         true
     }
@@ -53,9 +57,6 @@ impl Model {
 
     fn restore_frontier(&mut self, states: &[CheckedState]) {
         self.rejected = None;
-        self.frontier.clear();
-        for checked in states {
-            self.frontier.add(&self.evaluator, checked.clone());
-        }
+        self.frontier.replace(states);
     }
 }

@@ -8,6 +8,8 @@
 //! frontier. Steps without an event are possible if the root module defines the `InternalStep`
 //! operator.
 //!
+//! Once a system reports its state, the `matching` module infers the steps, and events become hints.
+//!
 //! An execution's states all live in one [`FastEvaluator`], whose memory the next execution reuses.
 
 mod describe;
@@ -19,6 +21,7 @@ mod invariant_checker;
 mod literal_cache;
 mod mapping;
 mod mark;
+mod matching;
 mod properties;
 mod requirements;
 mod single_steps;
@@ -44,6 +47,7 @@ use frontier::{CheckedState, Frontier, InternalSteps};
 use invariant_checker::InvariantChecker;
 use literal_cache::LiteralCache;
 use mapping::{Converter, Mapped, Mapping};
+use matching::{History, Matcher};
 use requirements::Path;
 use stable_phase::Definitions;
 
@@ -51,6 +55,7 @@ pub use diagnostics::Condition;
 pub use error::MappingError;
 pub use frontier::INTERNAL_ACTION;
 pub(crate) use mark::Mark;
+pub use matching::FaultAction;
 pub use properties::{Property, PropertyKind, PropertyStatus};
 pub use stable_phase::AFTER_HEALING;
 pub use view::MAX_SYMMETRIC_NODES;
@@ -104,6 +109,11 @@ pub struct Model {
     /// The successors that [`Model::find_successors`] has found and checked.
     successors: Vec<CheckedState>,
     max_frontier: usize,
+    nodes: u8,
+    message_variable: Option<&'static str>,
+    matcher: Option<Rc<Matcher>>,
+    /// The state reports of this execution, or `None` before the first one.
+    history: Option<History>,
     compare_evaluators: bool,
     internal: InternalSteps,
     violations: Violations,
@@ -193,6 +203,10 @@ impl Model {
             found: Vec::new(),
             successors: Vec::new(),
             max_frontier: options.frontier,
+            nodes: options.nodes,
+            message_variable: None,
+            matcher: None,
+            history: None,
             compare_evaluators: options.compare_evaluators,
             internal,
             violations: Violations::default(),
@@ -215,6 +229,7 @@ impl Model {
             self.evaluator.compare_results();
         }
         self.converter = Converter::default();
+        self.matcher = None;
 
         let initial = self.evaluator.complete().initial_states(&self.spec)?;
         self.initial = initial
@@ -245,6 +260,7 @@ impl Model {
     fn enter_initial_states(&mut self, observer: &mut dyn Observer) -> Result<(), Failure> {
         self.frontier.clear();
         self.path.rewind(0);
+        self.history = None;
         self.rejected = None;
         self.generation += 1;
         self.evaluator.reset();
@@ -303,7 +319,11 @@ impl Model {
         matches: Option<&mut Matches<'_>>,
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
-        let result = self.advance_frontier(event, matches, observer);
+        let result = if event.report.is_some() || self.history.is_some() {
+            self.match_event(event, observer)
+        } else {
+            self.advance_frontier(event, matches, observer)
+        };
         if result.is_err() {
             self.show_rejected(&event.name, observer);
         }
@@ -538,7 +558,11 @@ impl Model {
             .checker
             .check(&self.spec, &mut self.evaluator, state, from, event);
         match checked {
-            Ok(view) => Ok(CheckedState { state, view }),
+            Ok(view) => Ok(CheckedState {
+                state,
+                view,
+                variant: 0,
+            }),
             Err(failure) => {
                 self.rejected = Some((from.map(|from| from.state), state));
                 Err(failure)

@@ -156,7 +156,12 @@ impl Model {
     }
 
     /// Reports a requirement that is not satisfied. `wait` describes how the cluster ran.
-    pub(crate) fn explain_requirement(&self, index: usize, wait: &str) -> Failure {
+    pub(crate) fn explain_requirement(&mut self, index: usize, wait: &str) -> Failure {
+        let failure = self.describe_requirement(index, wait);
+        self.confirm_liveness_failure(failure)
+    }
+
+    fn describe_requirement(&self, index: usize, wait: &str) -> Failure {
         let requirement = &self.requirements[index];
         if requirement.fair_action.is_some() {
             let sees_losses = self.mapping.action_of("DropMessage").is_some();

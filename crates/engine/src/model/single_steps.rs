@@ -53,7 +53,11 @@ impl Model {
         self.trim()?;
 
         let state = self.evaluator.import(state);
-        Ok(CheckedState { state, view: 0 })
+        Ok(CheckedState {
+            state,
+            view: 0,
+            variant: 0,
+        })
     }
 
     fn exported_successors(

@@ -345,4 +345,8 @@ impl Observer for SchedulerObserver<'_> {
     fn event(&mut self, event: &Event) {
         self.0.observe(Effect::Event(event));
     }
+
+    fn inferred(&mut self, action: &str, node: Option<NodeId>) {
+        self.event(&Event::new(action).with("i", node));
+    }
 }

@@ -65,6 +65,7 @@ pub struct Simulation<N> {
     #[cfg(feature = "tracing")]
     tracing_target: Option<String>,
     ignored_events: Vec<&'static str>,
+    message_variable: Option<&'static str>,
     known_failures: Vec<KnownFailure>,
     required: Vec<String>,
     disabled: Vec<ChoiceKind>,
@@ -90,6 +91,7 @@ impl<N> Simulation<N> {
             #[cfg(feature = "tracing")]
             tracing_target: None,
             ignored_events: NETWORK_EVENTS.into(),
+            message_variable: None,
             known_failures: Vec::new(),
             required: Vec::new(),
             disabled: Vec::new(),
@@ -188,7 +190,7 @@ impl<N> Simulation<N> {
         self
     }
 
-    /// Checks every event against a TLA+ spec, whose states also guide the search. `files` receives
+    /// Checks every step against a TLA+ spec, whose states also guide the search. `files` receives
     /// the run's options and returns the spec:
     ///
     /// ```ignore
@@ -197,15 +199,32 @@ impl<N> Simulation<N> {
     /// })
     /// ```
     ///
+    /// If the nodes [report their state](crate::Node::state), the spec must be able to reach it.
+    ///
     /// Every event must be a valid step of the action with the same name. The cluster itself emits
-    /// `Crash(i, kept)` when a node crashes. If your spec has no such action, either turn crashes
-    /// off with [`Simulation::disable`] or skip the event with [`Simulation::ignore_events`].
+    /// `Crash(i, kept)` when a node crashes. If the nodes report only events and your spec has no
+    /// such action, either turn crashes off with [`Simulation::disable`] or skip the event with
+    /// [`Simulation::ignore_events`].
     pub fn spec(
         mut self,
         files: impl Fn(&Options) -> Result<SpecFiles, TargetError> + 'static,
     ) -> Self {
         self.spec = Some(Box::new(files));
         self.description.defaults.model = true;
+        self
+    }
+
+    /// Matches the messages that nodes send and receive with this spec variable:
+    ///
+    /// ```ignore
+    /// simulation.message_variable("msgs")
+    /// ```
+    ///
+    /// The variable may be a set, a bag or a queue, or hold one of these per node or per link. The
+    /// nodes must [report their state](crate::Node::state), and
+    /// [`Node::spec_messages`](crate::Node::spec_messages) translates their messages.
+    pub fn message_variable(mut self, name: &'static str) -> Self {
+        self.message_variable = Some(name);
         self
     }
 
@@ -353,6 +372,7 @@ impl<N> Target for Simulation<N> {
         profile.api = self.api.clone().or(profile.api);
         profile.observe = self.observe.or(profile.observe);
         profile.ignored_events.extend(&self.ignored_events);
+        profile.message_variable = self.message_variable;
         profile.known_failures = self.known_failures.clone();
         profile.required = self.required.clone();
         profile.disabled.kinds.extend(&self.disabled);

@@ -190,7 +190,16 @@ impl<'t> Compiler<'t> {
             ExprKind::Builtin(Builtin::Compose, args) => self.composition(args, env, span),
             ExprKind::Quantifier(Quantifier::Exists, binders, body) => {
                 let mut bound = self.bound_names(binders, env)?;
+                if let Some(bound) = &mut bound {
+                    for binder in &mut bound.binders {
+                        self.narrow_choice(&mut binder.set, &mut bound.info);
+                    }
+                }
+
+                // An early condition is a copy of a guard, and could not be skipped with it.
+                let disjunct = self.disjunct.as_ref();
                 if !self.primed
+                    && !disjunct.is_some_and(|open| open.options.skips_guards)
                     && let Some(bound) = &mut bound
                 {
                     // The action has yet to assign the primed variables, so early conditions must
@@ -235,18 +244,8 @@ impl<'t> Compiler<'t> {
         parts: &'t [tree::Expr],
         env: &Env<'t>,
     ) -> Result<ActionCode> {
-        let mut info = Info::leaf();
-        let mut actions = Vec::new();
-        for part in parts {
-            let (action, part_info) = self.action_code(part, env, false)?;
-            info.add(&part_info);
-            match action {
-                Action::And(inner) => actions.extend(inner),
-                action => actions.push(action),
-            }
-        }
-
-        Ok((Action::And(actions.into_boxed_slice()), info))
+        let parts = parts.iter().map(|part| self.action_code(part, env, false));
+        Ok(conjoin(parts.collect::<Result<_>>()?))
     }
 
     pub(super) fn disjunction(
@@ -286,6 +285,7 @@ impl<'t> Compiler<'t> {
             return Ok((Action::Guard(code.expr), code.info));
         };
 
+        self.record_test(&info);
         let (body, part_info) = self.action_code(body, &env, with_names)?;
         info.add(&part_info);
         info.remove_bound(slots);
@@ -298,6 +298,7 @@ impl<'t> Compiler<'t> {
         env: &Env<'t>,
     ) -> Result<ActionCode> {
         let condition = self.expr(condition, env)?;
+        self.record_test(&condition.info);
         let (then, then_info) = self.action_code(then, env, false)?;
         let (otherwise, otherwise_info) = self.action_code(otherwise, env, false)?;
 
@@ -318,6 +319,7 @@ impl<'t> Compiler<'t> {
         };
 
         let condition = self.expr(condition, env)?;
+        self.record_test(&condition.info);
         let (then, then_info) = self.action_code(then, env, false)?;
         let otherwise = Action::Guard(self.constant_code(Value::Bool(true), span).expr);
 
@@ -337,6 +339,7 @@ impl<'t> Compiler<'t> {
         let mut actions = Vec::new();
         for (guard, action) in arms {
             let guard = self.expr(guard, env)?;
+            self.record_test(&guard.info);
             let (action, part_info) = self.action_code(action, env, false)?;
             info.add(&guard.info);
             info.add(&part_info);
@@ -379,6 +382,7 @@ impl<'t> Compiler<'t> {
     ) -> Result<ActionCode> {
         let (action, mut info) = self.action_code(action, env, false)?;
         let changed = self.changed(subscript, env, span)?;
+        self.record_test(&changed.info);
         info.add(&changed.info);
 
         let conjuncts = Box::new([action, Action::Guard(changed.expr)]);
@@ -402,6 +406,21 @@ impl<'t> Compiler<'t> {
             info,
         )
     }
+}
+
+/// Returns the conjunction of compiled actions.
+pub(super) fn conjoin(parts: Vec<ActionCode>) -> ActionCode {
+    let mut info = Info::leaf();
+    let mut actions = Vec::new();
+    for (action, part_info) in parts {
+        info.add(&part_info);
+        match action {
+            Action::And(inner) => actions.extend(inner),
+            action => actions.push(action),
+        }
+    }
+
+    (Action::And(actions.into_boxed_slice()), info)
 }
 
 fn assign_subset(variable: VarId, set: super::ir::Expr) -> Action {
@@ -571,6 +590,7 @@ impl<'t> Compiler<'t> {
         };
         let arities = self.unit_call_info(unit, &mut info);
         let args: Box<[Argument]> = self.call_arguments(unit, args, &arities, span, &mut info)?;
+        self.record_test(&info);
 
         let call = Box::new(CallExpr {
             unit,

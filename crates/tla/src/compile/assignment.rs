@@ -46,8 +46,16 @@ impl<'t> Compiler<'t> {
         self.changes_state = true;
 
         let value = self.expr(right, env)?;
-        let info = Info::from_parts([&target.info, &value.info]);
-        Ok((build(var, value.expr), info))
+        self.record_assignment(var, &value.info);
+
+        let mut info = Info::from_parts([&target.info, &value.info]);
+        let mut action = build(var, value.expr);
+        if let Action::AssignIn(_, set) = &mut action {
+            // An empty set disables the action.
+            self.record_test(&value.info);
+            self.narrow_choice(set, &mut info);
+        }
+        Ok((action, info))
     }
 
     pub(super) fn unchanged_action(
@@ -141,6 +149,7 @@ impl<'t> Compiler<'t> {
         }
 
         let code = self.builtin(Builtin::Equal, vec![after, before], span)?;
+        self.record_test(&code.info);
         Ok((Action::Guard(code.expr), code.info))
     }
 

@@ -14,6 +14,7 @@ mod assignment;
 mod binders;
 mod calls;
 mod composition;
+mod disjunct;
 mod early;
 mod env;
 mod expr;
@@ -47,6 +48,7 @@ use info::{Code, Ids, Info};
 use ir::{Entry, Expr, ExprId, InlinedCall, Kind, Program, Site, SiteInfo, UnitId, VarId};
 
 pub use alternatives::Relation;
+pub use disjunct::{Disjunct, DisjunctOptions, Footprint};
 pub use formula::{Condition, Fairness, Formula};
 pub use next_actions::{Context, NextAction, Occurrence};
 pub use output::{Output, OutputAction};
@@ -116,6 +118,8 @@ pub struct Compiler<'t> {
     unit_arguments: UnitArguments,
     /// The innermost `ENABLED` that is being compiled.
     enabled: Option<EnabledScope<'t>>,
+    /// The disjunct of the next-state relation that is being compiled on its own.
+    disjunct: Option<disjunct::OpenDisjunct>,
     /// The variable for the result of the action.
     output: Option<Output>,
     /// Whether the code so far assigns a variable other than the output, except by `UNCHANGED`.
@@ -183,6 +187,7 @@ impl<'t> Compiler<'t> {
             intermediate: Ids::default(),
             unit_arguments: UnitArguments::default(),
             enabled: None,
+            disjunct: None,
             output: None,
             changes_state: false,
             first_site,

@@ -68,12 +68,12 @@ pub enum Context {
 }
 
 /// The name for steps that appear directly in `[][...]_vars`.
-const UNNAMED: &str = "Next";
+pub(super) const UNNAMED: &str = "Next";
 
 /// A parameter of an action, with its argument in one call.
-struct Parameter<'t> {
-    param: &'t Param,
-    argument: Rc<Binding<'t>>,
+pub(super) struct Parameter<'t> {
+    pub param: &'t Param,
+    pub argument: Rc<Binding<'t>>,
 }
 
 impl<'t> Compiler<'t> {
@@ -144,7 +144,7 @@ impl<'t> Compiler<'t> {
     }
 
     /// Returns the enclosing instances' parameters and the owner's own.
-    fn parameters(&self, alternative: &Alternative<'t>) -> Vec<Parameter<'t>> {
+    pub(super) fn parameters(&self, alternative: &Alternative<'t>) -> Vec<Parameter<'t>> {
         let Some(owner) = &alternative.owner else {
             return Vec::new();
         };
@@ -171,7 +171,7 @@ impl<'t> Compiler<'t> {
     }
 
     /// Removes parameters that do not receive a plain value in every call.
-    fn keep_values(&mut self, calls: &mut [Vec<Parameter<'t>>]) {
+    pub(super) fn keep_values(&mut self, calls: &mut [Vec<Parameter<'t>>]) {
         for position in (0..calls[0].len()).rev() {
             if !calls.iter().all(|call| self.is_value(&call[position])) {
                 for call in calls.iter_mut() {
@@ -225,7 +225,7 @@ fn same_owner(left: &Alternative<'_>, right: &Alternative<'_>) -> bool {
     }
 }
 
-fn place(alternative: &Alternative<'_>) -> Span {
+pub(super) fn place(alternative: &Alternative<'_>) -> Span {
     match &alternative.step {
         Innermost::Owner => {
             alternative

@@ -96,6 +96,8 @@ impl<'t> Compiler<'t> {
         {
             code = self.constant_code(Value::Bool(true), span);
         }
+
+        let code = self.record_guard(code);
         (Action::Guard(code.expr), code.info)
     }
 

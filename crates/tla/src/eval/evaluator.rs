@@ -276,12 +276,20 @@ impl Evaluator {
         state: &State,
         args: &[Value],
     ) -> Result<Option<FailedCondition>, EvalError> {
+        // A disjunct's arguments are not event fields, and are not in the first slots.
+        let params = &spec.program().actions[action.0 as usize].params;
+        let fields = if params.first() == Some(&0) {
+            args.len()
+        } else {
+            0
+        };
+
         let mut is_possible = false;
         let run = ActionRun {
             action,
             state: state.values(),
             args,
-            explanation: Some(Box::new(Explanation::new(args.len()))),
+            explanation: Some(Box::new(Explanation::new(fields))),
         };
         let explanation = self.run(spec, run, &mut |_, _, _| {
             is_possible = true;
@@ -293,6 +301,32 @@ impl Evaluator {
 
         let explanation = explanation.expect("the run asked for an explanation");
         Ok(Some(explanation.into_condition(spec, action)))
+    }
+
+    /// Finds out why one of the [guards](crate::Footprint::guards) at these locations is false, even
+    /// if another branch enables the action. Returns `None` if none of them is evaluated and false.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Evaluator::explain`].
+    pub fn explain_guards(
+        &mut self,
+        spec: &Spec,
+        action: ActionId,
+        state: &State,
+        args: &[Value],
+        guards: &[Span],
+    ) -> Result<Option<FailedCondition>, EvalError> {
+        let run = ActionRun {
+            action,
+            state: state.values(),
+            args,
+            explanation: Some(Box::new(Explanation::of_guards(guards))),
+        };
+        let explanation = self.run(spec, run, &mut |_, _, _| true)?;
+
+        let explanation = explanation.filter(|found| found.has_condition());
+        Ok(explanation.map(|found| found.into_condition(spec, action)))
     }
 
     /// Evaluates an action's conditions in a state, across all disjuncts.

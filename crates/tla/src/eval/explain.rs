@@ -67,6 +67,8 @@ pub(crate) struct Explanation {
     culprit: Option<CulpritSites>,
     /// Whether only `evaluated` is needed, which is much faster.
     only_lists: bool,
+    /// The locations of the only guards to consider, or `None` for all conjuncts.
+    guards: Option<Vec<Span>>,
     /// The names that the running `\E` quantifiers have bound.
     scope: Bindings,
     /// The scope of the best condition.
@@ -118,6 +120,18 @@ impl Explanation {
             arguments,
             ..Explanation::default()
         }
+    }
+
+    /// Starts a search among the guards at these locations.
+    pub(super) fn of_guards(guards: &[Span]) -> Explanation {
+        Explanation {
+            guards: Some(guards.to_vec()),
+            ..Explanation::default()
+        }
+    }
+
+    pub(super) fn has_condition(&self) -> bool {
+        self.condition.is_some()
     }
 
     /// Starts a run that only lists the evaluated conditions.
@@ -235,6 +249,18 @@ impl<'r> Machine<'r> {
     /// reached after more true conjuncts.
     #[cold]
     pub(super) fn explain_conjunct(&mut self, conjunct: &'r Action) {
+        if let Some(guards) = self
+            .explanation
+            .as_ref()
+            .and_then(|found| found.guards.as_ref())
+        {
+            let is_wanted =
+                |guard: &Expr| guards.contains(&self.program.sites[guard.site.0 as usize].span);
+            if !matches!(conjunct, Action::Guard(guard) if is_wanted(guard)) {
+                return;
+            }
+        }
+
         let depth = self.depth;
         // The evaluations below must not add to the explanation, so take it out of the machine.
         let Some(mut explanation) = self.explanation.take() else {
@@ -340,7 +366,7 @@ impl<'r> Machine<'r> {
         };
         let set = set.written_set();
 
-        if explanation.is_improved_by(self.passed) {
+        if explanation.guards.is_none() && explanation.is_improved_by(self.passed) {
             explanation.bound.clone_from(&explanation.scope);
             explanation.values.clear();
             explanation.sides = None;

@@ -17,6 +17,15 @@ impl FastEvaluator {
         self.intermediate.clear();
     }
 
+    /// Discards the states and values that were added since the memory had this
+    /// [size](FastEvaluator::size).
+    pub fn truncate(&mut self, size: usize) {
+        self.machine.heap.truncate(size);
+        self.exported.take_if(|(state, _)| state.0 as usize >= size);
+        self.intermediate
+            .retain(|state, _| (*state as usize) < size);
+    }
+
     /// Returns the memory size in 8-byte words.
     pub fn size(&self) -> usize {
         self.machine.heap.len()
@@ -126,6 +135,18 @@ impl FastEvaluator {
     #[inline]
     pub fn text(&self, value: Word) -> Option<&str> {
         (value.tag() == tag::STRING).then(|| self.machine.heap.symbol(value).as_str())
+    }
+
+    /// Returns the text of a string or the name of a model value, or `None` for other values.
+    #[inline]
+    pub fn name(&self, value: Word) -> Option<&str> {
+        matches!(value.tag(), tag::STRING | tag::MODEL)
+            .then(|| self.machine.heap.symbol(value).as_str())
+    }
+
+    /// Compares two [parts](FastEvaluator::parts) or keys in the order used for set elements.
+    pub fn order(&self, one: Word, other: Word) -> std::cmp::Ordering {
+        self.machine.heap.compare(one, other)
     }
 
     /// Adds a value.

@@ -3,9 +3,12 @@
 use super::Spec;
 use super::configure::find_def;
 use crate::ast::Pattern;
-use crate::compile::{Compiler, Context, NextAction, Relation};
+use crate::cfg::Config;
+use crate::compile::{Compiler, Context, Disjunct, DisjunctOptions, NextAction, Relation};
+use crate::diagnostic::Diagnostic;
 use crate::hash::stable64;
 use crate::pretty;
+use crate::resolve::tree::Resolved;
 
 impl Spec {
     /// Returns the names of the actions in the next-state relation, in order. These are the names
@@ -86,24 +89,55 @@ impl Spec {
         stable64(parts.join("\n").as_bytes())
     }
 
+    /// Compiles each disjunct of the next-state relation, in order. An action of
+    /// [`Spec::next_actions`] has one disjunct per occurrence.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a disjunct cannot be evaluated for a step.
+    pub fn disjuncts(&mut self, options: DisjunctOptions) -> Result<Vec<Disjunct>, Diagnostic> {
+        let mut disjuncts = Vec::new();
+        if self.next.is_none() {
+            return Ok(disjuncts);
+        }
+
+        // Bindings belong to the code of one action, so each disjunct needs its own compiler.
+        let relation = relation(&self.tree, &self.config);
+        loop {
+            let compiler = Compiler::new(
+                &self.tree,
+                &self.settings,
+                &mut self.program,
+                &mut self.constants,
+            );
+            match compiler.disjunct(relation, disjuncts.len(), options)? {
+                Some(disjunct) => disjuncts.push(disjunct),
+                None => return Ok(disjuncts),
+            }
+        }
+    }
+
     /// Calls `work` with the next-state relation, which must exist.
     fn with_relation<T>(&self, work: impl for<'t> FnOnce(Compiler<'t>, Relation<'t>) -> T) -> T {
-        let find = |name| find_def(&self.tree, name).expect("the relation has compiled");
-        let relation = match (&self.config.next, &self.config.specification) {
-            (Some(next), _) => {
-                let (def, path) = find(next);
-                Relation::Next(def, path)
-            }
-            (None, Some(specification)) => {
-                let (def, path) = find(specification);
-                Relation::Specification(def, path)
-            }
-            (None, None) => unreachable!("the configuration names a relation"),
-        };
-
         let mut program = self.temporary_program();
         let mut constants = self.constants.clone();
         let compiler = Compiler::new(&self.tree, &self.settings, &mut program, &mut constants);
-        work(compiler, relation)
+        work(compiler, relation(&self.tree, &self.config))
+    }
+}
+
+/// Finds the definition that contains the next-state relation, which must exist.
+fn relation<'t>(tree: &'t Resolved, config: &Config) -> Relation<'t> {
+    let find = |name| find_def(tree, name).expect("the relation has compiled");
+    match (&config.next, &config.specification) {
+        (Some(next), _) => {
+            let (def, path) = find(next);
+            Relation::Next(def, path)
+        }
+        (None, Some(specification)) => {
+            let (def, path) = find(specification);
+            Relation::Specification(def, path)
+        }
+        (None, None) => unreachable!("the configuration names a relation"),
     }
 }

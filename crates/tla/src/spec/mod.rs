@@ -435,6 +435,11 @@ impl Spec {
         known.cloned().unwrap_or(shape)
     }
 
+    /// Returns the field names of all records that the compiled code constructs, with repetitions.
+    pub fn field_names(&self) -> impl Iterator<Item = &Symbol> {
+        self.program.shapes.iter().flat_map(|shape| shape.names())
+    }
+
     /// Returns the indices of the variables that an expression may read, in ascending order.
     pub fn reads(&self, id: ExprId) -> &[usize] {
         &self.program.expressions[id.0 as usize].reads

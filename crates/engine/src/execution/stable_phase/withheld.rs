@@ -83,4 +83,8 @@ impl Observer for EventNames {
     fn event(&mut self, event: &Event) {
         self.0.push(event.name.to_string());
     }
+
+    fn inferred(&mut self, action: &str, _: Option<NodeId>) {
+        self.0.push(action.to_owned());
+    }
 }

@@ -1,0 +1,231 @@
+//! Narrows what an action may choose: its node, its message, and its values from infinite sets.
+
+use modelfuzz_bridge::convert;
+use modelfuzz_core::state::{Message, Trigger};
+use modelfuzz_core::trace::Value;
+use modelfuzz_tla::EvalError;
+use modelfuzz_tla::fast::{Kind, Word};
+use modelfuzz_tla::value::Value as Tla;
+
+use super::actions::{Action, Arguments};
+use super::network::Packet;
+use super::search::Search;
+
+/// What has happened to the code's copies of a spec message.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Fate {
+    was_sent: bool,
+    reached_actor: bool,
+    in_flight: i64,
+}
+
+impl Search<'_, '_> {
+    /// Returns the arguments that leave every parameter of an action unconstrained.
+    pub fn arguments(&mut self, index: usize, inbox: Word) -> Result<Arguments, EvalError> {
+        let matcher = self.context.matcher;
+        let action = &matcher.actions[index];
+
+        let mut words = Vec::with_capacity(8);
+        words.extend([inbox, matcher.any]);
+        words.extend(action.disjunct.parameters.iter().map(|_| matcher.any));
+
+        if !action.disjunct.footprint.open_sets.is_empty() {
+            if !self.subsets.contains_key(&index) {
+                let subsets = self.open_subsets(action)?;
+                self.subsets.insert(index, subsets);
+            }
+            words.extend(&self.subsets[&index]);
+        }
+        Ok(Arguments(words))
+    }
+
+    /// Binds the first parameter to the node that has acted, if the parameter ranges over nodes.
+    pub fn pin_actor(&self, action: &Action, arguments: &mut Arguments) {
+        if let Some(actor) = self.goal.actor
+            && action.actors & 1 << actor.index() != 0
+        {
+            arguments.pin(0, self.context.matcher.nodes[actor.index()]);
+        }
+    }
+
+    /// Replaces each set such as `Nat` with those of its elements that occur in the report.
+    fn open_subsets(&mut self, action: &Action) -> Result<Vec<Word>, EvalError> {
+        let values = self.reported_values(action)?;
+        let values = Vec::from_iter(
+            values
+                .iter()
+                .flat_map(|value| convert(value, self.context.spec)),
+        );
+
+        let mut subsets = Vec::new();
+        for set in &action.disjunct.footprint.open_sets {
+            let elements = values
+                .iter()
+                .filter(|value| matches!(set.contains(value), Ok(true)));
+            subsets.push(
+                self.context
+                    .evaluator
+                    .add(&Tla::set(elements.cloned().collect())),
+            );
+        }
+        Ok(subsets)
+    }
+
+    /// Collects the values that an action may have chosen. Of a long log, only the new part counts.
+    fn reported_values(&mut self, action: &Action) -> Result<Vec<Value>, EvalError> {
+        let mut values = Vec::new();
+        let mut other_writes = action.writes & self.goal.reported.relevant;
+
+        for (part, value) in &self.goal.fields {
+            other_writes &= !part.reads;
+            if let Value::Int(_) | Value::Str(_) = value
+                && part.reads & (action.writes | action.disjunct.footprint.tested) != 0
+            {
+                values.push((*value).clone());
+            }
+            if part.reads & action.writes == 0 {
+                continue;
+            }
+
+            self.context
+                .read(part, self.candidates[0].state, |comparer, word| {
+                    for difference in comparer.differences(value, word) {
+                        values.extend(difference.field.map(Value::str));
+                        for reported in difference.reported.into_iter().chain(difference.key) {
+                            add_parts(reported, &mut values);
+                        }
+
+                        // In `x' = x + n`, the chosen value is the amount of the change.
+                        if let (Some(Value::Int(new)), Some(old)) =
+                            (difference.reported, difference.spec.and_then(Word::to_int))
+                        {
+                            values.extend(
+                                [new.saturating_sub(old), old.saturating_sub(*new)].map(Value::Int),
+                            );
+                        }
+                    }
+                })?;
+        }
+
+        if other_writes != 0
+            || action.disjunct.footprint.tested & self.context.matcher.message_bit() != 0
+        {
+            for message in self.goal.report.sent.iter().chain(self.goal.inputs) {
+                add_parts(&message.content, &mut values);
+            }
+        }
+        for (_, value) in self.goal.hints.iter().flat_map(|hint| &hint.event.fields) {
+            add_parts(value, &mut values);
+        }
+        Ok(values)
+    }
+
+    /// Returns the set of messages that the next step may choose: those that the node has just
+    /// received or sent to itself and, `with_earlier`, those that it may have buffered.
+    pub fn inbox(&mut self, index: usize, with_earlier: bool) -> Word {
+        let Some(network) = self
+            .context
+            .matcher
+            .network
+            .filter(|network| network.depth == 0)
+        else {
+            return self.context.matcher.any;
+        };
+
+        let candidate = &self.candidates[index];
+        let state = candidate.state;
+        let container = self.context.evaluator.values(state)[network.variable];
+        if self.context.evaluator.kind(container) == Kind::Seq {
+            // An action chooses from a queue by position.
+            let len = self.context.evaluator.parts(container).len();
+            return self.context.evaluator.add(&Tla::interval(1, len as i64));
+        }
+
+        let mut contents = candidate.loopback.clone();
+        if !candidate.must_receive {
+            for (_, matching) in candidate.next_inputs(network.counts_copies) {
+                contents.extend(matching);
+            }
+        }
+
+        if with_earlier {
+            let packets = network.packets(self.context.comparer(), state);
+            for copies in packets.chunk_by(|one, other| one.content == other.content) {
+                let fate = self.fate(copies[0]);
+
+                // A copy that is still in flight must stay in the spec for its real delivery.
+                let is_spare = network.counts_copies && copies.len() as i64 > fate.in_flight;
+                if !fate.was_sent || (fate.reached_actor && (is_spare || !network.counts_copies)) {
+                    contents.push(copies[0].content);
+                }
+            }
+        }
+
+        let evaluator = &mut *self.context.evaluator;
+        evaluator.add_set(&contents).unwrap_or_else(|| {
+            let values = contents.iter().map(|content| evaluator.value(*content));
+            evaluator.add(&Tla::set(values.collect()))
+        })
+    }
+
+    fn fate(&mut self, packet: Packet) -> Fate {
+        let comparer = self.context.comparer();
+        let fingerprint = comparer.evaluator.fingerprint(packet.content);
+        if let Some(fate) = self.fates.get(&fingerprint) {
+            return *fate;
+        }
+
+        let count = |messages: &[Message]| {
+            let matching = messages
+                .iter()
+                .filter(|message| packet.matches(comparer, message));
+            matching.count() as i64
+        };
+
+        let mut fate = Fate::default();
+        let earlier = self
+            .history
+            .iter()
+            .map(|entry| (&*entry.report, entry.is_undone));
+        for (report, is_undone) in earlier.chain([(self.goal.report, false)]) {
+            let sent = if is_undone { 0 } else { count(&report.sent) };
+            fate.was_sent |= sent > 0;
+            fate.in_flight += sent;
+
+            match &report.trigger {
+                Trigger::Duplicated(messages) => fate.in_flight += count(messages),
+                Trigger::Lost(messages) => fate.in_flight -= count(messages),
+                Trigger::Received(messages) => {
+                    let received = count(messages);
+                    fate.in_flight -= received;
+                    fate.reached_actor |= received > 0 && Some(messages[0].to) == self.goal.actor;
+                }
+                _ => {}
+            }
+
+            // The sender of a broadcast may handle it without using the network.
+            fate.reached_actor |= sent > 0 && Some(report.sent[0].from) == self.goal.actor;
+        }
+
+        self.fates.insert(fingerprint, fate);
+        fate
+    }
+}
+
+/// Adds a value and everything in it.
+fn add_parts(value: &Value, values: &mut Vec<Value>) {
+    values.push(value.clone());
+    match value {
+        Value::Seq(items) | Value::Set(items) => {
+            for item in items {
+                add_parts(item, values);
+            }
+        }
+        Value::Record(fields) => {
+            for (_, item) in fields {
+                add_parts(item, values);
+            }
+        }
+        _ => {}
+    }
+}

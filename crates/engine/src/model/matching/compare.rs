@@ -1,0 +1,373 @@
+//! Compares reported values with spec values.
+//!
+//! Rust and JSON do not have the types of TLA+, so the spec value decides how to read a reported
+//! one: a list may be a sequence or a set, and a string may be a model value. The result is a
+//! distance rather than a yes or no, so that the search can tell whether a step gets closer.
+
+use std::cell::RefCell;
+
+use modelfuzz_bridge::{NULLS, node_value};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::{Text, Value};
+use modelfuzz_tla::Spec;
+use modelfuzz_tla::fast::{FastEvaluator, Kind, Word};
+use modelfuzz_tla::hash::{Map, Set};
+
+/// The largest distance between two values without parts. The cap keeps sums from overflowing.
+const MAX_DISTANCE: u64 = 1 << 20;
+
+/// The penalty for a part that differs. It exceeds the distance of a missing part, so removing a
+/// wrong log entry counts as progress.
+const WRONG_PART: u64 = 2;
+
+/// The names that a spec gives to values. Values are stored as fingerprints.
+pub(super) struct Names {
+    nodes: Vec<Option<u64>>,
+    /// The constants that `None` may stand for.
+    nulls: Vec<u64>,
+    /// Caches the constants that reports have named.
+    constants: RefCell<Map<String, Option<u64>>>,
+    /// The field names of the spec's records.
+    pub fields: Set<String>,
+}
+
+impl Names {
+    pub fn new(spec: &Spec, nodes: u8) -> Names {
+        let node = |index| Some(node_value(index, spec).ok()?.fingerprint());
+        let nulls = NULLS.iter().filter_map(|name| spec.constant(name));
+
+        Names {
+            nodes: (0..usize::from(nodes)).map(node).collect(),
+            nulls: nulls.map(|null| null.fingerprint()).collect(),
+            constants: RefCell::default(),
+            fields: spec.field_names().map(ToString::to_string).collect(),
+        }
+    }
+
+    pub fn has_null(&self) -> bool {
+        !self.nulls.is_empty()
+    }
+}
+
+/// How a part is selected from the value that contains it.
+#[derive(Clone, Copy)]
+enum Key<'v> {
+    Spec(Word),
+    Reported(&'v Value),
+    Field(&'v str),
+    Element,
+}
+
+/// A reported part and the corresponding spec part. One of them may be missing.
+type Visitor<'f, 'v> = dyn FnMut(Key<'v>, Option<&'v Value>, Option<Word>) + 'f;
+
+/// The innermost parts in which two values differ.
+pub(super) struct Difference<'v> {
+    /// The path to the parts, such as `[3].term`.
+    pub path: String,
+    /// The field name at the end of the path, if any.
+    pub field: Option<&'v str>,
+    /// The map key at the end of the path, if the spec value lacks it.
+    pub key: Option<&'v Value>,
+    pub reported: Option<&'v Value>,
+    pub spec: Option<Word>,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Comparer<'a> {
+    pub names: &'a Names,
+    pub spec: &'a Spec,
+    pub evaluator: &'a FastEvaluator,
+}
+
+impl Comparer<'_> {
+    /// Returns whether the [distance](Comparer::distance) is zero.
+    pub fn matches(self, reported: &Value, word: Word) -> bool {
+        // Among many messages, a number rules out most without comparing any field name.
+        if let Value::Record(fields) = reported {
+            let parts = self.evaluator.parts(word);
+            for (_, value) in fields {
+                if let Value::Int(number) = value
+                    && Word::int(*number).is_some_and(|number| !parts.contains(&number))
+                {
+                    return false;
+                }
+            }
+        }
+
+        self.distance(reported, word) == 0
+    }
+
+    /// Measures how much two values differ. Zero means that they match.
+    pub fn distance(self, reported: &Value, word: Word) -> u64 {
+        let is_equal = match reported {
+            Value::Int(number) => match word.to_int() {
+                Some(other) => return number.abs_diff(other).min(MAX_DISTANCE),
+                None => {
+                    let number = modelfuzz_tla::value::Value::Int(*number);
+                    number.fingerprint() == self.evaluator.fingerprint(word)
+                }
+            },
+            Value::Bool(truth) => word == Word::bool(*truth),
+            Value::Node(node) => self.node(word) == Some(*node),
+            Value::Constant(_) if *reported == Value::NIL => {
+                self.names.nulls.contains(&self.evaluator.fingerprint(word))
+            }
+            Value::Str(name) | Value::Constant(name) => {
+                self.has_name(word, name) || self.is_unit_variant(word, name)
+            }
+            Value::Seq(_) | Value::Set(_) | Value::Record(_) => {
+                return self.distance_of_parts(reported, word);
+            }
+        };
+        u64::from(!is_equal)
+    }
+
+    fn distance_of_parts(self, reported: &Value, word: Word) -> u64 {
+        let mut sum = 0;
+        let has_parts = self.align(reported, word, &mut |_, reported, word| {
+            sum += match reported
+                .zip(word)
+                .map(|(one, other)| self.distance(one, other))
+            {
+                Some(0) => 0,
+                Some(distance) => WRONG_PART + distance,
+                None => 1,
+            };
+        });
+
+        if has_parts { sum } else { MAX_DISTANCE }
+    }
+
+    /// Lists the innermost parts that do not match.
+    pub fn differences(self, reported: &Value, word: Word) -> Vec<Difference<'_>> {
+        let mut found = Vec::new();
+        self.add_differences("", Key::Element, Some(reported), Some(word), &mut found);
+        found
+    }
+
+    fn add_differences<'v>(
+        self,
+        outer: &str,
+        key: Key<'v>,
+        reported: Option<&'v Value>,
+        spec: Option<Word>,
+        found: &mut Vec<Difference<'v>>,
+    ) {
+        let both = reported.zip(spec);
+        if both.is_some_and(|(reported, spec)| self.matches(reported, spec)) {
+            return;
+        }
+
+        let (path, field, key) = match key {
+            Key::Spec(key) => (
+                format!("{outer}[{}]", self.evaluator.value(key)),
+                None,
+                None,
+            ),
+            Key::Reported(key) => (format!("{outer}[{key}]"), None, Some(key)),
+            Key::Field(name) => (format!("{outer}.{name}"), Some(name), None),
+            Key::Element => (outer.to_owned(), None, None),
+        };
+
+        let mut descend =
+            |key, reported, spec| self.add_differences(&path, key, reported, spec, found);
+        if !both.is_some_and(|(reported, spec)| self.align(reported, spec, &mut descend)) {
+            found.push(Difference {
+                path,
+                field,
+                key,
+                reported,
+                spec,
+            });
+        }
+    }
+
+    /// Returns the node that a spec value stands for.
+    pub fn node(self, word: Word) -> Option<NodeId> {
+        let fingerprint = Some(self.evaluator.fingerprint(word));
+        let index = self
+            .names
+            .nodes
+            .iter()
+            .position(|node| *node == fingerprint)?;
+        Some(NodeId(index as u8))
+    }
+
+    /// Applies a function to a reported key.
+    pub fn entry(self, function: Word, key: &Value) -> Option<Word> {
+        let at = self.position(function, |other| self.matches(key, other))?;
+        Some(self.evaluator.parts(function)[at])
+    }
+
+    fn position(self, function: Word, is_key: impl Fn(Word) -> bool) -> Option<usize> {
+        if self.evaluator.kind(function) == Kind::Set {
+            return None;
+        }
+
+        let len = self.evaluator.parts(function).len();
+        (0..len).find(|at| is_key(self.evaluator.key(function, *at)))
+    }
+
+    /// Returns whether a value is a string, a model value or a constant with this name.
+    fn has_name(self, word: Word, name: &str) -> bool {
+        if self.evaluator.name(word) == Some(name) {
+            return true;
+        }
+
+        let mut constants = self.names.constants.borrow_mut();
+        if !constants.contains_key(name) && self.spec.has_name(name) {
+            let value = self.spec.constant(name);
+            constants.insert(name.to_owned(), value.map(|value| value.fingerprint()));
+        }
+        constants.get(name) == Some(&Some(self.evaluator.fingerprint(word)))
+    }
+
+    /// Returns whether a value is a record such as `[type |-> "Commit"]`. serde turns an enum
+    /// variant without data into a plain string.
+    fn is_unit_variant(self, word: Word, name: &str) -> bool {
+        let tag = self.position(word, |key| self.evaluator.text(key) == Some("type"));
+        tag.is_some_and(|at| self.has_name(self.evaluator.parts(word)[at], name))
+    }
+}
+
+/// Pairs up the parts of two values.
+impl Comparer<'_> {
+    /// Visits corresponding parts. Returns false if the values are not the same kind of collection.
+    fn align<'v>(self, reported: &'v Value, word: Word, visit: &mut Visitor<'_, 'v>) -> bool {
+        match (reported, self.evaluator.kind(word)) {
+            (_, Kind::Model | Kind::Other) => return false,
+            (Value::Seq(items) | Value::Set(items), Kind::Set) => {
+                self.align_sets(items, word, visit)
+            }
+            (Value::Record(fields), Kind::Set) if fields.is_empty() => {
+                self.align_sets(&[], word, visit)
+            }
+            (Value::Record(_), Kind::Set) => return false,
+            (Value::Record(fields), _) => self.align_fields(fields, word, visit),
+            (Value::Set(entries), _) => return self.align_entries(entries, word, visit),
+            (Value::Seq(items), _) => return self.align_items(items, word, visit),
+            _ => return false,
+        }
+        true
+    }
+
+    /// Visits only the elements that the other set lacks.
+    fn align_sets<'v>(self, items: &'v [Value], set: Word, visit: &mut Visitor<'_, 'v>) {
+        let elements = self.evaluator.parts(set);
+        for item in items {
+            if !elements.iter().any(|element| self.matches(item, *element)) {
+                visit(Key::Element, Some(item), None);
+            }
+        }
+
+        for element in elements {
+            if !items.iter().any(|item| self.matches(item, *element)) {
+                visit(Key::Element, None, Some(*element));
+            }
+        }
+    }
+
+    /// Reads a list as a sequence, or as a function with one item per node or number.
+    fn align_items<'v>(self, items: &'v [Value], word: Word, visit: &mut Visitor<'_, 'v>) -> bool {
+        let parts = self.evaluator.parts(word);
+        let key = |at| self.evaluator.key(word, at);
+
+        if self.evaluator.kind(word) == Kind::Seq || key(0).to_int().is_some() {
+            for at in 0..items.len().max(parts.len()) {
+                let index = key(0)
+                    .to_int()
+                    .and_then(|first| Word::int(first + at as i64));
+                let index = index.map_or(Key::Element, Key::Spec);
+                visit(index, items.get(at), parts.get(at).copied());
+            }
+            return true;
+        }
+
+        // The spec sorts nodes by name, which puts `n10` before `n2`.
+        let mut nodes = Vec::from_iter((0..parts.len()).map(|at| (self.node(key(at)), at)));
+        nodes.sort_unstable();
+        if nodes[0].0.is_none() || items.len() != parts.len() {
+            return false;
+        }
+
+        for (item, (_, at)) in items.iter().zip(nodes) {
+            visit(Key::Spec(key(at)), Some(item), Some(parts[at]));
+        }
+        true
+    }
+
+    /// Reads a struct, or a map with string keys, as a record or another function.
+    fn align_fields<'v>(
+        self,
+        fields: &'v [(Text, Value)],
+        word: Word,
+        visit: &mut Visitor<'_, 'v>,
+    ) {
+        let parts = self.evaluator.parts(word);
+        let is_key = |name: &str, key: Word| match self.evaluator.name(key) {
+            Some(text) => text == name,
+            // JSON has only strings as keys.
+            None => {
+                key.to_int().is_some_and(|key| name.parse() == Ok(key)) || self.has_name(key, name)
+            }
+        };
+
+        let mut found = 0;
+        for (name, value) in fields {
+            let at = self.position(word, |key| is_key(name, key));
+            found += usize::from(at.is_some());
+            visit(Key::Field(name), Some(value), at.map(|at| parts[at]));
+        }
+        if found == parts.len() {
+            return;
+        }
+
+        // A struct may omit record fields, but a map that lacks a key has lost an entry.
+        for (at, part) in parts.iter().enumerate() {
+            let key = self.evaluator.key(word, at);
+            let name = self.evaluator.text(key);
+            let is_free = found > 0 && name.is_some_and(|name| self.names.fields.contains(name));
+            if !is_free && !fields.iter().any(|(name, _)| is_key(name, key)) {
+                visit(Key::Spec(key), None, Some(*part));
+            }
+        }
+    }
+
+    /// Reads a set of pairs, which is how a map is serialised, as a function.
+    fn align_entries<'v>(
+        self,
+        entries: &'v [Value],
+        word: Word,
+        visit: &mut Visitor<'_, 'v>,
+    ) -> bool {
+        if !entries.iter().all(|entry| as_pair(entry).is_some()) {
+            return false;
+        }
+
+        let entries = entries.iter().filter_map(as_pair);
+        for (key, value) in entries.clone() {
+            visit(Key::Reported(key), Some(value), self.entry(word, key));
+        }
+
+        for (at, part) in self.evaluator.parts(word).iter().enumerate() {
+            let other = self.evaluator.key(word, at);
+            if !entries.clone().any(|(key, _)| self.matches(key, other)) {
+                visit(Key::Spec(other), None, Some(*part));
+            }
+        }
+        true
+    }
+}
+
+fn as_pair(value: &Value) -> Option<(&Value, &Value)> {
+    match value {
+        Value::Seq(items) if items.len() == 2 => Some((&items[0], &items[1])),
+        _ => None,
+    }
+}
+
+/// Returns whether a reported value has parts.
+pub(super) fn is_collection(value: &Value) -> bool {
+    matches!(value, Value::Seq(_) | Value::Set(_) | Value::Record(_))
+}

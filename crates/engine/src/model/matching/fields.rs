@@ -1,0 +1,226 @@
+//! Resolves the fields of a state report to parts of the spec state.
+
+use std::rc::Rc;
+
+use modelfuzz_core::state::{StateReport, Trigger};
+use modelfuzz_core::trace::{Text, Value};
+use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word, bit};
+use modelfuzz_tla::level::Level;
+use modelfuzz_tla::{EvalError, ExprId, Spec, nearest};
+
+use super::Context;
+use super::actions::relevant_variables;
+use super::compare::{Comparer, is_collection};
+use crate::failure::Failure;
+use crate::model::failures;
+
+/// A variable, or a state function such as `lastIndex == [i \in Server |-> Len(log[i])]`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Observable {
+    Variable(usize),
+    Operator(ExprId),
+}
+
+/// The part of the spec state that one node reports in one field.
+#[derive(Clone, Debug)]
+pub(super) struct Part {
+    pub name: Text,
+    pub node: Value,
+    pub observable: Observable,
+    /// Whether the observable is indexed by node, so that the part is only the node's entry.
+    pub is_entry: bool,
+    /// The variables that the part depends on.
+    pub reads: u64,
+}
+
+impl Part {
+    /// Returns an expression for the part, such as `log[n2]`.
+    pub fn label(&self) -> String {
+        if self.is_entry {
+            format!("{}[{}]", self.name, self.node)
+        } else {
+            self.name.to_string()
+        }
+    }
+}
+
+/// The parts in each node's latest report.
+#[derive(Debug, Default)]
+pub(super) struct Reported {
+    pub parts: Vec<Part>,
+    /// The variables that some part depends on, and the message variable.
+    pub observed: u64,
+    /// The variables that are not history variables.
+    pub relevant: u64,
+    /// The relevant variables that no node reports directly.
+    pub hidden: u64,
+}
+
+impl Reported {
+    /// Returns whether each node in a report has the same fields as last time.
+    fn has_same_fields(&self, report: &StateReport) -> bool {
+        report.nodes.iter().all(|state| {
+            let known = self.parts.iter().filter(|part| part.node == state.node);
+            known
+                .map(|part| &part.name)
+                .eq(state.fields.iter().map(|(name, _)| name))
+        })
+    }
+}
+
+impl Context<'_> {
+    /// Updates the parts of the nodes in a report.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a field names neither a variable nor a state function.
+    pub fn resolve(
+        &mut self,
+        known: &Rc<Reported>,
+        report: &StateReport,
+    ) -> Result<Rc<Reported>, Failure> {
+        // A node that is down keeps its parts, so that the spec cannot act on its behalf.
+        let is_first = known.relevant == 0;
+        if !is_first && (report.trigger == Trigger::Crash || known.has_same_fields(report)) {
+            return Ok(known.clone());
+        }
+
+        let mut parts = known.parts.clone();
+        for state in &report.nodes {
+            parts.retain(|part| part.node != state.node);
+            for (name, value) in &state.fields {
+                parts.push(self.resolve_field(&state.node, name, value)?);
+            }
+        }
+
+        let mut direct = self.matcher.message_bit();
+        let mut observed = known.observed | direct;
+        for part in &parts {
+            observed |= part.reads;
+            if let Observable::Variable(_) = part.observable {
+                direct |= part.reads;
+            }
+        }
+
+        self.matcher.compared.update(|compared| compared | observed);
+        let relevant = relevant_variables(&self.matcher.actions, observed);
+        Ok(Rc::new(Reported {
+            parts,
+            observed,
+            relevant,
+            hidden: relevant & !direct,
+        }))
+    }
+
+    fn resolve_field(&mut self, node: &Value, name: &Text, value: &Value) -> Result<Part, Failure> {
+        let observable = self.find_observable(node, name)?;
+        let reads = match observable {
+            Observable::Variable(variable) => bit(variable),
+            Observable::Operator(id) => self
+                .spec
+                .reads(id)
+                .iter()
+                .fold(0, |reads, variable| reads | bit(*variable)),
+        };
+
+        let mut part = Part {
+            name: name.clone(),
+            node: node.clone(),
+            observable,
+            is_entry: false,
+            reads,
+        };
+
+        // The initial state decides, because later any long enough sequence has an entry for node 1.
+        let is_entry = self.read(&part, self.initial, |comparer, whole| {
+            let Some(entry) = comparer.entry(whole, node) else {
+                return false;
+            };
+
+            // A coordinator may report the whole function, such as one vote per node.
+            let is_scalar = entry.to_int().is_some() || entry.to_bool().is_some();
+            let is_whole = is_collection(value) && (is_scalar || comparer.matches(value, whole));
+            !is_whole
+        });
+        part.is_entry =
+            is_entry.map_err(|error| failures::faulty(name, &error, self.spec.sources()))?;
+        Ok(part)
+    }
+
+    fn find_observable(&mut self, node: &Value, name: &Text) -> Result<Observable, Failure> {
+        if let Some(variable) = find_variable(self.spec, name) {
+            return Ok(Observable::Variable(variable));
+        }
+
+        let mut operators = self.matcher.operators.borrow_mut();
+        if let Some(id) = operators.get(name) {
+            return Ok(Observable::Operator(*id));
+        }
+
+        let definition = self.spec.definition(name);
+        if !definition.is_some_and(|found| found.params.is_empty() && found.level == Level::State) {
+            let subject = format!("the state of {node} has a field `{name}`");
+            return Err(unknown_variable(self.spec, &subject, name));
+        }
+
+        let id = self
+            .spec
+            .expression(name)
+            .map_err(|error| failures::uncompilable(&error, self.spec.sources()))?;
+        self.evaluator.prepare(self.spec, [], [id]);
+        operators.insert(name.clone(), id);
+        Ok(Observable::Operator(id))
+    }
+
+    /// Passes a part's value to `read`. The value is valid only during the call.
+    pub fn read<T>(
+        &mut self,
+        part: &Part,
+        state: StateRef,
+        read: impl FnOnce(Comparer<'_>, Word) -> T,
+    ) -> Result<T, EvalError> {
+        let (names, spec) = (&self.matcher.names, &*self.spec);
+        let select = |evaluator: &FastEvaluator, whole| {
+            let comparer = Comparer {
+                names,
+                spec,
+                evaluator,
+            };
+            let entry = part.is_entry.then(|| comparer.entry(whole, &part.node));
+
+            // If the spec has removed the node's entry, the mismatch shows what is left.
+            read(comparer, entry.flatten().unwrap_or(whole))
+        };
+
+        match part.observable {
+            Observable::Variable(index) => {
+                Ok(select(self.evaluator, self.evaluator.values(state)[index]))
+            }
+            Observable::Operator(id) => self.evaluator.eval(spec, id, state, select),
+        }
+    }
+}
+
+pub(super) fn find_variable(spec: &Spec, name: &str) -> Option<usize> {
+    spec.variables()
+        .iter()
+        .position(|variable| variable.as_str() == name)
+}
+
+/// Lists the names in a bit set of variables.
+pub(super) fn variable_names(spec: &Spec, variables: u64) -> Vec<&str> {
+    let all = spec.variables().iter().enumerate();
+    let selected = all.filter(|(index, _)| variables & bit(*index) != 0);
+    selected.map(|(_, name)| name.as_str()).collect()
+}
+
+pub(super) fn unknown_variable(spec: &Spec, subject: &str, name: &str) -> Failure {
+    let variables = variable_names(spec, u64::MAX);
+    let help = match nearest(name, variables.iter().copied()) {
+        Some(variable) => format!("did you mean `{variable}`?"),
+        None => format!("the variables are {}", variables.join(", ")),
+    };
+    Failure::from_setup_error(format!(
+        "{subject}, but the spec has no such variable\nhelp: {help}"
+    ))
+}

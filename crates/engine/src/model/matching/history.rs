@@ -1,0 +1,285 @@
+//! Follows an execution's reports, and goes back when an earlier explanation turns out to be wrong.
+//!
+//! That can happen in two ways. A greedy search may have guessed the wrong value for something that
+//! is not reported, or a power failure may have undone steps whose writes were not synced.
+
+use std::rc::Rc;
+use std::sync::Arc;
+
+use modelfuzz_core::state::{StateReport, Trigger};
+use modelfuzz_tla::EvalError;
+use modelfuzz_tla::fast::StateRef;
+
+use super::actions::FaultAction;
+use super::fields::Reported;
+use super::goal::Goal;
+use super::hints::Hint;
+use super::search::{Effort, Search};
+use super::{Matcher, limits};
+use crate::failure::Failure;
+use crate::model::frontier::CheckedState;
+use crate::model::{Model, failures};
+use crate::observer::Observer;
+
+/// The spec states that explain the reports up to some point.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Belief {
+    pub states: Vec<CheckedState>,
+    pub reported: Rc<Reported>,
+    /// If a limit has discarded some states, the variables in which they differed.
+    pub discarded: Option<u64>,
+}
+
+/// A report that has been explained.
+#[derive(Clone, Debug)]
+pub(super) struct Entry {
+    pub report: Arc<StateReport>,
+    pub hints: Vec<Hint>,
+    pub before: Belief,
+    /// Whether a power failure has undone the report's steps.
+    pub is_undone: bool,
+}
+
+/// The reports of one execution.
+#[derive(Clone, Debug, Default)]
+pub struct History {
+    pub(super) entries: Vec<Rc<Entry>>,
+    pub(super) belief: Belief,
+    pub(super) effort: Effort,
+    /// The events since the last report.
+    pub(super) hints: Vec<Hint>,
+}
+
+/// The steps from one of a belief's states, given by its index, to a state that explains a report.
+type Path = (usize, Vec<(Rc<str>, StateRef)>);
+
+impl History {
+    /// Returns the history as it was before the entry at `position`.
+    fn before(&self, position: usize) -> History {
+        let entry = self.entries.get(position);
+        History {
+            entries: self.entries[..position].to_vec(),
+            belief: entry.map_or(&self.belief, |entry| &entry.before).clone(),
+            effort: self.effort,
+            hints: Vec::new(),
+        }
+    }
+
+    /// Lists the entries that the crash before a restart may have undone, oldest first.
+    fn unsynced_entries(&self, restart: &StateReport) -> Vec<usize> {
+        let (Trigger::Restart { unsynced }, [state]) = (&restart.trigger, &restart.nodes[..])
+        else {
+            return Vec::new();
+        };
+
+        let is_own = |position: &usize| {
+            let report = &self.entries[*position].report;
+            report.trigger != Trigger::Crash
+                && report.nodes.iter().any(|own| own.node == state.node)
+        };
+        let mut positions =
+            Vec::from_iter((0..self.entries.len()).rev().filter(is_own).take(*unsynced));
+        positions.reverse();
+        positions
+    }
+}
+
+impl Model {
+    /// Adds a report to the history.
+    ///
+    /// # Errors
+    ///
+    /// Fails if no spec steps explain the report, if a step violates a property, or if a limit
+    /// prevents a verdict.
+    pub(super) fn extend_history(
+        &mut self,
+        matcher: &Matcher,
+        history: &mut History,
+        report: &Arc<StateReport>,
+        observer: &mut dyn Observer,
+    ) -> Result<(), Failure> {
+        let hints = std::mem::take(&mut history.hints);
+
+        loop {
+            // The spec has no step that forgets a write, so pretend that the node never acted.
+            let unsynced = history.unsynced_entries(report);
+            for kept in 0..unsynced.len() {
+                let mut undone = history.before(unsynced[kept]);
+                if self.replay(matcher, &mut undone, history, &unsynced[kept..])?
+                    && self.advance(matcher, &mut undone, report, &hints, Some(observer))?
+                {
+                    *history = undone;
+                    return Ok(());
+                }
+            }
+
+            if self.advance(matcher, history, report, &hints, Some(observer))? {
+                return Ok(());
+            }
+            if history.effort == Effort::Thorough {
+                return Err(self.reject(matcher, history, report, &hints));
+            }
+            self.reconsider(matcher, history)?;
+        }
+    }
+
+    /// Explains all reports again, this time keeping every state that fits them.
+    pub(super) fn reconsider(
+        &mut self,
+        matcher: &Matcher,
+        history: &mut History,
+    ) -> Result<(), Failure> {
+        if history.effort == Effort::Thorough {
+            return Ok(());
+        }
+        history.effort = Effort::Thorough;
+
+        let mut thorough = history.before(0);
+        if self.replay(matcher, &mut thorough, history, &[])? {
+            *history = thorough;
+        } else {
+            // The one explanation that is known to work was among the discarded ones.
+            let hidden = history.belief.reported.hidden;
+            history.belief.discarded = thorough.belief.discarded.or(Some(hidden));
+        }
+        Ok(())
+    }
+
+    /// Extends a prefix of `original` with its remaining reports, except those at `undone`. Returns
+    /// false if one of them can no longer be explained.
+    fn replay(
+        &mut self,
+        matcher: &Matcher,
+        prefix: &mut History,
+        original: &History,
+        undone: &[usize],
+    ) -> Result<bool, Failure> {
+        for (position, entry) in original
+            .entries
+            .iter()
+            .enumerate()
+            .skip(prefix.entries.len())
+        {
+            if entry.is_undone || undone.contains(&position) {
+                prefix.entries.push(Rc::new(Entry {
+                    before: prefix.belief.clone(),
+                    is_undone: true,
+                    ..Entry::clone(entry)
+                }));
+            } else if !self.advance(matcher, prefix, &entry.report, &entry.hints, None)? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Explains a report from the current states. Returns false, and changes nothing, if that fails.
+    fn advance(
+        &mut self,
+        matcher: &Matcher,
+        history: &mut History,
+        report: &Arc<StateReport>,
+        hints: &[Hint],
+        mut observer: Option<&mut (dyn Observer + '_)>,
+    ) -> Result<bool, Failure> {
+        let mut after = Belief {
+            states: Vec::new(),
+            reported: self
+                .context(matcher)
+                .resolve(&history.belief.reported, report)?,
+            discarded: history.belief.discarded,
+        };
+
+        let fault = FaultAction::from_trigger(&report.trigger);
+        if fault.is_some_and(|fault| fault.affects_network() && !matcher.models(fault))
+            && hints.is_empty()
+        {
+            after.states = history.belief.states.clone();
+        } else {
+            let paths = self.find_paths(matcher, history, report, hints, &mut after);
+            let paths = paths.map_err(|error| {
+                failures::faulty(&report.to_string(), &error, self.spec.sources())
+            })?;
+
+            for (path, variant) in paths {
+                // Observers see only the most likely explanation.
+                let last =
+                    self.check_path(&history.belief.states, &path, report, observer.take())?;
+                after.states.push(CheckedState { variant, ..last });
+            }
+        }
+        if after.states.is_empty() {
+            return Ok(false);
+        }
+
+        history.entries.push(Rc::new(Entry {
+            report: report.clone(),
+            hints: hints.to_vec(),
+            before: std::mem::replace(&mut history.belief, after),
+            is_undone: false,
+        }));
+        Ok(true)
+    }
+
+    /// Returns the paths to keep, each with its [`CheckedState::variant`].
+    fn find_paths(
+        &mut self,
+        matcher: &Matcher,
+        history: &History,
+        report: &StateReport,
+        hints: &[Hint],
+        after: &mut Belief,
+    ) -> Result<Vec<(Path, u64)>, EvalError> {
+        let limit = match history.effort {
+            Effort::Greedy => history.belief.states.len(),
+            Effort::Thorough => self.max_frontier.max(history.belief.states.len()),
+        };
+
+        let mut context = self.context(matcher);
+        let goal = Goal::new(&context, report, &after.reported, hints);
+        let mut search = Search::new(&mut context, &goal, &history.entries, history.effort);
+        let matches = search.run(&history.belief.states)?;
+
+        if history.effort == Effort::Thorough && (matches.len() > limit || search.gave_up) {
+            let states = matches.iter().map(|index| search.candidates[*index].state);
+            let differing = limits::differing_variables(search.context.evaluator, states);
+            after
+                .discarded
+                .get_or_insert(differing & after.reported.relevant);
+        }
+
+        let mut paths = Vec::new();
+        for index in matches.into_iter().take(limit) {
+            let path = search.path(index);
+            let candidates = path.iter().map(|index| &search.candidates[*index]);
+            let steps = candidates.filter_map(|next| Some((next.step.clone()?.1, next.state)));
+            paths.push(((path[0], steps.collect()), search.candidates[index].variant));
+        }
+        Ok(paths)
+    }
+
+    /// Checks the properties after every step of a path, and returns its last state.
+    fn check_path(
+        &mut self,
+        sources: &[CheckedState],
+        (source, steps): &Path,
+        report: &StateReport,
+        mut observer: Option<&mut (dyn Observer + '_)>,
+    ) -> Result<CheckedState, Failure> {
+        let actor = report.nodes.first().and_then(|state| state.node.to_node());
+
+        let mut from = sources[*source].clone();
+        for (action, state) in steps {
+            let to = self.check_state(*state, Some(&from), action)?;
+            if let Some(observer) = &mut observer {
+                observer.inferred(action, actor);
+                observer.visit(self.visit(action, &from, &to));
+                if !self.requirements.is_empty() {
+                    self.path.push(std::slice::from_ref(&from));
+                }
+            }
+            from = to;
+        }
+        Ok(from)
+    }
+}

@@ -1,0 +1,399 @@
+//! Compiles each disjunct of the next-state relation as an action of its own, for callers that
+//! search for particular steps.
+//!
+//! Unlike the action's definition, a disjunct includes everything that `Next` puts around it. Its
+//! arguments can only narrow the choices that it makes, so each of its steps is a step of `Next`.
+
+use std::rc::Rc;
+
+use crate::fast::bit;
+use crate::resolve::tree::Pattern;
+use crate::source::Span;
+use crate::standard::{Binary, Unary};
+use crate::value::Value;
+
+use super::action::{ActionCode, conjoin};
+use super::alternatives::{Alternative, Around, Innermost, Relation};
+use super::env::Binding;
+use super::expr::release_bindings;
+use super::info::{Code, Info};
+use super::ir::{Action, ActionId, Binder, Expr, Kind, SlotId, Target, VarId};
+use super::next_actions::UNNAMED;
+use super::{Compiler, Result};
+
+/// The size of the largest constant set that a disjunct enumerates.
+const MAX_ENUMERATED: i64 = 256;
+
+/// A compiled disjunct of the next-state relation, such as `\E i \in Server : Timeout(i)`.
+///
+/// The action takes these arguments, in order:
+///
+/// 1. The set of messages that it may choose from the message variable.
+/// 2. The index of the guard to skip, or [`Disjunct::ALL_GUARDS`], if it [skips
+///    guards](DisjunctOptions::skips_guards).
+/// 3. The value of each parameter, or [`Disjunct::any`].
+/// 4. A finite subset of each open set.
+///
+/// Sets of variables are [bit sets](crate::fast::bit).
+#[derive(Clone, Debug)]
+pub struct Disjunct {
+    /// The compiled action.
+    pub id: ActionId,
+    /// The name of the innermost definition that contains the step.
+    pub name: Rc<str>,
+    /// The definition's parameters, each with its domain if it ranges over a constant set.
+    pub parameters: Vec<(Rc<str>, Option<Value>)>,
+    /// What the action reads, writes and chooses.
+    pub footprint: Footprint,
+}
+
+/// What a [`Disjunct`] reads, writes and chooses.
+#[derive(Clone, Debug, Default)]
+pub struct Footprint {
+    /// The constant sets that it chooses from, but that are too large to enumerate, such as `Nat`.
+    pub open_sets: Vec<Value>,
+    /// Whether it chooses a message from the message variable.
+    pub chooses_message: bool,
+    /// The variables that its guards, branches and quantifier bounds read.
+    pub tested: u64,
+    /// Each assigned variable, with the variables from which its new value is computed.
+    pub assignments: Vec<(u64, u64)>,
+    /// The locations of its guards: the conjuncts that assign nothing.
+    pub guards: Vec<Span>,
+}
+
+/// How to compile a [`Disjunct`].
+#[derive(Clone, Copy, Debug, Default)]
+pub struct DisjunctOptions {
+    /// The index of a variable that holds a set or bag of messages.
+    pub messages: Option<usize>,
+    /// Whether an argument can switch off guards. This shows what a disabled action would have
+    /// done, so its steps need not be steps of `Next`.
+    pub skips_guards: bool,
+}
+
+impl Disjunct {
+    /// The argument that skips every guard.
+    pub const ALL_GUARDS: i64 = -1;
+
+    /// Returns the argument that leaves a parameter unconstrained. No spec can contain this value.
+    pub fn any() -> Value {
+        Value::model("<any>")
+    }
+}
+
+/// The disjunct that is being compiled.
+pub(super) struct OpenDisjunct {
+    pub options: DisjunctOptions,
+    footprint: Footprint,
+    inbox: SlotId,
+    skipped_guard: SlotId,
+    subsets: Vec<SlotId>,
+}
+
+/// A parameter, with the slot for the value that the caller requires.
+struct Pin<'t> {
+    name: Rc<str>,
+    argument: Rc<Binding<'t>>,
+    slot: SlotId,
+    domain: Option<Value>,
+}
+
+impl<'t> Compiler<'t> {
+    /// Compiles the disjunct with this index. Returns `None` if the relation has fewer disjuncts.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the disjunct cannot be evaluated for a step.
+    pub fn disjunct(
+        mut self,
+        relation: Relation<'t>,
+        index: usize,
+        options: DisjunctOptions,
+    ) -> Result<Option<Disjunct>> {
+        let mut fresh = Vec::new();
+        let alternatives = self.alternatives(relation, true, &mut fresh);
+        let disjunct = alternatives
+            .get(index)
+            .map(|alternative| self.disjunct_entry(alternative, &fresh, options));
+
+        release_bindings(&fresh);
+        disjunct.transpose()
+    }
+
+    fn disjunct_entry(
+        &mut self,
+        alternative: &Alternative<'t>,
+        fresh: &[Rc<Binding<'t>>],
+        options: DisjunctOptions,
+    ) -> Result<Disjunct> {
+        let mut parameters = [self.parameters(alternative)];
+        self.keep_values(&mut parameters);
+        let mut pins = Vec::new();
+        for parameter in &parameters[0] {
+            pins.push(Pin {
+                name: self.local_name(parameter.param.local),
+                argument: parameter.argument.clone(),
+                slot: self.frame.slot(),
+                domain: None,
+            });
+        }
+
+        self.disjunct = Some(OpenDisjunct {
+            options,
+            footprint: Footprint::default(),
+            inbox: self.frame.slot(),
+            skipped_guard: self.frame.slot(),
+            subsets: Vec::new(),
+        });
+
+        let (name, span) = match &alternative.owner {
+            Some(owner) => {
+                let definition = self.definition(owner.def);
+                (definition.name.clone(), definition.span)
+            }
+            None => (Rc::from(UNNAMED), super::next_actions::place(alternative)),
+        };
+
+        let mut action = self.innermost(alternative, &pins, span)?;
+        for around in &alternative.around {
+            action = self.surround(action, around, &mut pins, fresh)?;
+        }
+        let action = self.reset_action(fresh.to_vec(), action);
+        self.compile_pending()?;
+
+        let open = self.disjunct.take().expect("a disjunct is being compiled");
+        let mut slots = vec![open.inbox, open.skipped_guard];
+        slots.extend(pins.iter().map(|pin| pin.slot));
+        slots.extend(open.subsets);
+
+        Ok(Disjunct {
+            id: self.finish_action(&name, span, slots, action),
+            name,
+            parameters: pins.into_iter().map(|pin| (pin.name, pin.domain)).collect(),
+            footprint: open.footprint,
+        })
+    }
+
+    /// Compiles the step itself, after testing the parameters whose arguments are computed.
+    fn innermost(
+        &mut self,
+        alternative: &Alternative<'t>,
+        pins: &[Pin<'t>],
+        span: Span,
+    ) -> Result<ActionCode> {
+        let mut parts = Vec::new();
+        for pin in pins {
+            if !matches!(*pin.argument, Binding::Slot { .. }) {
+                parts.push(self.pin_guard(pin, span)?);
+            }
+        }
+
+        parts.push(match &alternative.step {
+            Innermost::Expr(expr, env) => self.action_code(expr, env, false)?,
+            Innermost::Unchanged(subscript, env) => self.keep_unchanged(subscript, env, span)?,
+            Innermost::Owner => {
+                let owner = alternative.owner.as_ref().expect("a call has an owner");
+                self.def_action(owner.def, owner.env.clone(), owner.args.clone(), owner.span)?
+            }
+        });
+        Ok(conjoin(parts))
+    }
+
+    fn surround(
+        &mut self,
+        action: ActionCode,
+        around: &Around<'t>,
+        pins: &mut [Pin<'t>],
+        fresh: &[Rc<Binding<'t>>],
+    ) -> Result<ActionCode> {
+        match around {
+            Around::Conjunction(parts, position, env) => {
+                let before = self.conjunction(&parts[..*position], env)?;
+                let after = self.conjunction(&parts[position + 1..], env)?;
+                Ok(conjoin(vec![before, action, after]))
+            }
+            Around::Condition(condition, is_true, env) => {
+                let mut code = self.expr(condition, env)?;
+                if !is_true {
+                    let info = Info::from_parts([&code.info]);
+                    code = self.code(Kind::Not(Box::new(code.expr)), info, condition.span);
+                }
+                Ok(conjoin(vec![self.guard_of(code, condition.span), action]))
+            }
+            Around::Exists(binder, env, bindings) => {
+                let set = binder
+                    .set
+                    .as_ref()
+                    .expect("an alternative's names are bounded");
+                let span = set.span;
+                let mut set = self.expr(set, env)?;
+
+                // Testing a parameter as soon as it is bound skips the inner quantifiers.
+                let mut parts = Vec::new();
+                for pin in pins {
+                    if bindings
+                        .iter()
+                        .any(|bound| Rc::ptr_eq(bound, &pin.argument))
+                    {
+                        parts.push(self.pin_guard(pin, span)?);
+                        if let (Kind::Const(domain), [_]) = (&set.expr.kind, &bindings[..]) {
+                            pin.domain = Some(domain.clone());
+                        }
+                    }
+                }
+                parts.push(action);
+
+                // Any cached argument may depend on the bound name.
+                let (body, body_info) = self.reset_action(fresh.to_vec(), conjoin(parts));
+
+                let mut slots = Vec::new();
+                for binding in bindings {
+                    let Binding::Slot { slot, .. } = **binding else {
+                        unreachable!("a quantified name has a slot");
+                    };
+                    slots.push(slot);
+                }
+                let target = match binder.pattern {
+                    Pattern::Name(_) => Target::Slot(slots[0]),
+                    Pattern::Tuple(_) => Target::Tuple(slots.into()),
+                };
+
+                self.record_test(&set.info);
+                self.narrow_choice(&mut set.expr, &mut set.info);
+                let names = binder.locals().iter().map(|local| self.local_name(*local));
+                let binders = Box::new([Binder {
+                    target,
+                    names: names.collect(),
+                    set: set.expr,
+                }]);
+                let info = Info::from_parts([&set.info, &body_info]);
+                Ok((Action::Exists(binders, Box::new(body)), info))
+            }
+        }
+    }
+
+    /// Compiles `required = any \/ required = argument`.
+    fn pin_guard(&mut self, pin: &Pin<'t>, span: Span) -> Result<ActionCode> {
+        let any = self.constant_code(Disjunct::any(), span);
+        let argument = self.bound(&pin.argument, span)?;
+        let tests = [any, argument].map(|value| self.slot_equals(pin.slot, value, span));
+
+        let code = self.any_of(tests.into(), span);
+        Ok((Action::Guard(code.expr), code.info))
+    }
+
+    fn slot_equals(&mut self, slot: SlotId, value: Code, span: Span) -> Code {
+        let slot = self.code(Kind::Slot(slot), Info::slot(slot), span);
+        let info = Info::from_parts([&slot.info, &value.info]);
+        self.code(Kind::Equal(Box::new([slot.expr, value.expr])), info, span)
+    }
+
+    fn any_of(&mut self, parts: Vec<Code>, span: Span) -> Code {
+        let info = Info::from_parts(parts.iter().map(|part| &part.info));
+        let parts = parts.into_iter().map(|part| part.expr).collect();
+        self.code(Kind::Or(parts), info, span)
+    }
+}
+
+/// Hooks for the action compiler. They do nothing unless a disjunct is being compiled.
+impl<'t> Compiler<'t> {
+    /// Records code that decides whether a step is possible.
+    pub(super) fn record_test(&mut self, info: &Info) {
+        if let Some(open) = &mut self.disjunct {
+            open.footprint.tested |= variables(info);
+        }
+    }
+
+    pub(super) fn record_assignment(&mut self, variable: VarId, value: &Info) {
+        if let Some(open) = &mut self.disjunct
+            && self.enabled.is_none()
+        {
+            let assignment = (bit(variable as usize), variables(value));
+            open.footprint.assignments.push(assignment);
+        }
+    }
+
+    /// Records a guard, and lets the caller skip it if the options ask for that.
+    pub(super) fn record_guard(&mut self, guard: Code) -> Code {
+        self.record_test(&guard.info);
+
+        let span = self.span(guard.expr.site);
+        let Some(open) = self.own_disjunct() else {
+            return guard;
+        };
+        let index = open.footprint.guards.len() as i64;
+        open.footprint.guards.push(span);
+        if !open.options.skips_guards {
+            return guard;
+        }
+
+        let slot = open.skipped_guard;
+        let mut tests = Vec::new();
+        for skipped in [index, Disjunct::ALL_GUARDS] {
+            let skipped = self.constant_code(Value::Int(skipped), span);
+            tests.push(self.slot_equals(slot, skipped, span));
+        }
+        tests.push(guard);
+        self.any_of(tests, span)
+    }
+
+    /// Lets the caller narrow a set that the action chooses from, if it is open or holds messages.
+    pub(super) fn narrow_choice(&mut self, set: &mut Expr, info: &mut Info) {
+        let holds_messages = self.holds_messages(set);
+        let frame = self.frame.clone();
+        let Some(open) = self.own_disjunct() else {
+            return;
+        };
+
+        if let Kind::Const(value @ (Value::Set(_) | Value::Lazy(_))) = &set.kind
+            && !value.cardinality().is_ok_and(|size| size <= MAX_ENUMERATED)
+        {
+            let slot = frame.slot();
+            open.footprint.open_sets.push(value.clone());
+            open.subsets.push(slot);
+            set.kind = Kind::Slot(slot);
+            info.add(&Info::slot(slot));
+        } else if holds_messages {
+            open.footprint.chooses_message = true;
+            let site = set.site;
+            let all = std::mem::replace(&mut set.kind, Kind::Slot(open.inbox));
+            let sets = [Kind::Slot(open.inbox), all].map(|kind| Expr { kind, site });
+            set.kind = Kind::Binary(Binary::Intersection, Box::new(sets));
+            *info = Info::from_parts([&*info, &Info::slot(open.inbox)]);
+        }
+    }
+
+    /// Returns the disjunct, unless the current code belongs to a recursive operator or `ENABLED`.
+    fn own_disjunct(&mut self) -> Option<&mut OpenDisjunct> {
+        let is_own = self.open_units.is_empty() && self.enabled.is_none();
+        self.disjunct.as_mut().filter(|_| is_own)
+    }
+
+    /// Returns whether a set is the message variable, its domain, or a subset of either.
+    fn holds_messages(&self, set: &Expr) -> bool {
+        let Some(messages) = self
+            .disjunct
+            .as_ref()
+            .and_then(|open| open.options.messages)
+        else {
+            return false;
+        };
+
+        match &set.kind {
+            Kind::Var(variable) => *variable as usize == messages,
+            Kind::Unary(Unary::Domain, inner) | Kind::Let(_, inner) | Kind::Shared(_, inner) => {
+                self.holds_messages(inner)
+            }
+            Kind::Strict("BagToSet", _, args) => self.holds_messages(&args[0]),
+            Kind::Filter(bind) => self.holds_messages(&bind.binders[0].set),
+            Kind::Lazy(_, lazy) => self.holds_messages(&self.program.lazies[lazy.0 as usize].expr),
+            _ => false,
+        }
+    }
+}
+
+fn variables(info: &Info) -> u64 {
+    let reads = info.reads.iter();
+    reads.fold(0, |set, variable| set | bit(variable as usize))
+}
