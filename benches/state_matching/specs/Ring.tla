@@ -1,0 +1,4 @@
+---- MODULE Ring ----
+EXTENDS EWD998
+ClusterNodes == <<0, 1, 2>>
+====
