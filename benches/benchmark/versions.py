@@ -29,7 +29,7 @@ def manifests(name: str, adapter: dict, version: str) -> tuple[dict, dict]:
     project = read_toml("Cargo.toml")
     source = ROOT / adapter["directory"]
     manifest = read_toml(source / "Cargo.toml")
-    manifest["lib"]["path"] = str(source / manifest["lib"]["path"])
+    manifest["lib"]["path"] = str(source / manifest["lib"].get("path", "src/lib.rs"))
     # The paths of these entries are relative to the original directory, and nothing here builds them.
     manifest.pop("test", None)
     manifest.pop("bench", None)
