@@ -394,3 +394,39 @@ fn as_in_trace(value: &Value) -> Value {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use modelfuzz_tla::loader::Memory;
+
+    use super::*;
+
+    /// Returns the failure signature for a trace in which `x` counts from 0 to 2.
+    fn signature(property: &str) -> Option<String> {
+        let module = format!(
+            "---- MODULE M ----\nEXTENDS Naturals\nVARIABLE x\n\
+             Init == x = 0\nNext == x' = x + 1\nP == {property}\n===="
+        );
+        let config = "INIT Init NEXT Next PROPERTY P".to_owned();
+        let files = Memory::new(vec![("M.tla".into(), module), ("M.cfg".into(), config)]);
+        let spec = Spec::load(&files, "M.tla", "M.cfg").unwrap();
+
+        let trace = r#"{"states": [{"x": 0}, {"x": 1}, {"x": 2}]}"#;
+        let log = Log {
+            name: "trace".into(),
+            text: Box::new(trace.as_bytes()),
+        };
+        match check_itf(&spec, log, None).verdict {
+            Verdict::Rejected(rejection) => Some(rejection.signature),
+            _ => None,
+        }
+    }
+
+    #[test]
+    fn a_trace_must_satisfy_the_safety_properties() {
+        assert_eq!(signature(r"x = 0 /\ [](x < 3) /\ [][x' > x]_x"), None);
+        for property in ["x = 1", "[](x < 2)", "[][x = 0]_x"] {
+            assert_eq!(signature(property).as_deref(), Some("property: P"));
+        }
+    }
+}
