@@ -227,3 +227,17 @@ fn long_definitions_are_named_and_long_values_are_wrapped() {
     assert!(lines[1].starts_with("Big(1) = {1000002, "), "{lines:?}");
     assert!(lines.iter().all(|line| line.len() <= 100), "{lines:?}");
 }
+
+#[test]
+fn nested_alternatives_show_the_most_specific_one() {
+    let formula = r"\E i \in {1} : LET S == {seen[i][1]} IN S = {} \/ \E n \in S : {n} # S";
+    assert_eq!(
+        lines(&failure(formula, ""))[2..],
+        [
+            "for i = 1, n = 5, this is false",
+            "{n} # S",
+            "{n} = {5}",
+            "S = {5}"
+        ]
+    );
+}

@@ -85,9 +85,10 @@ impl CulpritSites {
             candidate = inner;
         }
 
+        // In a tie, the candidate that binds more names is the more specific one.
         self.candidates.push(candidate);
         self.candidates
-            .sort_by_key(|found| (found.missed, Reverse(found.passed)));
+            .sort_by_key(|found| (found.missed, Reverse((found.passed, found.bound.len()))));
         self.candidates.truncate(MAX_CANDIDATES);
     }
 

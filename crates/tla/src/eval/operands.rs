@@ -181,7 +181,13 @@ impl<'r> Machine<'r> {
         } else if let Some(operand) = self.attempt(|machine| machine.operand(expr, parent))
             && is_informative(expr, &operand.value)
         {
+            // Expanding the definition would repeat a large value.
+            let is_large_name = matches!(expr.kind, Kind::Lazy(..)) && has_parts(&operand.value);
             found.values.push(operand);
+            if is_large_name {
+                found.is_partial = true;
+                return;
+            }
         }
 
         let mut operands = Vec::new();
