@@ -56,7 +56,7 @@ impl<N: Node> Cluster<N> {
     #[must_use]
     #[doc(hidden)]
     pub fn with_operations(mut self, operations: Operations) -> Cluster<N> {
-        self.workload = Workload::new(operations);
+        self.workload = Workload::with_separate_reads(operations);
         self
     }
 
@@ -73,7 +73,7 @@ impl<N: Node> Cluster<N> {
 
         // Resolve the arguments before syncing, because a skipped choice must have no effect.
         let wanted = call.count;
-        let request = self.begin_call(&mut call, position)?;
+        let request = self.workload.begin(&mut call, self.size())?;
         self.send_request(id, request, trace);
 
         // A node may stop accepting calls after any of them.
@@ -81,7 +81,7 @@ impl<N: Node> Cluster<N> {
         let mut repeated = call;
         while call.count < wanted
             && self.fulfils(id, accepts)
-            && let Some(request) = self.begin_call(&mut repeated, position)
+            && let Some(request) = self.workload.begin(&mut repeated, self.size())
         {
             self.send_request(id, request, trace);
             call.count += 1;
@@ -91,18 +91,6 @@ impl<N: Node> Cluster<N> {
             node: NodeRef::to(id),
             call,
         })
-    }
-
-    fn begin_call(&mut self, call: &mut Call, position: usize) -> Option<Request> {
-        if !self.workload.operations().are_predefined() {
-            return self.workload.begin(call, self.size());
-        }
-
-        *call = Call {
-            operation: position as u8,
-            ..Call::default()
-        };
-        Some(self.workload.begin_predefined(position))
     }
 
     fn send_request(&mut self, id: NodeId, request: Request, trace: &mut Trace) {

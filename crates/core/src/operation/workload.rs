@@ -13,6 +13,19 @@ const FRESH_DISTANCE: i64 = 1000;
 /// written values do not depend on the reads in between.
 pub const FIRST_READ: u64 = 1001;
 
+/// How a workload numbers its calls. Adapters may rely on predefined writes having increasing
+/// values, even in a mutated input, so schedules cannot choose their numbers.
+#[derive(Clone, Copy, Debug, Default)]
+enum Numbering {
+    /// A call keeps the number in its schedule, if that number is free.
+    #[default]
+    Scheduled,
+    /// Calls count up from 1.
+    Consecutive,
+    /// Writes count up from 1, and reads from [`FIRST_READ`]. Schedules do not store the numbers.
+    SeparateReads,
+}
+
 /// The calls of one execution.
 ///
 /// ```
@@ -32,6 +45,7 @@ pub const FIRST_READ: u64 = 1001;
 #[derive(Clone, Debug, Default)]
 pub struct Workload {
     operations: Operations,
+    numbering: Numbering,
     /// Each call's operation index, indexed by call number.
     calls: Vec<Option<u8>>,
     /// The numbers and results of successful calls, oldest first. Empty if no operation uses
@@ -42,8 +56,25 @@ pub struct Workload {
 impl Workload {
     /// Creates a workload without calls.
     pub fn new(operations: Operations) -> Workload {
+        Workload::numbered(operations, Numbering::Consecutive)
+    }
+
+    /// Like [`Workload::new`], but if all operations are [predefined](Operation::is_predefined),
+    /// reads are numbered from [`FIRST_READ`] and the number of calls is unlimited.
+    pub fn with_separate_reads(operations: Operations) -> Workload {
+        Workload::numbered(operations, Numbering::SeparateReads)
+    }
+
+    fn numbered(operations: Operations, if_predefined: Numbering) -> Workload {
+        let numbering = if operations.are_predefined() {
+            if_predefined
+        } else {
+            Numbering::Scheduled
+        };
+
         Workload {
             operations,
+            numbering,
             ..Workload::default()
         }
     }
@@ -68,11 +99,18 @@ impl Workload {
         let position = self.operations.position_of(*call)?;
         call.operation = u8::try_from(position).expect("the remainder of a byte is a byte");
 
-        // Adapters may rely on predefined writes having increasing values, even in a mutated input.
-        let is_counted = self.operations.are_predefined();
-
-        if is_counted || call.number == 0 || self.has_begun(call.number.into()) {
-            call.number = u8::try_from(self.first_free(1)).ok()?;
+        match self.numbering {
+            Numbering::Scheduled if call.number != 0 && !self.has_begun(call.number.into()) => {}
+            Numbering::Scheduled | Numbering::Consecutive => {
+                call.number = u8::try_from(self.first_free(1)).ok()?;
+            }
+            Numbering::SeparateReads => {
+                *call = Call {
+                    operation: call.operation,
+                    ..Call::default()
+                };
+                return Some(self.add_read_or_write(position));
+            }
         }
 
         let drawn = *call;
@@ -102,9 +140,7 @@ impl Workload {
         Some(self.add(call.number.into(), position, arguments))
     }
 
-    /// Begins a call to the [predefined](Operation::is_predefined) operation at this index. Writes
-    /// and reads are numbered separately, and their numbers are not limited to a byte.
-    pub fn begin_predefined(&mut self, position: usize) -> Request {
+    fn add_read_or_write(&mut self, position: usize) -> Request {
         let Some((name, _)) = self.operations[position].arguments.first() else {
             return self.add(self.first_free(FIRST_READ), position, Vec::new());
         };
@@ -316,13 +352,20 @@ mod tests {
     #[test]
     fn predefined_calls_get_unused_numbers_without_a_limit() {
         let operations = Operations::new([Operation::write(), Operation::read()]).unwrap();
-        let mut workload = Workload::new(operations);
+        let mut workload = Workload::with_separate_reads(operations);
+        let mut begin = |operation| {
+            let mut call = Call {
+                operation,
+                ..Call::default()
+            };
+            workload.begin(&mut call, 3).unwrap()
+        };
 
         let mut numbers = Vec::new();
         for _ in 0..1500 {
-            let write = workload.begin_predefined(0);
+            let write = begin(0);
             assert_eq!(write.argument("value"), Ok(write.number()));
-            numbers.extend([write.number(), workload.begin_predefined(1).number()]);
+            numbers.extend([write.number(), begin(1).number()]);
         }
 
         assert_eq!(numbers[..4], [1, FIRST_READ, 2, FIRST_READ + 1]);
