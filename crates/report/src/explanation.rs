@@ -17,7 +17,7 @@ use modelfuzz_tla::value::Symbol;
 
 use super::calls::Calls;
 use super::recording::{
-    Message, Messages, RecordedEvent, Recording, ReplayStep, SpecStep, add_implied_messages, ends,
+    Message, Messages, RecordedEvent, Recording, ReplayStep, SpecStep, add_implied_messages,
 };
 
 /// The number of steps that reports show at the start and at the end of a long stable phase.
@@ -319,7 +319,7 @@ impl Past {
     fn includes(&self, position: usize, step: &ReplayStep) -> bool {
         let on_link = match step.choice {
             Some(Choice::Drop { link, .. } | Choice::Reorder { link, .. }) if step.done => {
-                self.links.contains(&ends(link))
+                self.links.contains(&(link.from, link.to))
             }
             _ => false,
         };

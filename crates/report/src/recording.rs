@@ -423,7 +423,7 @@ pub(super) fn add_implied_messages(steps: &mut [ReplayStep]) {
         };
 
         message += 1;
-        let (from, to) = ends(link);
+        let LinkRef { from, to } = link;
         let sent = Moved::Sent {
             content: Value::constant("a message"),
             label: None,
@@ -438,9 +438,4 @@ pub(super) fn add_implied_messages(steps: &mut [ReplayStep]) {
             });
         }
     }
-}
-
-/// Returns the sender and receiver of a link that the system used.
-pub(super) fn ends(link: LinkRef) -> (NodeId, NodeId) {
-    (link.from, link.to)
 }

@@ -66,19 +66,14 @@ fn add_stable_phase(
     // Only a safety failure has a step to blame.
     let failure = explanation.failure.as_ref();
     if !shows_all && failure.is_none_or(|failure| failure.signature.oracle == LIVENESS) {
-        let noun = if steps.len() == 1 {
-            "choice"
-        } else {
-            "choices"
-        };
         let until = match steps.iter().rev().find_map(|step| step.time) {
             Some(time) => format!(", until {}", seconds(time)),
             None => String::new(),
         };
         push_line!(
             text,
-            "the stable phase follows with {} {noun}{until}; --format=verbose shows all",
-            steps.len()
+            "the stable phase follows with {}{until}; --format=verbose shows all",
+            counted(steps.len(), "choice")
         );
         return;
     }
@@ -107,8 +102,7 @@ pub(super) fn more_choices(count: usize) -> String {
 
 /// Returns a string such as `2 lines of output`.
 pub(super) fn lines_of_output(count: usize) -> String {
-    let noun = if count == 1 { "line" } else { "lines" };
-    format!("{count} {noun} of output")
+    format!("{} of output", counted(count, "line"))
 }
 
 fn add_steps(

@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use modelfuzz_core::Target;
-use modelfuzz_report::quoted;
+use modelfuzz_report::{counted, quoted};
 
 use super::replay::exit;
 use super::schedule_files::Input;
@@ -21,8 +21,8 @@ pub(super) fn run(
     let choices = &input.schedule.0;
     if let Some(count) = at.filter(|&count| count > choices.len()) {
         return Err(CommandError::usage(format!(
-            "invalid value '{count}' for '--at': the schedule has {} choices",
-            choices.len()
+            "invalid value '{count}' for '--at': the schedule has {}",
+            counted(choices.len(), "choice")
         )));
     }
     if Path::new(directory).symlink_metadata().is_ok() {
@@ -59,7 +59,7 @@ pub(super) fn run(
             writeln!(
                 console.out,
                 "wrote the state after {} to {directory}",
-                modelfuzz_report::counted(count, "choice")
+                counted(count, "choice")
             )?;
         }
     }

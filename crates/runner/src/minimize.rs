@@ -96,9 +96,9 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
 
     writeln!(
         console.out,
-        "minimised from {} to {} choices in {}, {} ms\nreplay: {}",
+        "minimised from {} to {} in {}, {} ms\nreplay: {}",
         input.schedule.0.len(),
-        minimized.schedule.0.len(),
+        counted(minimized.schedule.0.len(), "choice"),
         counted(minimized.executions as usize, "execution"),
         time.as_millis(),
         shell_command(

@@ -133,12 +133,12 @@ impl Status {
 
         // Keep this short, because the terminal truncates long lines.
         Some(format!(
-            "{} ({:.0}/s), {} features (last {} s ago), {failures} failure{}",
+            "{} ({:.0}/s), {} features (last {} s ago), {}",
             counted(statistics.executions as usize, "execution"),
             statistics.executions as f64 / now.as_secs_f64(),
             self.features,
             (now - self.last_feature).as_secs(),
-            if failures == 1 { "" } else { "s" }
+            counted(failures, "failure")
         ))
     }
 }

@@ -15,7 +15,7 @@ use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::failure::{Failure, Signature};
 use modelfuzz_engine::minimize::default_limit;
-use modelfuzz_report::{ReproFile, shell_command};
+use modelfuzz_report::{ReproFile, counted, shell_command};
 use modelfuzz_tla::shorten;
 
 use crate::fuzz::artifacts::Artifacts;
@@ -419,15 +419,16 @@ impl FailureGroups {
     fn prepare_ending(&self) {
         let mut summary = match self.groups.len() {
             0 => String::new(),
-            1 => "modelfuzz: the run found 1 failure signature:\n".to_owned(),
-            count => format!("modelfuzz: the run found {count} failure signatures:\n"),
+            count => format!(
+                "modelfuzz: the run found {}:\n",
+                counted(count, "failure signature")
+            ),
         };
         for group in &self.groups {
-            let noun = if group.failures == 1 { "time" } else { "times" };
             push_line!(
                 summary,
-                "  {} {noun}: {}",
-                group.failures,
+                "  {}: {}",
+                counted(group.failures as usize, "time"),
                 shorten(&group.signature)
             );
             for stored in group.listed() {
