@@ -4,7 +4,6 @@
 //! [`reader`] validates the [`tables`] and converts each entry to a [`Plan`].
 
 pub(crate) mod client;
-pub(crate) mod filter;
 pub(crate) mod protocol;
 mod reader;
 mod saved;
@@ -16,6 +15,7 @@ use std::rc::Rc;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::Operations;
+use modelfuzz_jq::Filter;
 use regex_lite::Regex;
 
 pub(crate) use saved::{BUILT_IN, Saved};
@@ -24,7 +24,6 @@ pub(crate) use tables::{Entries, Entry};
 use crate::config::parse_node;
 use crate::config::template::Template;
 use crate::workload::protocol::Protocol;
-use filter::Filter;
 
 /// All requests of a cluster file.
 #[derive(Debug, Default)]

@@ -6,10 +6,10 @@ use std::rc::Rc;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::{Domain, Operation, Operations};
 use modelfuzz_core::trace::Text;
+use modelfuzz_jq::{Filter, constant_path};
 use regex_lite::Regex;
 use toml::Value as Toml;
 
-use super::filter::{Filter, constant_path};
 use super::saved::BUILT_IN;
 use super::tables::{self, OperationTable, ResultTable, StatusTable, StepTable};
 use super::{Check, Entry, FormStep, Plan, Plans, RequestStep, parse_pattern};
@@ -352,7 +352,8 @@ impl Reader<'_> {
 }
 
 fn parse_filter(text: &Option<String>) -> Result<Option<Filter>, String> {
-    text.as_deref().map(Filter::parse).transpose()
+    let filter = text.as_deref().map(Filter::parse).transpose();
+    filter.map_err(|error| error.to_string())
 }
 
 fn pattern(text: &Option<String>) -> Result<Option<Regex>, String> {

@@ -23,10 +23,6 @@ impl Saved {
             .insert(node, value);
     }
 
-    pub(crate) fn contains(&self, name: &str) -> bool {
-        BUILT_IN.contains(&name) || self.0.contains_key(name)
-    }
-
     /// Returns a value of a node, or a message for the user.
     pub(crate) fn get(&self, name: &str, node: NodeId) -> Result<Value, String> {
         Ok(match name {
@@ -55,6 +51,21 @@ impl Saved {
         }
     }
 
+    /// Replaces every leaf that equals a node's named value with that node. Returns `None` if the
+    /// name is unknown.
+    pub(crate) fn with_nodes(&self, name: &str, mut value: Value, nodes: u8) -> Option<Value> {
+        if !BUILT_IN.contains(&name) && !self.0.contains_key(name) {
+            return None;
+        }
+
+        values::change_leaves(&mut value, &mut |leaf| {
+            if let Some(node) = self.find_node(name, leaf, nodes) {
+                *leaf = Value::Node(node);
+            }
+        });
+        Some(value)
+    }
+
     /// Searches `nodes` nodes for the one whose named value equals `value` when compared as text.
     pub(crate) fn find_node(&self, name: &str, value: &Value, nodes: u8) -> Option<NodeId> {
         let text = values::text(value);
@@ -62,5 +73,21 @@ impl Saved {
             self.get(name, *node)
                 .is_ok_and(|own| values::text(&own) == text)
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn saved_ids_become_nodes_inside_other_values() {
+        let mut saved = Saved::default();
+        saved.insert("id", NodeId(1), "b".into());
+        let reply = values::parse_json(r#"{"ids": ["a", "b"]}"#).unwrap();
+
+        let replaced = saved.with_nodes("id", reply.clone(), 2).unwrap();
+        assert_eq!(replaced.to_string(), r#"[ids |-> <<"a", n2>>]"#);
+        assert_eq!(saved.with_nodes("di", reply, 2), None);
     }
 }

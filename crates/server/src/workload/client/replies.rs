@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::trace::{Event, Trace, Value};
+use modelfuzz_jq::{Context, Filter, Hits};
 use modelfuzz_loader::protocol::{Connection, MAX_REPLY_BYTES};
 use regex_lite::Regex;
 
@@ -14,7 +15,6 @@ use crate::cluster::message::excerpt;
 use crate::config::port;
 use crate::system::warn_once;
 use crate::workload::Plan;
-use crate::workload::filter::{Context, Filter, Hits};
 use crate::workload::protocol::{self, Redirect, Reply};
 use crate::workload::values;
 
@@ -306,13 +306,13 @@ impl Clients {
         let nodes = self.servers();
         let record = self.records.of(&self.tasks[&id].plan);
         let context = Context {
-            saved: &self.saved,
-            nodes,
+            status: reply.status,
+            to_node: &|name, value| self.saved.with_nodes(name, value, nodes),
             hits: record.map(|record| &mut record.hits),
         };
 
         let outputs = match filter {
-            Some(filter) => filter.outputs(reply, context),
+            Some(filter) => filter.outputs(&reply.value, context),
             None => Ok(vec![reply.value.clone()]),
         };
         match outputs {
@@ -320,7 +320,7 @@ impl Clients {
             Ok(outputs) if self.plans.has_program => Some(outputs),
             Ok(outputs) => Some(outputs.into_iter().map(values::with_numbers).collect()),
             Err(error) => {
-                self.reject_reply(id, &error, reply, trace);
+                self.reject_reply(id, &error.to_string(), reply, trace);
                 None
             }
         }

@@ -12,10 +12,8 @@ use jaq_core::native::{self, Fun, bome, v};
 use jaq_core::{Cv, RunPtr};
 use jaq_json::{Error, Val, ValR};
 use modelfuzz_core::lossless_text;
-use modelfuzz_core::trace::Value;
 
-use super::{Jq, from_jq, regex, to_jq};
-use crate::workload::values;
+use crate::{Jq, from_jq, regex, to_jq};
 
 /// The parts of jaq's library that filters cannot use.
 const OMITTED: [&str; 5] = [
@@ -53,7 +51,7 @@ fn is_available(name: &str) -> bool {
 }
 
 /// Returns the functions that are written in jq.
-pub(super) fn definitions() -> Vec<Def<&'static str>> {
+pub(crate) fn definitions() -> Vec<Def<&'static str>> {
     static PARSED: LazyLock<Vec<Def<&str>>> = LazyLock::new(|| {
         let standard = jaq_core::defs()
             .chain(jaq_std::defs())
@@ -69,7 +67,7 @@ pub(super) fn definitions() -> Vec<Def<&'static str>> {
 }
 
 /// Returns the functions that are written in Rust.
-pub(super) fn functions() -> impl Iterator<Item = Fun<Jq>> {
+pub(crate) fn functions() -> impl Iterator<Item = Fun<Jq>> {
     let own: [native::Filter<RunPtr<Jq>>; 10] = [
         ("matches", v(2), |call| bome(regex::matches(call))),
         ("split_matches", v(2), |call| bome(regex::split(call, true))),
@@ -100,7 +98,7 @@ fn each<'a>(outputs: Result<Vec<Val>, Error>) -> jaq_core::ValXs<'a, Val> {
 }
 
 /// Works like jq's `tostring`.
-pub(super) fn text(value: &Val) -> String {
+pub(crate) fn text(value: &Val) -> String {
     match value {
         Val::TStr(bytes) | Val::BStr(bytes) => String::from_utf8_lossy(bytes).into_owned(),
         other => other.to_string(),
@@ -121,20 +119,12 @@ fn decode_base64(value: &Val) -> ValR {
 /// Replaces every value that identifies a node, such as its port or saved ID, with that node.
 fn to_node((mut scope, input): Cv<'_, Jq>) -> ValR {
     let name = text(&scope.pop_var());
-    let evaluation = scope.data();
-    if !evaluation.saved.contains(&name) {
-        return Err(Error::str(format!(
+    match (scope.data().to_node)(&name, from_jq(&input)) {
+        Some(value) => Ok(to_jq(&value)),
+        None => Err(Error::str(format!(
             "`to_node` needs a bootstrap request with `save_as = {name:?}`"
-        )));
+        ))),
     }
-
-    let mut value = from_jq(&input);
-    values::change_leaves(&mut value, &mut |leaf| {
-        if let Some(node) = evaluation.saved.find_node(&name, leaf, evaluation.nodes) {
-            *leaf = Value::Node(node);
-        }
-    });
-    Ok(to_jq(&value))
 }
 
 /// Records the input or output of a lookup. A lookup is not to blame if its input is already null.

@@ -10,12 +10,12 @@ use jaq_core::load::parse::BinaryOp;
 use jaq_core::load::{Arena, Lexer, Parser};
 use jaq_core::path::{Opt, Part, Path};
 
-pub(super) type Term<'a> = jaq_core::load::parse::Term<&'a str>;
+pub(crate) type Term<'a> = jaq_core::load::parse::Term<&'a str>;
 
 /// The name under which a filter is compiled.
-pub(super) const MAIN: &str = "_modelfuzz_main";
+pub(crate) const MAIN: &str = "_modelfuzz_main";
 
-pub(super) fn parse(text: &str) -> Result<Term<'_>, String> {
+pub(crate) fn parse(text: &str) -> Result<Term<'_>, String> {
     let unexpected = |expected: &str, found: &str| match found {
         "" => format!("expected {expected} at the end"),
         _ => format!("expected {expected}, found `{found}`"),
@@ -50,7 +50,7 @@ fn can_recurse(tokens: &[Token<&str>]) -> bool {
     })
 }
 
-pub(super) fn returns_node(term: &Term<'_>) -> bool {
+pub(crate) fn returns_node(term: &Term<'_>) -> bool {
     match term {
         Term::BinOp(_, BinaryOp::Pipe(_), last) => returns_node(last),
         _ => matches!(term, Term::Call("to_node", _)),
@@ -58,7 +58,7 @@ pub(super) fn returns_node(term: &Term<'_>) -> bool {
 }
 
 /// Returns the fields and indices of a path such as `.items[0]`, or `None` for any other filter.
-pub(crate) fn constant_path(text: &str) -> Option<Vec<String>> {
+pub fn constant_path(text: &str) -> Option<Vec<String>> {
     let step = |(part, _): &(Part<Term<'_>>, Opt)| match part {
         Part::Index(index @ (Term::Str(..) | Term::Num(_))) => literal(index),
         _ => None,
@@ -91,7 +91,7 @@ fn literal(term: &Term<'_>) -> Option<String> {
 /// object keys.
 ///
 /// Conditions and terms guarded by `?` or `//` are skipped, because they are allowed to find nothing.
-pub(super) fn instrument<'a>(term: &mut Term<'a>, prefix: &str, labels: &'a Arena) {
+pub(crate) fn instrument<'a>(term: &mut Term<'a>, prefix: &str, labels: &'a Arena) {
     let visit = |term: &mut Term<'a>| instrument(term, prefix, labels);
 
     match term {

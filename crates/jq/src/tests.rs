@@ -1,29 +1,32 @@
 use modelfuzz_core::node::NodeId;
 
 use super::*;
-use crate::workload::values;
 
 const REPLY: &str = r#"{
     "kvs": [{"v": "Nw=="}, {"v": "/w=="}], "text": "a 1\nb 007",
     "max": 9223372036854775807, "id": 18446744073709551615
 }"#;
 
+/// Knows only that n2 has the ID `b`.
+fn to_node(name: &str, value: Value) -> Option<Value> {
+    match name {
+        "id" if value == "b".into() => Some(NodeId(1).into()),
+        "id" => Some(value),
+        _ => None,
+    }
+}
+
 /// Returns the outputs for `REPLY`, and the lookups that found nothing.
-fn run(filter: &str) -> Result<(String, Vec<String>), String> {
-    let mut saved = Saved::default();
-    saved.insert("id", NodeId(1), "b".into());
-    let reply = Reply {
-        status: Some(200),
-        ..Reply::new(values::parse_json(REPLY).unwrap())
-    };
+fn run(filter: &str) -> Result<(String, Vec<String>), FilterError> {
+    let reply = from_jq(&jaq_json::read::parse_single(REPLY.as_bytes()).unwrap());
 
     let filter = Filter::parse(filter)?;
     let outputs = |hits: Option<&mut Hits>| {
         filter.outputs(
             &reply,
             Context {
-                saved: &saved,
-                nodes: 2,
+                status: Some(200),
+                to_node: &to_node,
                 hits,
             },
         )
@@ -57,7 +60,7 @@ fn filters_are_jq() {
             r#""a-1-b-007" "b""#,
         ),
         (
-            r#".text | capture("(?<id>\\w) "; "g") | to_node("id")"#,
+            r#".text | capture("(?<id>\\w) "; "g") | .id |= to_node("id")"#,
             r#"[id |-> "a"] [id |-> n2]"#,
         ),
     ] {
@@ -94,7 +97,10 @@ fn filters_cannot_loop_or_observe_the_host() {
                      range(0;1;0) until(false;.) while(true;.)";
     for filter in functions.split(' ') {
         assert!(
-            Filter::parse(filter).unwrap_err().contains("undefined"),
+            Filter::parse(filter)
+                .unwrap_err()
+                .to_string()
+                .contains("undefined"),
             "{filter}"
         );
     }
@@ -119,7 +125,7 @@ fn errors_say_what_is_wrong() {
         (r#".text | test("(")"#, "invalid pattern"),
         (r#"to_node("di")"#, r#"`save_as = "di"`"#),
     ] {
-        let error = run(filter).unwrap_err();
+        let error = run(filter).unwrap_err().to_string();
         assert!(error.contains(expected), "{error}");
     }
 }

@@ -8,16 +8,15 @@ use jaq_core::Cv;
 use jaq_json::{Error, Map, Val, ValR};
 use regex_lite::{Captures, Match, Regex};
 
-use super::Jq;
-use super::library::text;
-use crate::workload::parse_pattern;
+use crate::Jq;
+use crate::library::text;
 
 /// Bounds the cache, because a filter can build its patterns from replies.
 const MAX_CACHED: usize = 64;
 
 /// Compiled patterns. Status filters run after every choice, so recompiling them would add up.
 #[derive(Default)]
-pub(super) struct Cache(RefCell<BTreeMap<String, Rc<Regex>>>);
+pub(crate) struct Cache(RefCell<BTreeMap<String, Rc<Regex>>>);
 
 impl Cache {
     fn get(&self, pattern: String) -> Result<Rc<Regex>, Error> {
@@ -26,7 +25,8 @@ impl Cache {
             return Ok(regex.clone());
         }
 
-        let regex = Rc::new(parse_pattern(&pattern).map_err(Error::str)?);
+        let invalid = |error| Error::str(format!("invalid pattern `{pattern}`: {error}"));
+        let regex = Rc::new(Regex::new(&pattern).map_err(invalid)?);
         if cache.len() < MAX_CACHED {
             cache.insert(pattern, regex.clone());
         }
@@ -107,7 +107,7 @@ fn group_value(group: Option<Match<'_>>) -> Val {
 }
 
 /// The primitive behind jaq's `test` and `match`.
-pub(super) fn matches(call: Cv<'_, Jq>) -> ValR {
+pub(crate) fn matches(call: Cv<'_, Jq>) -> ValR {
     let search = Search::new(call)?;
     Ok(search
         .matches()
@@ -116,7 +116,7 @@ pub(super) fn matches(call: Cv<'_, Jq>) -> ValR {
 }
 
 /// The primitive behind jaq's `split` and `sub`. The latter also needs the matches themselves.
-pub(super) fn split(call: Cv<'_, Jq>, keeps_matches: bool) -> ValR {
+pub(crate) fn split(call: Cv<'_, Jq>, keeps_matches: bool) -> ValR {
     let search = Search::new(call)?;
 
     let mut parts = Vec::new();
@@ -134,7 +134,7 @@ pub(super) fn split(call: Cv<'_, Jq>, keeps_matches: bool) -> ValR {
     Ok(Val::from_iter(parts))
 }
 
-pub(super) fn capture(call: Cv<'_, Jq>) -> Result<Vec<Val>, Error> {
+pub(crate) fn capture(call: Cv<'_, Jq>) -> Result<Vec<Val>, Error> {
     let search = Search::new(call)?;
 
     let mut outputs = Vec::new();
@@ -146,7 +146,7 @@ pub(super) fn capture(call: Cv<'_, Jq>) -> Result<Vec<Val>, Error> {
     Ok(outputs)
 }
 
-pub(super) fn scan(call: Cv<'_, Jq>) -> Result<Vec<Val>, Error> {
+pub(crate) fn scan(call: Cv<'_, Jq>) -> Result<Vec<Val>, Error> {
     let search = Search::new(call)?;
 
     let mut outputs = Vec::new();
