@@ -414,6 +414,52 @@ fn a_run_without_reads_gets_a_warning() {
 }
 
 #[test]
+fn a_filter_that_crashes_is_not_blamed_on_the_server() {
+    let parts =
+        ["error: a jq filter in the cluster file overflowed the stack or ran out of memory"];
+
+    for filter in [r#""[" * 1000000 | fromjson"#, r#""x" * 999999999999999999"#] {
+        let at_startup = http_register(&HTTP_READ.replace("else .", &format!("else {filter}")));
+        at_startup.run("-runs=10", USAGE, &parts);
+
+        // The value is empty only after a power failure.
+        let branch = format!(r#"elif . == "" then {filter} else"#);
+        let later = http_register(&HTTP_READ.replace("else", &branch));
+        later.write("lose", "call n1 write\ncrash n1 lose\nrestart n1");
+        later.run("replay calls", SUCCESS, &[]);
+        for command in [
+            "replay lose",
+            "minimize lose",
+            "-runs=200 -seed=1",
+            "-runs=200 -seed=1 --jobs=2",
+        ] {
+            let text = later.run(command, USAGE, &parts);
+            assert!(
+                !text.contains("crash-") && !text.contains("recovered"),
+                "{text}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_filter_has_limited_time_and_memory() {
+    for (filter, problem) in [
+        (
+            r#""x" * 9999 | explode | .[] as $a | .[] as $b | .[] | empty"#,
+            "ran for over 5s",
+        ),
+        (
+            r#"["x" * 9999 | explode[] | "x" * 300000] | length"#,
+            "used over 256 MiB",
+        ),
+    ] {
+        let cluster = http_register(&HTTP_READ.replace("else .", &format!("else {filter}")));
+        cluster.run("-runs=10", USAGE, &[problem, filter]);
+    }
+}
+
+#[test]
 fn reports_show_the_http_messages_of_clients() {
     let cluster = http_register(HTTP_READ);
     let parts = [

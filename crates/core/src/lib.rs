@@ -22,6 +22,7 @@ pub mod operation;
 pub mod oracle;
 mod owner;
 mod profile;
+pub mod running_filter;
 pub mod schedule;
 mod scoped_target;
 mod serialize;

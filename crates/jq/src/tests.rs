@@ -120,6 +120,11 @@ fn errors_say_what_is_wrong() {
     for (filter, expected) in [
         ("{a: .x", "expected closing brace at the end"),
         ("kvs", "undefined filter `kvs`"),
+        (
+            r#"reduce ("x" * 300 | explode[]) as $x (0; [.])"#,
+            "levels deep",
+        ),
+        (r#""x" * 9000000 | ., {a: .}"#, "larger than"),
         (".max.a", "cannot index"),
         (".text | @base64d", "as Base64"),
         (r#".text | test("(")"#, "invalid pattern"),

@@ -22,6 +22,7 @@ pub mod callbacks;
 mod driver;
 mod engine;
 mod exit_hook;
+mod filter_watchdog;
 mod fmt;
 mod input_recorder;
 mod ordinary;

@@ -7,7 +7,7 @@ use std::time::UNIX_EPOCH;
 
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::schedule::codec::CHOICE_BYTES;
-use modelfuzz_core::{Owner, ScopedTarget, Target};
+use modelfuzz_core::{Owner, Runtime, ScopedTarget, Target};
 use modelfuzz_report::{ReproFile, join_options, split_options};
 use modelfuzz_runner::fuzz::flags::{CommandLine, OPTIONS_VARIABLE, Parsed, timeout_seconds};
 use modelfuzz_runner::fuzz::keep_going::FailureGroups;
@@ -20,7 +20,7 @@ use modelfuzz_runner::{
 
 use crate::driver::{self, Driver};
 use crate::panic_handlers;
-use crate::{engine, exit_hook, fmt, input_recorder, report, signals};
+use crate::{engine, exit_hook, filter_watchdog, fmt, input_recorder, report, signals};
 
 /// Runs the subcommand named by the first argument, or libFuzzer if there is none.
 ///
@@ -55,6 +55,11 @@ fn dispatch(
     console: &mut Console<'_>,
 ) -> Result<ExitCode, CommandError> {
     follow_parent()?;
+    if target.description().runtime == Runtime::Processes {
+        filter_watchdog::install().map_err(|error| {
+            CommandError::Internal(format!("could not start the jq filter watchdog: {error}"))
+        })?;
+    }
 
     if let Some(first) = arguments.get(1).and_then(|first| first.to_str()) {
         if first == follow_up::ARGUMENT {
@@ -256,7 +261,7 @@ fn prepare(target: &'static dyn Target, line: &CommandLine) -> Result<(), Comman
         None => None,
     };
 
-    // SAFETY: this is the only thread, so nothing else reads the environment.
+    // SAFETY: the only other thread is the filter watchdog, which does not read the environment.
     unsafe { std::env::set_var(OPTIONS_VARIABLE, join_options(&settings.to_args(target))) };
 
     // The system may install handlers that chain to ours; for example, the runtime for Go programs

@@ -20,7 +20,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use modelfuzz_runner::fuzz::keep_going;
 use modelfuzz_runner::fuzz::signals::{check, current_action, write};
 
-use crate::exit_hook;
+use crate::{exit_hook, filter_watchdog};
 
 /// Crash signals and their messages.
 const CRASHES: [(libc::c_int, &str); 5] = [
@@ -63,18 +63,7 @@ pub(crate) fn install() -> io::Result<()> {
     // SAFETY: the function has no preconditions.
     MAIN_THREAD.store(unsafe { libc::pthread_self() } as usize, Ordering::Relaxed);
 
-    // A sanitizer installs its own alternate stack.
-    if !cfg!(sanitized) {
-        let memory: &'static mut [MaybeUninit<u8>] = Box::leak(Box::new_uninit_slice(STACK_BYTES));
-        let stack = libc::stack_t {
-            ss_sp: memory.as_mut_ptr().cast(),
-            ss_flags: 0,
-            ss_size: memory.len(),
-        };
-        // SAFETY: the memory is leaked, so it stays valid, and nothing else uses it.
-        check(unsafe { libc::sigaltstack(&raw const stack, ptr::null_mut()) })?;
-    }
-
+    install_stack()?;
     for (signal, _) in CRASHES {
         handle(
             signal,
@@ -92,6 +81,41 @@ pub(crate) fn install() -> io::Result<()> {
 
     for signal in OTHERS {
         handle(signal, libc::SIG_DFL, 0)?;
+    }
+    Ok(())
+}
+
+/// Gives the current thread a large alternate stack.
+fn install_stack() -> io::Result<()> {
+    // A sanitizer installs its own alternate stack.
+    if !cfg!(sanitized) {
+        let memory: &'static mut [MaybeUninit<u8>] = Box::leak(Box::new_uninit_slice(STACK_BYTES));
+        let stack = libc::stack_t {
+            ss_sp: memory.as_mut_ptr().cast(),
+            ss_flags: 0,
+            ss_size: memory.len(),
+        };
+        // SAFETY: the memory is leaked, so it stays valid, and nothing else uses it.
+        check(unsafe { libc::sigaltstack(&raw const stack, ptr::null_mut()) })?;
+    }
+    Ok(())
+}
+
+/// Reports crashes inside jq filters. Any other crash kills the process as usual.
+pub(crate) fn report_filter_crashes() -> io::Result<()> {
+    extern "C" fn report(signal: libc::c_int) {
+        filter_watchdog::claim_crash();
+        // SAFETY: the function has no preconditions, and signal handlers may call it.
+        unsafe { libc::raise(signal) };
+    }
+
+    install_stack()?;
+    for (signal, _) in CRASHES {
+        handle(
+            signal,
+            report as *const () as libc::sighandler_t,
+            libc::SA_RESETHAND,
+        )?;
     }
     Ok(())
 }
@@ -140,12 +164,14 @@ fn handle(signal: libc::c_int, handler: libc::sighandler_t, flags: libc::c_int) 
 
 /// Handles a crash during a command.
 extern "C" fn report_exit(signal: libc::c_int, _: *mut libc::siginfo_t, _: *mut libc::c_void) {
+    filter_watchdog::claim_crash();
     write_message(signal);
     exit_hook::fail("the system terminated the process")
 }
 
 /// Handles a crash during a fuzz run.
 extern "C" fn report_crash(signal: libc::c_int, _: *mut libc::siginfo_t, _: *mut libc::c_void) {
+    filter_watchdog::claim_crash();
     write_message(signal);
     keep_going::print_summary(true);
     fail()

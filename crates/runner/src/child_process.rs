@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use modelfuzz_core::schedule::{Choice, Schedule};
 use modelfuzz_core::system::Applied;
-use modelfuzz_core::{Runtime, Target};
+use modelfuzz_core::{Runtime, Target, running_filter};
 use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::failure::{CRASH, Signature};
 use modelfuzz_engine::minimize::FailedRun;
@@ -386,12 +386,16 @@ fn has_message(mut out: &File, range: Range<u64>) -> io::Result<bool> {
     Ok(false)
 }
 
-/// Returns an error if the child's output shows that modelfuzz itself panicked.
+/// Returns an error if the child's output shows that modelfuzz itself panicked, or that a jq filter
+/// exceeded a limit.
 ///
 /// The exit code does not show this, because the system can exit with any code.
 pub(crate) fn check_for_own_bug(stderr: &str) -> Result<(), CommandError> {
     if stderr.contains(BUG_NOTICE) {
         return Err(internal(stderr));
+    }
+    if let Some(start) = stderr.find(running_filter::NOTICE) {
+        return Err(CommandError::usage(stderr[start..].trim_end()));
     }
     Ok(())
 }
