@@ -121,7 +121,7 @@ pub(crate) fn printed_summary(output: &str) -> Option<&str> {
 /// Finds the number of executions in this command's output.
 #[cfg(target_os = "linux")]
 pub(crate) fn printed_executions(output: &str) -> Option<u64> {
-    let (_, rest) = printed_summary(output)?.split_once(" choices in ")?;
+    let (_, rest) = printed_summary(output)?.split_once(" in ")?;
     rest.split_once(' ')?.0.parse().ok()
 }
 
