@@ -62,7 +62,7 @@ fn watch() {
 
 /// Avoids formatting, because a crash may have interrupted the allocator.
 fn stop(filter: &RunningFilter, problem: &str) -> ! {
-    keep_going::print_summary(true);
+    keep_going::print_summary(false);
     for text in ["\nerror: ", NOTICE, problem, ": `", &filter.text, HELP] {
         write(text.as_bytes());
     }
