@@ -403,14 +403,17 @@ fn the_verdict_is_unknown_if_known_failures_end_every_execution() {
 }
 
 #[test]
-fn a_run_without_reads_gets_a_warning() {
+fn a_run_without_reads_has_the_verdict_unknown() {
     let run = "-runs=5 -seed=1 --disable=crash";
-    let warning = "the API spec checked no result";
+    let parts = ["unknown: the API spec checked no result"];
+    http_register(&format!("{HTTP_READ}\nweight = 0")).run(run, UNKNOWN, &parts);
 
     let cluster = http_register(HTTP_READ);
-    assert!(!cluster.run(run, SUCCESS, &[]).contains(warning));
-    cluster.run(&format!("{run} --disable=read"), SUCCESS, &[warning]);
-    http_register(&format!("{HTTP_READ}\nweight = 0")).run(run, SUCCESS, &[warning]);
+    cluster.run(run, SUCCESS, &[]);
+
+    let run = format!("{run} --disable=read");
+    cluster.run(&run, UNKNOWN, &parts);
+    cluster.run(&format!("{run} --jobs=2"), UNKNOWN, &parts);
 }
 
 #[test]

@@ -46,8 +46,6 @@ pub struct Totals {
     /// The execution's own count of these phases at the last [`Totals::begin`].
     unfinished_before: u64,
     has_api: bool,
-    /// Whether the API spec has yet to see a result that it constrains.
-    lacks_results: bool,
     /// The argument by which some histories were partitioned.
     separating_argument: Option<String>,
     known: KnownFailures,
@@ -82,7 +80,6 @@ impl Totals {
             unfinished: 0,
             unfinished_before: 0,
             has_api: profile.api.is_some(),
-            lacks_results: false,
             separating_argument: None,
             matches: vec![0; known.entries().len()],
             known,
@@ -103,6 +100,7 @@ impl Totals {
     /// belong to the stable phase, whose calls succeed more often than a schedule's calls.
     pub fn begin(&mut self, execution: &Execution, new_choices: Range<usize>) {
         self.reached.executions += 1;
+        self.reached.explored += u64::from(new_choices.end > 0);
         self.undecided_before = execution.undecided_histories();
         self.unfinished_before = execution.unfinished_stable_phases();
         self.calls.begin();
@@ -122,7 +120,7 @@ impl Totals {
         self.undecided += u64::from(execution.undecided_histories() > self.undecided_before);
         self.unfinished += u64::from(execution.unfinished_stable_phases() > self.unfinished_before);
 
-        self.lacks_results = execution.lacks_results();
+        self.reached.lacks_results = execution.lacks_results();
         let missing = execution.missing_calls();
         self.reached
             .missing_calls
@@ -145,6 +143,7 @@ impl Totals {
         };
         self.matches[position] += 1;
         self.reached.suppressed += 1;
+        self.reached.explored -= u64::from(self.new_choices.end > 0);
         true
     }
 
@@ -202,7 +201,7 @@ impl Totals {
                     .to_owned(),
             );
         }
-        if self.lacks_results && self.reached.has_success {
+        if self.reached.lacks_results && self.reached.has_success {
             warnings.push(
                 "the API spec checked no result, so lost writes would go unnoticed; make sure that \
                  a read operation is enabled, has a weight above 0, and succeeds"

@@ -17,10 +17,14 @@ pub struct Reached {
     pub executions: u64,
     /// The number of executions that a known failure ended.
     pub suppressed: u64,
+    /// The number of other executions, excluding those with an empty schedule.
+    pub explored: u64,
     /// Whether the target declares operations, or a call was made.
     pub has_calls: bool,
     /// Whether a call has succeeded, during a schedule or after it.
     pub has_success: bool,
+    /// Whether the API spec has yet to see a result that it constrains.
+    pub lacks_results: bool,
     /// The API spec's `RequiredActions` that have had no successful call.
     pub missing_calls: Vec<String>,
     /// The spec's actions in definition order, each with the definitions it uses. Excludes the
@@ -71,8 +75,10 @@ impl Reached {
     pub fn merge(&mut self, other: Reached) {
         self.executions += other.executions;
         self.suppressed += other.suppressed;
+        self.explored += other.explored;
         self.has_calls |= other.has_calls;
         self.has_success |= other.has_success;
+        self.lacks_results &= other.lacks_results;
         self.missing_calls
             .retain(|name| other.missing_calls.contains(name));
         self.taken.extend(other.taken);
@@ -149,8 +155,8 @@ impl Reached {
         };
 
         let mut text = String::new();
-        if self.suppressed > 0 && self.suppressed == self.executions {
-            text += "unknown: known failures ended every execution, so none was checked in full\n\
+        if self.suppressed > 0 && self.explored == 0 {
+            text += "unknown: known failures ended every execution with a non-empty schedule\n\
                      help: narrow their signatures, or disable the fault or operation that causes them\n";
         }
 
@@ -159,6 +165,11 @@ impl Reached {
                 "unknown: no call succeeded in {executions}, so no result was checked\n\
                  help: the operations table shows the most frequent errors; check that the system \
                  can answer a call, and that its successes are reported\n"
+            );
+        } else if self.lacks_results && self.missing_calls.is_empty() {
+            text += &format!(
+                "unknown: the API spec checked no result in {executions}\n\
+                 help: enable a read operation and make sure that it succeeds, or remove the API spec\n"
             );
         }
 
@@ -334,6 +345,9 @@ Next == Vote \/ Crash
         let job = |taken, has_success, has_held| Reached {
             has_calls: true,
             has_success,
+            lacks_results: !has_success,
+            suppressed: u64::from(!has_success),
+            explored: u64::from(has_success),
             sometimes: [("rare".to_owned(), has_held)].into(),
             required: ["Crash", "Grant", "rare"].map(String::from).into(),
             ..reached(&[taken])

@@ -110,8 +110,8 @@ pub enum TestError {
     /// The test could not reach a verdict, for example because the spec has a syntax error or the
     /// system is nondeterministic.
     Setup(String),
-    /// The test found no failure but checked too little: either no call succeeded, or something
-    /// passed to [`Simulation::require`] never occurred.
+    /// The test found no failure but checked too little. For example, no call succeeded, or
+    /// something passed to [`Simulation::require`] never occurred.
     Unknown(String),
 }
 

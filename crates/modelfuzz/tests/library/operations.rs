@@ -209,11 +209,16 @@ fn a_stored_schedule_names_its_calls_and_survives_a_new_operation() {
 }
 
 #[test]
-fn an_api_spec_without_operations_gets_a_warning() {
+fn an_api_spec_without_operations_has_the_verdict_unknown() {
     let simulation = simulation([]).nodes(1).api(ApiSpec::built_in("KeyValue"));
 
-    let summary = modelfuzz::test(&simulation).runs(10).try_run().unwrap();
-    assert!(summary.warnings[0].starts_with("the API spec checked nothing"));
+    let error = modelfuzz::test(&simulation).runs(10).try_run().unwrap_err();
+    let text = error.to_string();
+    assert!(
+        text.starts_with("unknown: the API spec checked no result"),
+        "{text}"
+    );
+    assert!(text.contains("clients made no calls"), "{text}");
 }
 
 #[test]

@@ -22,8 +22,10 @@ struct JobFile(#[serde(with = "Fields")] Reached);
 struct Fields {
     executions: u64,
     suppressed: u64,
+    explored: u64,
     has_calls: bool,
     has_success: bool,
+    lacks_results: bool,
     missing_calls: Vec<String>,
     actions: Vec<(String, Vec<String>)>,
     hides_actions: bool,

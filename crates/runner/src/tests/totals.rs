@@ -326,6 +326,23 @@ fn an_ignored_failure_ends_its_execution_without_a_failure() {
 }
 
 #[test]
+fn the_empty_schedule_does_not_make_up_for_known_failures() {
+    let store = ignoring(&["data is lost"]);
+    let mut runner = Runner::new(&store, &store.defaults()).unwrap();
+    let mut totals = runner.new_totals();
+
+    for (text, is_unknown) in [("", false), ("crash n1 lose", true), ("heal", false)] {
+        let failure = runner.run_counted(&text.parse().unwrap(), &mut totals, &mut ());
+        if let Some(failure) = failure.unwrap() {
+            assert!(totals.count_if_known(&failure));
+        }
+
+        let reason = totals.reached().unknown().unwrap_or_default();
+        assert_eq!(reason.contains("known failures"), is_unknown, "{text}");
+    }
+}
+
+#[test]
 fn other_failures_are_not_ignored() {
     let (out, _, _) = run_line_on(&ignoring(&["data is lost", ""]), "check-target --runs=20");
     assert!(out.starts_with("FAILURE executions"), "{out}");
