@@ -343,16 +343,15 @@ fn http_register(read: &str) -> Cluster {
 }
 
 #[test]
-fn only_an_unclassified_404_gets_a_warning() {
+fn an_unclassified_404_is_a_setup_error() {
     let run = "-runs=20 -seed=1 --disable=crash";
-    let warning = "`operations.read`: HTTP 404 counts as an unknown outcome";
+    let parts = [
+        "`operations.read`: no error pattern matches",
+        "expected_errors = \"^404\"",
+    ];
 
-    let naive = http_register("request = 'GET /value'");
-    naive.run(run, SUCCESS, &[warning]);
-    naive.run(&format!("{run} --jobs=2"), SUCCESS, &[warning]);
-
-    let text = http_register(HTTP_READ).run(run, SUCCESS, &[]);
-    assert!(!text.contains(warning), "{text}");
+    http_register("request = 'GET /value'").run(run, USAGE, &parts);
+    http_register("request = 'GET /value'\nindefinite_errors = '^404'").run(run, SUCCESS, &[]);
 }
 
 #[test]
@@ -384,18 +383,26 @@ fn a_wrong_type_is_a_failure_unless_the_healthy_cluster_returns_it() {
 }
 
 #[test]
-fn a_request_that_never_worked_is_the_first_suspect() {
-    let parts = [
-        "liveness: no call of read succeeds",
-        "note: `read` never succeeded on the healthy cluster",
-    ];
-    http_register("request = 'GET /typo'").run("-runs=10", FUZZ_FAILURE, &parts);
+fn a_request_that_never_worked_is_a_setup_error() {
+    let cluster = http_register("request = 'GET /typo'\ndefinite_errors = '^404'");
+    for command in ["-runs=10", "replay calls", "minimize calls"] {
+        cluster.run(
+            command,
+            USAGE,
+            &["error: `read` never succeeds, even without faults"],
+        );
+    }
+}
+
+/// Returns a register whose reads are all wrong, so that even the empty schedule fails.
+fn broken_register() -> Cluster {
+    http_register("request = 'GET /value'\nexpected_errors = '^404'\nresult = '-1'")
 }
 
 #[test]
 fn the_verdict_is_unknown_if_known_failures_end_every_execution() {
-    let cluster = http_register("request = 'GET /typo'");
-    let run = "-runs=6 -seed=1 --max-choices=5 --known-failure='no call of read -- a test'";
+    let cluster = broken_register();
+    let run = "-runs=6 -seed=1 --max-choices=5 --known-failure='linearizability -- a test'";
     let parts = ["unknown: known failures ended every execution"];
 
     cluster.run(run, UNKNOWN, &parts);
@@ -481,7 +488,7 @@ fn reports_show_the_http_messages_of_clients() {
 fn another_cluster_does_not_inherit_a_recording() {
     // The empty schedule fails, so every run finds the same input.
     let name = "crash-da39a3ee5e6b4b0d3255bfef95601890afd80709";
-    let cluster = http_register("request = 'GET /typo'");
+    let cluster = broken_register();
     let read = |name: &str| fs::read_to_string(cluster.0.path().join(name)).unwrap();
     for _ in 0..2 {
         cluster.run("-runs=10", FUZZ_FAILURE, &[&format!("{name} ")]);

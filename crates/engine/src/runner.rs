@@ -31,7 +31,8 @@ impl<'a> Runner<'a> {
     ///
     /// # Errors
     ///
-    /// Returns an error if the options are invalid for the target or the spec has errors.
+    /// Returns an error if the options are invalid for the target, the spec has errors, or a
+    /// server request that must succeed never does.
     pub fn new(target: &'a dyn Target, options: &Options) -> Result<Runner<'a>, SetUpError> {
         panics::install_hook();
 
@@ -45,12 +46,32 @@ impl<'a> Runner<'a> {
             })?;
         }
 
-        Ok(Runner {
+        let mut runner = Runner {
             target,
             options: options.clone(),
             execution: Some(execution),
             skips_views: false,
-        })
+        };
+        runner.check_doubtful_operations()?;
+        Ok(runner)
+    }
+
+    /// Rejects a request that would make every schedule look like a liveness failure. The trial
+    /// calls are too brief to prove this, so the request gets a whole stable phase without faults.
+    fn check_doubtful_operations(&mut self) -> Result<(), SetUpError> {
+        let doubtful = self.execution_mut().doubtful_operations();
+        if !doubtful.is_empty()
+            && let Some(failure) = self.run(&Schedule::default(), &mut ())?
+            && let Some(name) = failure.unsuccessful_operation()
+            && doubtful.iter().any(|known| known == name)
+        {
+            return Err(SetUpError::Options(format!(
+                "`{name}` never succeeds, even without faults, so check its request in the cluster \
+                 file\n{}",
+                failure.reason.trim_end()
+            )));
+        }
+        Ok(())
     }
 
     /// Returns the target.

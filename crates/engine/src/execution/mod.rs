@@ -499,18 +499,7 @@ impl Execution {
             return failure;
         };
 
-        let mut notes = Vec::new();
-        if let Some(name) = failure.unsuccessful_operation()
-            && let Some([]) = processes.healthy_results(name)
-        {
-            notes.push(format!(
-                "`{name}` never succeeded on the healthy cluster either, so check its request in \
-                 the cluster file before suspecting the server"
-            ));
-        }
-        notes.extend(processes.notes());
-
-        for note in notes {
+        for note in processes.notes() {
             if !failure.reason.contains(&note) {
                 failure.reason = format!("{}\nnote: {note}", failure.reason.trim_end());
             }

@@ -98,7 +98,7 @@ impl Servers {
 }
 
 /// Prints a warning, unless it was printed before. `check-target` starts the cluster many times.
-pub(crate) fn warn_once(warning: String) {
+fn warn_once(warning: String) {
     static PRINTED: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
     let mut printed = PRINTED.lock().unwrap_or_else(PoisonError::into_inner);

@@ -14,7 +14,8 @@ use modelfuzz_loader::protocol::SECOND;
 use crate::cluster::Cluster;
 use crate::cluster::setup_errors::describe_lost_control;
 use crate::config::{ClusterFile, port};
-use crate::workload::client::Record;
+use crate::workload::client::{Record, describe_unclassified};
+use crate::workload::protocol::Reply;
 use crate::workload::{Plan, Plans};
 
 /// The time allowed for the cluster to start listening, and for each group of calls.
@@ -35,8 +36,8 @@ pub(crate) struct Trial {
 ///
 /// # Errors
 ///
-/// Returns a message for the user if no server accepts requests, if no operation succeeds, or if a
-/// filter finds nothing.
+/// Returns a message for the user if no server accepts requests, if no operation succeeds, if a
+/// filter finds nothing, or if the reply for missing data would go unchecked.
 pub(crate) fn check_requests(file: &ClusterFile, cluster: &mut Cluster) -> Result<Trial, String> {
     let plans = &*file.plans;
     if !plans.start.is_empty() {
@@ -53,6 +54,7 @@ pub(crate) fn check_requests(file: &ClusterFile, cluster: &mut Cluster) -> Resul
     let mut warnings = check_ports(cluster)?;
     cluster.clients.records.0 = Some(Records::new());
     try_status(cluster);
+    let errors_without_data = try_reads_without_data(file, cluster)?;
     let (records, failure) = try_operations(file, cluster)?;
 
     // The failure explains all missing replies.
@@ -67,6 +69,15 @@ pub(crate) fn check_requests(file: &ClusterFile, cluster: &mut Cluster) -> Resul
 
     for plan in plans.calls.iter().chain(&plans.status) {
         check_filters(plan, &records)?;
+    }
+    for (plan, reply) in errors_without_data {
+        // Writing cured the error, so this is how the server would report lost data.
+        if records
+            .get(&plan.place)
+            .is_some_and(|record| record.last_success.is_some())
+        {
+            return Err(describe_unclassified(plan, &reply));
+        }
     }
     for plan in &plans.status {
         if let Some(problem) = describe_problem(plan, &records, cluster) {
@@ -138,6 +149,46 @@ fn try_status(cluster: &mut Cluster) {
     wait(cluster);
 }
 
+/// Calls the checked operations that write no fresh value, before anything has been written. Returns
+/// those that keep failing with an unclassified error, and that error.
+fn try_reads_without_data<'a>(
+    file: &'a ClusterFile,
+    cluster: &mut Cluster,
+) -> Result<Vec<(&'a Plan, Reply)>, String> {
+    let plans = &*file.plans;
+    let mut errors = Vec::new();
+
+    // A client program classifies its errors itself.
+    if plans.has_program {
+        return Ok(errors);
+    }
+
+    for (position, operation) in plans.operations.iter().enumerate() {
+        let plan = &*plans.calls[position];
+        let may_read =
+            !operation.has_fresh_argument() && !operation.needs_result() && plan.stream.is_none();
+        if !may_read || !plans.is_checked(plan) || !is_worth_trying(file, operation) {
+            continue;
+        }
+
+        let find_error = |copy: &mut Cluster| {
+            call_round(copy, position, 0);
+            let record = copy.clients.records.0.as_mut()?.remove(&plan.place)?;
+            record
+                .last_unclassified
+                .filter(|_| record.last_success.is_none())
+        };
+
+        let mut copy = cluster.copy().map_err(describe_lost_control)?;
+        if find_error(&mut copy).is_some() {
+            // The cluster may just not have been ready.
+            copy.operate(TIMEOUT, &mut Trace::new());
+            errors.extend(find_error(&mut copy).map(|reply| (plan, reply)));
+        }
+    }
+    Ok(errors)
+}
+
 /// Calls each operation. Returns the records of all requests, and the first failure of a server.
 fn try_operations(
     file: &ClusterFile,
@@ -165,13 +216,7 @@ fn try_operations(
     // An operation such as a deletion or a failover must not disturb the next operation.
     let mut failure = cluster.failure.clone();
     for (position, operation) in plans.operations.iter().enumerate() {
-        if !is_worth_trying(operation)
-            || file
-                .faults
-                .disable
-                .iter()
-                .any(|entry| *entry == operation.name)
-        {
+        if !is_worth_trying(file, operation) {
             continue;
         }
 
@@ -199,8 +244,13 @@ fn try_operations(
 
 /// Returns whether an operation should succeed on its own. An operation that no scheduler draws
 /// often forms the cluster, and may not work again. A statement in a session would keep its locks.
-fn is_worth_trying(operation: &Operation) -> bool {
-    operation.weight > 0 && !operation.has_session()
+fn is_worth_trying(file: &ClusterFile, operation: &Operation) -> bool {
+    let is_disabled = file
+        .faults
+        .disable
+        .iter()
+        .any(|entry| *entry == operation.name);
+    operation.weight > 0 && !operation.has_session() && !is_disabled
 }
 
 /// Calls an operation. A stream is followed by writes so that it receives items.

@@ -33,6 +33,8 @@ pub(crate) struct Plans {
     pub headers: BTreeMap<String, String>,
     /// Whether a client program sends the requests.
     pub has_program: bool,
+    /// Whether the cluster file names an API spec.
+    pub has_api: bool,
     /// The operations and their arguments, as schedules see them.
     pub operations: Operations,
     /// The plan of each operation, in the same order.
@@ -109,6 +111,11 @@ pub(crate) struct FormStep {
 }
 
 impl Plans {
+    /// Returns whether an API spec checks an operation's calls.
+    pub(crate) fn is_checked(&self, plan: &Plan) -> bool {
+        self.has_api && !plan.check.is_off
+    }
+
     /// Fails if a request names a node that a cluster of this size does not have, or goes to one
     /// of the `new_nodes` before its start.
     pub(crate) fn check_nodes(&self, size: u8, new_nodes: &[NodeId]) -> Result<(), String> {

@@ -47,6 +47,7 @@ impl Plans {
             protocol: file.client.protocol,
             headers: file.client.headers.clone(),
             has_program: !file.client.command.is_empty(),
+            has_api: file.check.api.is_some(),
             ..Plans::default()
         };
 

@@ -2,6 +2,7 @@
 
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::system::System;
+use modelfuzz_engine::runner::Runner;
 use modelfuzz_server::Server;
 use modelfuzz_testkit::failure;
 
@@ -368,6 +369,31 @@ fn the_api_spec_checks_the_results() {
         &run("call n2 get key=key1").unwrap().to_string(),
         "linearizability",
     );
+}
+
+#[test]
+fn the_error_for_missing_data_must_be_classified() {
+    let with = |put: &str, get: &str| {
+        let operations = format!("operations = {{ put = '{put}', get = '{get}' }}");
+        store("lines", &format!("check.api = 'KeyValue'\n{operations}"))
+    };
+
+    let error = with("put {key} {value}", "get {key}").start_error();
+    assert_contains(&error, "`operations.get`: no error pattern matches");
+    assert_contains(&error, "error: missing");
+
+    // This read also starts to work after the writes, but only because they take time.
+    with("sleep 2.{value}", "after 2").start();
+}
+
+#[test]
+fn a_request_that_only_works_after_the_trial_is_not_a_setup_error() {
+    let lines = "operations = { put = 'put a {value}', get = 'after 10' }";
+    let setup = store("lines", lines);
+
+    let mut runner = Runner::new(&Server, &setup.options).unwrap();
+    let processes = runner.execution_mut().system_mut().processes().unwrap();
+    assert_eq!(processes.healthy_results("get"), Some(&[][..]));
 }
 
 #[test]

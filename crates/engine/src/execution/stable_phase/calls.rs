@@ -13,6 +13,7 @@ use modelfuzz_core::{Profile, TargetError};
 use modelfuzz_tla::shorten;
 
 use super::StablePhase;
+use crate::execution::Execution;
 use crate::failure::{Failure, LIVENESS, one_line};
 use crate::observer::Observer;
 
@@ -44,6 +45,24 @@ impl Failure {
     pub(crate) fn unsuccessful_operation(&self) -> Option<&str> {
         let rest = self.signature.detail.strip_prefix(NO_SUCCESS)?;
         rest.split(' ').next()
+    }
+}
+
+impl Execution {
+    /// Lists the operations that the stable phase needs, but whose trial calls never succeeded.
+    pub(crate) fn doubtful_operations(&mut self) -> Vec<String> {
+        let Some(processes) = self.system.processes() else {
+            return Vec::new();
+        };
+
+        let mut names = Vec::new();
+        for &position in &self.stable_operations {
+            let name = &self.profile.operations[position].name;
+            if let Some([]) = processes.healthy_results(name) {
+                names.push(name.to_string());
+            }
+        }
+        names
     }
 }
 

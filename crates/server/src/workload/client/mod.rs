@@ -25,7 +25,7 @@ use crate::workload::protocol::{Protocol, Reader};
 use crate::workload::{Plan, Plans, Saved};
 pub(crate) use connections::ClientFault;
 use connections::{Connections, Incoming};
-pub(crate) use replies::{Outcome, Record, Recorder};
+pub(crate) use replies::{Outcome, Record, Recorder, describe_unclassified};
 
 /// The number of a task within an execution.
 type TaskId = u64;

@@ -13,7 +13,6 @@ use super::program::{self, Answer, Content};
 use super::{Clients, Purpose, TaskId};
 use crate::cluster::message::excerpt;
 use crate::config::port;
-use crate::system::warn_once;
 use crate::workload::Plan;
 use crate::workload::protocol::{self, Redirect, Reply};
 use crate::workload::values;
@@ -41,6 +40,8 @@ pub(crate) struct Record {
     /// The text of the last successful reply.
     pub last_success: Option<String>,
     pub last_error: Option<String>,
+    /// The last error reply to a checked call that no pattern matched.
+    pub last_unclassified: Option<Reply>,
     /// The result of every successful task.
     pub results: Vec<Value>,
     /// Whether a stream has had an item.
@@ -223,7 +224,7 @@ impl Clients {
         }
 
         let (plan, step, is_streaming) = (task.plan.clone(), task.step, task.is_streaming);
-        let is_checked = matches!(task.purpose, Purpose::Call(_)) && !plan.check.is_off;
+        let is_checked = matches!(task.purpose, Purpose::Call(_)) && self.plans.is_checked(&plan);
         let matches = |pattern: &Option<Regex>| {
             pattern
                 .as_ref()
@@ -235,8 +236,8 @@ impl Clients {
             }
             let is_definite = matches(&plan.failed);
             let is_classified = is_definite || matches(&plan.unknown);
-            if is_checked && !is_classified && reply.status == Some(404) {
-                warn_about_not_found(&plan);
+            if is_checked && !is_classified && reply.is_error {
+                self.handle_unclassified(&plan, &reply);
             }
             if reply.is_error || is_classified {
                 return self.fail(id, reply.text, is_definite, trace);
@@ -269,6 +270,18 @@ impl Clients {
             self.add_items(id, &reply, trace);
         } else if let Some(result) = self.select(id, plan.result.as_ref(), &reply, trace) {
             self.finish(id, Outcome::Success(reply, result), client, trace);
+        }
+    }
+
+    /// Handles an error reply to a checked call that no pattern matches. Most are normal under
+    /// faults, but "Not Found" and "Gone" describe the data.
+    fn handle_unclassified(&mut self, plan: &Plan, reply: &Reply) {
+        if matches!(reply.status, Some(404 | 410)) {
+            self.setup_errors
+                .add_error(describe_unclassified(plan, reply));
+        }
+        if let Some(record) = self.records.of(plan) {
+            record.last_unclassified = Some(reply.clone());
         }
     }
 
@@ -500,15 +513,23 @@ impl Clients {
     }
 }
 
-fn warn_about_not_found(plan: &Plan) {
-    // A job's parent forwards single lines with this prefix.
-    warn_once(format!(
-        "modelfuzz: warning: {}: HTTP 404 counts as an unknown outcome, which can hide data loss; \
-         if it means that the key is missing, set `expected_errors = \"^404\"` and \
-         `result = \"if $status == 404 then null else . end\"`; otherwise check the path, or match \
-         it with `definite_errors` or `indefinite_errors`",
-        plan.place
-    ));
+/// Asks the user to classify an error reply that seems to report missing data.
+pub(crate) fn describe_unclassified(plan: &Plan, reply: &Reply) -> String {
+    let remedy = match reply.status {
+        Some(status) => format!(
+            "set `expected_errors = \"^{status}\"` and \
+             `result = \"if $status == {status} then null else . end\"`"
+        ),
+        None => "match it with `expected_errors` and turn it into `null` with `result`".to_owned(),
+    };
+
+    format!(
+        "{}: no error pattern matches this reply, and ignoring it could hide data loss\n  {}\n\
+         help: if it means that the data is missing, {remedy}. Otherwise, correct the request, or \
+         match the reply with `definite_errors` or `indefinite_errors`",
+        plan.place,
+        shorten(&reply.text)
+    )
 }
 
 fn error_event(name: &'static str, call: u64, error: &str) -> Event {
