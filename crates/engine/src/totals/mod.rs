@@ -120,7 +120,8 @@ impl Totals {
         self.undecided += u64::from(execution.undecided_histories() > self.undecided_before);
         self.unfinished += u64::from(execution.unfinished_stable_phases() > self.unfinished_before);
 
-        self.reached.lacks_results = execution.lacks_results();
+        // A panic replaces the execution, which then forgets its earlier results.
+        self.reached.lacks_results &= execution.lacks_results();
         let missing = execution.missing_calls();
         self.reached
             .missing_calls

@@ -48,6 +48,7 @@ impl Reached {
 
         Reached {
             has_calls: !profile.operations.is_empty(),
+            lacks_results: execution.lacks_results(),
             missing_calls: execution.missing_calls().to_vec(),
             actions: execution
                 .model()
