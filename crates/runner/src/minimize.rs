@@ -96,9 +96,9 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
 
     writeln!(
         console.out,
-        "minimised from {} to {} choices in {}, {} ms\nreplay: {}",
+        "minimised from {} to {} in {}, {} ms\nreplay: {}",
         input.schedule.0.len(),
-        minimized.schedule.0.len(),
+        counted(minimized.schedule.0.len(), "choice"),
         counted(minimized.executions as usize, "execution"),
         time.as_millis(),
         shell_command(
@@ -121,7 +121,7 @@ pub(crate) fn printed_summary(output: &str) -> Option<&str> {
 /// Finds the number of executions in this command's output.
 #[cfg(target_os = "linux")]
 pub(crate) fn printed_executions(output: &str) -> Option<u64> {
-    let (_, rest) = printed_summary(output)?.split_once(" choices in ")?;
+    let (_, rest) = printed_summary(output)?.split_once(" in ")?;
     rest.split_once(' ')?.0.parse().ok()
 }
 

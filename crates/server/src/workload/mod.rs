@@ -4,7 +4,6 @@
 //! [`reader`] validates the [`tables`] and converts each entry to a [`Plan`].
 
 pub(crate) mod client;
-pub(crate) mod filter;
 pub(crate) mod protocol;
 mod reader;
 mod saved;
@@ -16,6 +15,7 @@ use std::rc::Rc;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::Operations;
+use modelfuzz_jq::Filter;
 use regex_lite::Regex;
 
 pub(crate) use saved::{BUILT_IN, Saved};
@@ -24,7 +24,6 @@ pub(crate) use tables::{Entries, Entry};
 use crate::config::parse_node;
 use crate::config::template::Template;
 use crate::workload::protocol::Protocol;
-use filter::Filter;
 
 /// All requests of a cluster file.
 #[derive(Debug, Default)]
@@ -34,6 +33,8 @@ pub(crate) struct Plans {
     pub headers: BTreeMap<String, String>,
     /// Whether a client program sends the requests.
     pub has_program: bool,
+    /// Whether the cluster file names an API spec.
+    pub has_api: bool,
     /// The operations and their arguments, as schedules see them.
     pub operations: Operations,
     /// The plan of each operation, in the same order.
@@ -110,6 +111,11 @@ pub(crate) struct FormStep {
 }
 
 impl Plans {
+    /// Returns whether an API spec checks an operation's calls.
+    pub(crate) fn is_checked(&self, plan: &Plan) -> bool {
+        self.has_api && !plan.check.is_off
+    }
+
     /// Fails if a request names a node that a cluster of this size does not have, or goes to one
     /// of the `new_nodes` before its start.
     pub(crate) fn check_nodes(&self, size: u8, new_nodes: &[NodeId]) -> Result<(), String> {
