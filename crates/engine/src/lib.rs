@@ -56,6 +56,7 @@ pub mod observer;
 pub mod oracle;
 mod own_thread;
 pub mod panics;
+pub mod regression;
 pub mod runner;
 pub mod scheduler;
 pub mod search;

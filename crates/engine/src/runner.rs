@@ -63,6 +63,12 @@ impl<'a> Runner<'a> {
         &self.options
     }
 
+    /// Raises [`Options::max_choices`] to at least `count`.
+    pub(crate) fn allow_choices(&mut self, count: usize) {
+        self.options.max_choices = self.options.max_choices.max(count);
+        self.execution_mut().max_choices = self.options.max_choices;
+    }
+
     /// Returns the execution, in its state after the last schedule.
     pub fn execution(&self) -> &Execution {
         self.execution.as_ref().expect("the system has started")

@@ -13,6 +13,7 @@ use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_engine::failure::{CRASH, Failure};
 use modelfuzz_engine::features::{COUNTERS, Feature};
+use modelfuzz_engine::regression::Recorder;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::search::{Plan, Search};
 use modelfuzz_report::{ExecutionLog, ReproFile};
@@ -249,7 +250,11 @@ impl Driver {
 
         // Events are not recorded while fuzzing, so rerun the schedule.
         let mut log = ExecutionLog::default();
-        let repeated = self.runner.run(&schedule, &mut log);
+        let mut recorder = Recorder::default();
+        let repeated = self.runner.run(&schedule, &mut (&mut log, &mut recorder));
+
+        // The script of a passing execution would make a flaky failure look fixed.
+        let script = matches!(repeated, Ok(Some(_))).then(|| recorder.into_script(&schedule));
         if let Ok(repeated) = &repeated
             && let Some(warning) = repetition_warning(&failure, repeated.as_ref())
         {
@@ -259,12 +264,13 @@ impl Driver {
 
         let Some(groups) = &mut self.groups else {
             self.report_end();
-            report::fail(&failure, input.bytes(), &log)
+            report::fail(&failure, input.bytes(), &log, script)
         };
 
         repeated?;
         let needs_no_choice = failure.choice.is_none() || schedule.0.is_empty();
-        let file = self.file.clone().with_schedule(schedule);
+        let mut file = self.file.clone().with_schedule(schedule);
+        file.script = script;
         groups
             .add_first(&failure, &file.with_execution(&log, Some(&failure)))
             .inspect_err(|_| print_message(format_args!("\n{failure}")))?;

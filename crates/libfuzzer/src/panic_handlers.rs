@@ -47,7 +47,7 @@ fn report_failure(info: &PanicHookInfo<'_>) -> ! {
             choice: Some(choice),
             ..panicked(info)
         };
-        report::fail(&failure, &input, &ExecutionLog::default());
+        report::fail(&failure, &input, &ExecutionLog::default(), None);
     }
 
     // No execution is running, so libFuzzer reports the panic like a crash.

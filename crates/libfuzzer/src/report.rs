@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::failure::{CRASH, Failure};
+use modelfuzz_engine::regression::Script;
 use modelfuzz_report::{ExecutionLog, ReproFile};
 use modelfuzz_runner::fuzz::artifacts::Artifacts;
 use modelfuzz_runner::fuzz::flags::CommandLine;
@@ -58,13 +59,19 @@ pub(crate) fn install(target: &dyn Target, line: &CommandLine, file: ReproFile) 
 
 /// Saves an input and its text file, prints the failure and exits. After a panic the text file
 /// contains no events, because the system cannot be rerun.
-pub(crate) fn fail(failure: &Failure, input: &[u8], log: &ExecutionLog) -> ! {
+pub(crate) fn fail(
+    failure: &Failure,
+    input: &[u8],
+    log: &ExecutionLog,
+    script: Option<Script>,
+) -> ! {
     let context = CONTEXT
         .get()
         .expect("the context is installed before libFuzzer starts");
 
     let schedule = Schedule::from_bytes(input, context.choices);
-    let file = context.file.clone().with_schedule(schedule);
+    let mut file = context.file.clone().with_schedule(schedule);
+    file.script = script;
     let file = if failure.signature.oracle == CRASH {
         file.with_signature(&failure.signature)
     } else {

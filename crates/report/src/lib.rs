@@ -22,6 +22,7 @@ mod output;
 mod quote;
 mod recording;
 mod repro_file;
+mod script_text;
 mod text;
 mod trace_spec;
 

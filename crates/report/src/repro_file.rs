@@ -21,6 +21,8 @@
 //! #= ...
 //! ```
 //!
+//! Further comments record what each choice acted on: see `script_text`.
+//!
 //! The first line distinguishes this format from a libFuzzer input, which may contain arbitrary
 //! bytes. All commands accept both.
 
@@ -30,10 +32,12 @@ use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::schedule::text::{TextError, TextFormat};
 use modelfuzz_core::{Options, SpecFiles, Target};
 use modelfuzz_engine::failure::{Failure, LIVENESS};
+use modelfuzz_engine::regression::{FIXED_AT, Script, StoredFailure};
 use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
 
 use super::execution_log::{ExecutionLog, LoggedStep};
 use super::quote::{join_options, split_options};
+use super::script_text;
 
 /// The start of the first line, followed by the format version.
 const MAGIC: &str = "# modelfuzz schedule, format ";
@@ -58,6 +62,10 @@ pub struct ReproFile {
     pub note: Option<String>,
     /// The schedule.
     pub schedule: Schedule,
+    /// What the schedule's choices acted on, if that was recorded.
+    pub script: Option<Script>,
+    /// The number in the `# fixed at choice` line, which only users write.
+    fixed_at: Option<usize>,
     /// The names used for the schedule's calls and faults.
     pub text_format: TextFormat,
     /// The number of nodes, as text.
@@ -170,6 +178,16 @@ impl ReproFile {
         }
     }
 
+    /// Returns the failure, if the file records enough to tell whether it has been fixed.
+    pub fn stored_failure(&self) -> Option<StoredFailure<'_>> {
+        Some(StoredFailure {
+            schedule: &self.schedule,
+            script: self.script.as_ref()?,
+            signature: self.failure.as_deref()?,
+            fixed_at: self.fixed_at,
+        })
+    }
+
     /// Returns whether both files record the same failure with the same target, options and
     /// dependencies, and with the same events if both have any.
     pub fn has_same_origin(&self, other: &ReproFile) -> bool {
@@ -195,6 +213,7 @@ impl ReproFile {
         let file = ReproFile::parse_comments(text)?;
         Ok(ReproFile {
             schedule: text_format.parse(text).map_err(ReproFileError::Schedule)?,
+            script: script_text::parse(text, text_format),
             text_format: text_format.clone(),
             ..file
         })
@@ -215,7 +234,7 @@ impl ReproFile {
 
         let mut file = ReproFile::default();
         let mut step = RecordedStep::default();
-        // Comments after the header have no special meaning.
+        // Header keys have no special meaning in later comments.
         let mut is_head = true;
         for line in text.lines().skip(1) {
             is_head &= line.is_empty() || line.starts_with("# ");
@@ -226,6 +245,8 @@ impl ReproFile {
                 // This line ends a step.
                 states.trim().clone_into(&mut step.states);
                 file.steps.push(std::mem::take(&mut step));
+            } else if let Some(number) = line.strip_prefix(FIXED_AT) {
+                file.fixed_at = number.trim().parse().ok();
             } else if is_head
                 && let Some(comment) = line.strip_prefix("# ")
                 && let Some((key, value)) = comment.split_once(' ')
@@ -364,6 +385,10 @@ impl ReproFile {
                 push_line!(text, "# {key} {value}");
             }
         }
+        if self.script.is_some() {
+            let choices = self.text_format.show_schedule(&self.schedule);
+            push_line!(text, "{}", script_text::header(&choices));
+        }
         for (name, version) in &self.dependencies {
             push_line!(text, "# uses {name} = {version}");
         }
@@ -377,8 +402,11 @@ impl ReproFile {
         // The first step is system startup. Each other step follows its choice.
         let mut steps = self.steps.iter();
         text.extend(steps.next().map(RecordedStep::text));
-        for choice in &self.schedule.0 {
+        for (index, choice) in self.schedule.0.iter().enumerate() {
             push_line!(text, "{}", self.text_format.show(*choice));
+            if let Some(script) = &self.script {
+                text += &script_text::comments(script, index, *choice, &self.text_format);
+            }
             text.extend(steps.next().map(RecordedStep::text));
         }
 

@@ -3,16 +3,15 @@
 
 use std::path::Path;
 
-use modelfuzz_core::Target;
 use modelfuzz_report::quoted;
 
 use super::replay::exit;
 use super::schedule_files::Input;
-use crate::{CommandError, Console, Outcome};
+use crate::{CommandError, Console, Outcome, Runner};
 
 /// Runs the first `at` choices (all of them by default) and writes the dump.
 pub(super) fn run(
-    target: &dyn Target,
+    runner: &mut Runner<'_>,
     input: &Input,
     directory: &str,
     at: Option<usize>,
@@ -31,7 +30,6 @@ pub(super) fn run(
         )));
     }
 
-    let mut runner = input.runner(target, console)?;
     let failure = match at {
         Some(count) => {
             runner.run_with(|execution| execution.begin_with(&choices[..count], &mut ()))?
@@ -67,5 +65,5 @@ pub(super) fn run(
         let words: Vec<String> = command.iter().map(|word| quoted(word)).collect();
         writeln!(console.out, "  {}", words.join(" "))?;
     }
-    Ok(exit(failure.as_ref(), &runner))
+    Ok(exit(failure.as_ref(), runner))
 }

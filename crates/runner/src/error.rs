@@ -23,7 +23,7 @@ pub enum Exit {
     Failure = 1,
     /// An argument or input file is invalid.
     Usage = 2,
-    /// A replay differs from the recorded execution, or the system is not deterministic.
+    /// A recorded execution no longer applies, or the system is not deterministic.
     Differs = 3,
     /// An error in modelfuzz or in something it depends on.
     Internal = 4,

@@ -53,6 +53,7 @@ mod random;
 mod replay;
 mod schedule_files;
 mod settings;
+mod stored_failure;
 mod terminal;
 #[cfg(test)]
 mod toy;

@@ -15,9 +15,10 @@ use modelfuzz_report::shell_command;
 use super::Runner;
 use super::child_process::{ChildOutcome, ChildRunner};
 use super::schedule_files::{self as files, Input};
+use crate::error::sanitize;
 use crate::{
     Activity, CommandError, Console, Exit, MinimizeArgs, MinimizeLimits, Outcome, ReproFile,
-    is_descriptor,
+    is_descriptor, stored_failure,
 };
 use crate::{KnownBugs, Settings};
 
@@ -34,8 +35,8 @@ pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Consol
 }
 
 fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console<'_>) -> Outcome {
-    let input = Input::read(target, &args.path, &args.execution, console)?;
-    let path = &input.path;
+    let mut input = Input::read(target, &args.path, &args.execution, console)?;
+    let path = &args.path;
     let out = output_path(args)?;
     files::check_schedule_path(out.as_ref())?;
 
@@ -46,6 +47,10 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
     let outcomes = child
         .run_all(std::slice::from_ref(&input.schedule))
         .map_err(|error| input.with_options(error))?;
+    let passes = outcomes
+        .iter()
+        .flatten()
+        .all(|outcome| outcome.failure.is_none());
     let in_child = outcomes.is_some_and(|outcomes| outcomes[0].died);
     if in_child {
         writeln!(
@@ -54,11 +59,16 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
         )?;
     }
 
+    let mut runner = input.runner(target, console)?;
+    if passes && let Some(outcome) = stored_failure::follow(&mut input, &mut runner)? {
+        writeln!(console.err, "{}", sanitize(&outcome.text))?;
+    }
+
     let mut minimizer = Minimizer {
         target,
         settings: &input.settings,
         limits: args.limits,
-        runner: input.runner(target, console)?,
+        runner,
         child,
     };
     drop(activity);

@@ -6,7 +6,7 @@ use modelfuzz_engine::model::Model;
 use modelfuzz_tla::shorten;
 
 use super::schedule_files::{self as files, Input};
-use super::{Runner, dictionary, dump};
+use super::{Runner, dictionary, dump, stored_failure};
 use crate::{
     Activity, CommandError, Console, ExecutionLog, Exit, Outcome, ReplayArgs, ReplayFormat,
 };
@@ -17,14 +17,11 @@ use modelfuzz_report::{
 
 /// Runs the command.
 pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<'_>) -> Outcome {
-    let input = Input::read(target, &args.file, &args.execution, console)?;
+    let mut input = Input::read(target, &args.file, &args.execution, console)?;
     let _activity = Activity::start("replaying");
 
     if args.at.is_some() && args.format != ReplayFormat::Dump {
         return Err(CommandError::usage("'--at' needs '--format=dump'"));
-    }
-    if args.format == ReplayFormat::Dump {
-        return dump::run(target, &input, out_directory(args)?, args.at, console);
     }
 
     let needs_model = matches!(args.format, ReplayFormat::Tla | ReplayFormat::Itf);
@@ -33,31 +30,56 @@ pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
             "this format shows spec states, so it cannot be used with '--no-model'",
         ));
     }
-    if args.format == ReplayFormat::Tla {
-        return write_trace_spec(target, &input, out_directory(args)?, console);
-    }
 
-    let out = files::check_out(args.out.as_deref())?;
-    let (text, exit) = match args.format {
-        ReplayFormat::Schedule if input.schedule.0.is_empty() => (String::new(), Exit::Success),
-        ReplayFormat::Schedule => (
-            input.text_format.show_schedule(&input.schedule) + "\n",
-            Exit::Success,
-        ),
-        ReplayFormat::Dictionary => (dictionary_entry(target, &input, console)?, Exit::Success),
-        ReplayFormat::Events => print_events(target, &input, console)?,
-        ReplayFormat::Verbose => print_steps(target, &input, text_with_output, console)?,
-        ReplayFormat::Text => print_steps(target, &input, text, console)?,
-        ReplayFormat::Html => render(target, &input, html, console)?,
-        ReplayFormat::Itf => render(target, &input, itf, console)?,
-        ReplayFormat::Tla | ReplayFormat::Dump => unreachable!("these formats write a directory"),
+    let out = match args.format {
+        ReplayFormat::Tla | ReplayFormat::Dump => Some(out_directory(args)?),
+        _ => files::check_out(args.out.as_deref())?,
+    };
+    let text = match args.format {
+        ReplayFormat::Schedule if input.schedule.0.is_empty() => String::new(),
+        ReplayFormat::Schedule => input.text_format.show_schedule(&input.schedule) + "\n",
+        ReplayFormat::Dictionary => dictionary_entry(target, &input, console)?,
+        _ => return execute(target, &mut input, args, out, console),
     };
 
     files::print_or_write(out, &text, console)?;
-    match args.format {
-        ReplayFormat::Schedule | ReplayFormat::Dictionary => Ok(exit),
-        _ => confirm(&input, exit),
+    Ok(Exit::Success)
+}
+
+/// Handles the formats that show an execution.
+fn execute(
+    target: &dyn Target,
+    input: &mut Input,
+    args: &ReplayArgs,
+    out: Option<&str>,
+    console: &mut Console<'_>,
+) -> Outcome {
+    let runner = &mut input.runner(target, console)?;
+    let outcome = stored_failure::follow(input, runner)?;
+
+    let exit = match args.format {
+        ReplayFormat::Dump => dump::run(runner, input, out_directory(args)?, args.at, console)?,
+        ReplayFormat::Tla => write_trace_spec(runner, input, out_directory(args)?, console)?,
+        format => {
+            let (text, exit) = match format {
+                ReplayFormat::Events => print_events(runner, input, console)?,
+                ReplayFormat::Verbose => print_steps(runner, input, text_with_output, console)?,
+                ReplayFormat::Text => print_steps(runner, input, text, console)?,
+                ReplayFormat::Html => render(runner, input, html, console)?,
+                ReplayFormat::Itf => render(runner, input, itf, console)?,
+                _ => unreachable!("the other formats have been handled"),
+            };
+            files::print_or_write(out, &text, console)?;
+            exit
+        }
+    };
+
+    // Part of a schedule says nothing about its failure.
+    if args.at.is_some() {
+        return Ok(exit);
     }
+    let exit = confirm(input, exit)?;
+    stored_failure::conclude(input, outcome.as_ref(), exit, runner, console)
 }
 
 /// Runs the schedule and formats the choices that took effect as a dictionary entry.
@@ -100,16 +122,15 @@ fn confirm(input: &Input, exit: Exit) -> Outcome {
 
 /// Runs the schedule once and renders the execution in the requested format.
 fn render(
-    target: &dyn Target,
+    runner: &mut Runner<'_>,
     input: &Input,
     format: fn(&Explanation) -> String,
     console: &mut Console<'_>,
 ) -> Result<(String, Exit), CommandError> {
-    let mut runner = input.runner(target, console)?;
-    let explanation = explain(target, input, &mut runner)?;
+    let explanation = explain(input, runner)?;
     write!(console.err, "{}", notes(input, &explanation.failure))?;
 
-    let exit = verdict(input, explanation.failure.as_ref(), &mut runner, console)?;
+    let exit = exit(explanation.failure.as_ref(), runner);
     Ok((format(&explanation), exit))
 }
 
@@ -129,46 +150,14 @@ pub(super) fn exit(failure: Option<&Failure>, runner: &Runner<'_>) -> Exit {
     }
 }
 
-/// Works like [`exit`], but does not mistake a change of processor for a fix.
-fn verdict(
-    input: &Input,
-    failure: Option<&Failure>,
-    runner: &mut Runner<'_>,
-    console: &mut Console<'_>,
-) -> Outcome {
-    let exit = exit(failure, runner);
-    let Some(then) = input.text_file() else {
-        return Ok(exit);
-    };
-    if exit != Exit::Success || then.failure.is_none() {
-        return Ok(exit);
-    }
-
-    let target = runner.target();
-    let system = runner.execution_mut().system_mut();
-    let now = input.settings.repro_file(target, system, &input.schedule);
-    if !then.differs_only_in_processor(&now) {
-        return Ok(exit);
-    }
-
-    writeln!(
-        console.err,
-        "note: the recorded failure did not reproduce, but only the processor has changed, so the \
-         bug is probably still there\n\
-         help: replay on the recorded processor, or search again with `modelfuzz run`"
-    )?;
-    Ok(Exit::Differs)
-}
-
 /// Prints the events and a hash of everything that was observed, so that two processes can be
 /// compared.
 fn print_events(
-    target: &dyn Target,
+    runner: &mut Runner<'_>,
     input: &Input,
     console: &mut Console<'_>,
 ) -> Result<(String, Exit), CommandError> {
     let mut log = ExecutionLog::default();
-    let mut runner = input.runner(target, console)?;
     let failure = runner.run(&input.schedule, &mut log)?;
     if let Some(failure) = &failure {
         write!(console.err, "{failure}")?;
@@ -181,21 +170,17 @@ fn print_events(
         log.events().count(),
         log.hash()
     );
-    Ok((
-        text,
-        verdict(input, failure.as_ref(), &mut runner, console)?,
-    ))
+    Ok((text, exit(failure.as_ref(), runner)))
 }
 
 /// Shows the execution step by step. Runs the schedule twice to see whether the system is
 /// deterministic, and compares the execution with the recorded one.
 fn print_steps(
-    target: &dyn Target,
+    runner: &mut Runner<'_>,
     input: &Input,
     format: fn(&Explanation) -> String,
     console: &mut Console<'_>,
 ) -> Result<(String, Exit), CommandError> {
-    let mut runner = input.runner(target, console)?;
     let mut recording = Recording::new(input.schedule.0.len(), &input.text_format);
     let mut first = ExecutionLog::default();
     let mut second = ExecutionLog::default();
@@ -203,7 +188,7 @@ fn print_steps(
     let second_failure = runner.run(&input.schedule, &mut second)?;
 
     let mut explanation = Explanation::new(
-        subject(target, input, &runner),
+        subject(input, runner),
         &input.schedule,
         recording,
         failure.clone(),
@@ -218,48 +203,43 @@ fn print_steps(
         return Ok((text, Exit::Differs));
     }
 
-    let exit = verdict(input, failure.as_ref(), &mut runner, console)?;
+    let exit = exit(failure.as_ref(), runner);
     let Some(then) = &input.recorded else {
         return Ok((text, exit));
     };
     let now = input
         .settings
-        .repro_file(target, runner.execution_mut().system_mut(), &input.schedule)
+        .repro_file(
+            runner.target(),
+            runner.execution_mut().system_mut(),
+            &input.schedule,
+        )
         .with_execution(&first, failure.as_ref());
     for change in then.changes(&now) {
         writeln!(console.err, "note: {change}")?;
     }
 
-    match then.difference(&now) {
-        // The execution of a regression test changes when its bug is fixed.
-        Some(difference) if then.failure.is_some() && exit == Exit::Success => {
-            writeln!(
-                console.err,
-                "note: the recorded failure no longer happens; the execution differs {}",
-                printable(&shorten(&difference))
-            )?;
-            Ok((text, exit))
-        }
-        Some(difference) => {
-            text += &format!(
-                "\nthe execution differs from the recorded one {}\n",
-                printable(&shorten(&difference))
-            );
+    // The steps of an adapted schedule do not line up with the recorded ones.
+    let is_as_written = then.schedule.0.starts_with(&input.schedule.0);
+    let Some(difference) = then.difference(&now).filter(|_| is_as_written) else {
+        return Ok((text, exit));
+    };
+    writeln!(
+        console.err,
+        "note: the execution differs from the recorded one {}",
+        printable(&shorten(&difference))
+    )?;
 
-            // A different executable or processor explains the difference, and the bug is still
-            // there.
-            let is_same_bug = now.failure.is_some() && now.failure == then.failure;
-            if is_same_bug && !then.changed_dependencies(&now).is_empty() {
-                Ok((text, Exit::Failure))
-            } else {
-                Ok((text, Exit::Differs))
-            }
-        }
-        None => Ok((text, exit)),
+    // A stored failure is meant to outlive changes to the code.
+    if then.failure.is_some() {
+        Ok((text, exit))
+    } else {
+        Ok((text, Exit::Differs))
     }
 }
 
-fn subject(target: &dyn Target, input: &Input, runner: &Runner<'_>) -> Subject {
+fn subject(input: &Input, runner: &Runner<'_>) -> Subject {
+    let target = runner.target();
     Subject {
         target: target.name().to_owned(),
         options: input.settings.to_args(target),
@@ -268,15 +248,11 @@ fn subject(target: &dyn Target, input: &Input, runner: &Runner<'_>) -> Subject {
     }
 }
 
-fn explain(
-    target: &dyn Target,
-    input: &Input,
-    runner: &mut Runner<'_>,
-) -> Result<Explanation, CommandError> {
+fn explain(input: &Input, runner: &mut Runner<'_>) -> Result<Explanation, CommandError> {
     let mut recording = Recording::new(input.schedule.0.len(), &input.text_format);
     let failure = runner.run(&input.schedule, &mut recording)?;
 
-    let subject = subject(target, input, runner);
+    let subject = subject(input, runner);
     let mut explanation = Explanation::new(subject, &input.schedule, recording, failure);
     explanation.is_undecided = runner.execution().undecided_histories() > 0;
     Ok(explanation.with_history(runner.execution().explanation()))
@@ -284,20 +260,20 @@ fn explain(
 
 /// Writes a spec that lets TLC check the execution's events.
 fn write_trace_spec(
-    target: &dyn Target,
+    runner: &mut Runner<'_>,
     input: &Input,
     out: &str,
     console: &mut Console<'_>,
 ) -> Outcome {
-    let mut runner = input.runner(target, console)?;
-    let explanation = explain(target, input, &mut runner)?;
+    let explanation = explain(input, runner)?;
 
     let spec = runner
         .execution()
         .model()
         .map(Model::spec)
         .expect("this format rejects --no-model");
-    let spec_files = target
+    let spec_files = runner
+        .target()
         .spec(&input.settings.options)
         .map_err(|error| CommandError::usage(error.to_string()))?;
     let trace_files = trace_spec(&explanation, &spec_files, spec)
@@ -314,6 +290,5 @@ fn write_trace_spec(
          To check it with TLC: cd {} && java -cp tla2tools.jar tlc2.TLC {TRACE_MODULE}",
         quoted(out)
     )?;
-    let exit = verdict(input, explanation.failure.as_ref(), &mut runner, console)?;
-    confirm(input, exit)
+    Ok(exit(explanation.failure.as_ref(), runner))
 }

@@ -7,6 +7,7 @@ use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::system::System;
 use modelfuzz_core::{Options, Runtime, Target};
 use modelfuzz_engine::features::CoverageSource;
+use modelfuzz_engine::regression::Recorder;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_report::{ExecutionLog, ReproFile};
 use modelfuzz_tla::nearest;
@@ -106,13 +107,15 @@ impl Settings {
         schedule: &Schedule,
     ) -> Result<ReproFile, CommandError> {
         let mut log = ExecutionLog::default();
-        let failure = runner.run(schedule, &mut log)?;
+        let mut recorder = Recorder::default();
+        let failure = runner.run(schedule, &mut (&mut log, &mut recorder))?;
 
-        let file = self.repro_file(
+        let mut file = self.repro_file(
             runner.target(),
             runner.execution_mut().system_mut(),
             schedule,
         );
+        file.script = Some(recorder.into_script(schedule));
         Ok(file.with_execution(&log, failure.as_ref()))
     }
 

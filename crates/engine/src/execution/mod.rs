@@ -127,7 +127,7 @@ pub struct Execution {
     /// conformance is not checked.
     model_stopped: bool,
     trace: Trace,
-    max_choices: usize,
+    pub(crate) max_choices: usize,
     profile: Profile,
     runtime: Runtime,
     text_format: TextFormat,
@@ -443,7 +443,7 @@ impl Execution {
     }
 
     /// Applies a choice with `act`, and checks its events. Returns whether the choice had an effect.
-    fn apply(
+    pub(crate) fn apply(
         &mut self,
         index: usize,
         choice: Choice,

@@ -3,8 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use modelfuzz_core::schedule::Schedule;
-use modelfuzz_engine::failure::{Failure, KnownFailures};
+use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::minimize::{self, FailedRun};
+use modelfuzz_engine::observer::Observer;
+use modelfuzz_engine::regression::Recorder;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_report::{Explanation, Recording, ReproFile, Subject, file_name, html, text};
 
@@ -36,7 +38,8 @@ pub fn report_new(
         .as_ref()
         .map_or(found.schedule, |minimized| &minimized.schedule);
 
-    let explanation = explain(runner, schedule)?;
+    let mut recorder = Recorder::default();
+    let explanation = explain(runner, schedule, &mut recorder)?;
     let failure = explanation.failure.as_ref().unwrap_or(&found.failure);
     let mut report = format!(
         "modelfuzz found a failure in {} on run {}",
@@ -66,6 +69,9 @@ pub fn report_new(
         // Omit the events, because fixing the bug will change them.
         let mut file = ReproFile::new(runner.target(), runner.options(), schedule);
         file.nodes = Some(runner.execution().nodes().to_string());
+        if explanation.failure.is_some() {
+            file.script = Some(recorder.into_script(schedule));
+        }
         report += &store(directory, &file.with_signature(&failure.signature));
     }
 
@@ -90,40 +96,30 @@ fn store(directory: &Path, file: &ReproFile) -> String {
     }
 }
 
-/// Runs a stored schedule, and returns the explanation if it fails.
-///
-/// # Errors
-///
-/// Returns an error if the system cannot be started again.
+/// Reports a failing stored schedule. `verdict` is empty or ends with a line break.
 pub fn report_stored(
-    runner: &mut Runner<'_>,
+    explanation: &Explanation,
     schedule: &Schedule,
+    verdict: &str,
     path: &Path,
-) -> Result<Option<TestError>, TestError> {
-    let explanation = explain(runner, schedule)?;
-    let Some(failure) = &explanation.failure else {
-        return Ok(None);
-    };
-    let ignored = KnownFailures::of(runner.execution().profile());
-    if ignored.entry(&failure.signature).is_some() {
-        return Ok(None);
-    }
-
-    Ok(Some(TestError::Failure {
-        signature: failure.signature.to_string(),
-        explanation: format!(
-            "a stored schedule for {} fails with {} nodes:\n\n{}schedule: {}",
-            runner.target().name(),
-            explanation.subject.nodes,
-            describe(&explanation, schedule),
-            path.display()
-        ),
-    }))
+) -> String {
+    format!(
+        "a stored schedule for {} fails with {} nodes:\n\n{}{verdict}schedule: {}",
+        explanation.subject.target,
+        explanation.subject.nodes,
+        describe(explanation, schedule),
+        path.display()
+    )
 }
 
-fn explain(runner: &mut Runner<'_>, schedule: &Schedule) -> Result<Explanation, TestError> {
+/// Runs a schedule and records it for a report.
+pub fn explain(
+    runner: &mut Runner<'_>,
+    schedule: &Schedule,
+    observer: &mut dyn Observer,
+) -> Result<Explanation, TestError> {
     let mut recording = Recording::new(schedule.0.len(), runner.execution().text_format());
-    let failure = runner.run(schedule, &mut recording)?;
+    let failure = runner.run(schedule, &mut (&mut recording, observer))?;
 
     let nodes = runner.execution().nodes();
     let variables = runner.execution().variables().to_vec();

@@ -81,6 +81,8 @@ enum Budget {
 pub struct Summary {
     /// The number of stored schedules that passed.
     pub replayed: usize,
+    /// The stored failures that are fixed: their recorded scenarios pass, as do variations of them.
+    pub fixed: Vec<PathBuf>,
     /// The number of new schedules that passed.
     pub executions: u64,
     /// The number of distinct features that the new schedules reached.
@@ -110,8 +112,8 @@ pub enum TestError {
     /// The test could not reach a verdict, for example because the spec has a syntax error or the
     /// system is nondeterministic.
     Setup(String),
-    /// The test found no failure but checked too little: either no call succeeded, or something
-    /// passed to [`Simulation::require`] never occurred.
+    /// The test found no failure but checked too little: no call succeeded, something passed to
+    /// [`Simulation::require`] never occurred, or a stored failure no longer applies to the code.
     Unknown(String),
 }
 
@@ -198,6 +200,9 @@ impl Test<'_> {
         for line in &summary.missing {
             print_message(format_args!("modelfuzz: {name}: {line}\n"));
         }
+        for path in &summary.fixed {
+            println!("modelfuzz: {name}: fixed: {}", path.display());
+        }
         print!("{}", summary.totals);
         println!(
             "modelfuzz: {name} passed {} stored and {} new schedules, with {} features \
@@ -243,7 +248,7 @@ impl Test<'_> {
 
         let replayed = match &self.failures {
             Some(directory) => stored::replay_all(&self.target, directory)?,
-            None => 0,
+            None => stored::Replayed::default(),
         };
 
         // Only one system exists at a time, because nodes may own resources such as files.
@@ -251,7 +256,7 @@ impl Test<'_> {
         let search = self.search(&mut runner)?;
         let statistics = search.statistics();
 
-        if replayed == 0 && statistics.executions == 0 {
+        if replayed.count == 0 && statistics.executions == 0 {
             return Err(TestError::setup(
                 "the test ran no schedules, because its budget is 0 and none are stored",
             ));
@@ -259,11 +264,12 @@ impl Test<'_> {
 
         let totals = search.totals();
         let summary = Summary {
-            replayed,
+            replayed: replayed.count,
+            fixed: replayed.fixed,
             executions: statistics.executions,
             features: statistics.features,
             totals: totals.text(),
-            warnings: totals.warnings(),
+            warnings: [replayed.warnings, totals.warnings()].concat(),
             missing: Vec::new(),
         };
 

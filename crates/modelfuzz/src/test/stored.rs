@@ -4,12 +4,14 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::{Options, Target};
+use modelfuzz_engine::failure::KnownFailures;
+use modelfuzz_engine::regression::{self, Verdict};
 use modelfuzz_engine::runner::Runner;
-use modelfuzz_report::{ReproFile, file_name};
+use modelfuzz_report::{ReproFile, file_name, printable};
 
+use super::sanity::DETERMINISM_HELP;
 use super::{TestError, failure};
 
 /// Writes a schedule to a new file in a directory, and returns its path.
@@ -25,38 +27,118 @@ pub fn store(directory: &Path, file: &ReproFile) -> io::Result<PathBuf> {
     }
 }
 
-/// Replays every schedule in a directory and returns how many there were. The directory need not
-/// exist.
+/// The stored schedules that passed.
+#[derive(Default)]
+pub struct Replayed {
+    pub count: usize,
+    pub fixed: Vec<PathBuf>,
+    pub warnings: Vec<String>,
+}
+
+/// The result of a stored schedule that shows no new failure.
+enum Status {
+    /// The file records no failure, or it still has a failure that the target lists as known.
+    AsExpected,
+    Fixed,
+    /// The bug may remain, for this reason.
+    Unverified(&'static str),
+    NoLongerApplies(String),
+}
+
+/// Replays every schedule in a directory. The directory need not exist.
 ///
 /// # Errors
 ///
-/// Returns the first failure, or an error if a file is not a schedule for this target.
-pub fn replay_all(target: &dyn Target, directory: &Path) -> Result<usize, TestError> {
+/// Returns the first failure, or else all stored failures that no longer apply. Also fails if a
+/// file is not a schedule for this target.
+pub fn replay_all(target: &dyn Target, directory: &Path) -> Result<Replayed, TestError> {
     let paths = files_in(directory).map_err(|error| {
         TestError::Setup(format!("could not read {}: {error}", directory.display()))
     })?;
 
-    for path in &paths {
-        let (schedule, options) = read(target, path).map_err(|error| {
-            TestError::Setup(format!("could not replay {}: {error}", path.display()))
-        })?;
-
-        let mut runner = Runner::new(target, &options)?;
-        if let Some(failure) = failure::report_stored(&mut runner, &schedule, path)? {
-            return Err(failure);
-        }
-
-        // The skipped choices might still trigger the failure.
-        let disabled = &runner.execution().profile().disabled;
-        if let Some(disabled) = disabled.describe_in(&schedule.0) {
-            return Err(TestError::Setup(format!(
-                "could not replay {}: {disabled}\n\
-                 help: re-enable these choices, or delete the file",
+    let mut replayed = Replayed {
+        count: paths.len(),
+        ..Replayed::default()
+    };
+    let mut outdated = Vec::new();
+    for path in paths {
+        match replay(target, &path)? {
+            Status::AsExpected => {}
+            Status::Fixed => replayed.fixed.push(path),
+            Status::Unverified(reason) => replayed.warnings.push(format!(
+                "cannot tell whether the failure in {} is fixed: {reason}",
                 path.display()
-            )));
+            )),
+            Status::NoLongerApplies(text) => {
+                outdated.push(format!("{text}schedule: {}", path.display()));
+            }
         }
     }
-    Ok(paths.len())
+
+    if outdated.is_empty() {
+        Ok(replayed)
+    } else {
+        Err(TestError::Unknown(outdated.join("\n\n")))
+    }
+}
+
+fn replay(target: &dyn Target, path: &Path) -> Result<Status, TestError> {
+    let unusable =
+        |error| TestError::Setup(format!("could not replay {}: {error}", path.display()));
+    let (file, options) = read(target, path).map_err(unusable)?;
+    let mut runner = Runner::new(target, &options)?;
+
+    let (schedule, verdict, text) = match file.stored_failure() {
+        Some(stored) => {
+            let outcome = regression::check(&mut runner, stored)?;
+            (
+                outcome.schedule,
+                Some(outcome.verdict),
+                printable(&outcome.text) + "\n",
+            )
+        }
+        None => (file.schedule.clone(), None, String::new()),
+    };
+
+    let explanation = failure::explain(&mut runner, &schedule, &mut ())?;
+    let profile = runner.execution().profile();
+    if let Some(failure) = &explanation.failure
+        && KnownFailures::of(profile)
+            .entry(&failure.signature)
+            .is_none()
+    {
+        return Err(TestError::Failure {
+            signature: failure.signature.to_string(),
+            explanation: failure::report_stored(&explanation, &schedule, &text, path),
+        });
+    }
+
+    // The skipped choices might still trigger the failure.
+    if let Some(disabled) = profile.disabled.describe_in(&file.schedule.0) {
+        return Err(unusable(format!(
+            "{disabled}\nhelp: re-enable these choices, or delete the file"
+        )));
+    }
+
+    let passes = explanation.failure.is_none();
+    Ok(match verdict {
+        Some(Verdict::StillFails | Verdict::FailsDifferently) if passes => {
+            return Err(unusable(format!(
+                "the same schedule both passed and failed\n{DETERMINISM_HELP}"
+            )));
+        }
+        Some(Verdict::FailsDifferently) => Status::Unverified("a known failure ends the execution"),
+        Some(Verdict::Fixed) if runner.execution().undecided_histories() > 0 => {
+            Status::Unverified("the history checker reached its limit")
+        }
+        Some(Verdict::Fixed) => Status::Fixed,
+        Some(Verdict::NoLongerApplies) => Status::NoLongerApplies(text),
+        None if passes && file.failure.is_some() => Status::Unverified(
+            "the file was edited, or does not record what its choices acted on; remove its \
+             `# finding` line to keep it as a plain schedule",
+        ),
+        None | Some(Verdict::StillFails) => Status::AsExpected,
+    })
 }
 
 /// Lists a directory's files in name order, skipping hidden files such as `.gitattributes`.
@@ -79,7 +161,7 @@ fn files_in(directory: &Path) -> io::Result<Vec<PathBuf>> {
 }
 
 /// Reads a schedule and the options with which it failed.
-fn read(target: &dyn Target, path: &Path) -> Result<(Schedule, Options), String> {
+fn read(target: &dyn Target, path: &Path) -> Result<(ReproFile, Options), String> {
     // Reading a named pipe could block forever.
     if !path.is_file() {
         return Err("expected a regular file".to_owned());
@@ -105,7 +187,7 @@ fn read(target: &dyn Target, path: &Path) -> Result<(Schedule, Options), String>
             return Err(format!(
                 "a test cannot apply the `{}` option\n\
                  help: make this value the target's default, and remove the option from the file",
-                modelfuzz_report::printable(option)
+                printable(option)
             ));
         }
     }
@@ -117,7 +199,7 @@ fn read(target: &dyn Target, path: &Path) -> Result<(Schedule, Options), String>
     }
 
     let format = TextFormat::of(target, &options).map_err(|error| error.to_string())?;
-    let schedule = format.parse(&text).map_err(|error| error.to_string())?;
-    options.max_choices = options.max_choices.max(schedule.0.len());
-    Ok((schedule, options))
+    let file = ReproFile::parse(&text, &format).map_err(|error| error.to_string())?;
+    options.max_choices = options.max_choices.max(file.schedule.0.len());
+    Ok((file, options))
 }
