@@ -242,19 +242,13 @@ fn replay_shows_where_an_execution_differs_from_the_recorded_one() {
     let text = directory.text(&file);
     directory.write("fixed", text.replace("# options --inject=vote_twice\n", ""));
     let output = directory.micro_raft("replay fixed", SUCCESS);
-    output.reports("the recorded failure no longer happens; the execution differs at choice ");
+    output.reports("\nfixed: ");
 
     directory.write("changed", text.replacen("#> ", "#> Other", 1));
-    let output = directory.micro_raft("replay changed", DIFFERS);
-    output.prints("the execution differs from the recorded one ");
-    output.prints(
-        "
-  recorded: Other",
-    );
-    output.prints(
-        "
-  now:      ",
-    );
+    let output = directory.micro_raft("replay changed", FAILURE);
+    output.reports("the execution differs from the recorded one ");
+    output.reports("\n  recorded: Other");
+    output.reports("\nstill fails: ");
 
     directory.write("other-spec", text.replace("# spec 1:", "# spec 1:0"));
     let output = directory.micro_raft("replay other-spec", FAILURE);

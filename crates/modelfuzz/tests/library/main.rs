@@ -12,5 +12,6 @@ mod options;
 mod resources;
 mod situations;
 mod store;
+mod stored_failures;
 mod test_runner;
 mod timers;

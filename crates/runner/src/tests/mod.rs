@@ -14,6 +14,8 @@ use modelfuzz_core::schedule::{Choice, NodeRef, Schedule};
 use super::toy::Toy;
 use super::*;
 
+const STILL_FAILS: &str = "still fails: the recorded failure occurs with the stored schedule\n";
+
 /// Runs a command line. Returns the standard output, the standard error and the exit code.
 fn run_line(line: &str) -> (String, String, Exit) {
     run_line_on(&Toy, line)

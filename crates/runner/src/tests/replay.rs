@@ -121,7 +121,7 @@ fn text_files_contain_their_options_and_show_later_changes() {
 
     let text = format!("{file}.min.txt");
     let (out, err, exit) = run_line(&format!("replay {text}"));
-    assert_eq!((err.as_str(), exit), ("", Exit::Failure));
+    assert_eq!((err.as_str(), exit), (STILL_FAILS, Exit::Failure));
     assert!(!out.contains("differs"), "{out}");
 
     let choices = run_line(&format!("replay --format=schedule {text}")).0;
@@ -135,20 +135,21 @@ fn text_files_contain_their_options_and_show_later_changes() {
     let (_, err, exit) = run_line(&format!("replay {fixed}"));
     let notes = "note: the spec has changed since the schedule was recorded
 \
-                 note: the recorded failure no longer happens; the execution differs at choice 3 \
+                 note: the execution differs from the recorded one at choice 3 \
                  (call n1 0), event 1
   \
                  recorded: Bad(node = n1)
   \
                  now:      Add(node = n1)
 ";
-    assert_eq!((err.as_str(), exit), (notes, Exit::Success));
+    assert!(err.starts_with(&format!("{notes}fixed: ")), "{err}");
+    assert_eq!(exit, Exit::Success);
 
     let changed = fs::read_to_string(&text)
         .unwrap()
         .replace("#> Bad(", "#> Worse(");
     let changed = directory.file("changed", changed.as_bytes());
-    let (out, _, exit) = run_line(&format!("replay {changed}"));
+    let (_, err, exit) = run_line(&format!("replay {changed}"));
     let difference = "the execution differs from the recorded one at choice 3 (call n1 0), \
                       event 1
   \
@@ -156,7 +157,7 @@ fn text_files_contain_their_options_and_show_later_changes() {
   \
                       now:      Bad(node = n1)
 ";
-    assert!(out.ends_with(difference) && exit == Exit::Differs, "{out}");
+    assert!(err.contains(difference) && exit == Exit::Failure, "{err}");
 
     let other = directory.file(
         "other",
@@ -186,7 +187,7 @@ fn a_recorded_failure_that_does_not_happen_gets_a_note() {
     // Without the model, the failure goes undetected.
     assert_eq!(exit, Exit::Success, "{out}");
     assert!(
-        err.ends_with("  recorded: conformance: Bad has no action\n  now:      no failure\n"),
+        err.contains("the bug may remain") && !err.contains("fixed"),
         "{err}"
     );
 
@@ -196,6 +197,59 @@ fn a_recorded_failure_that_does_not_happen_gets_a_note() {
         directory.file("old.txt", text.as_bytes())
     ));
     assert_eq!((err.as_str(), exit), ("", Exit::Failure), "{out}");
+}
+
+/// Returns the text file for a failure in the third write.
+fn stored_failure(directory: &Directory) -> String {
+    let file = directory.file("found", &writes(3));
+    run_line(&format!("minimize {file} --inject=bad"));
+    fs::read_to_string(format!("{file}.min.txt")).unwrap()
+}
+
+#[test]
+fn a_failure_that_no_longer_applies_has_its_own_exit_code() {
+    let directory = Directory::new();
+    let text = stored_failure(&directory).replace("--inject=bad", "") + "#@ traffic n1->n2\n";
+    let file = directory.file("old.txt", text.as_bytes());
+
+    for format in ["text", "html", "events", "itf"] {
+        let (_, err, exit) = run_line(&format!("replay {file} --format={format}"));
+        assert!(err.contains("no longer applies: choice 3 "), "{err}");
+        assert_eq!(exit, Exit::Differs);
+    }
+}
+
+#[test]
+fn options_that_hide_a_failure_do_not_fix_it() {
+    let directory = Directory::new();
+    let file = directory.file("old.txt", stored_failure(&directory).as_bytes());
+
+    for option in ["--no-model", "--oracles=none", "--max-choices=2"] {
+        let (_, err, _) = run_line(&format!("replay {file} {option}"));
+        assert!(
+            err.contains("did not occur, but the bug may remain"),
+            "{err}"
+        );
+    }
+}
+
+#[test]
+fn replay_and_minimize_use_a_variation_that_exceeds_the_choice_limit() {
+    // An earlier version failed after only two writes.
+    let schedule = Schedule::from_bytes(&writes(2), 2);
+    let mut runner = Runner::new(&Toy, &Toy.defaults()).unwrap();
+    let old = Settings::defaults(&Toy)
+        .record(&mut runner, &schedule)
+        .unwrap();
+    let text = old.with_signature(&"conformance: Bad has no action").text();
+
+    let directory = Directory::new();
+    let file = directory.file("old.txt", text.as_bytes());
+    for (command, expected) in [("replay", Exit::Failure), ("minimize", Exit::Success)] {
+        let (_, err, exit) = run_line(&format!("{command} {file} --inject=bad --max-choices=2"));
+        assert!(err.contains("occurs in a variation"), "{err}");
+        assert_eq!(exit, expected);
+    }
 }
 
 #[test]

@@ -155,7 +155,7 @@ fn a_stored_failure_has_the_nodes_of_the_system() {
     assert!(text.contains("\n# nodes 6\n"), "{text}");
 
     let (_, err, exit) = run_servers(&format!("replay {file}.min.txt"));
-    assert_eq!((err.as_str(), exit), ("", Exit::Failure));
+    assert_eq!((err.as_str(), exit), (STILL_FAILS, Exit::Failure));
 }
 
 #[test]
@@ -251,18 +251,13 @@ fn a_failure_that_vanishes_on_another_processor_is_not_fixed() {
 }
 
 #[test]
-fn the_same_signature_is_a_failure_if_a_dependency_explains_the_different_execution() {
-    for (program, processor, expected) in [
-        ("v0", "Z80", Exit::Failure),
-        ("v1", "6502", Exit::Failure),
-        ("v1", "Z80", Exit::Differs),
-    ] {
-        let text = stored_failure(program, processor) + "#> Elected\n#= -\n";
-        let (out, _, exit) = replay(&text, "");
-        assert!(out.contains("differs from the recorded one"), "{out}");
-        assert_eq!(exit, expected, "{text}");
+fn a_failure_is_a_failure_even_if_the_execution_differs() {
+    let text = stored_failure("v0", "Z80") + "#> Elected\n#= -\n";
+    let (_, err, exit) = replay(&text, "");
+    assert!(err.contains("differs from the recorded one"), "{err}");
+    assert!(err.ends_with(STILL_FAILS) && exit == Exit::Failure, "{err}");
 
-        let other_signature = text.replace("# finding ", "# finding other ");
-        assert_eq!(replay(&other_signature, "").2, Exit::Differs);
-    }
+    let (_, err, exit) = replay(&text.replace("# finding ", "# finding other "), "");
+    assert!(err.contains("fails differently: "), "{err}");
+    assert_eq!(exit, Exit::Failure);
 }

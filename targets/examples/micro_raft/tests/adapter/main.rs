@@ -2,3 +2,5 @@
 
 mod cluster;
 mod hard_bugs;
+mod harmless_changes;
+mod stored_failures;

@@ -1,0 +1,148 @@
+//! Tests what becomes of a stored failure as the code changes.
+
+#![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
+
+use std::fs;
+use std::path::PathBuf;
+
+use modelfuzz::{Boot, Context, Links, Node, NodeId, Simulation, Summary, TestError, Value};
+use tempfile::{TempDir, tempdir};
+
+/// A version of a protocol in which a timeout sends `Ask`, and the `Answer` triggers a bug.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Version {
+    Original,
+    /// Nodes send an ignored message when they start.
+    Greeting,
+    /// A round trip precedes `Ask`.
+    Handshake,
+    /// The panic is on another line.
+    Moved,
+    OtherBug,
+    Fixed,
+    NoAnswer,
+    NoQuestion,
+}
+
+struct Peer(Version);
+
+impl Node for Peer {
+    type Message = &'static str;
+    type Durable = ();
+    type Options = Version;
+
+    const LINKS: Links = Links::Ordered;
+
+    fn start(_: NodeId, _: u8, version: &Version, _: Boot, cx: &mut Context<'_, Self>) -> Self {
+        if *version == Version::Greeting {
+            for peer in cx.peers() {
+                cx.send(peer, "Hello");
+            }
+        }
+        Peer(*version)
+    }
+
+    fn timeout(&mut self, cx: &mut Context<'_, Self>) {
+        for peer in cx.peers() {
+            match self.0 {
+                Version::NoQuestion => {}
+                Version::Handshake => cx.send(peer, "Open"),
+                _ => cx.send(peer, "Ask"),
+            }
+        }
+    }
+
+    fn receive(&mut self, from: NodeId, message: &'static str, cx: &mut Context<'_, Self>) {
+        match (message, self.0) {
+            ("Hello", _) | ("Ask", Version::NoAnswer) | ("Answer", Version::Fixed) => {}
+            ("Open", _) => cx.send(from, "Opened"),
+            ("Opened", _) => cx.send(from, "Ask"),
+            ("Ask", _) => cx.send(from, "Answer"),
+            (_, Version::Moved) => panic!("unexpected Answer"),
+            (_, Version::OtherBug) => panic!("another bug"),
+            _ => panic!("unexpected {message}"),
+        }
+    }
+
+    fn describe(message: &&'static str) -> Value {
+        Value::str(*message)
+    }
+}
+
+/// A directory that holds the original version's failure.
+struct Stored(TempDir);
+
+impl Stored {
+    fn new() -> Stored {
+        let stored = Stored(tempdir().unwrap());
+        stored.run(Version::Original, 100).unwrap_err();
+        stored
+    }
+
+    fn run(&self, version: Version, runs: u64) -> Result<Summary, TestError> {
+        let simulation = Simulation::<Peer>::with_options("peers", version);
+        let test = modelfuzz::test(&simulation).failures(self.0.path());
+        test.runs(runs).try_run()
+    }
+
+    #[track_caller]
+    fn expect_error(&self, version: Version, part: &str) {
+        let text = self.run(version, 0).unwrap_err().to_string();
+        assert!(text.contains(part), "{text}");
+    }
+
+    fn path(&self) -> PathBuf {
+        let mut entries = fs::read_dir(&self.0).unwrap();
+        entries.next().unwrap().unwrap().path()
+    }
+
+    fn append(&self, line: &str) {
+        let text = fs::read_to_string(self.path()).unwrap();
+        fs::write(self.path(), text + line).unwrap();
+    }
+}
+
+#[test]
+fn a_stored_failure_fails_until_it_is_fixed() {
+    let stored = Stored::new();
+
+    for (version, part) in [
+        (Version::Moved, "still fails: "),
+        (Version::Greeting, "diverges from the recording at choice 2"),
+        (Version::Greeting, "when the recorded messages are followed"),
+        (
+            Version::Handshake,
+            "when the recorded messages are followed",
+        ),
+        (Version::OtherBug, "fails differently: "),
+    ] {
+        stored.expect_error(version, part);
+    }
+
+    let summary = stored.run(Version::Fixed, 0).unwrap();
+    assert_eq!(summary.fixed, [stored.path()]);
+}
+
+#[test]
+fn a_fix_that_prevents_the_scenario_needs_a_confirmation() {
+    let stored = Stored::new();
+    stored.expect_error(Version::NoAnswer, "finds no message like \"Answer\"");
+    stored.expect_error(Version::NoAnswer, "add the line `# fixed at choice 3`");
+
+    stored.append("# fixed at choice 3");
+    assert_eq!(stored.run(Version::NoAnswer, 0).unwrap().fixed.len(), 1);
+
+    // The confirmation hides neither the bug's return nor an earlier divergence.
+    stored.expect_error(Version::Greeting, "still fails: ");
+    stored.expect_error(Version::NoQuestion, "no longer applies: choice ");
+}
+
+#[test]
+fn an_edited_schedule_passes_but_is_not_called_fixed() {
+    let stored = Stored::new();
+    stored.append("heal");
+
+    let summary = stored.run(Version::Fixed, 0).unwrap();
+    assert!(summary.fixed.is_empty());
+    assert!(summary.warnings[0].starts_with("cannot tell whether the failure in "));
+}
