@@ -261,7 +261,7 @@ fn options_with_spaces_survive_in_a_text_file() {
     assert_eq!(recorded.options, ["--inject=bad", speed]);
 
     let (_, err, exit) = run_line(&format!("replay {file}.min.txt"));
-    assert_eq!((err.as_str(), exit), ("", Exit::Failure));
+    assert_eq!((err.as_str(), exit), (STILL_FAILS, Exit::Failure));
 
     let damaged = directory.file("damaged", text.replace("a+b\"", "a+b").as_bytes());
     let (_, err, exit) = run_line(&format!("replay {damaged}"));
