@@ -21,6 +21,7 @@ pub mod observation;
 pub mod operation;
 pub mod oracle;
 mod owner;
+pub mod payload;
 mod profile;
 pub mod schedule;
 mod scoped_target;

@@ -3,6 +3,8 @@
 
 use std::fmt::Debug;
 
+use modelfuzz_core::payload::http_label;
+
 use crate::Value;
 
 /// The maximum string length shown in reports, in characters.
@@ -11,8 +13,13 @@ const MAX_CHARACTERS: usize = 200;
 /// The maximum nesting depth.
 const MAX_DEPTH: usize = 32;
 
-/// Returns the bytes as a string if they are text, or else their length.
+/// Returns the bytes as a string if they are text, or else their length. HTTP headers are omitted
+/// to make room for the body.
 pub(super) fn from_bytes(bytes: &[u8]) -> Value {
+    if let Some(label) = http_label(bytes) {
+        return label.into();
+    }
+
     let is_printable = |character: char| !character.is_control() || character.is_whitespace();
 
     match str::from_utf8(bytes) {
@@ -167,6 +174,18 @@ mod tests {
     fn other_output_becomes_a_string() {
         for text in ["", "two words", "[1, 2)", "A { :", "(é", &"[".repeat(99)] {
             assert_eq!(parsed(text), format!("\"{text}\""));
+        }
+    }
+
+    #[test]
+    fn long_http_headers_do_not_hide_the_body() {
+        let headers = "accept: application/json\r\n".repeat(10);
+        for (first_line, expected) in [
+            ("PUT /replica/a HTTP/1.1", "PUT /replica/a [1,7]"),
+            ("HTTP/1.1 200 OK", "HTTP 200 OK [1,7]"),
+        ] {
+            let message = format!("{first_line}\r\n{headers}\r\n[1,7]");
+            assert_eq!(from_bytes(message.as_bytes()), Value::str(expected));
         }
     }
 

@@ -8,7 +8,7 @@ mod failure;
 pub(crate) mod faults;
 mod listeners;
 pub(crate) mod machines;
-pub(crate) mod message;
+mod message;
 pub(crate) mod missing_features;
 mod network;
 pub(crate) mod output;

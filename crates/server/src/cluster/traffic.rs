@@ -4,6 +4,7 @@ use std::io;
 use std::net::SocketAddr;
 
 use modelfuzz_core::node::NodeId;
+use modelfuzz_core::payload::http_label;
 use modelfuzz_core::system::{Moved, Movement};
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_loader::protocol::{Command, Connection, STANDARD_OUTPUT};
@@ -171,7 +172,7 @@ impl Cluster {
         };
 
         if let (Some(messages), Packet::Data(bytes)) = (&mut self.clients.messages, packet)
-            && let Some(label) = message::http_label(bytes)
+            && let Some(label) = http_label(bytes)
         {
             messages.push(format!("{sender} sends to {receiver}: {label}"));
         }

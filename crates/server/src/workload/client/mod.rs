@@ -13,11 +13,11 @@ use std::rc::Rc;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::Workload;
+use modelfuzz_core::payload::excerpt;
 use modelfuzz_core::schedule::Call;
 use modelfuzz_core::trace::{Text, Trace, Value};
 use modelfuzz_loader::protocol::{Command, Connection, STANDARD_INPUT, STANDARD_OUTPUT};
 
-use crate::cluster::message::excerpt;
 use crate::cluster::setup_errors::SetupErrors;
 use crate::config::port;
 use crate::config::template::Scope;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use modelfuzz_core::node::NodeId;
+use modelfuzz_core::payload::excerpt;
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_loader::protocol::{Connection, MAX_REPLY_BYTES};
 use regex_lite::Regex;
@@ -10,7 +11,6 @@ use regex_lite::Regex;
 use super::connections::Incoming;
 use super::program::{self, Answer, Content};
 use super::{Clients, Purpose, TaskId};
-use crate::cluster::message::excerpt;
 use crate::config::port;
 use crate::system::warn_once;
 use crate::workload::Plan;
