@@ -128,11 +128,35 @@ pub struct Outcome {
 }
 
 /// The outcomes of the current execution.
+#[derive(Debug, Default)]
 struct Recorded {
     /// For each site, whether its condition has been false and whether it has been true.
     seen: Vec<[bool; 2]>,
     /// The outcomes that the recorder has not taken yet.
     new: Vec<Outcome>,
+}
+
+/// A thread's recorders and outcomes, in a form that can move to another thread.
+#[derive(Debug)]
+pub struct ThreadState {
+    recorders: usize,
+    recorded: Recorded,
+}
+
+impl ThreadState {
+    /// Removes the state from this thread, which stops evaluating assertions.
+    pub fn take() -> ThreadState {
+        ThreadState {
+            recorders: RECORDERS.take(),
+            recorded: RECORDED.take(),
+        }
+    }
+
+    /// Replaces this thread's state.
+    pub fn install(self) {
+        RECORDERS.set(self.recorders);
+        RECORDED.set(self.recorded);
+    }
 }
 
 /// Returns whether this thread evaluates assertions.

@@ -3,23 +3,76 @@
 //! The `modelfuzz` crate interposes several libc functions, which ask this module whether the
 //! calling thread is running a node. Adapters do not use it directly.
 
-use std::cell::Cell;
+use std::backtrace::Backtrace;
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
+use crate::call_site;
+use crate::node::NodeId;
 use crate::schedule::Rng;
 
 /// The number of independent random streams.
 const SEQUENCES: usize = 67;
+
+const SERVER_HELP: &str = "help: test the whole program in server mode, which simulates threads, \
+    sockets and files: see docs/getting-started/server.md";
 
 // These values must not have destructors, because a thread still calls libc during teardown.
 thread_local! {
     static CLOCK: Cell<Option<Clock>> = const { Cell::new(None) };
     static HAS_READ_CLOCK: Cell<bool> = const { Cell::new(false) };
     static SEED: Cell<u8> = const { Cell::new(0) };
-    static DRAWS: [Cell<u32>; SEQUENCES] = const { [const { Cell::new(0) }; SEQUENCES] };
-    static UNSUPPORTED: Cell<Option<&'static str>> = const { Cell::new(None) };
+    static DRAWS: RefCell<[u32; SEQUENCES]> = const { RefCell::new([0; SEQUENCES]) };
     static IGNORES_PANICS: Cell<bool> = const { Cell::new(false) };
+}
+
+// The libc functions access these values only in the simulated environment.
+thread_local! {
+    static ERROR: RefCell<Option<String>> = const { RefCell::new(None) };
+    static FILE_CHANGES: RefCell<FileChanges> = const { RefCell::new(BTreeMap::new()) };
+}
+
+/// The path and stack trace of each node's first change to the real file system.
+type FileChanges = BTreeMap<NodeId, (String, Backtrace)>;
+
+/// A thread's environment, in a form that can move to another thread.
+#[derive(Debug)]
+pub struct ThreadState {
+    clock: Option<Clock>,
+    has_read_clock: bool,
+    seed: u8,
+    draws: [u32; SEQUENCES],
+    ignores_panics: bool,
+    error: Option<String>,
+    file_changes: FileChanges,
+}
+
+impl ThreadState {
+    /// Removes the state from this thread, which returns to the real environment.
+    pub fn take() -> ThreadState {
+        ThreadState {
+            clock: CLOCK.take(),
+            has_read_clock: HAS_READ_CLOCK.take(),
+            seed: SEED.take(),
+            draws: DRAWS.replace([0; SEQUENCES]),
+            ignores_panics: IGNORES_PANICS.take(),
+            error: ERROR.take(),
+            file_changes: FILE_CHANGES.take(),
+        }
+    }
+
+    /// Replaces this thread's state.
+    pub fn install(self) {
+        CLOCK.set(self.clock);
+        HAS_READ_CLOCK.set(self.has_read_clock);
+        SEED.set(self.seed);
+        DRAWS.set(self.draws);
+        IGNORES_PANICS.set(self.ignores_panics);
+        ERROR.set(self.error);
+        FILE_CHANGES.set(self.file_changes);
+    }
 }
 
 /// The clock that a node reads, with the time since the start of the execution.
@@ -63,13 +116,10 @@ pub fn is_simulated() -> bool {
 /// Clears the state left by this thread's previous execution.
 pub fn reset() {
     HAS_READ_CLOCK.set(false);
-    UNSUPPORTED.set(None);
+    ERROR.set(None);
+    FILE_CHANGES.take();
     SEED.set(0);
-    DRAWS.with(|draws| {
-        for count in draws {
-            count.set(0);
-        }
-    });
+    DRAWS.set([0; SEQUENCES]);
 }
 
 /// Updates the time after the cluster's clock has changed.
@@ -106,24 +156,62 @@ pub fn set_seed(seed: u8) {
 /// shift the seeds of `HashMap` and `rand`.
 pub fn random_source(length: usize) -> Rng {
     let sequence = length % SEQUENCES;
-    let count = DRAWS.with(|draws| draws[sequence].replace(draws[sequence].get() + 1));
+    let count = DRAWS.with_borrow(|draws| draws[sequence]);
+    DRAWS.with_borrow_mut(|draws| draws[sequence] += 1);
+
     Rng::new(u64::from(SEED.get()) << 40 | (sequence as u64) << 32 | u64::from(count))
 }
 
-/// Records that a node did something that cannot be simulated, such as "starts a thread". This ends
-/// the execution without a verdict.
-pub fn report_unsupported(action: &'static str) {
-    UNSUPPORTED.set(UNSUPPORTED.get().or(Some(action)));
+/// Records that the caller did something that cannot be simulated, such as "starts a thread".
+pub fn report_unsupported(action: &str) {
+    let problem = format!("a node {action}, which an in-process simulation cannot control");
+    report_error(&problem, SERVER_HELP);
 }
 
-/// Returns the error from this execution's first call to [`report_unsupported`].
+/// Records a setup error with the caller's stack trace. This ends the execution without a verdict.
+pub fn report_error(problem: &str, help: &str) {
+    let _real = enter(None);
+    report_at(&Backtrace::force_capture(), problem, help);
+}
+
+fn report_at(stack: &Backtrace, problem: &str, help: &str) {
+    let _real = enter(None);
+    ERROR.with_borrow_mut(|error| {
+        error.get_or_insert_with(|| format!("{problem}\n{}{help}", call_site::describe(stack)));
+    });
+}
+
+/// Returns the first error reported in this execution.
 pub fn error() -> Option<String> {
-    let action = UNSUPPORTED.get()?;
-    Some(format!(
-        "a node {action}, which an in-process simulation cannot control\n\
-         help: test the whole program in server mode, which simulates threads, sockets \
-         and files: see docs/getting-started/server.md"
-    ))
+    ERROR.with_borrow(Clone::clone)
+}
+
+/// Records that the caller modifies a real file or directory.
+pub fn record_file_change(node: NodeId, path: &str) {
+    let _real = enter(None);
+    FILE_CHANGES.with_borrow_mut(|changes| {
+        let change = || (path.to_owned(), Backtrace::force_capture());
+        changes.entry(node).or_insert_with(change);
+    });
+}
+
+/// Reports an error if a crashed node has modified real files. Their unsynced data would survive,
+/// and the node's destructors could even flush more, which hides durability bugs.
+pub fn record_crash(node: NodeId) {
+    let Some((path, stack)) = FILE_CHANGES.with_borrow_mut(|changes| changes.remove(&node)) else {
+        return;
+    };
+
+    let problem = format!(
+        "{node} modifies `{path}` and then crashes, but an in-process simulation cannot discard \
+         unsynced writes to real files"
+    );
+    let help = format!(
+        "{SERVER_HELP}\n\
+         help: alternatively, keep data on the simulated disk and log to stderr, or call \
+         `.disable(&[ChoiceKind::Crash])`"
+    );
+    report_at(&stack, &problem, &help);
 }
 
 /// Runs destructors that a real crash would skip, without treating their panics as failures.
@@ -133,7 +221,15 @@ pub fn ignore_panics(destructors: impl FnOnce()) {
     IGNORES_PANICS.set(outer);
 }
 
+/// Reports an error if a panic is tokio's way of rejecting our single-threaded runtime.
+pub fn record_panic(message: &str) {
+    let is_in_runtime = matches!(CLOCK.get(), Some(Clock::Own(_))) && !IGNORES_PANICS.get();
+    if is_in_runtime && message.contains("only when running on the multi-threaded runtime") {
+        report_unsupported("calls `block_in_place`");
+    }
+}
+
 /// Returns whether a panic at this point could be an artefact of the simulation.
 pub fn excuses_panic() -> bool {
-    IGNORES_PANICS.get() || CLOCK.get().is_some() && UNSUPPORTED.get().is_some()
+    IGNORES_PANICS.get() || CLOCK.get().is_some() && ERROR.with_borrow(Option::is_some)
 }

@@ -8,6 +8,7 @@
 
 mod api;
 pub mod assertion;
+mod call_site;
 mod description;
 mod disabled;
 pub mod environment;

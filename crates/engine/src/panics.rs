@@ -75,6 +75,37 @@ impl Record {
     }
 }
 
+/// The hook's per-thread data, in a form that can move to another thread.
+#[derive(Debug)]
+pub struct ThreadState {
+    is_executing: bool,
+    has_panicked: bool,
+    choice: usize,
+    first_panic: Option<Failure>,
+}
+
+impl ThreadState {
+    /// Removes the state from this thread.
+    pub fn take() -> ThreadState {
+        THREAD_RECORD.with(|record| ThreadState {
+            is_executing: IS_EXECUTING.take(),
+            has_panicked: HAS_PANICKED.take(),
+            choice: record.choice.load(Ordering::Relaxed),
+            first_panic: lock(&record.first_panic).take(),
+        })
+    }
+
+    /// Replaces this thread's state.
+    pub fn install(self) {
+        IS_EXECUTING.set(self.is_executing);
+        HAS_PANICKED.set(self.has_panicked);
+        THREAD_RECORD.with(|record| {
+            record.choice.store(self.choice, Ordering::Relaxed);
+            *lock(&record.first_panic) = self.first_panic;
+        });
+    }
+}
+
 /// Makes the hook handle panics on every thread. Calling this again replaces the handlers, along
 /// with any hook that other code has installed since.
 pub fn handle_all_threads(handlers: Handlers) {
@@ -161,6 +192,7 @@ fn set_hook() {
 
 fn hook(info: &PanicHookInfo<'_>) {
     let handlers = *lock(&HANDLERS);
+    environment::record_panic(&info.to_string());
 
     match (handlers, Owner::current()) {
         (_, Owner::System) if environment::excuses_panic() => {}

@@ -244,10 +244,15 @@ type Outcome = std::thread::Result<Result<(), Failure>>;
 fn execute_here(execution: &mut Execution, run: &mut Run<'_>) -> Outcome {
     let outcome = panics::executing(|| run(execution));
 
-    // For example, a node may panic because it cannot open a real socket.
-    match (outcome, environment::error()) {
-        (Err(_), Some(error)) => Ok(Err(Failure::from_setup_error(error))),
-        (outcome, _) => outcome,
+    // For example, a node may panic or fail a check because it cannot open a real socket.
+    unless_unsupported(outcome)
+}
+
+/// Replaces the outcome with a setup error if a node did something that cannot be simulated.
+fn unless_unsupported(outcome: Outcome) -> Outcome {
+    match environment::error() {
+        Some(error) => Ok(Err(Failure::from_setup_error(error))),
+        None => outcome,
     }
 }
 
@@ -259,13 +264,18 @@ fn execute_on_new_thread(
     let nodes = execution.nodes();
     let mut result = None;
     let mut execute = || {
-        let outcome = execute_here(execution, run);
+        let mut outcome = execute_here(execution, run);
 
         // Each node's destructor may panic.
         for _ in 0..=nodes {
             if panics::executing(|| execution.system_mut().stop()).is_ok() {
                 break;
             }
+        }
+
+        // A node that cannot be stopped would leak a thread in every execution.
+        if matches!(outcome, Ok(Ok(()))) {
+            outcome = unless_unsupported(outcome);
         }
         result = Some((outcome, panics::take()));
     };

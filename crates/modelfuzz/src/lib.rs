@@ -83,10 +83,10 @@
 //!
 //! # libc interposition
 //!
-//! On Linux with glibc, this crate defines its own `clock_gettime`, `getrandom`, `syscall`, `socket`
-//! and `pthread_attr_setstacksize` in every binary that links it, and the `tokio` feature adds more
-//! socket functions. They forward to libc unless the calling thread is running a simulated node, so
-//! your other tests are unaffected.
+//! On Linux with glibc, this crate defines its own `clock_gettime`, `getrandom`, `syscall`, `socket`,
+//! `pthread_attr_setstacksize` and file functions such as `open` in every binary that links it. The
+//! `tokio` feature adds functions for sockets, host names and sleeping. They forward to libc unless
+//! the calling thread is running a simulated node, so your other tests are unaffected.
 //!
 //! There is no switch to disable this, because reproducible failures depend on it. Use modelfuzz as a
 //! dev-dependency, and keep any other simulator that defines these symbols in a separate test binary.

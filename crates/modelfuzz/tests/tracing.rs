@@ -182,3 +182,17 @@ fn a_panic_leaves_no_events_for_the_next_execution() {
 
     assert_eq!(events(&mut *system, ""), ["Start(i = n1)"]);
 }
+
+#[test]
+#[cfg(feature = "tokio")]
+fn a_blocking_task_can_emit_events() {
+    if lacks_events() {
+        return;
+    }
+
+    let mut system = start(|_| {
+        let runtime = modelfuzz::tokio::Runtime::new().unwrap();
+        runtime.run(async { tokio::task::spawn_blocking(|| info!(target: "spec", "Flush")).await });
+    });
+    assert!(events(&mut *system, "timeout n1")[1].starts_with("Flush"));
+}

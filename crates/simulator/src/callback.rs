@@ -14,6 +14,29 @@ thread_local! {
     static EVENTS: RefCell<Trace> = const { RefCell::new(Vec::new()) };
 }
 
+/// A thread's running callback, in a form that can move to another thread.
+#[derive(Debug)]
+pub struct ThreadState {
+    node: Option<NodeId>,
+    events: Trace,
+}
+
+impl ThreadState {
+    /// Removes the state from this thread.
+    pub fn take() -> ThreadState {
+        ThreadState {
+            node: NODE.take(),
+            events: EVENTS.take(),
+        }
+    }
+
+    /// Replaces this thread's state.
+    pub fn install(self) {
+        NODE.set(self.node);
+        EVENTS.set(self.events);
+    }
+}
+
 /// Returns the node whose callback is running. Only callbacks with a context count.
 pub fn running_node() -> Option<NodeId> {
     NODE.get()

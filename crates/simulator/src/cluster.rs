@@ -234,6 +234,7 @@ impl<N: Node> Cluster<N> {
         let callback = Callback::begin(id);
         N::OWNER.run(|| node.crash(unsynced, &mut cx));
         callback.end(trace);
+        environment::record_crash(id);
 
         // A crashing node may still emit events, but it cannot write, and only its kernel can send.
         host.disk.lose_unsynced();

@@ -44,12 +44,18 @@
 //! is behind a trait, implement it with a [`Channel`] or [`Service`] so that reports show typed
 //! messages instead of raw bytes.
 //!
+//! Nodes can reach each other by the host names `n1`, `n2` and so on. `spawn_blocking` and
+//! `tokio::fs` run deterministically, but files are real, so a node that modifies them must not
+//! crash.
+//!
 //! A crash drops all of a node's tasks, and a panic in any task counts as a failure.
 
+mod blocking;
 mod channel;
 mod decisions;
 mod describe;
 mod disk;
+mod error;
 mod host;
 mod node;
 mod runtime;
@@ -57,9 +63,11 @@ mod seed;
 mod simulation;
 mod sockets;
 
+pub(crate) use blocking::{futex, take_expected_thread};
 pub use channel::{Channel, Reply, Service};
+pub use error::{Error, Refused};
 pub use host::Host;
 pub use runtime::Runtime;
-pub use simulation::{AsyncSimulation, Error, Refused, Tokio};
+pub use simulation::{AsyncSimulation, Tokio};
 pub(crate) use sockets::open_socket;
 pub use sockets::{address, node_at};

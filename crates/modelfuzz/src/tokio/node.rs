@@ -13,9 +13,10 @@ use modelfuzz_simulator::callback;
 
 use super::channel::Envelope;
 use super::disk::{Cache, Contents};
+use super::error::ErrorKind;
 use super::runtime::Stop;
 use super::sockets::{self, Machine, Packet, Sockets};
-use super::{Error, Host, Refused, Runtime, decisions};
+use super::{Error, Host, Runtime, decisions};
 use crate::{
     AdapterError, Boot, CheckError, Context, Node, NodeId, Options, Request, TargetError,
     TargetOption, Timer, Unsynced, Value,
@@ -185,9 +186,11 @@ impl AsyncNode {
         for (call, outcome) in self.outcomes.take() {
             match outcome {
                 Ok(result) => cx.succeed(call, result),
-                Err(error) if error.is::<AdapterError>() => cx.report_setup_error(error),
-                Err(error) if error.is::<Refused>() => cx.fail(call, error),
-                Err(error) => cx.give_up(call, error),
+                Err(Error { kind, message }) => match kind {
+                    ErrorKind::Adapter => cx.report_setup_error(message),
+                    ErrorKind::Refused => cx.fail(call, message),
+                    ErrorKind::Other => cx.give_up(call, message),
+                },
             }
         }
     }
@@ -338,12 +341,12 @@ impl Node for AsyncNode {
     }
 
     fn check(&mut self) -> Result<(), CheckError> {
-        let Some(Err(error)) = self.started.get() else {
+        let Some(Err(Error { message, .. })) = self.started.get() else {
             return Ok(());
         };
 
         let id = self.host.id();
-        Err(format!("a node's start function returns an error\n{id}: {error:#}").into())
+        Err(format!("a node's start function returns an error\n{id}: {message}").into())
     }
 
     fn crash(mut self, unsynced: Unsynced, cx: &mut Context<'_, Self>) {
@@ -378,9 +381,8 @@ impl Drop for AsyncNode {
         let _sockets = sockets::enter(&self.sockets);
 
         // The system's destructors may use the runtime and the sockets.
-        if let Some(runtime) = self.runtime.take() {
-            let started = std::mem::take(&mut self.started);
-            runtime.enter(|| environment::ignore_panics(|| drop(started)));
+        if let Some(runtime) = &mut self.runtime {
+            runtime.shut_down(std::mem::take(&mut self.started));
         }
     }
 }

@@ -2,21 +2,26 @@
 //!
 //! tokio calls `epoll_wait` after every task poll, with a timeout of 0 if more tasks are runnable,
 //! or else the time until the next timer. Our `epoll_wait` never blocks: it records the timeout and
-//! stops the run.
+//! stops the run. It is also where blocking tasks get their turn.
 
 use std::cell::{Cell, RefCell};
 use std::ffi::c_int;
 use std::future::poll_fn;
-use std::io;
 use std::pin::{Pin, pin};
+use std::sync::Arc;
 use std::task::{Poll, Waker};
 use std::time::Duration;
+use std::{fmt, io};
 
 use modelfuzz_core::environment::{self, Clock};
 use tokio::runtime::{LocalOptions, LocalRuntime};
 
+use super::blocking::{self, Pool};
 use super::{seed, sockets};
-use crate::replaced::replace;
+use crate::replaced::{replace, set_errno};
+
+/// How many polls a blocking task waits for if the async tasks never become idle.
+const BLOCKING_INTERVAL: usize = 64;
 
 thread_local! {
     static RUN: RefCell<Option<Run>> = const { RefCell::new(None) };
@@ -24,7 +29,9 @@ thread_local! {
 
 /// The state of one call to [`Runtime::run_until_stop`].
 struct Run {
-    remaining_polls: usize,
+    pool: Arc<Pool>,
+    polls: usize,
+    max_polls: usize,
     stop: Option<Stop>,
     waker: Waker,
 }
@@ -45,6 +52,12 @@ replace! {
         capacity: c_int,
         milliseconds: c_int,
     ) -> c_int {
+        if blocking::own_pool().is_some() {
+            environment::report_unsupported("runs a second event loop in a blocking task");
+            set_errno(libc::EPERM);
+            return Some(-1);
+        }
+
         RUN.with_borrow_mut(|run| {
             let run = run.as_mut()?;
 
@@ -59,12 +72,18 @@ replace! {
 impl Run {
     /// Records a call to `epoll_wait`. A negative timeout means that no timer is pending.
     fn record_wait(&mut self, milliseconds: c_int) {
-        self.remaining_polls = self.remaining_polls.saturating_sub(1);
+        self.polls += 1;
 
-        if milliseconds != 0 {
-            let timeout = u64::try_from(milliseconds).map(Duration::from_millis);
-            self.stop = Some(Stop::Idle(timeout.ok()));
-        } else if self.remaining_polls == 0 {
+        let mut is_idle = milliseconds != 0;
+        if (is_idle || self.polls.is_multiple_of(BLOCKING_INTERVAL)) && self.pool.run_next() {
+            is_idle = false;
+        }
+
+        if is_idle {
+            let timer = u64::try_from(milliseconds).map(Duration::from_millis);
+            let timeouts = timer.into_iter().chain(self.pool.next_timeout());
+            self.stop = Some(Stop::Idle(timeouts.min()));
+        } else if self.polls >= self.max_polls {
             self.stop = Some(Stop::Busy);
         }
 
@@ -93,10 +112,10 @@ impl Run {
 /// assert!(task.is_finished());
 /// # Ok::<(), std::io::Error>(())
 /// ```
-#[derive(Debug)]
 pub struct Runtime {
-    /// `None` only during `drop`.
+    /// `None` once the runtime has shut down.
     inner: Option<LocalRuntime>,
+    pool: Arc<Pool>,
     pub(super) now: Cell<Duration>,
 }
 
@@ -113,9 +132,12 @@ impl Runtime {
     pub(super) fn starting_at(now: Duration) -> io::Result<Runtime> {
         let _clock = environment::enter(Some(Clock::Own(now)));
 
+        let mut builder = seed::builder()?;
+        let pool = Pool::attach(&mut builder);
+
         // Allow a run to stop after any poll, and let the task for a new input overtake runnable
         // tasks.
-        let inner = seed::builder()?
+        let inner = builder
             .enable_all()
             .event_interval(1)
             .global_queue_interval(1)
@@ -123,6 +145,7 @@ impl Runtime {
 
         Ok(Runtime {
             inner: Some(inner),
+            pool,
             now: Cell::new(now),
         })
     }
@@ -153,6 +176,7 @@ impl Runtime {
         work: Pin<&mut dyn Future<Output = ()>>,
     ) -> Stop {
         let _clock = environment::enter(Some(Clock::Own(self.now.get())));
+        let _pool = self.pool.enter();
         let mut work = Some(work);
 
         // A panic may have left stale state from the previous run.
@@ -160,7 +184,9 @@ impl Runtime {
         let stop = self.inner().block_on(poll_fn(|cx| {
             let stop = RUN.with_borrow_mut(|run| {
                 let run = run.get_or_insert_with(|| Run {
-                    remaining_polls: polls,
+                    pool: Arc::clone(&self.pool),
+                    polls: 0,
+                    max_polls: polls,
                     stop: None,
                     waker: cx.waker().clone(),
                 });
@@ -185,18 +211,37 @@ impl Runtime {
         function()
     }
 
+    /// Drops `state` in the runtime's context, and then all tasks.
+    pub(super) fn shut_down<T>(&mut self, state: T) {
+        let Some(inner) = self.inner.take() else {
+            return;
+        };
+        let _clock = environment::enter(Some(Clock::Own(self.now.get())));
+
+        self.pool.shut_down(|| {
+            environment::ignore_panics(|| {
+                let _runtime = inner.enter();
+                drop(state);
+            });
+
+            // The default destructor would wait forever for a blocking task that does not return.
+            inner.shutdown_background();
+        });
+    }
+
     fn inner(&self) -> &LocalRuntime {
-        self.inner.as_ref().expect("the runtime is not dropped")
+        self.inner.as_ref().expect("the runtime has not shut down")
+    }
+}
+
+impl fmt::Debug for Runtime {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Runtime({:?})", self.now.get())
     }
 }
 
 impl Drop for Runtime {
     fn drop(&mut self) {
-        let _clock = environment::enter(Some(Clock::Own(self.now.get())));
-
-        // The default destructor would wait for `spawn_blocking` threads.
-        if let Some(inner) = self.inner.take() {
-            environment::ignore_panics(|| inner.shutdown_background());
-        }
+        self.shut_down(());
     }
 }

@@ -1,6 +1,5 @@
 //! Simulations whose nodes are async functions.
 
-use std::fmt;
 use std::marker::PhantomData;
 use std::pin::pin;
 use std::rc::Rc;
@@ -12,28 +11,13 @@ use modelfuzz_core::system::System;
 use modelfuzz_core::{Options, Profile, TargetError};
 
 use super::node::{AsyncNode, Functions, Handle, Handler, RANDOM, STUCK_CONDITION, Settings};
-use super::{Host, decisions};
+use super::{Error, Host, decisions};
 use crate::simulation::Nodes;
 use crate::simulation::rust::RustNodes;
 use crate::{Cluster, Operation, Request, Simulation, Value, Verdict};
 
 /// How many times a condition may wait for the nodes' tasks.
 const MAX_QUERIES: usize = 256;
-
-/// A boxed error, which `?` can convert any other error into.
-pub type Error = Box<dyn std::error::Error>;
-
-/// An error indicating that a call definitely failed: it had no effect and never will.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Refused(pub String);
-
-impl fmt::Display for Refused {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for Refused {}
 
 /// The node type for [`Simulation::tokio`]. `T` is the value that each node's start function
 /// returns.

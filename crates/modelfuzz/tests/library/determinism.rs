@@ -9,11 +9,12 @@
 )]
 
 use std::collections::HashSet;
+use std::fs::{self, File};
 use std::net::TcpListener;
 use std::sync::{LazyLock, Mutex};
 use std::time::{Duration, Instant, SystemTime};
 
-use modelfuzz::{Boot, Context, Node, NodeId, Simulation, Summary, TestError, Value};
+use modelfuzz::{Boot, ChoiceKind, Context, Node, NodeId, Simulation, Summary, TestError, Value};
 use modelfuzz_core::Target;
 use modelfuzz_engine::runner::Runner;
 
@@ -147,5 +148,39 @@ fn threads_and_sockets_are_setup_errors() {
         };
         assert!(error.contains(expected), "{error}");
         assert!(error.contains("server mode"), "{error}");
+        assert!(
+            error.contains("in library::determinism::threads_and"),
+            "{error}"
+        );
     }
+}
+
+#[test]
+fn a_node_that_modifies_real_files_must_not_crash() {
+    let sources: [Source; 5] = [
+        || format!("{:?}", fs::write("missing/a", "")),
+        || format!("{:?}", fs::create_dir("missing/a")),
+        || format!("{:?}", fs::rename("missing/a", "missing/b")),
+        || format!("{:?}", fs::remove_file("missing/a")),
+        || format!("{:?}", File::open("/proc/version").unwrap().sync_data()),
+    ];
+
+    for source in sources {
+        run(&simulation(source).disable(&[ChoiceKind::Crash])).unwrap();
+
+        let Err(TestError::Setup(error)) = run(&simulation(source)) else {
+            panic!("expected a setup error");
+        };
+        assert!(error.contains("unsynced writes to real files"), "{error}");
+        assert!(error.contains("real_files_must_not_crash"), "{error}");
+    }
+}
+
+#[test]
+fn a_node_that_reads_files_and_writes_to_devices_may_crash() {
+    let source = || {
+        fs::write("/dev/null", "a log line").unwrap();
+        fs::read_to_string("Cargo.toml").unwrap()
+    };
+    run(&simulation(source)).unwrap();
 }

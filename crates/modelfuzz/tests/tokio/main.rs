@@ -2,8 +2,10 @@
 
 #![allow(clippy::unwrap_used, reason = "helpers of tests may panic, too")]
 
+mod blocking;
 mod channels;
 mod operations;
+mod service;
 mod sockets;
 mod tasks;
 mod tcp_failures;

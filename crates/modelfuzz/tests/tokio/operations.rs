@@ -57,6 +57,20 @@ fn only_a_refusal_promises_that_a_call_had_no_effect() {
 }
 
 #[test]
+fn boxed_errors_convert_and_keep_their_meaning() {
+    fn check<Boxed: From<Refused> + Into<Error>>() {
+        let refused = store(async |host, value| {
+            let error = Boxed::from(Refused("full".into()));
+            sync_and_fail(host, value, error.into()).await
+        });
+        modelfuzz::test(&refused).expect_failure("linearizability");
+    }
+
+    check::<Box<dyn std::error::Error>>();
+    check::<Box<dyn std::error::Error + Send + Sync>>();
+}
+
+#[test]
 fn a_missing_argument_is_a_setup_error() {
     let simulation = Simulation::tokio("typo", async |_| Ok(()))
         .operation(Operation::write(), async |(), call| {

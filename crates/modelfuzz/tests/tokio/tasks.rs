@@ -6,7 +6,7 @@ use modelfuzz::tokio::{Host, Tokio};
 use modelfuzz::{ChoiceKind, Simulation};
 use tokio::time::{Instant, sleep};
 
-use crate::{N1, N2, pair, replay, say, search, setup_error};
+use crate::{N1, N2, pair, replay, say, search};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -158,12 +158,6 @@ fn a_function_that_fails_or_never_returns_does_not_pass() {
     let endless = Simulation::tokio("endless", async |_| Ok(std::future::pending::<u8>().await));
     let error = search(&endless, 5).unwrap_err().to_string();
     assert!(error.contains("into a task with `tokio::spawn`"), "{error}");
-}
-
-#[test]
-fn a_blocking_task_is_a_setup_error() {
-    let simulation = pair(async |_| tokio::task::spawn_blocking(|| {}).await);
-    assert!(setup_error(&simulation).contains("starts a thread"));
 }
 
 #[test]

@@ -34,6 +34,19 @@ pub(in crate::tokio) fn enter(sockets: &Rc<RefCell<Sockets>>) -> Scope {
     Scope
 }
 
+/// The running node's sockets, in a form that can move to another thread.
+pub(in crate::tokio) struct ThreadState(Option<Rc<RefCell<Sockets>>>);
+
+impl ThreadState {
+    pub fn take() -> ThreadState {
+        ThreadState(CURRENT.take())
+    }
+
+    pub fn install(self) {
+        CURRENT.set(self.0);
+    }
+}
+
 replace! {
     fn bind(descriptor: c_int, raw: *const sockaddr, length: socklen_t) -> c_int {
         // SAFETY: the caller passes an address.
@@ -275,7 +288,7 @@ pub(in crate::tokio) unsafe fn write_events(events: *mut epoll_event, capacity: 
 }
 
 /// Calls a function with the running node's sockets, with interposition disabled.
-fn with_sockets<T>(function: impl FnOnce(&mut Sockets) -> Option<T>) -> Option<T> {
+pub(super) fn with_sockets<T>(function: impl FnOnce(&mut Sockets) -> Option<T>) -> Option<T> {
     let _real = environment::enter(None);
     let _owner = Owner::Modelfuzz.enter();
 

@@ -6,6 +6,7 @@
 mod address;
 mod failures;
 mod functions;
+mod names;
 mod options;
 mod tcp;
 mod timers;
@@ -21,7 +22,7 @@ use std::time::Duration;
 pub use address::{address, node_at};
 pub(super) use failures::Machine;
 pub(crate) use functions::open_socket;
-pub(super) use functions::{enter, write_events};
+pub(super) use functions::{ThreadState, enter, write_events};
 
 use super::{decisions, describe};
 use crate::{NodeId, Value};

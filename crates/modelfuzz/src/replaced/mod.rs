@@ -1,7 +1,9 @@
-//! Interposes libc's time and randomness functions, and detects new threads.
+//! Interposes libc's time and randomness functions, and detects new threads and file changes.
 //!
 //! The linker prefers an executable's symbols to a shared library's, so `std` and every dependency
 //! call the functions below. They forward to libc unless the calling thread is running a node.
+
+mod files;
 
 use std::ffi::{c_int, c_long, c_uint, c_void};
 use std::sync::atomic::{AtomicPtr, Ordering};
@@ -40,7 +42,6 @@ macro_rules! replace {
         }
     )*};
 }
-#[cfg(feature = "tokio")]
 pub(crate) use replace;
 
 replace! {
@@ -64,8 +65,8 @@ replace! {
         Some(length as isize)
     }
 
-    // `rand` 0.8 seeds itself through `syscall`. On Linux, variadic integers are passed like
-    // ordinary arguments.
+    // `rand` 0.8 seeds itself through `syscall`, and locks use it to wait. On Linux, variadic
+    // integers are passed like ordinary arguments.
     fn syscall(
         number: c_long,
         first: *mut c_void,
@@ -75,6 +76,12 @@ replace! {
         fifth: usize,
         sixth: usize,
     ) -> c_long {
+        #[cfg(feature = "tokio")]
+        if number == libc::SYS_futex {
+            // SAFETY: these are the arguments of the system call.
+            return unsafe { crate::tokio::futex(first.cast(), second as _, third as _, fourth as _) };
+        }
+
         if number != libc::SYS_getrandom {
             return None;
         }
@@ -86,9 +93,12 @@ replace! {
     // `std` calls this for every new thread. We leave `pthread_create` alone because sanitizers
     // interpose it.
     fn pthread_attr_setstacksize(attributes: *mut libc::pthread_attr_t, bytes: usize) -> c_int {
-        environment::report_unsupported(
-            "starts a thread (as tokio does for `spawn_blocking`, files and host names)",
-        );
+        #[cfg(feature = "tokio")]
+        if crate::tokio::take_expected_thread() {
+            return None;
+        }
+
+        environment::report_unsupported("starts a thread");
         None
     }
 
@@ -105,7 +115,7 @@ replace! {
 }
 
 /// Returns a clock's initial value, or `None` for CPU-time clocks.
-fn start_of(clock: libc::clockid_t) -> Option<Duration> {
+pub(crate) fn start_of(clock: libc::clockid_t) -> Option<Duration> {
     match clock {
         libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE => Some(FIRST_DATE),
         libc::CLOCK_MONOTONIC

@@ -1,0 +1,108 @@
+//! A service that uses host names, blocking tasks and real files.
+
+use std::path::Path;
+
+use modelfuzz::tokio::{AsyncSimulation, Error, Host, Tokio};
+use modelfuzz::{ApiSpec, ChoiceKind, Domain, Operation, Simulation};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream, lookup_host};
+use tokio::task::spawn_blocking;
+
+use crate::{N1, pair, replay, say, search, setup_error};
+
+type BoxError = Box<dyn std::error::Error + Send + Sync>;
+
+/// Starts a node. n1 serves a register, which it keeps in a file that it never syncs.
+async fn start(host: Host) -> Result<(), Error> {
+    if host.id() != N1 {
+        return Ok(());
+    }
+
+    let directory = tempfile::tempdir()?;
+    let listener = TcpListener::bind("n1:7000").await?;
+    tokio::spawn(async move {
+        while let Ok((stream, _)) = listener.accept().await {
+            let _ = serve(stream, directory.path()).await;
+        }
+    });
+    Ok(())
+}
+
+/// Stores the request unless it is empty, and replies with the current value.
+async fn serve(mut stream: TcpStream, directory: &Path) -> Result<(), BoxError> {
+    let path = directory.join("value");
+
+    let mut request = Vec::new();
+    if stream.read_to_end(&mut request).await? > 0 {
+        tokio::fs::write(&path, request).await?;
+    }
+
+    let value = spawn_blocking(|| std::fs::read(path)).await??;
+    Ok(stream.write_all(&value).await?)
+}
+
+async fn ask(request: &[u8]) -> Result<u64, BoxError> {
+    let mut stream = TcpStream::connect("n1:7000").await?;
+    stream.write_all(request).await?;
+    stream.shutdown().await?;
+    Ok(stream.read_u64().await?)
+}
+
+fn register() -> Simulation<Tokio<()>> {
+    let get = Operation::new("get").with("key", Domain::keys(1));
+    let set = Operation::new("set").with("key", Domain::keys(1));
+
+    Simulation::tokio("register", start)
+        .operation(get, async |(), _| Ok(ask(&[]).await?))
+        .operation(set.with("value", Domain::Fresh), async |(), call| {
+            ask(&call.argument::<u64>("value")?.to_be_bytes()).await?;
+            Ok(())
+        })
+        .api(ApiSpec::built_in("KeyValue"))
+        .max_choices(30)
+}
+
+#[test]
+fn the_service_passes_without_crashes() {
+    search(&register().disable(&[ChoiceKind::Crash]), 30).unwrap();
+}
+
+#[test]
+fn a_crash_with_real_files_is_a_setup_error() {
+    let error = setup_error(&register());
+    assert!(error.starts_with("n1 modifies `/"), "{error}");
+    assert!(error.contains("service::start"), "{error}");
+
+    // The other nodes have no files.
+    assert!(replay(&register(), "crash n2 lose").is_empty());
+}
+
+#[test]
+fn file_changes_through_tokio_count_for_their_node() {
+    let simulation = pair(async |_| tokio::fs::write("no such directory/log", "").await);
+    assert!(setup_error(&simulation).contains("`no such directory/log` and then crashes"));
+}
+
+#[test]
+fn localhost_and_node_names_resolve() {
+    let simulation = pair(async |host| {
+        for name in ["localhost:1", "n1:2", "N2.:3"] {
+            for address in lookup_host(name).await.unwrap() {
+                say(&host, address);
+            }
+        }
+    });
+
+    let expected = ["n1: 127.0.0.1:1", "n1: 127.0.1.1:2", "n1: 127.0.1.2:3"];
+    assert_eq!(replay(&simulation, "")[..3], expected);
+}
+
+#[test]
+fn any_other_host_name_is_a_setup_error() {
+    for name in ["n3", "db.invalid"] {
+        let simulation = pair(async move |_| TcpStream::connect((name, 80)).await.unwrap());
+        let error = setup_error(&simulation);
+        assert!(error.contains(&format!("host name `{name}`")), "{error}");
+        assert!(error.contains("from `n1` to `n2`"), "{error}");
+    }
+}
