@@ -174,7 +174,8 @@ pub fn report_error(problem: &str, help: &str) {
     report_at(&Backtrace::force_capture(), problem, help);
 }
 
-fn report_at(stack: &Backtrace, problem: &str, help: &str) {
+/// Like [`report_error`], but blames an earlier call.
+pub fn report_at(stack: &Backtrace, problem: &str, help: &str) {
     let _real = enter(None);
     ERROR.with_borrow_mut(|error| {
         error.get_or_insert_with(|| format!("{problem}\n{}{help}", call_site::describe(stack)));

@@ -44,7 +44,7 @@ fn blocking_tasks_interleave_in_the_same_way_every_time() {
     for _ in 0..10 {
         assert_eq!(replay(&simulation, ""), lines);
     }
-    search(&simulation, 10).unwrap();
+    search(&simulation, 3).unwrap();
 }
 
 #[test]

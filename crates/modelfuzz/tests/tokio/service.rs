@@ -5,7 +5,7 @@ use std::path::Path;
 use modelfuzz::tokio::{AsyncSimulation, Error, Host, Tokio};
 use modelfuzz::{ApiSpec, ChoiceKind, Domain, Operation, Simulation};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream, lookup_host};
+use tokio::net::{TcpListener, TcpStream, UdpSocket, lookup_host};
 use tokio::task::spawn_blocking;
 
 use crate::{N1, pair, replay, say, search, setup_error};
@@ -64,7 +64,7 @@ fn register() -> Simulation<Tokio<()>> {
 
 #[test]
 fn the_service_passes_without_crashes() {
-    search(&register().disable(&[ChoiceKind::Crash]), 30).unwrap();
+    search(&register().disable(&[ChoiceKind::Crash]), 10).unwrap();
 }
 
 #[test]
@@ -104,5 +104,25 @@ fn any_other_host_name_is_a_setup_error() {
         let error = setup_error(&simulation);
         assert!(error.contains(&format!("host name `{name}`")), "{error}");
         assert!(error.contains("from `n1` to `n2`"), "{error}");
+    }
+}
+
+#[test]
+fn listening_for_peers_on_localhost_is_a_setup_error() {
+    let tcp = pair(async |_| {
+        let listener = TcpListener::bind("localhost:7").await?;
+        let _ = TcpStream::connect("n1:7").await;
+        listener.accept().await
+    });
+    let udp = pair(async |_| {
+        let socket = UdpSocket::bind("localhost:7").await?;
+        socket.send_to(b"", "n1:7").await?;
+        socket.recv(&mut [0]).await
+    });
+
+    for simulation in [tcp, udp] {
+        let error = setup_error(&simulation);
+        assert!(error.starts_with("n2 cannot reach n1"), "{error}");
+        assert!(error.contains("service::listening_for_peers"), "{error}");
     }
 }

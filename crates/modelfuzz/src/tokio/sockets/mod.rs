@@ -12,12 +12,15 @@ mod tcp;
 mod timers;
 mod udp;
 
+use std::backtrace::Backtrace;
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ffi::c_int;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::rc::Rc;
 use std::time::Duration;
+
+use modelfuzz_core::environment;
 
 pub use address::{address, node_at};
 pub(super) use failures::Machine;
@@ -63,6 +66,8 @@ struct Socket {
     /// The epoll token that tokio registered the socket with.
     token: Option<u64>,
     options: Options,
+    /// The call that bound the socket to a fixed port on `localhost`, if any.
+    localhost_bind: Option<Backtrace>,
 }
 
 enum Kind {
@@ -162,7 +167,7 @@ impl Sockets {
 
     pub fn receive(&mut self, from: NodeId, packet: Packet) {
         match packet {
-            Packet::Udp(datagram) => self.receive_datagram(datagram),
+            Packet::Udp(datagram) => self.receive_datagram(from, datagram),
             Packet::Tcp(segment) => self.receive_segment(from, segment),
         }
     }
@@ -199,6 +204,7 @@ impl Sockets {
             peer: None,
             token: None,
             options: Options::LINUX_DEFAULTS,
+            localhost_bind: None,
         };
 
         self.last_id += 1;
@@ -220,7 +226,9 @@ impl Sockets {
         if self.owner_of(address) != Some(self.node) {
             return Err(libc::EADDRNOTAVAIL);
         }
-        if address.port() == 0 {
+        let is_localhost = !address.ip().is_unspecified() && node_at(address).is_none();
+        let has_fixed_port = address.port() != 0;
+        if !has_fixed_port {
             address.set_port(self.free_port());
         }
 
@@ -234,8 +242,32 @@ impl Sockets {
             return Err(libc::EADDRINUSE);
         }
 
-        self.get(id).local = address;
+        let socket = self.get(id);
+        socket.local = address;
+        socket.localhost_bind = (is_localhost && has_fixed_port).then(Backtrace::force_capture);
         Ok(())
+    }
+
+    /// Reports an error if a peer's packet is undeliverable only because its receiver listens on
+    /// `localhost`. Such a setup works on one machine, so the outage would not be a real bug.
+    fn report_localhost_receiver(&self, from: NodeId, port: u16, is_udp: bool) {
+        if from == self.node {
+            return;
+        }
+
+        for socket in self.by_id.values() {
+            if let Some(stack) = &socket.localhost_bind
+                && socket.local.port() == port
+                && socket.is_udp() == is_udp
+            {
+                let (node, local) = (self.node, socket.local);
+                environment::report_at(
+                    stack,
+                    &format!("{from} cannot reach {node}, which listens only on {local}"),
+                    &format!("help: every node has its own `localhost`; bind to `0.0.0.0:{port}`"),
+                );
+            }
+        }
     }
 
     fn free_port(&mut self) -> u16 {

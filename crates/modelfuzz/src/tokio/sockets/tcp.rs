@@ -348,12 +348,13 @@ impl Sockets {
             return;
         }
 
-        if let Content::Connect { from, to } = segment.content
-            && let Some(listener) = self.listener_at(to)
-        {
-            segment.acknowledge();
-            let stream = Stream::new(segment.connection, false, peer);
-            return self.add_connection(listener, stream, from, to);
+        if let Content::Connect { from, to } = segment.content {
+            if let Some(listener) = self.listener_at(to) {
+                segment.acknowledge();
+                let stream = Stream::new(segment.connection, false, peer);
+                return self.add_connection(listener, stream, from, to);
+            }
+            self.report_localhost_receiver(peer, to.port(), false);
         }
 
         if segment.provokes_reset() {

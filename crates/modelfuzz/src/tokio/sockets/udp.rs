@@ -6,6 +6,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use modelfuzz_core::environment;
 
 use super::{Errno, Kind, Packet, SocketId, Sockets};
+use crate::NodeId;
 
 /// The maximum UDP payload over IPv4.
 const MAX_BYTES: usize = 65_507;
@@ -39,7 +40,7 @@ impl Sockets {
         Ok(())
     }
 
-    pub(super) fn receive_datagram(&mut self, datagram: Datagram) {
+    pub(super) fn receive_datagram(&mut self, from: NodeId, datagram: Datagram) {
         for (id, socket) in &mut self.by_id {
             if socket.is_bound_to(datagram.to)
                 && socket.peer.is_none_or(|peer| peer == datagram.from)
@@ -50,6 +51,8 @@ impl Sockets {
                 return;
             }
         }
+
+        self.report_localhost_receiver(from, datagram.to.port(), true);
     }
 }
 
