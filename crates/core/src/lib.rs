@@ -8,6 +8,7 @@
 
 mod api;
 pub mod assertion;
+mod call_site;
 mod description;
 mod disabled;
 pub mod environment;
@@ -21,6 +22,7 @@ pub mod observation;
 pub mod operation;
 pub mod oracle;
 mod owner;
+pub mod payload;
 mod profile;
 pub mod running_filter;
 pub mod schedule;
