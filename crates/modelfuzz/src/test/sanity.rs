@@ -2,7 +2,9 @@
 //! something, and that their events reach the spec.
 
 use modelfuzz_core::assertion;
+use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::state::STATE_EVENT;
 use modelfuzz_core::system::{Moved, Movement};
 use modelfuzz_core::trace::{Event, OBSERVATION, Value};
 use modelfuzz_core::{Options, Profile};
@@ -90,9 +92,9 @@ impl SanityChecks {
         let schedules = self.schedules;
         if schedules > 0 && self.lacks_events {
             return Err(TestError::Setup(format!(
-                "the spec checked nothing, because no node reported an event in {schedules} \
-                 schedules\n\
-                 help: report an event for each step of the spec, for example with `cx.emit`"
+                "the spec checked nothing, because no node reported an event or a state change in \
+                 {schedules} schedules\n\
+                 help: return the spec's variables from `Node::state`, or emit events with `cx.emit`"
             )));
         }
         if schedules > 0 && self.lacks_activity {
@@ -118,11 +120,17 @@ impl Observer for SanityChecks {
         }
     }
 
+    fn inferred(&mut self, _: &str, _: Option<NodeId>) {
+        self.lacks_events = false;
+        self.lacks_activity = false;
+    }
+
     fn event(&mut self, event: &Event) {
         let name = &*event.name;
 
-        // The cluster reports every call, even if the node ignores it.
-        if !EVENTS.contains(&name) && name != "observe Called" && name != assertion::EVENT {
+        // The cluster reports every call and the initial state, even if the node does nothing.
+        let is_automatic = ["observe Called", STATE_EVENT, assertion::EVENT].contains(&name);
+        if !EVENTS.contains(&name) && !is_automatic {
             self.lacks_activity = false;
             self.lacks_events &=
                 self.ignored_events.contains(&name) || name.starts_with(OBSERVATION);

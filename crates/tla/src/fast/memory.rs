@@ -121,6 +121,16 @@ impl FastEvaluator {
         self.machine.heap.key(function, at)
     }
 
+    /// Returns the domain of a [`Kind::Function`] in ascending order, or nothing for other values.
+    #[inline]
+    pub fn keys(&self, function: Word) -> &[Word] {
+        if function.tag() == tag::FUNCTION {
+            self.parts(self.machine.heap.head(function))
+        } else {
+            &[]
+        }
+    }
+
     /// Returns the parts of a sequence, set, record or function.
     #[inline]
     pub fn parts(&self, value: Word) -> &[Word] {

@@ -3,6 +3,7 @@
 //! Messages live in containers: sets, bags, queues, or a slot for a single message such as a token.
 //! The variable is one container, or a function that holds one per node or per link.
 
+use std::borrow::Cow;
 use std::cmp::Ordering;
 
 use modelfuzz_core::node::NodeId;
@@ -149,57 +150,98 @@ impl Network {
             evaluator.kind(container) == Kind::Seq && !evaluator.parts(container).is_empty()
         };
         let is_queued = is_queue(new) || old.is_some_and(is_queue);
-        let packet = |content: &Word| Packet {
-            content: *content,
-            route,
-            is_queued,
+        let add = |packets: &mut Vec<Packet>, content, copies| {
+            packets.extend((0..copies).map(|_| Packet {
+                content,
+                route,
+                is_queued,
+            }));
         };
 
-        let old = old.map_or_else(Vec::new, |old| self.sorted_contents(evaluator, old));
-        let new = self.sorted_contents(evaluator, new);
-        let (mut old, mut new) = (&old[..], &new[..]);
-        while let ([one, other_old @ ..], [other, other_new @ ..]) = (old, new) {
-            let order = if one == other {
-                Ordering::Equal
-            } else {
-                evaluator.order(*one, *other)
-            };
-            match order {
-                Ordering::Equal => (old, new) = (other_old, other_new),
-                Ordering::Less => {
-                    traffic.removed.push(packet(one));
-                    old = other_old;
-                }
-                Ordering::Greater => {
-                    traffic.added.push(packet(other));
-                    new = other_new;
-                }
-            }
-        }
+        let old = old.map_or_else(Contents::default, |old| self.contents(evaluator, old));
+        let new = self.contents(evaluator, new);
+        let (mut at_old, mut at_new) = (0, 0);
+        loop {
+            let unchanged = old.common_run(at_old, &new, at_new);
+            (at_old, at_new) = (at_old + unchanged, at_new + unchanged);
 
-        traffic.removed.extend(old.iter().map(packet));
-        traffic.added.extend(new.iter().map(packet));
+            let (order, content) = match (old.messages.get(at_old), new.messages.get(at_new)) {
+                (None, None) => return,
+                (Some(one), None) => (Ordering::Less, *one),
+                (None, Some(other)) => (Ordering::Greater, *other),
+                (Some(one), Some(other)) => match evaluator.order(*one, *other) {
+                    Ordering::Less => (Ordering::Less, *one),
+                    order => (order, *other),
+                },
+            };
+
+            let mut growth = 0;
+            if order.is_le() {
+                growth -= old.copies(at_old);
+                at_old += 1;
+            }
+            if order.is_ge() {
+                growth += new.copies(at_new);
+                at_new += 1;
+            }
+            add(&mut traffic.added, content, growth);
+            add(&mut traffic.removed, content, -growth);
+        }
     }
 
-    fn sorted_contents(self, evaluator: &FastEvaluator, container: Word) -> Vec<Word> {
+    fn contents(self, evaluator: &FastEvaluator, container: Word) -> Contents<'_> {
         let parts = evaluator.parts(container);
-        match evaluator.kind(container) {
-            Kind::Set => parts.to_vec(),
-            _ if !self.counts_copies => vec![container],
+        let (messages, counts) = match evaluator.kind(container) {
+            Kind::Set => (parts.into(), &[][..]),
+            _ if !self.counts_copies => (vec![container].into(), &[][..]),
             Kind::Seq => {
-                let mut contents = parts.to_vec();
-                contents.sort_by(|one, other| evaluator.order(*one, *other));
-                contents
+                let mut messages = parts.to_vec();
+                messages.sort_by(|one, other| evaluator.order(*one, *other));
+                (messages.into(), &[][..])
             }
-            _ => {
-                let mut contents = Vec::with_capacity(parts.len());
-                for (at, count) in parts.iter().enumerate() {
-                    // Some specs map each message to a flag instead of a count.
-                    let copies = 0..count.to_int().unwrap_or(1);
-                    contents.extend(copies.map(|_| evaluator.key(container, at)));
-                }
-                contents
-            }
+            Kind::Function => (evaluator.keys(container).into(), parts),
+            // A bag of strings is a record.
+            _ => (
+                (0..parts.len())
+                    .map(|at| evaluator.key(container, at))
+                    .collect(),
+                parts,
+            ),
+        };
+        Contents { messages, counts }
+    }
+}
+
+/// The messages in one container, in ascending order.
+#[derive(Default)]
+struct Contents<'e> {
+    messages: Cow<'e, [Word]>,
+    /// Empty unless the container is a bag.
+    counts: &'e [Word],
+}
+
+impl Contents<'_> {
+    fn copies(&self, at: usize) -> i64 {
+        // Some specs map each message to a flag instead of a count.
+        self.counts
+            .get(at)
+            .and_then(|count| count.to_int())
+            .unwrap_or(1)
+    }
+
+    /// Counts the identical entries from these positions on. A step leaves most entries untouched.
+    fn common_run(&self, at: usize, other: &Contents<'_>, at_other: usize) -> usize {
+        let run = |one: &[Word], other: &[Word]| {
+            one.iter()
+                .zip(other)
+                .take_while(|(one, other)| one == other)
+                .count()
+        };
+
+        let len = run(&self.messages[at..], &other.messages[at_other..]);
+        match (self.counts.get(at..at + len), other.counts.get(at_other..)) {
+            (Some(one), Some(other)) => run(one, other),
+            _ => len,
         }
     }
 }
