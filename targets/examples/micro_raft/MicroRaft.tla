@@ -95,15 +95,16 @@ Receive(m) ==
        HandleVoteRequest(m, VoteResponse(m, Max(m.mterm, currentTerm[m.mdest]), granted))
   \/ HandleVoteResponse(m)
   \/ HandleAppendResponse(m)
-  \/ m.mtype = "AppendRequest" /\ \E last \in 0..(Len(log[m.mdest]) + Len(m.mentries)) :
-       \E lastTerm, commit \in 0..Max(last, Max(m.mterm, currentTerm[m.mdest])) :
-         HandleAppendRequest(m, AppendReply(m), last, lastTerm, commit)
-  \/ m.mtype = "SnapshotRequest" /\ \E last, lastTerm, commit \in 0..Max(m.mlastIndex, Len(log[m.mdest])) :
-       \E current \in BOOLEAN, members \in SUBSET Server :
-         HandleSnapshotRequest(
-           m,
-           AppendResponse(m, Max(m.mterm, currentTerm[m.mdest]), current, m.mlastIndex, 0, IF current THEN m.mread ELSE 0),
-           last, lastTerm, commit, members)
+  \/ m.mtype = "AppendRequest" /\
+       \E l \in {log[m.mdest], IF Attaches(m) THEN Merge(log[m.mdest], m.mprevLogIndex, m.mentries) ELSE log[m.mdest]},
+          commit \in {commitIndex[m.mdest], CommitAfter(m)} :
+         HandleAppendRequest(m, AppendReply(m), Len(l), LastTerm(l), commit)
+  \/ m.mtype = "SnapshotRequest" /\
+       LET i == m.mdest
+           current == m.mterm >= currentTerm[i]
+           reply == AppendResponse(m, Max(m.mterm, currentTerm[i]), current, m.mlastIndex, 0, IF current THEN m.mread ELSE 0)
+       IN \E l \in {log[i], LogWithSnapshot(m)}, commit \in {commitIndex[i], m.mlastIndex} :
+            HandleSnapshotRequest(m, reply, Len(l), LastTerm(l), commit, MembersAt(l, Len(l)))
 
 Replicate(i, j) ==
   \/ \E prev, last \in base[i]..Len(log[i]) : prev <= last /\ Send(i, {AppendRequest(i, j, prev, last)})

@@ -32,7 +32,7 @@ impl MicroRaft {
             .map(|to| self.message(to, Body::VoteRequest { last, last_term }))
             .collect();
 
-        cx.emit(report::timeout(self.id, &requests));
+        self.emit(cx, || report::timeout(self.id, &requests));
         for request in requests {
             cx.send(request.to, request);
         }
@@ -54,7 +54,9 @@ impl MicroRaft {
         }
 
         let reply = self.reply(message, Body::VoteResponse { granted }, cx);
-        cx.emit(report::answered("HandleVoteRequest", message, &reply));
+        self.emit(cx, || {
+            report::answered("HandleVoteRequest", message, &reply)
+        });
     }
 
     /// Returns whether the node's vote is free for the candidate, and the candidate's log is at
@@ -75,7 +77,7 @@ impl MicroRaft {
         // Only a candidate counts votes, but a later term concerns a node in any role.
         let stale = message.term < self.term && !self.has(Bug::StaleVoteReply);
         if stale || (message.term <= self.term && self.role != Role::Candidate) {
-            return cx.emit(report::ignored(message));
+            return self.emit(cx, || report::ignored(message));
         }
 
         if message.term > self.term {
@@ -84,7 +86,7 @@ impl MicroRaft {
             self.votes = self.votes.with(message.from);
         }
 
-        cx.emit(report::handled("HandleVoteResponse", message));
+        self.emit(cx, || report::handled("HandleVoteResponse", message));
         self.win_if_elected(cx);
     }
 
@@ -115,7 +117,7 @@ impl MicroRaft {
             members: Nodes::default(),
         });
         self.save_log(cx);
-        cx.emit(report::elected(self));
+        self.emit(cx, || report::elected(self));
 
         self.replicate_to_all(cx);
         self.advance(cx);

@@ -51,7 +51,7 @@ impl MicroRaft {
         };
 
         let reply = self.reply(message, reply, cx);
-        cx.emit(report::received_entries(self, message, &reply));
+        self.emit(cx, || report::received_entries(self, message, &reply));
         self.apply(cx);
     }
 
@@ -178,7 +178,7 @@ impl MicroRaft {
         self.applied += entries.len() as u64;
 
         let effects = &self.machine[first_effect..];
-        cx.emit(report::applied(self.id, first, &entries, effects));
+        self.emit(cx, || report::applied(self.id, first, &entries, effects));
         self.compact_if_long(cx);
     }
 
@@ -210,7 +210,7 @@ impl MicroRaft {
             members,
         });
         self.save_log(cx);
-        cx.emit(report::compacted(self));
+        self.emit(cx, || report::compacted(self));
     }
 
     pub(crate) fn handle_snapshot_request(&mut self, message: &Message, cx: &mut Cx<'_>) {
@@ -246,7 +246,7 @@ impl MicroRaft {
         };
 
         let reply = self.reply(message, reply, cx);
-        cx.emit(report::received_snapshot(self, message, &reply));
+        self.emit(cx, || report::received_snapshot(self, message, &reply));
     }
 
     /// Installs a snapshot. It replaces the log, or only its beginning if the log contains the

@@ -1,6 +1,7 @@
 //! The leader's side of replication: it sends entries, commits them and answers clients.
 
 use modelfuzz::NodeId;
+use serde::Serialize;
 
 use crate::injected_bugs::Bug;
 use crate::log::{Entry, Nodes};
@@ -67,7 +68,7 @@ impl MicroRaft {
     fn append(&mut self, entry: Entry, cx: &mut Cx<'_>) {
         self.log.push(entry);
         self.save_log(cx);
-        cx.emit(report::appended(self, &entry));
+        self.emit(cx, || report::appended(self, &entry));
 
         if entry.is_write() {
             self.promises.push((self.log.last(), entry.request));
@@ -95,7 +96,7 @@ impl MicroRaft {
             return;
         }
 
-        cx.emit(report::sent(self.id, &messages));
+        self.emit(cx, || report::sent(self.id, &messages));
         for message in messages {
             cx.send(message.to, message);
         }
@@ -129,11 +130,11 @@ impl MicroRaft {
     pub(crate) fn handle_append_response(&mut self, message: &Message, cx: &mut Cx<'_>) {
         if message.term > self.term {
             self.follow(message.term, None, cx);
-            return cx.emit(report::handled("HandleAppendResponse", message));
+            return self.emit(cx, || report::handled("HandleAppendResponse", message));
         }
         let earlier = message.term < self.term && !self.has(Bug::EarlierReply);
         if earlier || self.role != Role::Leader {
-            return cx.emit(report::ignored(message));
+            return self.emit(cx, || report::ignored(message));
         }
 
         let Body::AppendResponse {
@@ -149,7 +150,7 @@ impl MicroRaft {
 
         // A rejection also shows that the node follows this leader.
         self.confirm_reads(message.from, read);
-        cx.emit(report::handled("HandleAppendResponse", message));
+        self.emit(cx, || report::handled("HandleAppendResponse", message));
 
         self.advance(cx);
         self.finish_reads(cx);
@@ -196,13 +197,13 @@ impl MicroRaft {
         let Some(index) = found else { return };
 
         self.commit = index;
-        cx.emit(report::committed(self, index));
+        self.emit(cx, || report::committed(self, index));
         self.apply(cx);
         self.keep_promises(cx);
 
         if !self.log.members_at(self.commit).has(self.id) {
             self.follow(self.term, None, cx);
-            cx.emit(report::stepped_down(self.id));
+            self.emit(cx, || report::stepped_down(self.id));
         }
     }
 
@@ -232,7 +233,7 @@ impl MicroRaft {
     }
 
     fn acknowledge(&self, request: u64, cx: &mut Cx<'_>) {
-        cx.emit(report::acknowledged(self.id, request));
+        self.emit(cx, || report::acknowledged(self.id, request));
         cx.succeed(request, ());
     }
 
@@ -248,7 +249,7 @@ impl MicroRaft {
 }
 
 /// A read that waits for confirmation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Read {
     /// The number of the read.
     pub id: u64,
@@ -262,7 +263,7 @@ impl MicroRaft {
             id,
             acks: Nodes::one(self.id),
         });
-        cx.emit(report::read(self.id, id));
+        self.emit(cx, || report::read(self.id, id));
 
         if !self.has(Bug::ReadWithoutQuorum) {
             self.replicate_to_all(cx);
@@ -289,7 +290,7 @@ impl MicroRaft {
             }
 
             self.reads.pop_front();
-            cx.emit(report::read_done(self, read.id));
+            self.emit(cx, || report::read_done(self, read.id));
             cx.succeed(read.id, self.machine.clone());
         }
     }

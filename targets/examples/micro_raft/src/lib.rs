@@ -18,6 +18,7 @@ mod mistakes;
 mod node;
 mod observe;
 mod report;
+mod state;
 
 use modelfuzz::{Api, ApiSpec, ChoiceKind, Operation, Options, Simulation, SpecFiles, TargetError};
 
@@ -45,24 +46,38 @@ const MODULES: [(&str, &str); 4] = [
 
 /// Returns the `micro_raft` target.
 pub fn simulation() -> Simulation<MicroRaft> {
-    Simulation::from_options("micro_raft", settings)
-        .reuse_thread()
+    cluster(false)
         .options([symptoms_only::OPTION])
-        .injected_bugs(injected_bugs::DESCRIPTIONS)
-        .operation(Operation::write())
-        .operation(Operation::read())
-        .api(Api::on_request(ApiSpec::built_in("Log")))
         .spec(spec)
         // Ignored messages change nothing.
         .ignore_events(&["Ignored"])
         .observe(observe::observe)
-        // The nodes do not count ticks. Their timers can fire at any time.
-        .unused(&[ChoiceKind::Tick])
 }
 
-fn settings(options: &Options) -> Result<Settings, TargetError> {
-    let bug = Bug::from_options(options)?;
-    Ok(Settings { bug })
+/// Returns the same system with nodes that report their state and emit no events.
+pub fn simulation_with_state() -> Simulation<MicroRaft> {
+    cluster(true).message_variable("messages").spec(|options| {
+        let root = ("MicroRaftState.tla", include_str!("../MicroRaftState.tla"));
+        let modules = raft_spec::SHARED.into_iter().chain(MODULES).chain([root]);
+        let config = CONFIG.1.replace("Request = {1}", "Request <- Nat");
+        SpecFiles::new(modules, root.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
+    })
+}
+
+fn cluster(reports_state: bool) -> Simulation<MicroRaft> {
+    let settings = move |options: &Options| {
+        let bug = Bug::from_options(options)?;
+        Ok(Settings { bug, reports_state })
+    };
+
+    Simulation::from_options("micro_raft", settings)
+        .reuse_thread()
+        .injected_bugs(injected_bugs::DESCRIPTIONS)
+        .operation(Operation::write())
+        .operation(Operation::read())
+        .api(Api::on_request(ApiSpec::built_in("Log")))
+        // The nodes do not count ticks. Their timers can fire at any time.
+        .unused(&[ChoiceKind::Tick])
 }
 
 fn spec(options: &Options) -> Result<SpecFiles, TargetError> {

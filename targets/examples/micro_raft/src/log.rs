@@ -1,9 +1,10 @@
 //! The log: a snapshot and the entries after it.
 
 use modelfuzz::{NodeId, Value};
+use serde::Serialize;
 
 /// A log entry. Indices start at 1.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Entry {
     /// The term in which a leader created the entry.
     pub term: u64,

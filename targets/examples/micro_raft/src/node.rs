@@ -3,19 +3,23 @@
 
 use std::collections::VecDeque;
 
-use modelfuzz::{AdapterError, Boot, Context, Durable, Node, NodeId, Request, Value};
+use modelfuzz::{AdapterError, Boot, Context, Durable, Event, Node, NodeId, Request, Value};
+use serde::Serialize;
 
 use crate::injected_bugs::Bug;
 use crate::leader::Read;
 use crate::log::{Log, Nodes};
 use crate::message::{self, Body, Message};
 use crate::report;
+use crate::state::State;
 
 pub type Cx<'a> = Context<'a, MicroRaft>;
 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Settings {
     pub bug: Option<Bug>,
+    /// Whether nodes report their state instead of emitting events.
+    pub reports_state: bool,
 }
 
 /// The contents of a node's disk.
@@ -47,7 +51,7 @@ impl Durable for Contents {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub enum Role {
     Follower,
     Candidate,
@@ -59,6 +63,7 @@ pub struct MicroRaft {
     pub(crate) id: NodeId,
     pub(crate) nodes: u8,
     bug: Option<Bug>,
+    reports_state: bool,
 
     // Persistent state.
     pub(crate) term: u64,
@@ -114,6 +119,7 @@ impl Node for MicroRaft {
             id,
             nodes,
             bug: settings.bug,
+            reports_state: settings.reports_state,
             term,
             vote,
             log,
@@ -136,7 +142,7 @@ impl Node for MicroRaft {
         };
 
         if boot == Boot::Restart {
-            cx.emit(report::restarted(&node));
+            node.emit(cx, || report::restarted(&node));
         }
         node
     }
@@ -150,7 +156,7 @@ impl Node for MicroRaft {
             Body::SnapshotRequest { .. } => self.handle_snapshot_request(&message, cx),
             // A request is forwarded only once. It is lost if the receiver is no longer the leader.
             Body::Forward { request } if self.role == Role::Leader => self.propose(*request, cx),
-            Body::Forward { .. } => cx.emit(report::ignored(&message)),
+            Body::Forward { .. } => self.emit(cx, || report::ignored(&message)),
         }
     }
 
@@ -183,6 +189,17 @@ impl Node for MicroRaft {
     fn describe(message: &Message) -> Value {
         message::describe(message)
     }
+
+    fn state(&self) -> impl Serialize {
+        self.reports_state.then(|| State::of(self))
+    }
+
+    fn spec_messages(_: NodeId, _: NodeId, message: &Message) -> Vec<Value> {
+        match message.body {
+            Body::Forward { .. } => Vec::new(),
+            _ => vec![message::describe(message)],
+        }
+    }
 }
 
 impl MicroRaft {
@@ -193,6 +210,13 @@ impl MicroRaft {
                 cx.send(leader, self.message(leader, Body::Forward { request }));
             }
             _ => self.propose(request, cx),
+        }
+    }
+
+    #[track_caller]
+    pub(crate) fn emit(&self, cx: &mut Cx<'_>, event: impl FnOnce() -> Event) {
+        if !self.reports_state {
+            cx.emit(event());
         }
     }
 

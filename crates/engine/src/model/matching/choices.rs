@@ -1,11 +1,13 @@
 //! Narrows what an action may choose: its node, its message, and its values from infinite sets.
 
-use modelfuzz_bridge::convert;
+use std::convert::Infallible;
+
+use modelfuzz_bridge::convert_or;
 use modelfuzz_core::state::{Message, Trigger};
 use modelfuzz_core::trace::Value;
-use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::{Kind, Word};
 use modelfuzz_tla::value::Value as Tla;
+use modelfuzz_tla::{Disjunct, EvalError};
 
 use super::actions::{Action, Arguments};
 use super::network::Packet;
@@ -51,11 +53,6 @@ impl Search<'_, '_> {
     /// Replaces each set such as `Nat` with those of its elements that occur in the report.
     fn open_subsets(&mut self, action: &Action) -> Result<Vec<Word>, EvalError> {
         let values = self.reported_values(action)?;
-        let values = Vec::from_iter(
-            values
-                .iter()
-                .flat_map(|value| convert(value, self.context.spec)),
-        );
 
         let mut subsets = Vec::new();
         for set in &action.disjunct.footprint.open_sets {
@@ -72,8 +69,9 @@ impl Search<'_, '_> {
     }
 
     /// Collects the values that an action may have chosen. Of a long log, only the new part counts.
-    fn reported_values(&mut self, action: &Action) -> Result<Vec<Value>, EvalError> {
+    fn reported_values(&mut self, action: &Action) -> Result<Vec<Tla>, EvalError> {
         let mut values = Vec::new();
+        let mut replaced = Vec::new();
         let mut other_writes = action.writes & self.goal.reported.relevant;
 
         for (part, value) in &self.goal.fields {
@@ -91,9 +89,14 @@ impl Search<'_, '_> {
                 .read(part, self.candidates[0].state, |comparer, word| {
                     for difference in comparer.differences(value, word) {
                         values.extend(difference.field.map(Value::str));
-                        for reported in difference.reported.into_iter().chain(difference.key) {
-                            add_parts(reported, &mut values);
-                        }
+                        values.extend(
+                            difference
+                                .reported
+                                .into_iter()
+                                .chain(difference.key)
+                                .cloned(),
+                        );
+                        replaced.extend(difference.spec.map(|word| comparer.evaluator.value(word)));
 
                         // In `x' = x + n`, the chosen value is the amount of the change.
                         if let (Some(Value::Int(new)), Some(old)) =
@@ -111,13 +114,24 @@ impl Search<'_, '_> {
             || action.disjunct.footprint.tested & self.context.matcher.message_bit() != 0
         {
             for message in self.goal.report.sent.iter().chain(self.goal.inputs) {
-                add_parts(&message.content, &mut values);
+                values.push(message.content.clone());
             }
         }
         for (_, value) in self.goal.hints.iter().flat_map(|hint| &hint.event.fields) {
-            add_parts(value, &mut values);
+            values.push(value.clone());
         }
-        Ok(values)
+
+        // No set contains an undefined constant, but one may contain the values around it.
+        let placeholder = |_| Ok::<_, Infallible>(Disjunct::any());
+        let converted = values
+            .iter()
+            .flat_map(|value| convert_or(value, self.context.spec, placeholder));
+
+        let mut parts = Vec::new();
+        for value in converted.chain(replaced) {
+            add_parts(&value, &mut parts);
+        }
+        Ok(parts)
     }
 
     /// Returns the set of messages that the next step may choose: those that the node has just
@@ -213,19 +227,14 @@ impl Search<'_, '_> {
 }
 
 /// Adds a value and everything in it.
-fn add_parts(value: &Value, values: &mut Vec<Value>) {
-    values.push(value.clone());
-    match value {
-        Value::Seq(items) | Value::Set(items) => {
-            for item in items {
-                add_parts(item, values);
-            }
-        }
-        Value::Record(fields) => {
-            for (_, item) in fields {
-                add_parts(item, values);
-            }
-        }
-        _ => {}
+fn add_parts(value: &Tla, parts: &mut Vec<Tla>) {
+    parts.push(value.clone());
+
+    let items = match value {
+        Tla::Set(set) => set.as_slice(),
+        other => other.range().unwrap_or_default(),
+    };
+    for item in items {
+        add_parts(item, parts);
     }
 }
