@@ -8,7 +8,7 @@ use crate::Bug;
 pub const BUGS: [Bug; 3] = ["stays_white", "passes_while_active", "omits_counter"];
 
 /// The number of jobs that each node hands out.
-const JOBS: u8 = 8;
+const JOBS: u8 = 3;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")] // glue
@@ -45,7 +45,8 @@ pub struct Worker {
 
 impl Worker {
     fn pass_token(&mut self, cx: &mut Context<'_, Self>) {
-        let is_idle = !self.active || self.bug == "passes_while_active";
+        // The spec lets the first node start a probe while it is active, so that would be no bug.
+        let is_idle = !self.active || (self.bug == "passes_while_active" && cx.id().0 > 0);
         let Some(token) = self.token.filter(|_| is_idle) else {
             return;
         };
@@ -104,7 +105,7 @@ impl Node for Worker {
             self.jobs -= 1;
         }
 
-        self.active &= self.jobs % 3 == 1;
+        self.active &= self.jobs == 2;
         self.pass_token(cx);
     }
 

@@ -149,7 +149,14 @@ fn operands(compared: Option<&Comparison>, values: &[(String, Value)]) -> String
     }
 
     for (expression, value) in values {
-        if !compared.is_some_and(|compared| compared.covers(value)) {
+        // A long `log` adds only noise next to `log[i][k].term`.
+        let mut rests = values
+            .iter()
+            .filter_map(|(other, _)| other.strip_prefix(expression));
+        let has_shown_part = rests.any(|rest| rest.starts_with(['[', '.']));
+        let is_noise = has_shown_part && value.brief(MAX_VALUE).to_string().len() > 2 * WIDTH;
+
+        if !is_noise && !compared.is_some_and(|compared| compared.covers(value)) {
             text += &equation(expression, value);
         }
     }

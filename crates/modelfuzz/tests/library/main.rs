@@ -11,6 +11,7 @@ mod operations;
 mod options;
 mod resources;
 mod situations;
+mod state;
 mod store;
 mod stored_failures;
 mod test_runner;

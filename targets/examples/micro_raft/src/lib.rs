@@ -59,7 +59,10 @@ pub fn simulation_with_state() -> Simulation<MicroRaft> {
     cluster(true).message_variable("messages").spec(|options| {
         let root = ("MicroRaftState.tla", include_str!("../MicroRaftState.tla"));
         let modules = raft_spec::SHARED.into_iter().chain(MODULES).chain([root]);
-        let config = CONFIG.1.replace("Request = {1}", "Request <- Nat");
+        let config = CONFIG.1.replace(
+            "Request = {1}",
+            "Request <- Nat  Replicate <- ReplicateBatch",
+        );
         SpecFiles::new(modules, root.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
     })
 }

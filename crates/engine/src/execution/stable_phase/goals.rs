@@ -173,11 +173,9 @@ impl Goals {
             Unmet::Condition(error) => Some(explain_condition(error.message(), wait)),
             Unmet::Predicate => {
                 let model = phase.execution.checked_model_mut();
-                Some(
-                    model
-                        .expect("the model has the predicate")
-                        .explain_unhealed(wait),
-                )
+                let model = model.expect("the model has the predicate");
+                let failure = model.explain_unhealed(wait);
+                Some(model.confirm_liveness_failure(failure))
             }
             Unmet::Stream(call) => Some(explain_stream(&call, wait)),
             Unmet::Requirement => property,

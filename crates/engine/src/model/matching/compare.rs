@@ -20,6 +20,9 @@ const MAX_DISTANCE: u64 = 1 << 20;
 /// wrong log entry counts as progress.
 const WRONG_PART: u64 = 2;
 
+/// A system may report any number of different strings.
+const MAX_CACHED_NAMES: usize = 10_000;
+
 /// The names that a spec gives to values. Values are stored as fingerprints.
 pub(super) struct Names {
     nodes: Vec<Option<u64>>,
@@ -216,11 +219,14 @@ impl Comparer<'_> {
         }
 
         let mut constants = self.names.constants.borrow_mut();
-        if !constants.contains_key(name) && self.spec.has_name(name) {
-            let value = self.spec.constant(name);
-            constants.insert(name.to_owned(), value.map(|value| value.fingerprint()));
-        }
-        constants.get(name) == Some(&Some(self.evaluator.fingerprint(word)))
+        let constant = constants.get(name).copied().unwrap_or_else(|| {
+            let constant = self.spec.constant(name).map(|value| value.fingerprint());
+            if constants.len() < MAX_CACHED_NAMES {
+                constants.insert(name.to_owned(), constant);
+            }
+            constant
+        });
+        constant == Some(self.evaluator.fingerprint(word))
     }
 
     /// Returns whether a value is a record such as `[type |-> "Commit"]`. serde turns an enum

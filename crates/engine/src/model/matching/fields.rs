@@ -6,13 +6,18 @@ use modelfuzz_core::state::{StateReport, Trigger};
 use modelfuzz_core::trace::{Text, Value};
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word, bit};
 use modelfuzz_tla::level::Level;
+use modelfuzz_tla::value::Value as Tla;
 use modelfuzz_tla::{EvalError, ExprId, Spec, nearest};
 
-use super::Context;
 use super::actions::relevant_variables;
 use super::compare::{Comparer, is_collection};
+use super::goal::mix;
+use super::{Context, Matcher};
 use crate::failure::Failure;
 use crate::model::failures;
+
+/// The number of values of state functions that are kept.
+const MAX_CACHED_VALUES: usize = 256;
 
 /// A variable, or a state function such as `lastIndex == [i \in Server |-> Len(log[i])]`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -196,8 +201,46 @@ impl Context<'_> {
             Observable::Variable(index) => {
                 Ok(select(self.evaluator, self.evaluator.values(state)[index]))
             }
-            Observable::Operator(id) => self.evaluator.eval(spec, id, state, select),
+            Observable::Operator(id) => {
+                let value = self
+                    .matcher
+                    .operator_value(spec, self.evaluator, id, state)?;
+                let size = self.evaluator.size();
+                let whole = self.evaluator.add(&value);
+                let result = select(self.evaluator, whole);
+                self.evaluator.truncate(size);
+                Ok(result)
+            }
         }
+    }
+}
+
+impl Matcher {
+    /// Evaluates a state function, unless it was recently evaluated for the same variable values.
+    fn operator_value(
+        &self,
+        spec: &Spec,
+        evaluator: &mut FastEvaluator,
+        id: ExprId,
+        state: StateRef,
+    ) -> Result<Tla, EvalError> {
+        let inputs = spec
+            .reads(id)
+            .iter()
+            .map(|variable| evaluator.fingerprint(evaluator.values(state)[*variable]));
+        let key = (id, inputs.fold(0, mix));
+
+        let mut values = self.operator_values.borrow_mut();
+        if let Some(value) = values.get(&key) {
+            return Ok(value.clone());
+        }
+        if values.len() == MAX_CACHED_VALUES {
+            values.clear();
+        }
+
+        let value = evaluator.eval(spec, id, state, FastEvaluator::value)?;
+        values.insert(key, value.clone());
+        Ok(value)
     }
 }
 

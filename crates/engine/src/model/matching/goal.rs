@@ -79,6 +79,13 @@ impl Candidate<'_> {
         fields.count() + self.unsent.count_ones() as usize + self.hints_left
     }
 
+    /// Returns whether a field or message matches here, but not in `other`.
+    pub fn explains_more_than(&self, other: &Candidate<'_>) -> bool {
+        let mut fields = self.distances.iter().zip(&other.distances);
+        other.unsent & !self.unsent != 0
+            || fields.any(|((own, _), (other, _))| *own == 0 && *other > 0)
+    }
+
     pub fn distance(&self) -> u64 {
         let fields: u64 = self.distances.iter().map(|(distance, _)| distance).sum();
         fields + u64::from(self.unsent.count_ones()) + self.unhandled as u64
@@ -273,6 +280,7 @@ impl<'a> Goal<'a> {
 
             // Many specs never remove a message from their set.
             delivery.handles_input |= kind.reads_input && !network.counts_copies;
+            delivery.removes_other &= !network.has_slots;
         }
 
         let is_network_fault = self.fault.is_some_and(FaultAction::affects_network);

@@ -28,6 +28,8 @@ pub(super) struct Belief {
     pub reported: Rc<Reported>,
     /// If a limit has discarded some states, the variables in which they differed.
     pub discarded: Option<u64>,
+    /// Whether more hidden steps than the bound allows would have led to further states.
+    pub cut_hidden_steps: bool,
 }
 
 /// A report that has been explained.
@@ -187,7 +189,7 @@ impl Model {
             reported: self
                 .context(matcher)
                 .resolve(&history.belief.reported, report)?,
-            discarded: history.belief.discarded,
+            ..history.belief
         };
 
         let fault = FaultAction::from_trigger(&report.trigger);
@@ -247,6 +249,8 @@ impl Model {
                 .discarded
                 .get_or_insert(differing & after.reported.relevant);
         }
+
+        after.cut_hidden_steps |= history.effort == Effort::Thorough && search.cut_hidden_steps;
 
         let mut paths = Vec::new();
         for index in matches.into_iter().take(limit) {

@@ -39,6 +39,15 @@ impl Search<'_, '_> {
             ));
         }
 
+        if belief.cut_hidden_steps || self.cut_hidden_steps {
+            return Some(format!(
+                "the spec can take {} or more steps in a row that no report shows\n\
+                 help: {}, or define a higher InternalSteps in a module that extends the spec",
+                self.context.matcher.max_detours,
+                self.advice(self.goal.reported.hidden)
+            ));
+        }
+
         self.unmodelled_fault().or_else(|| self.unobserved_choice())
     }
 
@@ -48,7 +57,7 @@ impl Search<'_, '_> {
 
         if hidden != 0 && self.context.matcher.network.is_none() {
             format!(
-                "report {}, or name the one that holds the messages with `message_variable`",
+                "report {} (use `message_variable` for messages)",
                 list(hidden)
             )
         } else if hidden != 0 {

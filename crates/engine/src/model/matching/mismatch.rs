@@ -67,8 +67,9 @@ impl Search<'_, '_> {
             (
                 candidate.hints_left,
                 mismatches,
-                candidate.unhandled,
                 candidate.cost,
+                candidate.unhandled,
+                candidate.step.is_none(),
                 candidate.distance(),
             )
         });

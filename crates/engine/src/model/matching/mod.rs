@@ -26,7 +26,8 @@ use modelfuzz_core::state::{StateReport, Trigger};
 use modelfuzz_core::trace::{Event, Text};
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
 use modelfuzz_tla::hash::Map;
-use modelfuzz_tla::{Disjunct, ExprId, Spec};
+use modelfuzz_tla::value::Value;
+use modelfuzz_tla::{ActionId, Disjunct, EvalError, ExprId, Spec};
 
 use super::{Model, failures, frontier};
 use crate::failure::Failure;
@@ -52,6 +53,8 @@ pub(super) struct Matcher {
     relaxed: OnceCell<Vec<Action>>,
     /// The state functions that reports have named.
     operators: RefCell<Map<Text, ExprId>>,
+    /// Their recent values, by a hash of the variables that they read.
+    operator_values: RefCell<Map<(ExprId, u64), Value>>,
     network: Option<Network>,
     names: Names,
     /// Each node's value in the spec, or `any` if it has none.
@@ -91,6 +94,18 @@ impl Context<'_> {
             spec: self.spec,
             evaluator: self.evaluator,
         }
+    }
+
+    fn step(
+        &mut self,
+        action: ActionId,
+        state: StateRef,
+        arguments: &[Word],
+    ) -> Result<Vec<StateRef>, EvalError> {
+        let mut successors = Vec::new();
+        self.evaluator
+            .step(self.spec, action, state, arguments, &mut successors)?;
+        Ok(successors)
     }
 
     fn compile_relaxed(&mut self) -> Result<(), Failure> {
@@ -296,6 +311,7 @@ impl Model {
             )?,
             relaxed: OnceCell::new(),
             operators: RefCell::default(),
+            operator_values: RefCell::default(),
             network,
             names: Names::new(&self.spec, self.nodes),
             nodes,

@@ -20,6 +20,8 @@ pub(super) struct Network {
     pub depth: usize,
     /// Whether the containers are bags or queues, which can hold a message twice.
     pub counts_copies: bool,
+    /// Whether each container is a single message, which the next one replaces.
+    pub has_slots: bool,
 }
 
 /// The nodes among the keys that lead to a container, innermost first.
@@ -82,6 +84,10 @@ impl Network {
         Network {
             variable,
             depth,
+            has_slots: matches!(
+                evaluator.kind(value),
+                Kind::Record | Kind::Model | Kind::Other
+            ),
             counts_copies: matches!(evaluator.kind(value), Kind::Seq | Kind::Function),
         }
     }
@@ -192,8 +198,8 @@ impl Network {
     fn contents(self, evaluator: &FastEvaluator, container: Word) -> Contents<'_> {
         let parts = evaluator.parts(container);
         let (messages, counts) = match evaluator.kind(container) {
+            _ if self.has_slots => (vec![container].into(), &[][..]),
             Kind::Set => (parts.into(), &[][..]),
-            _ if !self.counts_copies => (vec![container].into(), &[][..]),
             Kind::Seq => {
                 let mut messages = parts.to_vec();
                 messages.sort_by(|one, other| evaluator.order(*one, *other));

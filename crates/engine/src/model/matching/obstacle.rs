@@ -23,8 +23,8 @@ pub(super) struct Obstacle {
     pub text: String,
 }
 
-/// The number of mismatches and their distance. Lower is closer.
-type Score = (usize, u64);
+/// Ranks a forbidden step: the cost of the path to it, and the mismatches and distance after it.
+type Score = (usize, usize, u64);
 
 /// A step that is possible only if a guard is skipped.
 struct Forbidden {
@@ -32,80 +32,67 @@ struct Forbidden {
     action: usize,
     guard: i64,
     arguments: Arguments,
+    score: Score,
 }
 
 impl Search<'_, '_> {
     pub fn find_obstacle(&mut self, nearest: usize) -> Result<Option<Obstacle>, EvalError> {
-        let relaxed = self
-            .context
-            .matcher
-            .relaxed
-            .get()
-            .expect("the actions are compiled");
-        let path = self.path(nearest);
+        let relaxed = self.context.matcher.relaxed.get();
+        let relaxed = relaxed.expect("the actions are compiled");
 
-        let candidate = &self.candidates[nearest];
-        let mut best = (candidate.mismatches(), 0);
-        let mut forbidden = None;
+        let mut forbidden = Vec::new();
+        for candidate in self.path(nearest).into_iter().rev() {
+            let inbox = self.inbox(candidate, false);
+            for (number, action) in relaxed.iter().enumerate() {
+                let mut arguments = self.arguments(number, inbox)?;
+                let allowed = self.score(nearest, candidate, action, &arguments);
 
-        // One false guard is a better explanation than several.
-        for skips_all in [false, true] {
-            for index in path.iter().rev().copied() {
-                let inbox = self.inbox(index, false);
-                for (number, action) in relaxed.iter().enumerate() {
-                    let guards = 0..action.disjunct.footprint.guards.len() as i64;
-                    let guards = if skips_all {
-                        Disjunct::ALL_GUARDS..0
-                    } else {
-                        guards
-                    };
-                    for guard in guards.rev() {
-                        let mut arguments = self.arguments(number, inbox)?;
-                        arguments.skip_guard(guard);
-
-                        if let Some(score) = self.score(index, action, &arguments)
-                            && score < best
-                        {
-                            best = score;
-                            forbidden = Some(Forbidden {
-                                candidate: index,
-                                action: number,
-                                guard,
-                                arguments,
-                            });
-                        }
+                let guards = action.disjunct.footprint.guards.len() as i64;
+                for guard in (0..guards).chain([Disjunct::ALL_GUARDS]) {
+                    arguments.skip_guard(guard);
+                    if let Some(score) = self.score(nearest, candidate, action, &arguments)
+                        && allowed.is_none_or(|allowed| score < allowed)
+                    {
+                        let arguments = arguments.clone();
+                        forbidden.push(Forbidden {
+                            candidate,
+                            action: number,
+                            guard,
+                            arguments,
+                            score,
+                        });
                     }
                 }
             }
         }
 
-        if let Some(forbidden) = forbidden
-            && let Some(obstacle) =
-                self.explain_guard(&relaxed[forbidden.action], forbidden, best)?
-        {
-            return Ok(Some(obstacle));
+        // One false guard is a better explanation than several.
+        forbidden.sort_by_key(|step| (step.score, step.guard == Disjunct::ALL_GUARDS));
+        for step in forbidden {
+            if let Some(obstacle) = self.explain_guard(nearest, &relaxed[step.action], step)? {
+                return Ok(Some(obstacle));
+            }
         }
         self.explain_enabled(nearest)
     }
 
-    /// Returns how close an action gets. Without its guards, an action may fail to evaluate.
-    fn score(&mut self, index: usize, action: &Action, arguments: &Arguments) -> Option<Score> {
+    /// Returns how close an action gets, if it explains something that the nearest state does not.
+    fn score(
+        &mut self,
+        nearest: usize,
+        index: usize,
+        action: &Action,
+        arguments: &Arguments,
+    ) -> Option<Score> {
         if !self.allows(index, action) {
             return None;
         }
 
+        // Without its guards, an action may fail to evaluate.
         let parent = &self.candidates[index];
-        let mut states = Vec::new();
-        let id = action.disjunct.id;
-        self.context
-            .evaluator
-            .step(
-                self.context.spec,
-                id,
-                parent.state,
-                &arguments.0,
-                &mut states,
-            )
+        let states = self
+            .context
+            .step(action.disjunct.id, parent.state, &arguments.0)
             .ok()?;
 
         let mut scores = Vec::new();
@@ -113,9 +100,15 @@ impl Search<'_, '_> {
             if let Ok(Some(step)) = self
                 .goal
                 .rate(self.context, parent, state, StepKind::default())
+                && step.candidate.mismatches() < parent.mismatches()
+                && step.candidate.explains_more_than(&self.candidates[nearest])
                 && let Ok(None) = self.goal.changed_lock(self.context, parent.state, state)
             {
-                scores.push((step.candidate.mismatches(), step.candidate.distance()));
+                scores.push((
+                    parent.cost,
+                    step.candidate.mismatches(),
+                    step.candidate.distance(),
+                ));
             }
         }
         scores.into_iter().min()
@@ -123,9 +116,9 @@ impl Search<'_, '_> {
 
     fn explain_guard(
         &mut self,
+        nearest: usize,
         relaxed: &Action,
         mut step: Forbidden,
-        score: Score,
     ) -> Result<Option<Obstacle>, EvalError> {
         // Bind the parameters, so that the explanation is about the step that the code took.
         let mut bound = Vec::new();
@@ -133,7 +126,7 @@ impl Search<'_, '_> {
             for value in self.parameter_values(step.action, domain.as_ref()) {
                 let mut arguments = step.arguments.clone();
                 arguments.pin(parameter, value);
-                if self.score(step.candidate, relaxed, &arguments) == Some(score) {
+                if self.score(nearest, step.candidate, relaxed, &arguments) == Some(step.score) {
                     step.arguments = arguments;
                     bound.push(format!("{name} = {}", self.context.evaluator.value(value)));
                     break;
@@ -244,14 +237,9 @@ impl Search<'_, '_> {
         for (number, action) in self.context.matcher.actions.iter().enumerate() {
             if self.allows(index, action) {
                 let arguments = self.arguments(number, inbox)?;
-                let mut states = Vec::new();
-                self.context.evaluator.step(
-                    self.context.spec,
-                    action.disjunct.id,
-                    before,
-                    &arguments.0,
-                    &mut states,
-                )?;
+                let states = self
+                    .context
+                    .step(action.disjunct.id, before, &arguments.0)?;
                 successors.extend(states.into_iter().map(|state| (number, state)));
             }
         }

@@ -83,6 +83,8 @@ pub(super) struct Search<'a, 'm> {
     matches: Vec<usize>,
     /// Whether the search gave up before it had tried everything within the bound.
     pub gave_up: bool,
+    /// Whether the bound has cut off a series of steps that no report would show.
+    pub cut_hidden_steps: bool,
     /// Caches each action's subsets of its open sets.
     pub subsets: Map<usize, Vec<Word>>,
     /// Caches the fates of messages by fingerprint.
@@ -106,6 +108,7 @@ impl<'a, 'm> Search<'a, 'm> {
             tasks: BinaryHeap::new(),
             matches: Vec::new(),
             gave_up: false,
+            cut_hidden_steps: false,
             subsets: Map::default(),
             fates: Map::default(),
         }
@@ -121,6 +124,12 @@ impl<'a, 'm> Search<'a, 'm> {
 
         while let Some(Reverse(task)) = self.tasks.pop() {
             if !self.is_worth_running(&task) {
+                let Candidate {
+                    cost, hidden_cost, ..
+                } = self.candidates[task.candidate.0];
+                let is_hidden =
+                    hidden_cost == cost && cost >= self.context.matcher.max_detours.max(1);
+                self.cut_hidden_steps |= is_hidden;
                 continue;
             }
             if self.candidates.len() >= MAX_CANDIDATES {
@@ -153,12 +162,18 @@ impl<'a, 'm> Search<'a, 'm> {
             return !is_done && task.cost <= cheapest;
         }
 
-        // Costlier paths matter only if they leave other values in hidden variables.
-        let candidate = &self.candidates[task.candidate.0];
-        let may_differ = self.goal.reported.hidden != 0
-            && candidate.cost - candidate.hidden_cost <= cheapest
-            && !task.is_last_resort;
-        task.cost <= cheapest || (is_bounded && may_differ)
+        let may_differ =
+            !task.is_last_resort && self.may_differ(&self.candidates[task.candidate.0]);
+        task.cost <= cheapest || (is_bounded && self.goal.reported.hidden != 0 && may_differ)
+    }
+
+    /// Once there is a match, a costlier path matters only if it changes hidden variables.
+    fn may_differ(&self, candidate: &Candidate<'_>) -> bool {
+        let cheapest = self
+            .matches
+            .first()
+            .map(|first| self.candidates[*first].cost);
+        cheapest.is_none_or(|cheapest| candidate.cost - candidate.hidden_cost <= cheapest)
     }
 
     fn add(&mut self, candidate: Candidate<'a>) {
@@ -313,7 +328,7 @@ impl<'a, 'm> Search<'a, 'm> {
         // The first parameter is usually the acting node. If not, the detour stage finds the step.
         let mut arguments = self.arguments(number, inbox)?;
         let kind = self.kind(action, stage == Stage::EarlierMessages);
-        if kind.is_fault || (self.effort == Effort::Greedy && stage < Stage::Detours) {
+        if kind.is_fault || stage < Stage::Detours {
             self.pin_actor(action, &mut arguments);
         }
 
@@ -371,14 +386,7 @@ impl<'a, 'm> Search<'a, 'm> {
             ..
         } = self.candidates[index];
         let size = self.context.evaluator.size();
-        let mut successors = Vec::new();
-        self.context.evaluator.step(
-            self.context.spec,
-            action,
-            before,
-            arguments,
-            &mut successors,
-        )?;
+        let successors = self.context.step(action, before, arguments)?;
 
         let mut added = Added::Nothing;
         let mut readings: Vec<(u128, usize, u64)> = Vec::new();
@@ -399,6 +407,7 @@ impl<'a, 'm> Search<'a, 'm> {
             let is_postponed =
                 added == Added::Send && readings.iter().all(|(unsent, ..)| *unsent != next.unsent);
             if stage < Stage::Detours && (next.cost > cost || is_postponed)
+                || !self.may_differ(&next)
                 || self
                     .goal
                     .changed_lock(self.context, before, state)?

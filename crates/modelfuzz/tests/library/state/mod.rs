@@ -1,0 +1,4 @@
+//! Tests state matching: nodes report their state, and modelfuzz infers the spec steps.
+
+mod journal;
+mod reports;

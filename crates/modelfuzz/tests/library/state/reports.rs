@@ -1,0 +1,294 @@
+//! Feeds hand-written reports to the model, to test one rule at a time.
+
+use std::collections::BTreeMap;
+
+use modelfuzz::{NodeId, Options, SpecFiles, Value};
+use modelfuzz_core::state::{Message, NodeState, StateReport, Trigger};
+use modelfuzz_engine::failure::Failure;
+use modelfuzz_engine::model::Model;
+
+const N1: NodeId = NodeId(0);
+const N2: NodeId = NodeId(1);
+
+type NewTrigger = fn(Vec<Message>) -> Trigger;
+type Outcome = Result<(), Failure>;
+
+/// Loads a spec with the variables `x` and `y`. It follows at most ten states.
+fn model(definitions: &str, config: &str) -> Model {
+    let module = format!(
+        "---- MODULE M ----\nEXTENDS Integers, Sequences, TLC\nCONSTANTS n1, n2, None, Up\n\
+         VARIABLES x, y\nNode == {{n1, n2}}\n{definitions}\n===="
+    );
+    let config =
+        format!("INIT Init NEXT Next CONSTANTS n1 = n1 n2 = n2 None = None Up = Up {config}");
+    let files = SpecFiles::new([("M.tla", &*module)], "M.tla", ("M.cfg", &config));
+    let options = Options {
+        nodes: 2,
+        frontier: 10,
+        compare_evaluators: true,
+        ..Options::default()
+    };
+
+    let mut model = Model::load(&files, &[], &options).unwrap_or_else(|error| panic!("{error}"));
+    model.begin(&mut ()).expect("the initial states are valid");
+    model
+}
+
+fn state(node: NodeId, name: &'static str, value: impl Into<Value>) -> StateReport {
+    let fields = vec![(name.into(), value.into())];
+    StateReport {
+        nodes: vec![NodeState {
+            node: node.into(),
+            fields,
+        }],
+        trigger: Trigger::Local,
+        sent: Vec::new(),
+    }
+}
+
+fn follow(mut model: Model, reports: impl IntoIterator<Item = StateReport>) -> Outcome {
+    reports
+        .into_iter()
+        .try_for_each(|report| model.step(report.into_event(), &mut ()))
+}
+
+/// Reports successive values of `x`.
+fn count(definitions: &str, values: &[i64]) -> Outcome {
+    follow(
+        model(definitions, ""),
+        values.iter().map(|value| state(N1, "x", *value)),
+    )
+}
+
+/// Compares a reported value with a spec value that never changes.
+fn compare(reported: impl serde::Serialize, spec: &str) -> Outcome {
+    let definitions =
+        format!(r"Init == x = [i \in Node |-> {spec}] /\ y = 0  Next == UNCHANGED <<x, y>>");
+    follow(
+        model(&definitions, ""),
+        [state(N1, "x", Value::from_serde(&reported))],
+    )
+}
+
+#[track_caller]
+fn assert_failure(outcome: Outcome, text: &str) {
+    let failure = outcome.expect_err("the reports are rejected");
+    assert!(
+        !failure.is_setup_error() && failure.to_string().contains(text),
+        "{failure}"
+    );
+}
+
+#[track_caller]
+fn assert_setup_error(outcome: Outcome, text: &str) {
+    let failure = outcome.expect_err("the reports are rejected");
+    assert!(
+        failure.is_setup_error() && failure.reason.contains(text),
+        "{failure}"
+    );
+}
+
+#[test]
+fn the_spec_value_decides_how_a_rust_value_is_read() {
+    compare("Up", "Up").unwrap();
+    compare(None::<u8>, "None").unwrap();
+    compare([2, 1], "{1, 2}").unwrap();
+    compare([5, 6], "n1 :> 5 @@ n2 :> 6").unwrap();
+    compare([5, 6], "0 :> 5 @@ 1 :> 6").unwrap();
+    compare(BTreeMap::from([(N2, 6)]), "n2 :> 6").unwrap();
+    compare(BTreeMap::from([(1, 6)]), "<<6>>").unwrap();
+    compare(BTreeMap::<u8, u8>::new(), "<<>>").unwrap();
+    compare("Commit", r#"[type |-> "Commit"]"#).unwrap();
+    compare(BTreeMap::from([("term", 1)]), "[term |-> 1, proof |-> 2]").unwrap();
+
+    assert_failure(
+        compare([2, 1], "<<1, 2>>"),
+        "x[n1][1]: the code has 2, the spec has 1",
+    );
+    assert_failure(compare([1], "{1, 2}"), "only the spec has 2");
+    assert_failure(compare([1, 2], "<<1>>"), "x[n1][2]: only the code has 2");
+    assert_failure(compare("Down", "Up"), "the spec has Up");
+}
+
+#[test]
+fn a_map_that_lacks_a_key_is_not_a_record_with_a_free_field() {
+    for spec in [r#""a" :> 1 @@ "b" :> 2"#, r#"[key \in {"a", "b"} |-> 1]"#] {
+        assert_failure(
+            compare(BTreeMap::from([("a", 1)]), spec),
+            "only the spec has",
+        );
+    }
+    assert_failure(
+        compare(BTreeMap::<u8, u8>::new(), "[a |-> 1]"),
+        "only the spec has 1",
+    );
+}
+
+#[test]
+fn unknown_and_mistyped_fields_are_setup_errors() {
+    assert_setup_error(compare("0", "0"), "mismatched types in x[n1]");
+    assert_setup_error(compare(0, "FALSE"), "mismatched types");
+    assert_setup_error(compare(0, "{}"), "mismatched types");
+    assert_setup_error(compare(1, "n2"), "report nodes as `NodeId`");
+
+    let entry = BTreeMap::from([("term", 1), ("valeu", 2)]);
+    assert_setup_error(
+        compare(entry, "[term |-> 1, value |-> 2]"),
+        "did you mean `value`?",
+    );
+    assert_setup_error(
+        follow(model(COUNTER, ""), [state(N1, "total", 0)]),
+        "has a field `total`",
+    );
+}
+
+const COUNTER: &str =
+    r"Init == x = 0 /\ y = 0  Next == x' = x + 2 /\ y' = y + x  half == x \div 2  NotFour == x # 4";
+
+#[test]
+fn a_report_may_need_no_step_or_many() {
+    count(COUNTER, &[0, 0, 2, 100]).unwrap();
+    assert_failure(count(COUNTER, &[0, 3]), "x: the code has 3");
+    assert_failure(count(COUNTER, &[4, 2]), "x: the code has 2, the spec has 4");
+}
+
+#[test]
+fn invariants_hold_between_the_reports() {
+    let model = model(COUNTER, "INVARIANT NotFour");
+    assert_failure(follow(model, [state(N1, "x", 6)]), "invariant: NotFour");
+}
+
+#[test]
+fn a_field_may_name_a_state_function() {
+    let halves = |values: [i64; 2]| {
+        follow(
+            model(COUNTER, ""),
+            values.map(|half| state(N1, "half", half)),
+        )
+    };
+    halves([1, 3]).unwrap();
+    assert_failure(halves([3, 1]), "half: the code has 1, the spec has 3");
+}
+
+/// The first step hides a number from `set` in `y`, and the third one reveals it.
+fn secret(set: &str) -> String {
+    format!(
+        r"Init == x = 0 /\ y = 0
+          Hide == x = 0 /\ x' = 1 /\ y' \in {set}
+          Wait == x = 1 /\ x' = 2 /\ UNCHANGED y
+          Show == x = 2 /\ x' = 100 + y /\ UNCHANGED y
+          Next == Hide \/ Wait \/ Show"
+    )
+}
+
+#[test]
+fn a_wrong_guess_about_an_unreported_variable_is_revised() {
+    for shown in 101..=105 {
+        count(&secret("1..5"), &[0, 1, 2, shown]).unwrap();
+    }
+    assert_failure(
+        count(&secret("1..5"), &[0, 1, 2, 106]),
+        "the code has 106, the spec has 105",
+    );
+}
+
+#[test]
+fn a_limit_is_never_blamed_on_the_system() {
+    assert_setup_error(count(&secret("1..50"), &[0, 1, 2, 125]), "help: report y");
+    assert_setup_error(
+        count(&secret("Nat"), &[0, 1, 2, 125]),
+        "Hide chooses from Nat",
+    );
+}
+
+#[test]
+fn hidden_steps_are_found_even_if_a_later_step_disables_them() {
+    let spec = r"Init == x = 0 /\ y = 0
+        Tick == x = 0 /\ y < 3 /\ y' = y + 1 /\ UNCHANGED x
+        Stop == x = 0 /\ x' = 1 /\ UNCHANGED y
+        Show == x = 1 /\ x' = 100 + y /\ UNCHANGED y
+        Next == Tick \/ Stop \/ Show";
+
+    count(spec, &[0, 1, 103]).unwrap();
+    assert_failure(count(spec, &[0, 1, 104]), "the code has 104");
+
+    // With more hidden steps than the bound allows, the model cannot tell.
+    assert_setup_error(
+        count(&spec.replace("y < 3", "y < 9"), &[0, 1, 108]),
+        "InternalSteps",
+    );
+}
+
+#[test]
+fn a_long_chain_of_internal_steps_needs_no_tuning() {
+    let chain = |len: usize| {
+        format!(r"Init == x = 0 /\ y = 0  Next == y' = y + 1 /\ x' = IF y = {len} THEN 1 ELSE x")
+    };
+    count(&chain(30), &[0, 1]).unwrap();
+
+    assert_setup_error(count(&chain(400), &[0, 1]), "InternalSteps");
+    count(&format!("{}  InternalSteps == 400", chain(400)), &[0, 1]).unwrap();
+}
+
+#[test]
+fn history_variables_do_not_multiply_the_states() {
+    let spec =
+        r"Init == x = 0 /\ y = <<>>  Next == x' = x + 1 /\ \E coin \in 1..5 : y' = Append(y, coin)";
+    assert_failure(count(spec, &[0, 1, 2, 3, 4, 0]), "the code has 0");
+}
+
+#[test]
+fn values_from_infinite_sets_come_from_the_report() {
+    let spec = r"Init == x = 0 /\ y = 0  Next == y = 0 /\ UNCHANGED y /\ \E n \in Nat : x' = x + n";
+    count(spec, &[0, 1000, 1007]).unwrap();
+    assert_failure(count(spec, &[0, 5, 4]), "the code has 4");
+}
+
+/// `n1` sends 1 and 2 over a FIFO channel. Then the network does what `triggers` say.
+fn channel(triggers: &[(NewTrigger, i64)]) -> Outcome {
+    let spec = r"Init == x = [i \in Node |-> 0] /\ y = [i \in Node |-> [j \in Node |-> <<>>]]
+        Put == x' = [x EXCEPT ![n1] = @ + 1] /\ y' = [y EXCEPT ![n1][n2] = Append(@, x'[n1])]
+        Get == y[n1][n2] # <<>> /\ x' = [x EXCEPT ![n2] = @ + Head(y[n1][n2])] /\ y' = [y EXCEPT ![n1][n2] = Tail(@)]
+        Next == Put \/ Get";
+    let mut model = model(spec, "");
+    model.set_message_variable(Some("y"));
+
+    let message = |number: i64| Message {
+        from: N1,
+        to: N2,
+        content: number.into(),
+    };
+    let sent = vec![message(1), message(2)];
+    let mut reports = vec![
+        state(N2, "x", 0),
+        StateReport {
+            sent,
+            ..state(N1, "x", 2)
+        },
+    ];
+
+    let mut sum = 0;
+    for (trigger, number) in triggers {
+        let trigger = trigger(vec![message(*number)]);
+        let mut report = StateReport::default();
+        if let Trigger::Received(_) = trigger {
+            sum += number;
+            report = state(N2, "x", sum);
+        }
+        reports.push(StateReport { trigger, ..report });
+    }
+    follow(model, reports)
+}
+
+#[test]
+fn faults_that_the_spec_rules_out_are_setup_errors() {
+    use Trigger::{Duplicated, Lost, Received};
+
+    channel(&[(Received, 1), (Received, 2)]).unwrap();
+    assert_setup_error(channel(&[(Received, 2)]), "Links::Ordered");
+    assert_setup_error(channel(&[(Lost, 1), (Received, 2)]), "ChoiceKind::Drop");
+    assert_setup_error(
+        channel(&[(Duplicated, 1), (Received, 1), (Received, 1)]),
+        "ChoiceKind::Duplicate",
+    );
+}
