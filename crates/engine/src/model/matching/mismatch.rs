@@ -63,7 +63,13 @@ impl Search<'_, '_> {
     fn describe(&mut self, history: &History) -> Result<Failure, EvalError> {
         let nearest = (0..self.candidates.len()).min_by_key(|index| {
             let candidate = &self.candidates[*index];
-            let mismatches = candidate.mismatches() + candidate.cost;
+
+            // A path that overshoots in one variable to match another would make a confusing diff.
+            let overshot = candidate
+                .distances
+                .iter()
+                .filter(|(distance, smallest)| distance > smallest && *smallest > 0);
+            let mismatches = candidate.mismatches() + candidate.cost + 2 * overshot.count();
             (
                 candidate.hints_left,
                 mismatches,

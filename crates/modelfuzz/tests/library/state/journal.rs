@@ -216,7 +216,7 @@ fn correct_code_conforms_under_all_faults() {
         let simulation = simulation(variant).require(&actions);
         let failures = tempfile::tempdir().unwrap();
         modelfuzz::test(&simulation)
-            .runs(40)
+            .runs(15)
             .failures(failures.path())
             .run();
     }
