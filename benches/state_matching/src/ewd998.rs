@@ -8,7 +8,7 @@ use crate::Bug;
 pub const BUGS: [Bug; 3] = ["stays_white", "passes_while_active", "omits_counter"];
 
 /// The number of jobs that each node hands out.
-const JOBS: u8 = 3;
+const JOBS: u8 = 8;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")] // glue
@@ -105,7 +105,7 @@ impl Node for Worker {
             self.jobs -= 1;
         }
 
-        self.active &= self.jobs == 2;
+        self.active &= self.jobs % 3 == 1;
         self.pass_token(cx);
     }
 

@@ -25,7 +25,7 @@ pub struct State<'a> {
     log_tail: Vec<Entry>,
     base_term: u64,
     membership: Nodes,
-    writes: usize,
+    writes: (&'a [u64], usize),
 }
 
 impl State<'_> {
@@ -43,7 +43,7 @@ impl State<'_> {
             log_tail: node.log.after(0, usize::MAX),
             base_term: node.log.snapshot.last_term,
             membership: node.log.members(),
-            writes: node.machine.len(),
+            writes: (&node.machine, node.machine.len()),
         }
     }
 }

@@ -261,14 +261,20 @@ impl Comparer<'_> {
     /// Visits only the elements that the other set lacks.
     fn align_sets<'v>(self, items: &'v [Value], set: Word, visit: &mut Visitor<'_, 'v>) {
         let elements = self.evaluator.parts(set);
+        let mut is_matched = vec![false; elements.len()];
+
+        // Both lists are often sorted, so each search starts where the last one ended.
+        let mut start = 0;
         for item in items {
-            if !elements.iter().any(|element| self.matches(item, *element)) {
-                visit(Key::Element, Some(item), None);
+            let mut positions = (start..elements.len()).chain(0..start);
+            match positions.find(|at| self.matches(item, elements[*at])) {
+                Some(at) => (is_matched[at], start) = (true, at + 1),
+                None => visit(Key::Element, Some(item), None),
             }
         }
 
-        for element in elements {
-            if !items.iter().any(|item| self.matches(item, *element)) {
+        for (element, is_matched) in elements.iter().zip(is_matched) {
+            if !is_matched && !items.iter().any(|item| self.matches(item, *element)) {
                 visit(Key::Element, None, Some(*element));
             }
         }

@@ -242,7 +242,9 @@ impl Model {
         let mut search = Search::new(&mut context, &goal, &history.entries, history.effort);
         let matches = search.run(&history.belief.states)?;
 
-        if history.effort == Effort::Thorough && (matches.len() > limit || search.gave_up) {
+        if history.effort == Effort::Thorough
+            && (matches.len() > limit || search.gave_up || search.has_guessed(&matches))
+        {
             let states = matches.iter().map(|index| search.candidates[*index].state);
             let differing = limits::differing_variables(search.context.evaluator, states);
             after

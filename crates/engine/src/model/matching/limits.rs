@@ -51,6 +51,33 @@ impl Search<'_, '_> {
         self.unmodelled_fault().or_else(|| self.unobserved_choice())
     }
 
+    /// Returns whether several values from an open set explain a report. Others would have as well,
+    /// but were not tried.
+    pub fn has_guessed(&self, matches: &[usize]) -> bool {
+        let mut choices = Vec::new();
+        for index in matches.iter().flat_map(|index| self.path(*index)) {
+            let Some((parent, name)) = &self.candidates[index].step else {
+                continue;
+            };
+
+            let mut disjuncts = self
+                .context
+                .matcher
+                .actions
+                .iter()
+                .map(|action| &action.disjunct);
+            if disjuncts
+                .any(|disjunct| disjunct.name == *name && !disjunct.footprint.open_sets.is_empty())
+            {
+                choices.push(((parent, name), index));
+            }
+        }
+
+        choices.sort_unstable();
+        choices.dedup();
+        choices.windows(2).any(|pair| pair[0].0 == pair[1].0)
+    }
+
     fn advice(&self, variables: u64) -> String {
         let hidden = variables & self.goal.reported.hidden;
         let list = |variables| variable_names(self.context.spec, variables).join(", ");

@@ -43,7 +43,7 @@ pub(super) enum Effort {
 enum Stage {
     /// The next hinted step.
     Hint,
-    /// Free steps, from the action with this index on.
+    /// Free steps, from this position in two passes over the actions.
     Progress(usize),
     Detours,
     /// Steps that handle a message from an earlier report. They count as detours.
@@ -122,6 +122,12 @@ impl<'a, 'm> Search<'a, 'm> {
             self.add(candidate);
         }
 
+        // Until every node has reported, nothing stops the spec from acting for the others. The
+        // first reports therefore only select initial states, if they can.
+        if !self.matches.is_empty() && self.is_start_up() {
+            self.tasks.clear();
+        }
+
         while let Some(Reverse(task)) = self.tasks.pop() {
             if !self.is_worth_running(&task) {
                 let Candidate {
@@ -145,6 +151,13 @@ impl<'a, 'm> Search<'a, 'm> {
             }
         }
         Ok(self.distinct_matches())
+    }
+
+    /// Returns whether this is a simulated node's first report.
+    fn is_start_up(&self) -> bool {
+        let mut earlier = self.history.iter().flat_map(|entry| &entry.report.nodes);
+        self.goal.report.trigger == Trigger::Local
+            && !earlier.any(|state| state.node.to_node() == self.goal.actor)
     }
 
     fn is_worth_running(&self, task: &Task) -> bool {
@@ -271,9 +284,17 @@ impl<'a, 'm> Search<'a, 'm> {
         let has_input = candidate.unhandled > 0;
         let inbox = self.inbox(index, false);
 
-        for (number, action) in matcher.actions.iter().enumerate().skip(first) {
+        // A node usually handles its input and updates its variables before it sends anything, and
+        // state functions are slow to compare. The second pass has all other actions.
+        let direct = wanted & !self.goal.reported.hidden & !matcher.message_bit();
+        let count = matcher.actions.len();
+        for position in first..2 * count {
+            let number = position % count;
+            let action = &matcher.actions[number];
+
             let may_handle = has_input && (action.fault.is_some() || self.tests_messages(action));
-            if action.writes & wanted == 0 && !may_handle {
+            let is_likely = may_handle || action.writes & direct != 0;
+            if is_likely != (position < count) || (!is_likely && action.writes & wanted == 0) {
                 continue;
             }
 
@@ -282,7 +303,7 @@ impl<'a, 'm> Search<'a, 'm> {
                 // Otherwise the search would try every order of a broadcast's messages.
                 Added::Send => return Ok(()),
                 Added::Steps => {
-                    self.schedule(index, Stage::Progress(number + 1));
+                    self.schedule(index, Stage::Progress(position + 1));
                     return Ok(());
                 }
             }

@@ -195,10 +195,7 @@ fn a_wrong_guess_about_an_unreported_variable_is_revised() {
 #[test]
 fn a_limit_is_never_blamed_on_the_system() {
     assert_setup_error(count(&secret("1..50"), &[0, 1, 2, 125]), "help: report y");
-    assert_setup_error(
-        count(&secret("Nat"), &[0, 1, 2, 125]),
-        "Hide chooses from Nat",
-    );
+    assert_setup_error(count(&secret("Nat"), &[0, 1, 2, 125]), "help: report y");
 }
 
 #[test]
