@@ -115,6 +115,7 @@ impl Target for Server {
         }
 
         Ok(Profile {
+            message_variable: None,
             fixed_nodes: file.nodes.and_then(|nodes| nodes.try_into().ok()),
             operations: file.plans.operations.clone(),
             api: file.api()?,
