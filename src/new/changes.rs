@@ -37,6 +37,14 @@ impl Changes {
         exists(manifest) || self.replaced.iter().any(|(path, _)| path == manifest)
     }
 
+    /// Returns a manifest as it will be after these changes, unless it is missing or invalid.
+    pub fn manifest(&self, path: &Path) -> Option<DocumentMut> {
+        match self.replaced.iter().find(|(known, _)| known == path) {
+            Some((_, text)) => text.parse().ok(),
+            None => fs::read_to_string(path).ok()?.parse().ok(),
+        }
+    }
+
     /// Writes a file derived from the spec. If the user has edited it, the new version is written
     /// with a `.new` suffix.
     ///

@@ -74,7 +74,7 @@ fn readme(outline: &Outline, name: &str, language: &Language) -> String {
         ("name", name.to_owned()),
         ("crate", crate_name(name)),
         ("spec", outline.module.clone()),
-        ("module", mapping::module_name(outline)),
+        ("module", outline.mapping_module.clone()),
         ("crashes", crashes.to_owned()),
         ("files", language.file_rows.clone()),
         ("connect", language.connect.clone()),

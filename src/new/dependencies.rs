@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use modelfuzz_runner::CommandError;
-use toml_edit::{DocumentMut, InlineTable, Item, TableLike, Value};
+use toml_edit::{Array, DocumentMut, InlineTable, Item, TableLike, Value};
 
 use super::changes::{Changes, exists};
 use super::destination::{Destination, manifest_in};
@@ -32,11 +32,41 @@ pub fn update(destination: &Destination, changes: &mut Changes) -> Result<(), Co
         return Ok(());
     }
 
-    let entries = of_tests(destination);
+    let entries = of_tests(destination, changes);
     changes.edit_manifest(path, "", |manifest| {
         add_features_of_library(manifest, &entries);
         replace_copies(manifest, entries)
     })
+}
+
+/// Lets the project's tests derive `Serialize`, with the version of serde that it already uses.
+pub fn add_serde(manifest: &mut DocumentMut) -> Result<(), String> {
+    let mut tables = ["dev-dependencies", "dependencies"].into_iter();
+    let known = tables.find_map(|table| as_entry(manifest.get(table)?.get("serde")?));
+    let mut entry = known.unwrap_or_else(|| InlineTable::from_iter([("version", "1")]));
+    let is_optional = entry.remove("optional").is_some();
+
+    let features = entry.get_or_insert("features", Array::new()).as_array_mut();
+    let features = features.ok_or("expected serde's `features` to be an array")?;
+    if !features.iter().any(|name| name.as_str() == Some("derive")) {
+        features.push("derive");
+    } else if !is_optional {
+        return Ok(());
+    }
+
+    // Keep any comments around the old entry.
+    let table = package::table(manifest, &["dev-dependencies"])?;
+    let item = table.entry("serde").or_insert(Item::None);
+    if let Some(old) = item.as_table_like_mut() {
+        old.insert("features", toml_edit::value(features.clone()));
+    } else {
+        entry.fmt();
+        if let Some(version) = item.as_value() {
+            *entry.decor_mut() = version.decor().clone();
+        }
+        *item = toml_edit::value(entry);
+    }
+    Ok(())
 }
 
 /// Propagates the `modelfuzz` features. That entry is not a plain copy, because it also enables
@@ -60,7 +90,7 @@ fn add_features_of_library(manifest: &mut DocumentMut, entries: &Entries) -> Opt
 }
 
 /// Returns the crates that the project's tests can import, with paths relative to `fuzz`.
-fn of_tests(destination: &Destination) -> Entries {
+fn of_tests(destination: &Destination, changes: &Changes) -> Entries {
     let mut entries = Entries::new();
 
     // A new package gets a library.
@@ -69,7 +99,7 @@ fn of_tests(destination: &Destination) -> Entries {
         entries.insert((None, destination.package_name()), project);
     }
 
-    let Some(manifest) = manifest_in(&destination.root) else {
+    let Some(manifest) = changes.manifest(&destination.root.join("Cargo.toml")) else {
         return entries;
     };
     let enabled = enabled_by_default(&manifest);

@@ -1,13 +1,8 @@
-//! Generates a target's mapping module, which defines the events that do not match a spec action by
-//! name.
+//! Generates a target's mapping module, which defines the nodes and any events that do not match a
+//! spec action by name.
 
 use super::actions::{Action, Domain, Parameter, parameter_list};
 use super::outline::Outline;
-
-/// Returns the mapping module's name, such as `LockEvents`.
-pub fn module_name(outline: &Outline) -> String {
-    format!("{}Events", outline.module)
-}
 
 /// Returns whether the spec has a `Crash` action, matching the event that the simulated cluster
 /// reports for crashes.
@@ -27,19 +22,32 @@ pub fn crash_note(outline: &Outline) -> Option<String> {
         note += &format!(", unless `{similar}` describes a crash");
     }
 
-    let module = module_name(outline);
+    let module = &outline.mapping_module;
     note += &format!("\nhelp: the end of {module}.tla explains how to enable crashes");
     Some(note)
 }
 
 /// Returns the mapping module's text.
 pub fn module(outline: &Outline) -> String {
-    let name = module_name(outline);
-    let spec = &outline.module;
     let dashes = "-".repeat(28);
+    let header = format!("{dashes} MODULE {} {dashes}", outline.mapping_module);
+
+    let body = if outline.state.is_some() {
+        format!(
+            "\\* Definitions that only fuzzing needs go here, so that the spec stays unmodified.\n\
+             EXTENDS {}\n{}",
+            outline.module, outline.node_definitions
+        )
+    } else {
+        event_definitions(outline)
+    };
+    format!("{header}\n{body}\n{}\n", "=".repeat(77))
+}
+
+fn event_definitions(outline: &Outline) -> String {
+    let spec = &outline.module;
     let mut text = format!(
-        r"{dashes} MODULE {name} {dashes}
-\* modelfuzz checks every event against the operator of the same name.
+        r"\* modelfuzz checks every event against the operator of the same name.
 \* By default, this is the action in {spec}.tla.
 \* Define an operator here if an event does not match an action.
 \* modelfuzz does not evaluate the next-state relation, so each operator must repeat its conditions.
@@ -62,8 +70,6 @@ EXTENDS {spec}
     if !has_crash(outline) {
         text += CRASH;
     }
-
-    text += "\n=============================================================================\n";
     text
 }
 

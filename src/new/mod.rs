@@ -29,6 +29,7 @@ mod remote;
 mod server;
 mod source;
 mod spec_files;
+mod state;
 mod summary;
 mod target_files;
 mod template;
@@ -46,7 +47,7 @@ use crate::project::current_directory;
 use changes::Changes;
 pub use command::NewCommand;
 use destination::Destination;
-use outline::Outline;
+use outline::{Outline, Reporting};
 use source::Source;
 use summary::Summary;
 use target_files::{System, TargetFiles, provide_library};
@@ -69,6 +70,9 @@ pub struct NewArgs {
     /// Language the system is written in; new targets use Rust unless this is given
     #[arg(long, value_enum)]
     system: Option<System>,
+    /// Generate one event per action instead of a `State` struct, as for C and Go
+    #[arg(long, requires = "spec")]
+    events: bool,
     /// Where to get the `modelfuzz` crate: URL#REVISION, a version, a directory or `archive`
     ///
     /// Defaults to the git remote that this CLI was built from, or `archive` if there is none.
@@ -106,14 +110,6 @@ pub fn update_dependencies(project: &Path, name: &str) -> Result<bool, CommandEr
 }
 
 fn run_in(directory: &Path, args: &NewArgs, console: &mut Console<'_>) -> Ended {
-    let outline = match &args.spec {
-        Some(spec) => Some(Outline::from_files(
-            spec,
-            args.config.as_deref(),
-            &args.module_path,
-        )?),
-        None => None,
-    };
     let destination = Destination::around(directory);
     let _lock = write::lock(destination.top());
 
@@ -135,11 +131,26 @@ fn run_in(directory: &Path, args: &NewArgs, console: &mut Console<'_>) -> Ended 
         return Err(changes::already_exists(&target.directory()));
     }
 
-    if let Some(outline) = &outline {
-        target.generate(outline, &mut changes)?;
-    }
+    let reporting = if args.events {
+        Reporting::Events
+    } else {
+        target.reporting()
+    };
+    let outline = match &args.spec {
+        Some(spec) => Some(Outline::from_files(
+            spec,
+            args.config.as_deref(),
+            &args.module_path,
+            reporting,
+        )?),
+        None => None,
+    };
+
     if is_new {
         target.create(outline.as_ref(), &source, &mut changes)?;
+    }
+    if let Some(outline) = &outline {
+        target.generate(outline, &mut changes)?;
     }
     if target.system == System::Rust {
         dependencies::update(&destination, &mut changes)?;

@@ -1,10 +1,12 @@
 //! Reads a spec: its actions, variables and constants, and a fuzzing configuration.
 
+mod bounds;
 mod draft;
 mod guess;
 mod nodes;
 #[cfg(test)]
 pub mod tests;
+mod usage;
 
 use std::path::{Path, PathBuf};
 
@@ -18,21 +20,32 @@ use modelfuzz_tla::cfg::{Config, embedded_config, parse_config};
 use modelfuzz_tla::level::Level;
 use modelfuzz_tla::loader::{Directories, Loader, Memory, load_modules};
 use modelfuzz_tla::source::SourceMap;
-use modelfuzz_tla::{Declarations, Evaluator, LoadError, Spec};
+use modelfuzz_tla::{Declarations, Evaluator, LoadError, Spec, State};
 
 use super::actions::{Action, Events};
 use super::constants::{config_text, omission_note};
 use super::mapping;
 use super::names::distinct_names;
+use super::state::StateOutline;
 use crate::spec_source::{
     SpecSource, check_default_config, check_libraries, default_config, read_quint,
 };
 use draft::Draft;
 pub use nodes::Nodes;
 use nodes::{DEFAULT_NODES, node_name};
+use usage::Usages;
 
 /// The maximum number of initial states. A target keeps all of them in memory.
 const MAX_INITIAL_STATES: usize = 1_000_000;
+
+/// What a target's nodes report to the spec.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reporting {
+    /// Their state, from which modelfuzz infers the steps.
+    State,
+    /// One event per step.
+    Events,
+}
 
 /// A module's source file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,8 +63,10 @@ pub struct Outline {
     pub module: String,
     /// The spec's files. The root module is the last one.
     pub files: Vec<SpecFile>,
-    /// The variables, in declaration order.
-    pub variables: Vec<String>,
+    /// The name of the generated module that extends the spec, such as `LockEvents`.
+    pub mapping_module: String,
+    /// The guesses for [`Reporting::State`], or `None` if the nodes report events.
+    pub state: Option<StateOutline>,
     /// The actions, in the order of the next-state relation.
     pub actions: Vec<Action>,
     /// The steps of the next-state relation that have no event, shortened.
@@ -67,6 +82,8 @@ pub struct Outline {
     pub config: String,
     /// The constants whose values in the configuration are guesses.
     pub guessed: Vec<String>,
+    /// Bounds that may exist only to keep the model finite, such as `MaxTerm = 3`.
+    pub bounds: Vec<String>,
     /// Whether the next-state relation includes a `Crash` operator.
     pub has_crash: bool,
     /// The path and contents of the user's configuration, if it is a separate file.
@@ -90,6 +107,7 @@ impl Outline {
         spec: &Path,
         config: Option<&Path>,
         libraries: &[PathBuf],
+        reporting: Reporting,
     ) -> Result<Outline, CommandError> {
         regular(spec)?;
         if config.is_none() {
@@ -97,14 +115,15 @@ impl Outline {
         }
 
         if let Some(quint) = read_quint(spec, config, libraries)? {
-            return Outline::from_quint(quint).map_err(CommandError::usage);
+            return Outline::from_quint(quint, reporting).map_err(CommandError::usage);
         }
 
         let path = config.map_or_else(|| default_config(spec), Path::to_owned);
         if config.is_none() && !path.exists() {
             check_libraries(libraries)?;
             let loader = Directories::new([&[directory(spec)], libraries].concat());
-            return Outline::read(&loader, &name(spec), None).map_err(CommandError::usage);
+            return Outline::read(&loader, &name(spec), None, reporting)
+                .map_err(CommandError::usage);
         }
 
         let source = SpecSource::new(spec, config, libraries)?;
@@ -115,8 +134,8 @@ impl Outline {
             .map_err(|error| CommandError::usage(error.to_string()))?;
 
         let config = Some((&*path.to_string_lossy(), &*text));
-        let mut outline =
-            Outline::read(&*source.loader, &source.root, config).map_err(CommandError::usage)?;
+        let mut outline = Outline::read(&*source.loader, &source.root, config, reporting)
+            .map_err(CommandError::usage)?;
 
         if path != spec {
             outline.source_config = Some((path, text.to_string()));
@@ -124,12 +143,12 @@ impl Outline {
         Ok(outline)
     }
 
-    fn from_quint(quint: QuintSpec) -> Result<Outline, String> {
+    fn from_quint(quint: QuintSpec, reporting: Reporting) -> Result<Outline, String> {
         let config = quint.load(&quint.config).and_then(Result::ok);
         let (path, text) = config.expect("a translation has a configuration");
 
         let config = Some((&*path.to_string_lossy(), &*text));
-        let mut outline = Outline::read(&quint, &quint.root, config)?;
+        let mut outline = Outline::read(&quint, &quint.root, config, reporting)?;
 
         outline.quint_files = quint.sources;
         outline.source_config = quint.own_config;
@@ -148,6 +167,7 @@ impl Outline {
         loader: &dyn Loader,
         root: &str,
         config: Option<(&str, &str)>,
+        reporting: Reporting,
     ) -> Result<Outline, String> {
         let render = |sources, diagnostics| {
             let error = LoadError {
@@ -162,8 +182,13 @@ impl Outline {
             .map_err(|diagnostics| render(loaded.sources.clone(), diagnostics))?;
 
         let files = spec_files(&loaded.modules, &loaded.sources);
+        let module = &loaded.modules[loaded.root].name.name;
         let mut draft = Draft {
-            module: &loaded.modules[loaded.root].name.name,
+            module,
+            mapping_module: match reporting {
+                Reporting::State => format!("{module}Fuzz"),
+                Reporting::Events => format!("{module}Events"),
+            },
             files: &files,
             config: Config::default(),
         };
@@ -171,8 +196,9 @@ impl Outline {
         let mut guessed = Vec::new();
         if let Some((name, text)) = config {
             draft.config = read_config(name, text, &mut loaded.sources)?;
+            guess::override_choices(&mut draft.config, &declarations);
         } else {
-            guessed = guess_config(&mut draft, &declarations)?;
+            guessed = guess_config(&mut draft, &declarations, &Usages::find(&loaded.modules))?;
         }
 
         let spec = draft.load().map_err(|error| {
@@ -193,22 +219,42 @@ impl Outline {
         let omitted = draft.omit_unsupported_properties(&spec);
 
         let nodes = Nodes::adopt(&mut draft, &spec, &declarations);
-        let spec = draft.load().map_err(|error| error.to_string())?;
-        let mut outline = Outline::of(&draft, &spec, &nodes, guessed);
+        let mut spec = draft.load().map_err(|error| error.to_string())?;
+        let mut outline = Outline::of(&draft, &spec, &nodes, guessed, reporting);
         if outline.actions.is_empty() {
             return Err(no_action(&outline, root));
         }
 
         outline.notes.extend(omitted);
         outline.notes.extend(omission_note(&draft.config));
-        outline.notes.extend(check_initial_states(&spec, root)?);
+
+        let initial = initial_states(&spec, root)?;
+        match reporting {
+            Reporting::State => {
+                let state = StateOutline::guess(&mut spec, &initial, &nodes.values);
+                outline.state = Some(state.map_err(|error| error.describe(spec.sources()))?);
+            }
+            Reporting::Events => outline.notes.extend(ambiguity_note(&initial)),
+        }
+
         outline.check(&draft, &nodes)?;
         Ok(outline)
     }
 
     /// Describes a spec whose configuration is final.
-    fn of(draft: &Draft, spec: &Spec, nodes: &Nodes, guessed: Vec<String>) -> Outline {
+    fn of(
+        draft: &Draft,
+        spec: &Spec,
+        nodes: &Nodes,
+        guessed: Vec<String>,
+        reporting: Reporting,
+    ) -> Outline {
         let events = Events::of(spec, nodes);
+
+        let mut notes = Vec::from_iter(nodes.note.clone());
+        if reporting == Reporting::Events {
+            notes.extend(events.notes);
+        }
 
         let node_count = match nodes.values.len() {
             0 => DEFAULT_NODES,
@@ -220,7 +266,9 @@ impl Outline {
         Outline {
             module: draft.module.to_owned(),
             files: draft.files.to_vec(),
-            variables: spec.variables().iter().map(ToString::to_string).collect(),
+            mapping_module: draft.mapping_module.clone(),
+            state: None,
+            bounds: bounds::find(spec, &events.actions, nodes),
             has_crash: has_crash(spec, &events.actions),
             actions: events.actions,
             unnamed: events.unnamed,
@@ -233,7 +281,7 @@ impl Outline {
             source_config: None,
             quint_files: Vec::new(),
             next_hash: 0,
-            notes: nodes.note.iter().cloned().chain(events.notes).collect(),
+            notes,
         }
     }
 
@@ -241,7 +289,7 @@ impl Outline {
     fn check(&mut self, draft: &Draft, nodes: &Nodes) -> Result<(), String> {
         let files = draft.target_files(&mapping::module(self), &self.config);
         let model = Model::load(&files, &[], &Options::default()).map_err(|error| {
-            let module = mapping::module_name(self);
+            let module = &self.mapping_module;
             format!(
                 "{error}note: the target would be unable to load {module}.tla and Fuzz.cfg, so \
                  nothing was written"
@@ -254,7 +302,7 @@ impl Outline {
             if !node_value(index, model.spec()).is_ok_and(|found| found == *value) {
                 let name = node_name(index);
                 self.notes.push(format!(
-                    "events refer to a node as {name}, but `{name}` means something else in the \
+                    "modelfuzz calls a node {name}, but `{name}` means something else in the \
                      spec\n\
                      help: rename `{name}` in the spec"
                 ));
@@ -272,7 +320,11 @@ impl Outline {
 
 /// Guesses a configuration for a spec that has none. Returns the constants whose values were
 /// guessed.
-fn guess_config(draft: &mut Draft, declarations: &Declarations) -> Result<Vec<String>, String> {
+fn guess_config(
+    draft: &mut Draft,
+    declarations: &Declarations,
+    usages: &Usages,
+) -> Result<Vec<String>, String> {
     let module = draft.module;
     draft.config = guess::behaviour(declarations).ok_or_else(|| {
         format!(
@@ -282,7 +334,7 @@ fn guess_config(draft: &mut Draft, declarations: &Declarations) -> Result<Vec<St
         )
     })?;
 
-    guess::constants(draft, declarations).map_err(|obstacle| {
+    guess::constants(draft, declarations, usages).map_err(|obstacle| {
         format!(
             "{}help: modelfuzz could not guess a configuration; \
              write {module}.cfg with the right values, starting from this guess:\n\n{}",
@@ -292,9 +344,9 @@ fn guess_config(draft: &mut Draft, declarations: &Declarations) -> Result<Vec<St
     })
 }
 
-/// Checks that a target can compute and store all initial states. Returns a note if there are more
-/// than the model can track.
-fn check_initial_states(spec: &Spec, root: &str) -> Result<Option<String>, String> {
+/// Checks that a target can compute and store all initial states. Returns at most one more than
+/// the model can track.
+fn initial_states(spec: &Spec, root: &str) -> Result<Vec<State>, String> {
     let help = "help: pass a configuration whose INIT is the state in which your system starts: \
                 `--config FILE.cfg`";
     let followed = Options::default().frontier;
@@ -324,14 +376,21 @@ fn check_initial_states(spec: &Spec, root: &str) -> Result<Option<String>, Strin
         ));
     }
 
-    if distinct.len() <= followed {
-        return Ok(None);
+    Ok(distinct)
+}
+
+/// Returns a note if there are more initial states than events may leave open.
+fn ambiguity_note(initial: &[State]) -> Option<String> {
+    let followed = Options::default().frontier;
+    if initial.len() <= followed {
+        return None;
     }
-    Ok(Some(format!(
+
+    Some(format!(
         "the spec has more than {followed} initial states, but at most {followed} states may \
          match the events\n\
          help: define the state in which your system starts, and use it as INIT in Fuzz.cfg"
-    )))
+    ))
 }
 
 /// Returns any errors from loading the spec with the user's configuration.

@@ -11,7 +11,7 @@ use super::paths::{real, relative};
 use super::template::fill;
 
 /// The longest line that rustfmt accepts.
-const MAX_LINE_WIDTH: usize = 100;
+pub const MAX_LINE_WIDTH: usize = 100;
 
 /// The longest method chain that rustfmt keeps on one line.
 const MAX_INLINE_WIDTH: usize = 60;
@@ -69,8 +69,15 @@ impl<'a> SpecDirectory<'a> {
     /// Returns the files for a Rust target, as `(name, contents)` pairs.
     pub fn rust_files(&self) -> Vec<(String, String)> {
         let mut files = self.tla_files();
-        files.push(("mod.rs".to_owned(), self.module("pub mod events;\n\n")));
-        files.push(("events.rs".to_owned(), events(self.outline)));
+        let modules = if let Some(state) = &self.outline.state {
+            files.push(("state.rs".to_owned(), state.module(&self.outline.module)));
+            "mod state;\n\npub use state::State;\n\n"
+        } else {
+            files.push(("events.rs".to_owned(), events(self.outline)));
+            "pub mod events;\n\n"
+        };
+
+        files.push(("mod.rs".to_owned(), self.module(modules)));
         files
     }
 
@@ -81,8 +88,8 @@ impl<'a> SpecDirectory<'a> {
         files
     }
 
-    /// Returns `mod.rs`. `events` declares the module with the events, if any.
-    fn module(&self, events: &str) -> String {
+    /// Returns `mod.rs`. `modules` declares its submodules.
+    fn module(&self, modules: &str) -> String {
         let nodes = match self.outline.node_count {
             // Three nodes are the default.
             3 => String::new(),
@@ -90,7 +97,7 @@ impl<'a> SpecDirectory<'a> {
         };
 
         let values = [
-            ("events", events.to_owned()),
+            ("modules", modules.to_owned()),
             ("nodes", nodes),
             ("files", self.function()),
         ];
@@ -130,7 +137,24 @@ impl<'a> SpecDirectory<'a> {
             ),
         };
 
-        let mut checks = format!("check_next(&files, {:#018x})?;", outline.next_hash);
+        let values = [
+            ("checks", self.checks()),
+            ("module", outline.module.clone()),
+            ("paths", paths),
+            ("result", result),
+        ];
+        fill(include_str!("templates/spec_files.rs.txt"), &values)
+    }
+
+    /// Returns the statements that detect outdated files.
+    fn checks(&self) -> String {
+        let mut checks = String::new();
+
+        // Only event operators repeat the next-state relation.
+        if self.outline.state.is_none() {
+            let hash = self.outline.next_hash;
+            checks += &format!("\n    modelfuzz::generated::check_next(&files, {hash:#018x})?;");
+        }
         if let Some((path, text)) = &self.config {
             checks += &format!(
                 "\n    let config = include_str!(\"{path}\");\n    \
@@ -145,18 +169,24 @@ impl<'a> SpecDirectory<'a> {
             );
         }
 
-        let values = [
-            ("checks", checks),
-            ("module", outline.module.clone()),
-            ("paths", paths),
-            ("result", result),
-        ];
-        fill(include_str!("templates/spec_files.rs.txt"), &values)
+        if checks.is_empty() {
+            return checks;
+        }
+        format!("    // Outdated files could allow steps that the spec forbids.{checks}\n\n")
+    }
+}
+
+/// Returns the `use` declaration for these names, if there are any.
+pub fn import(module: &str, names: &[&str]) -> String {
+    match names {
+        [] => String::new(),
+        [only] => format!("use {module}::{only};\n"),
+        _ => format!("use {module}::{{{}}};\n", names.join(", ")),
     }
 }
 
 fn mapping_file(outline: &Outline) -> String {
-    format!("{}.tla", mapping::module_name(outline))
+    format!("{}.tla", outline.mapping_module)
 }
 
 /// Returns `events.rs`, which has a function for each action except `Crash`. The simulated
@@ -192,12 +222,8 @@ fn events(outline: &Outline) -> String {
     {
         imports.push("Value");
     }
-    match imports[..] {
-        [only] => text += &format!("use modelfuzz::{only};\n"),
-        _ => text += &format!("use modelfuzz::{{{}}};\n", imports.join(", ")),
-    }
 
-    text + &functions
+    text + &import("modelfuzz", &imports) + &functions
 }
 
 /// Returns the function that creates an action's event.

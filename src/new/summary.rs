@@ -3,11 +3,11 @@
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use super::actions::Domain;
 use super::changes::proposal_path;
 use super::outline::Outline;
 use super::paths::relative;
 use super::source::Source;
+use super::state::StateOutline;
 use super::target_files::{System, TargetFiles};
 use super::{archive, mapping};
 
@@ -99,13 +99,6 @@ impl Summary<'_> {
             actions.join(", ")
         )?;
 
-        let mapping = mapping::module_name(outline);
-        if !outline.unnamed.is_empty() {
-            writeln!(
-                out,
-                "note: some spec steps have no name; {mapping}.tla lists them"
-            )?;
-        }
         if !outline.guessed.is_empty() {
             let guessed = outline.guessed.join(", ");
             writeln!(
@@ -113,18 +106,58 @@ impl Summary<'_> {
                 "note: modelfuzz guessed the values of these constants; check Fuzz.cfg: {guessed}"
             )?;
         }
-        let bounds = bounds_of_numbers(outline);
-        if !bounds.is_empty() {
+        if !outline.bounds.is_empty() {
             writeln!(
                 out,
-                "note: the spec rejects events whose values are outside these bounds: {}\n\
-                 help: if a set only keeps the model small for TLC, replace it with `Nat`; for a \
-                 constant, write `Name <- Nat` in Fuzz.cfg",
-                bounds.join(", ")
+                "note: the spec rejects values that are outside these bounds: {}\n\
+                 help: if a bound only keeps the model small for TLC, raise it in Fuzz.cfg, or \
+                 write `Name <- Nat` for a set; a set must stay finite if an invariant or a \
+                 refinement quantifies over it",
+                outline.bounds.join(", ")
             )?;
         }
         for note in &outline.notes {
             writeln!(out, "note: {note}")?;
+        }
+
+        match &outline.state {
+            Some(state) => self.print_state(state, out),
+            None => self.print_events(outline, out),
+        }
+    }
+
+    fn print_state(&self, state: &StateOutline, out: &mut dyn Write) -> io::Result<()> {
+        // The user may have replaced the guesses in an older file.
+        if !self
+            .written
+            .iter()
+            .any(|path| path.ends_with("spec/state.rs"))
+        {
+            return Ok(());
+        }
+
+        for omission in state.omissions() {
+            writeln!(out, "note: {omission}")?;
+        }
+
+        let settings = state.settings() + state.links();
+        if !settings.is_empty() {
+            let verb = if self.is_new { "uses" } else { "may need" };
+            write!(
+                out,
+                "note: to match the spec, main.rs {verb} these settings:\n{settings}"
+            )?;
+        }
+        Ok(())
+    }
+
+    fn print_events(&self, outline: &Outline, out: &mut dyn Write) -> io::Result<()> {
+        let mapping = &outline.mapping_module;
+        if !outline.unnamed.is_empty() {
+            writeln!(
+                out,
+                "note: some spec steps have no name; {mapping}.tla lists them"
+            )?;
         }
 
         match mapping::crash_note(outline) {
@@ -149,6 +182,11 @@ impl Summary<'_> {
                  code.\n\
                  To search for failures, run `cargo test --test {name}`."
             ),
+            (System::Rust, _, Some(Outline { state: Some(_), .. })) => format!(
+                "{directory}/spec/state.rs defines the state that each node reports.\n\
+                 Return it from `Node::state` in {directory}/main.rs, and run \
+                 `cargo test --test {name}`."
+            ),
             (System::Rust, true, Some(_)) => format!(
                 "The nodes in {directory}/main.rs do nothing yet. Call your code there, and report \
                  its steps as events.\nThen run `cargo test --test {name}`."
@@ -165,20 +203,4 @@ impl Summary<'_> {
         };
         writeln!(out, "\n{step}")
     }
-}
-
-/// Lists numeric bounds such as `v \in 1..3`, which client values soon exceed.
-fn bounds_of_numbers(outline: &Outline) -> Vec<String> {
-    let mut bounds = Vec::new();
-    for parameter in outline.actions.iter().flat_map(|action| &action.parameters) {
-        let is_bounded = parameter.domain == Domain::Integer
-            && !parameter.is_determined
-            && !["Nat", "Int"].contains(&parameter.range.as_str());
-
-        let condition = parameter.condition();
-        if is_bounded && !bounds.contains(&condition) {
-            bounds.push(condition);
-        }
-    }
-    bounds
 }

@@ -12,17 +12,21 @@ use toml_edit::DocumentMut;
 
 use super::changes::{Changes, already_exists, exists};
 use super::destination::{Destination, manifest_in};
-use super::outline::Outline;
+use super::outline::{Outline, Reporting};
 use super::paths::relative;
 use super::source::Source;
 use super::spec_files::{NO_SPEC, SpecDirectory};
+use super::state::StateOutline;
 use super::template::fill;
-use super::{archive, c_files, crate_files, go_files, mapping, package};
+use super::{archive, c_files, crate_files, dependencies, go_files, mapping, package};
 
 /// The lines of a target that disable crashes.
 pub const NO_CRASHES: &str = "    // TODO: remove this line when the spec describes crashes.
     let simulation = simulation.disable(&[modelfuzz::ChoiceKind::Crash]);
 ";
+
+/// The line in the skeleton that shows how to report an event.
+const EMIT: &str = "//     cx.emit(spec::events::some_action(...));  // reports a spec action\n";
 
 /// The language of the system under test.
 #[derive(ValueEnum, Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,6 +79,14 @@ impl<'a> TargetFiles<'a> {
         }
     }
 
+    /// Returns what the nodes report. A target keeps its events until the user deletes them.
+    pub fn reporting(&self) -> Reporting {
+        if self.system != System::Rust || exists(&self.spec_directory().join("events.rs")) {
+            return Reporting::Events;
+        }
+        Reporting::State
+    }
+
     /// Writes the files that depend on the spec.
     pub fn generate(&self, outline: &Outline, changes: &mut Changes) -> Result<(), CommandError> {
         let directory = self.spec_directory();
@@ -85,6 +97,11 @@ impl<'a> TargetFiles<'a> {
         };
         for (name, text) in files {
             changes.generate(directory.join(name), &text)?;
+        }
+
+        if outline.state.is_some() {
+            let manifest = self.destination.root.join("Cargo.toml");
+            changes.edit_manifest(manifest, "", dependencies::add_serde)?;
         }
 
         let (path, events) = match self.system {
@@ -315,11 +332,24 @@ fn test_source(name: &str, outline: Option<&Outline>) -> String {
         return fill(include_str!("templates/register.rs.txt"), &[name]);
     };
 
-    let crashes = if mapping::has_crash(outline) {
-        ""
-    } else {
-        NO_CRASHES
+    let (emit, methods, settings) = match &outline.state {
+        Some(state) => ("", state.node_methods(), state.settings()),
+        None if mapping::has_crash(outline) => (EMIT, String::new(), String::new()),
+        None => (EMIT, String::new(), NO_CRASHES.to_owned()),
     };
-    let values = [name, ("crashes", crashes.to_owned())];
+    let values = [
+        name,
+        (
+            "links",
+            outline
+                .state
+                .as_ref()
+                .map_or("", StateOutline::links)
+                .to_owned(),
+        ),
+        ("emit", emit.to_owned()),
+        ("methods", methods),
+        ("settings", settings),
+    ];
     fill(include_str!("templates/skeleton.rs.txt"), &values)
 }

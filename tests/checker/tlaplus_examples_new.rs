@@ -1,5 +1,5 @@
-//! Runs `modelfuzz new` on the models from github.com/tlaplus/Examples that `modelfuzz check`
-//! loads.
+//! Runs `modelfuzz new --events` on the models from github.com/tlaplus/Examples that
+//! `modelfuzz check` loads.
 //!
 //! `.ci/public-specs` runs this test every night. `TLAPLUS_EXAMPLES` names a checkout of the
 //! repository, and `TLAPLUS_EXAMPLES_ONLY` selects the models with this text in their path.
@@ -154,7 +154,7 @@ fn examine(module: &Path, config: &Path, counts: &mut Counts) -> Result<String, 
 
     let project = tempfile::tempdir().unwrap();
     let output = Command::new(env!("CARGO_BIN_EXE_modelfuzz"))
-        .args(["new", "sweep"])
+        .args(["new", "sweep", "--events"])
         .arg(format!("--spec={}", module.display()))
         .arg(format!("--config={}", config.display()))
         .current_dir(project.path())

@@ -134,7 +134,7 @@ fn a_target_keeps_the_translation_and_watches_all_quint_files() {
 
     // The generated files work without Quint.
     directory.write("bad.log", r#"{"event": "release", "node": "n1"}"#);
-    let mut command = directory.command("validate tests/lock/spec/lockEvents.tla bad.log");
+    let mut command = directory.command("validate tests/lock/spec/lockFuzz.tla bad.log");
     command.arg("--config=tests/lock/spec/Fuzz.cfg");
     expect(command.env("PATH", ""), 1, &["lock.qnt:7:40"]);
 }

@@ -8,7 +8,7 @@ use modelfuzz_tla::{Evaluator, Spec, State};
 
 use super::{Action, Domain};
 use crate::new::mapping;
-use crate::new::outline::Outline;
+use crate::new::outline::{Outline, Reporting};
 
 const NET: &str = r#"---- MODULE Net ----
 EXTENDS Integers
@@ -54,6 +54,7 @@ fn outline(next: &str) -> Outline {
         &Memory::new(files(next)),
         "Net.tla",
         Some(("Net.cfg", config)),
+        Reporting::Events,
     );
     outline.unwrap_or_else(|error| panic!("{next}\n{error}"))
 }

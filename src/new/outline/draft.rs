@@ -17,6 +17,8 @@ const CONFIG: &str = "Fuzz.cfg";
 pub struct Draft<'a> {
     /// The root module's name.
     pub module: &'a str,
+    /// The name of the generated module that extends it.
+    pub mapping_module: String,
     pub files: &'a [SpecFile],
     pub config: Config,
 }
@@ -35,7 +37,7 @@ pub struct Obstacle {
 impl Draft<'_> {
     /// Returns the files of a target with this mapping module and this configuration.
     pub fn target_files(&self, mapping: &str, config: &str) -> SpecFiles {
-        let root = format!("{}Events.tla", self.module);
+        let root = format!("{}.tla", self.mapping_module);
         let files = self.files.iter().map(|file| (&*file.name, &*file.text));
         SpecFiles::new(files.chain([(&*root, mapping)]), &root, (CONFIG, config))
     }
@@ -43,8 +45,8 @@ impl Draft<'_> {
     /// Loads the spec through an empty mapping module, so that only names available to a mapping
     /// module are visible. This excludes `LOCAL` definitions.
     pub fn load(&self) -> Result<Spec, LoadError> {
-        let module = self.module;
-        let mapping = format!("---- MODULE {module}Events ----\nEXTENDS {module}\n====\n");
+        let (module, name) = (self.module, &self.mapping_module);
+        let mapping = format!("---- MODULE {name} ----\nEXTENDS {module}\n====\n");
 
         let target = self.target_files(&mapping, &config_text(&self.config, &[]));
         Spec::load(&Memory::new(target.files), &target.root, &target.config)

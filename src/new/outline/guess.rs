@@ -6,8 +6,9 @@ use modelfuzz_tla::cfg::{Config, Constant, ConstantKind};
 
 use super::draft::{Draft, Obstacle};
 use super::nodes::{DEFAULT_NODES, common_name, node_constant, node_name};
+use super::usage::{Usage, Usages};
 use crate::new::constants::{assignment, constant, model_value, set_of};
-use crate::new::names::{is_word_char, words};
+use crate::new::names::words;
 
 /// The maximum number of configurations to try per obstacle.
 const MAX_ATTEMPTS: usize = 300;
@@ -37,9 +38,13 @@ pub fn behaviour(declarations: &Declarations) -> Option<Config> {
 /// # Errors
 ///
 /// Fails if no guess satisfies the assumptions and the initial predicate.
-pub fn constants(draft: &mut Draft, declarations: &Declarations) -> Result<Vec<String>, Obstacle> {
+pub fn constants(
+    draft: &mut Draft,
+    declarations: &Declarations,
+    usages: &Usages,
+) -> Result<Vec<String>, Obstacle> {
     let nodes = common_name(&declarations.constants, |name| {
-        Usage::find(name, draft.files.iter().map(|file| &*file.text)) != Usage::Number
+        usages.get(name) != Usage::Number
     });
 
     let mut guessed = Vec::new();
@@ -48,7 +53,7 @@ pub fn constants(draft: &mut Draft, declarations: &Declarations) -> Result<Vec<S
             node_constant(0..DEFAULT_NODES)
         } else {
             guessed.push(name.to_string());
-            match Usage::find(name, draft.files.iter().map(|file| &*file.text)) {
+            match usages.get(name) {
                 Usage::Number => number(3),
                 Usage::Set => set_of([1, 2, 3].map(number)),
                 Usage::Other => model_value(name),
@@ -57,10 +62,7 @@ pub fn constants(draft: &mut Draft, declarations: &Declarations) -> Result<Vec<S
         draft.config.assignments.push(assignment(name, value));
     }
 
-    for name in &declarations.unbounded_choices {
-        let value = model_value(name);
-        draft.config.assignments.push(assignment(name, value));
-    }
+    override_choices(&mut draft.config, declarations);
 
     while let Some(obstacle) = draft.first_obstacle() {
         match overcome(draft, &obstacle, &guessed, nodes.is_some()) {
@@ -69,6 +71,18 @@ pub fn constants(draft: &mut Draft, declarations: &Declarations) -> Result<Vec<S
         }
     }
     Ok(guessed)
+}
+
+/// Replaces definitions such as `None == CHOOSE v : v \notin Value`, which cannot be evaluated, with
+/// model values.
+pub fn override_choices(config: &mut Config, declarations: &Declarations) {
+    for name in &declarations.unbounded_choices {
+        let assigned = config.assignments.iter().map(|line| &line.name);
+        let substituted = config.substitutions.iter().map(|line| &line.name);
+        if !assigned.chain(substituted).any(|known| known.name == *name) {
+            config.assignments.push(assignment(name, model_value(name)));
+        }
+    }
 }
 
 /// Changes one or two guesses to find a configuration that passes more checks.
@@ -148,100 +162,4 @@ fn candidates(name: &str, has_nodes: bool) -> Vec<Constant> {
 
 fn number(value: i64) -> Constant {
     constant(ConstantKind::Number(value))
-}
-
-/// A constant's likely type, judging by the operators next to it in the spec.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Usage {
-    /// A number, as in `x < C`.
-    Number,
-    /// A set, as in `x \in C`.
-    Set,
-    Other,
-}
-
-const BEFORE_NUMBERS: [&str; 11] = [
-    "..", "<", ">", "<=", ">=", "=<", "\\leq", "\\geq", "+", "-", "*",
-];
-const BEFORE_SETS: [&str; 6] = ["\\in", "\\notin", "SUBSET", "->", "\\cup", "\\X"];
-const AFTER_SETS: [&str; 5] = ["->", "\\cup", "\\X", "\\", ":"];
-
-impl Usage {
-    /// Infers how the spec uses a constant. This is a textual heuristic that also matches comments.
-    fn find<'a>(name: &str, texts: impl IntoIterator<Item = &'a str>) -> Usage {
-        let mut usage = Usage::Other;
-        for (before, after) in texts.into_iter().flat_map(|text| neighbours(name, text)) {
-            // A single use as a set is decisive, even if other uses look numeric.
-            if BEFORE_SETS.contains(&before) || AFTER_SETS.contains(&after) {
-                return Usage::Set;
-            }
-            if BEFORE_NUMBERS.contains(&before) || (BEFORE_NUMBERS.contains(&after) && after != "-")
-            {
-                usage = Usage::Number;
-            }
-        }
-        usage
-    }
-}
-
-/// Returns the operators before and after each occurrence of a name.
-fn neighbours<'a>(name: &str, text: &'a str) -> Vec<(&'a str, &'a str)> {
-    let mut pairs = Vec::new();
-    for (start, _) in text.match_indices(name) {
-        let before = &text[..start];
-        let after = &text[start + name.len()..];
-
-        let is_whole_word = !before.ends_with(is_word_char) && !after.starts_with(is_word_char);
-        if is_whole_word {
-            pairs.push((last_of(before), first_of(after)));
-        }
-    }
-    pairs
-}
-
-fn is_symbol(c: char) -> bool {
-    "<>=.+-*:\\".contains(c)
-}
-
-/// Returns the operator or word at the end of `text`.
-fn last_of(text: &str) -> &str {
-    let text = text.trim_end();
-    let before = if text.ends_with(is_symbol) {
-        text.trim_end_matches(is_symbol)
-    } else {
-        // A backslash belongs to the word, as in `\in`.
-        let before = text.trim_end_matches(char::is_alphanumeric);
-        before.strip_suffix('\\').unwrap_or(before)
-    };
-    &text[before.len()..]
-}
-
-/// Returns the operator at the start of `text`.
-fn first_of(text: &str) -> &str {
-    let text = text.trim_start();
-    let mut rest = text.trim_start_matches(is_symbol);
-
-    // A word after a backslash belongs to the operator, as in `\cup`.
-    if text[..text.len() - rest.len()].ends_with('\\') {
-        rest = rest.trim_start_matches(char::is_alphanumeric);
-    }
-    &text[..text.len() - rest.len()]
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn operators_reveal_the_type_of_a_constant() {
-        let uses = |text: &str| Usage::find("C", [text]);
-        assert_eq!(uses(r"\E i \in C : P(i)"), Usage::Set);
-        assert_eq!(uses(r"f \in [C -> Nat]"), Usage::Set);
-        assert_eq!(uses(r"A == C \cup {x}"), Usage::Set);
-        assert_eq!(uses("x < C"), Usage::Number);
-        assert_eq!(uses("1..C"), Usage::Number);
-        assert_eq!(uses(r"C \leq x"), Usage::Number);
-        assert_eq!(uses("v = C /\\ CC < 3 /\\ \\in CD"), Usage::Other);
-        assert_eq!(uses("CONSTANTS C"), Usage::Other);
-    }
 }

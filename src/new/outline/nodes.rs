@@ -155,10 +155,7 @@ impl Nodes {
             return String::new();
         }
 
-        let mut text = String::from(
-            "\n\\* Events refer to the nodes as n1, n2 and so on. These are their values in the \
-             spec.\n",
-        );
+        let mut text = String::from("\n\\* The spec values of the nodes n1, n2 and so on.\n");
 
         let is_taken = unnamed.iter().any(|(name, _)| spec.has_name(name));
         if is_taken && unnamed.len() == self.values.len() {

@@ -10,7 +10,7 @@ use modelfuzz_tla::loader::Memory;
 
 use crate::new::actions::Domain;
 use crate::new::mapping;
-use crate::new::outline::Outline;
+use crate::new::outline::{Outline, Reporting};
 
 /// A spec with parameters of all types and with a step that has no name.
 pub const VOTES: &str = r#"---- MODULE Votes ----
@@ -39,7 +39,13 @@ Spec == Init /\ [][Next]_vars
 
 fn outline(config: Option<&str>) -> Outline {
     let loader = Memory::new(vec![("Votes.tla".to_owned(), VOTES.to_owned())]);
-    Outline::read(&loader, "Votes.tla", config.map(|text| ("Votes.cfg", text))).unwrap()
+    Outline::read(
+        &loader,
+        "Votes.tla",
+        config.map(|text| ("Votes.cfg", text)),
+        Reporting::Events,
+    )
+    .unwrap()
 }
 
 fn shown(outline: &Outline) -> Vec<String> {
@@ -75,19 +81,28 @@ fn actions_are_found_in_the_next_state_relation() {
 /// Reads a spec in `tests/new`.
 fn case(module: &str) -> Outline {
     let path = format!("{}/tests/new/{module}.tla", env!("CARGO_MANIFEST_DIR"));
-    Outline::from_files(Path::new(&path), None, &[]).unwrap()
+    Outline::from_files(Path::new(&path), None, &[], Reporting::Events).unwrap()
+}
+
+fn read(body: &str, config: Option<&str>) -> Result<Outline, String> {
+    read_for(Reporting::Events, body, config)
 }
 
 /// Reads a module `A` with this body.
-fn read(body: &str, config: Option<&str>) -> Result<Outline, String> {
+pub fn read_for(reporting: Reporting, body: &str, config: Option<&str>) -> Result<Outline, String> {
     let text = format!("---- MODULE A ----\nEXTENDS Naturals, FiniteSets\n{body}\n====");
     let loader = Memory::new(vec![("A.tla".to_owned(), text)]);
-    Outline::read(&loader, "A.tla", config.map(|text| ("A.cfg", text)))
+    Outline::read(
+        &loader,
+        "A.tla",
+        config.map(|text| ("A.cfg", text)),
+        reporting,
+    )
 }
 
 /// Returns whether the model of a target accepts these events. Each event has a name and one node.
 fn accepts(outline: &Outline, field: &'static str, events: &[(&'static str, u8)]) -> bool {
-    let root = format!("{}.tla", mapping::module_name(outline));
+    let root = format!("{}.tla", outline.mapping_module);
     let module = mapping::module(outline);
     let files = outline.files.iter().map(|file| (&*file.name, &*file.text));
     let files = files.chain([(&*root, &*module)]);
@@ -165,7 +180,7 @@ fn the_configuration_may_be_in_the_file_of_the_spec() {
     )
     .unwrap();
 
-    let outline = Outline::from_files(&path, None, &[]).unwrap();
+    let outline = Outline::from_files(&path, None, &[], Reporting::Events).unwrap();
     assert!(outline.config.contains("Max = 9"), "{}", outline.config);
 }
 
@@ -278,6 +293,38 @@ fn guesses_satisfy_the_assumptions() {
 }
 
 #[test]
+fn only_constants_that_are_used_as_sets_become_sets() {
+    for (expression, value) in [
+        (r"\E i \in C : TRUE", "{1, 2, 3}"),
+        ("[C -> Nat]", "{1, 2, 3}"),
+        ("[key : C]", "{1, 2, 3}"),
+        (r"C \union {x}", "{1, 2, 3}"),
+        ("1..C", "3"),
+        (r"C \leq x", "3"),
+        ("[kind |-> C]", "C"),
+        (r"x = C \/ C \in x", "C"),
+        ("CASE x = C -> C", "C"),
+        (r"C \* x \in C", "C"),
+    ] {
+        let body = format!("CONSTANT C VARIABLE x Init == x = 0 Next == x' = ({expression}\n)");
+        let config = read(&body, None).unwrap().config;
+        assert!(
+            config.contains(&format!("C = {value} ")),
+            "{expression}\n{config}"
+        );
+    }
+}
+
+#[test]
+fn an_unbounded_choice_is_overridden_unless_the_configuration_does_so() {
+    let config = "INIT Init NEXT Next CONSTANTS Acceptor = {a} Quorum = {{a}} N = 4 F = 1";
+    for (own, expected) in [("", "None = None\n"), ("None = nobody", "None = nobody\n")] {
+        let outline = read(QUORUMS, Some(&format!("{config} {own}"))).unwrap();
+        assert!(outline.config.contains(expected), "{}", outline.config);
+    }
+}
+
+#[test]
 fn the_user_must_fill_in_constants_that_cannot_be_guessed() {
     let error = read(&format!("{QUORUMS}ASSUME N = 77"), None).unwrap_err();
     for part in [
@@ -327,8 +374,8 @@ fn a_target_must_be_able_to_start() {
     }
 
     let notes = |init: &str| with_init(init).unwrap().notes.concat();
-    assert!(notes(r"x \in 1..17 /\ y = 0").contains("more than 16 initial states"));
-    assert_eq!(notes(r"x \in 1..16 /\ y = 0"), "");
+    assert!(notes(r"x \in 1..1001 /\ y = 0").contains("more than 1000 initial states"));
+    assert_eq!(notes(r"x \in 1..1000 /\ y = 0"), "");
 }
 
 #[test]
@@ -397,7 +444,13 @@ fn substitutions_of_the_configuration_apply() {
     let loader = Memory::new(vec![("Votes.tla".to_owned(), extended)]);
     let config =
         "INIT Init NEXT Next CONSTANTS Server = {s} Max = 2 Value = {a} Nil = Nil Next <- Fewer";
-    let outline = Outline::read(&loader, "Votes.tla", Some(("Votes.cfg", config))).unwrap();
+    let outline = Outline::read(
+        &loader,
+        "Votes.tla",
+        Some(("Votes.cfg", config)),
+        Reporting::Events,
+    )
+    .unwrap();
     assert_eq!(shown(&outline), ["Timeout(i)", "Receive(m)"]);
 }
 
@@ -405,7 +458,7 @@ fn substitutions_of_the_configuration_apply() {
 fn errors_in_a_spec_are_reported() {
     let read = |text: &str| {
         let loader = Memory::new(vec![("A.tla".to_owned(), text.to_owned())]);
-        Outline::read(&loader, "A.tla", None).unwrap_err()
+        Outline::read(&loader, "A.tla", None, Reporting::State).unwrap_err()
     };
 
     let none = read("---- MODULE A ----\nVARIABLE x\n====");

@@ -1,6 +1,6 @@
 //! Tests of the dependencies that the cargo-fuzz package gets from the project.
 
-use super::{PACKAGE, Project};
+use super::{LOCK, PACKAGE, Project};
 use crate::new::update_dependencies;
 
 /// Returns the copied entries of a manifest, without their mark.
@@ -50,6 +50,33 @@ fn the_fuzz_package_gets_each_crate_that_a_test_can_import() {
     ];
     assert_eq!(copies(&fuzz), expected, "{fuzz}");
     assert!(fuzz.contains("cfg(unix)"), "{fuzz}");
+}
+
+#[test]
+fn both_packages_can_derive_the_state() {
+    for (tables, version) in [
+        ("", "\"1\""),
+        ("[dependencies]\nserde = '1.0.7'", "1.0.7"),
+        (
+            "[dependencies]\nserde = { version = '1.0.7', optional = true }",
+            "1.0.7",
+        ),
+        ("[dev-dependencies]\n# a\nserde = '1.0.7' # b", "1.0.7"),
+        ("[dev-dependencies.serde]\n# a\nversion = '1.0.7'", "1.0.7"),
+    ] {
+        let package = format!("{PACKAGE}{tables}\n");
+        let project = Project::with(&[("Lock.tla", LOCK), ("Cargo.toml", &package)]);
+        project.run("lock --spec=@/Lock.tla").unwrap();
+
+        let serde = copies(&project.read("fuzz/Cargo.toml")).concat();
+        assert!(
+            serde.contains(version) && serde.contains("derive"),
+            "{tables}"
+        );
+
+        let after = project.read("Cargo.toml");
+        assert_eq!(after.matches('#').count(), tables.matches('#').count());
+    }
 }
 
 #[test]

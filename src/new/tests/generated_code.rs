@@ -9,7 +9,7 @@ use crate::new::outline::tests::VOTES;
 
 /// The file with the events for each language.
 const EVENTS: [(&str, &str); 3] = [
-    ("rust", "tests/votes/spec/events.rs"),
+    ("rust --events", "tests/votes/spec/events.rs"),
     ("c", "fuzz/votes/events.h"),
     ("go", "fuzz/votes/go/report.go"),
 ];
@@ -47,7 +47,7 @@ fn generated_rust_code_has_the_default_format() {
     without_spec.run("a").unwrap();
     let mut projects = vec![without_spec];
     for (name, spec) in [("a", VOTES), ("votes_of_many_servers", &long)] {
-        for (system, _) in EVENTS {
+        for system in ["rust", "rust --events", "c", "go"] {
             projects.push(create(spec, name, system).0);
         }
     }
@@ -131,20 +131,20 @@ fn a_spec_outside_of_the_project_is_copied() {
             .contains(" \"Votes.tla\",\n")
     );
 
-    let mapping = project.read("tests/votes/spec/VotesEvents.tla");
+    let mapping = project.read("tests/votes/spec/VotesFuzz.tla");
     assert!(mapping.contains("EXTENDS Votes\n"), "{mapping}");
 }
 
 #[test]
 fn a_bound_for_tlc_gets_a_note() {
-    let note = "are outside these bounds: v \\in Value, n \\in 1..3\n";
+    let note = "are outside these bounds: v \\in Value, n \\in 1..3, Max = 3\n";
     assert!(create(VOTES, "votes", "rust").1.contains(note));
 
     let unbounded = VOTES.replace("1..3", "Nat").replace("in Value", "in Nat");
     assert!(
-        !create(&unbounded, "votes", "rust")
+        create(&unbounded, "votes", "rust")
             .1
-            .contains("outside these bounds")
+            .contains("outside these bounds: Max = 3\n")
     );
 }
 
@@ -156,7 +156,7 @@ fn a_spec_without_crashes_turns_crashes_off() {
             .replace("Steps ==", &format!("{definition}\nSteps =="))
             .replace(": Timeout(i)", &format!(": Timeout(i) \\/ {action}(i)"));
 
-        let (project, output) = create(&spec, "votes", "rust");
+        let (project, output) = create(&spec, "votes", "rust --events");
         let code =
             project.read("tests/votes/main.rs") + &generated(&spec, "c", "fuzz/votes/src/lib.rs");
         (code.matches("ChoiceKind::Crash").count(), output)

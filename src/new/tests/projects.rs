@@ -158,7 +158,7 @@ fn a_spec_can_be_added_and_changed_later() {
         || ["Cargo.toml", "fuzz/Cargo.toml", "tests/lock/main.rs"].map(|f| project.read(f));
     let before = own_files();
 
-    let output = project.run("lock --spec=@/Lock.tla").unwrap();
+    let output = project.run("lock --spec=@/Lock.tla --events").unwrap();
     assert!(
         output.contains("any node crash is reported as a failure"),
         "{output}"
@@ -188,6 +188,27 @@ fn a_spec_can_be_added_and_changed_later() {
     );
     assert_eq!(project.read("tests/lock/spec/Fuzz.cfg"), config);
     assert_eq!(own_files(), before);
+}
+
+#[test]
+fn edits_to_the_state_survive_regeneration() {
+    let project = Project::with(&[("Lock.tla", LOCK)]);
+    project.run("lock --spec=@/Lock.tla").unwrap();
+    assert!(!project.path("tests/lock/spec/events.rs").exists());
+
+    let path = "tests/lock/spec/state.rs";
+    let edited = project.read(path).replace("<NodeId>", "<Mine>");
+    assert!(edited.contains("Mine"), "{edited}");
+    project.write(path, &edited);
+
+    project.write("Lock.tla", &LOCK.replace("Free", "Release"));
+    let output = project.run("lock --spec=@/Lock.tla").unwrap();
+    assert!(output.starts_with("all generated files are up to date"));
+
+    project.write("Lock.tla", &LOCK.replace("holder", "owner"));
+    project.run("lock --spec=@/Lock.tla").unwrap_err();
+    assert!(project.read(&format!("{path}.new")).contains("pub owner"));
+    assert_eq!(project.read(path), edited);
 }
 
 #[test]

@@ -55,7 +55,7 @@ pub use diagnostics::Condition;
 pub use error::MappingError;
 pub use frontier::INTERNAL_ACTION;
 pub(crate) use mark::Mark;
-pub use matching::FaultAction;
+pub use matching::{FaultAction, relevant_variables};
 pub use properties::{Property, PropertyKind, PropertyStatus};
 pub use stable_phase::AFTER_HEALING;
 pub use view::MAX_SYMMETRIC_NODES;

@@ -138,12 +138,14 @@ pub(super) fn compile(
 /// Returns the variables that can affect which steps are possible, or the values of `observed`.
 ///
 /// All others are history variables. States that differ only in them have the same future.
-pub(super) fn relevant_variables(actions: &[Action], observed: u64) -> u64 {
+pub fn relevant_variables<'d>(
+    disjuncts: impl Iterator<Item = &'d Disjunct> + Clone,
+    observed: u64,
+) -> u64 {
     let mut relevant = observed;
     loop {
         let before = relevant;
-        for action in actions {
-            let footprint = &action.disjunct.footprint;
+        for Disjunct { footprint, .. } in disjuncts.clone() {
             relevant |= footprint.tested;
             for (variable, sources) in &footprint.assignments {
                 if relevant & variable != 0 {

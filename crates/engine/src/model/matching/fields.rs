@@ -103,7 +103,8 @@ impl Context<'_> {
         }
 
         self.matcher.compared.update(|compared| compared | observed);
-        let relevant = relevant_variables(&self.matcher.actions, observed);
+        let disjuncts = self.matcher.actions.iter().map(|action| &action.disjunct);
+        let relevant = relevant_variables(disjuncts, observed);
         Ok(Rc::new(Reported {
             parts,
             observed,

@@ -38,7 +38,7 @@ use goal::{Goal, MAX_SENT};
 use network::Network;
 use search::{Effort, Search};
 
-pub use actions::FaultAction;
+pub use actions::{FaultAction, relevant_variables};
 pub(super) use history::History;
 
 /// The memory size, in 8-byte words, at which matching gives up. Its history needs all old states.

@@ -1,0 +1,194 @@
+//! Turns the guesses into `state.rs`, parts of the adapter, and notes for the user.
+
+use super::types::{Type, record_text};
+use super::{Role, StateOutline, Variable};
+use crate::new::names::{distinct_names, words};
+use crate::new::spec_files::{MAX_LINE_WIDTH, import};
+use crate::new::template::fill;
+
+const ORDERED_LINKS: &str = "    // The spec keeps messages in queues.
+    const LINKS: modelfuzz::Links = modelfuzz::Links::Ordered;
+";
+
+const SPEC_MESSAGES: &str = "
+    /// Translates a message to the spec's messages, whose fields are listed in `spec/state.rs`.
+    fn spec_messages(_from: NodeId, _to: NodeId, message: &Message) -> Vec<Value> {
+        vec![Self::describe(message)]
+    }
+";
+
+impl Role {
+    /// Returns why `State` has no field for the variable, or `None` if it has one.
+    fn omission(self) -> Option<&'static str> {
+        match self {
+            Role::PerNode | Role::SomeNodes | Role::Global => None,
+            Role::Messages => Some("holds the messages"),
+            Role::History => Some("looks like a history variable"),
+            Role::Channel => Some("is changed by other nodes"),
+        }
+    }
+}
+
+impl Variable {
+    fn rust_type(&self) -> String {
+        match self.role {
+            Role::PerNode => self.values.rust(),
+            _ => format!("Option<{}>", self.values.rust()),
+        }
+    }
+
+    fn declaration(&self, field: &str) -> String {
+        let Variable { name, values, role } = self;
+        let description = match role {
+            Role::PerNode => format!(r"`{name}[i] \in {values}`"),
+            Role::SomeNodes => {
+                format!(r"`{name}[i] \in {values}`, or `None` if the node has no entry.")
+            }
+            _ => format!(r"`{name} \in {values}` on its owner, and `None` on other nodes."),
+        };
+
+        let mut text = comment("    /// ", "    /// ", &description);
+        if field != name {
+            text += &format!("    #[serde(rename = {name:?})]\n");
+        }
+        if *role != Role::PerNode {
+            text += "    #[serde(skip_serializing_if = \"Option::is_none\")]\n";
+        }
+        text + &format!("    pub {field}: {},\n", self.rust_type())
+    }
+}
+
+impl StateOutline {
+    /// Returns the variables in `State`, with their field names.
+    fn fields(&self) -> Vec<(String, &Variable)> {
+        let reported = self
+            .variables
+            .iter()
+            .filter(|variable| variable.role.omission().is_none());
+        let names = distinct_names(reported.clone().map(|variable| &*variable.name));
+        names.into_iter().zip(reported).collect()
+    }
+
+    /// Explains each variable that `State` omits.
+    pub fn omissions(&self) -> Vec<String> {
+        let mut omissions = Vec::new();
+        for Variable { name, role, .. } in &self.variables {
+            if let Some(reason) = role.omission() {
+                omissions.push(format!("`State` omits `{name}`, which {reason}"));
+            }
+        }
+        omissions
+    }
+
+    /// Returns `state.rs`.
+    pub fn module(&self, spec: &str) -> String {
+        let (mut fields, mut types) = (String::new(), String::new());
+        for (field, variable) in self.fields() {
+            fields += &format!("\n{}", variable.declaration(&field));
+            types += &format!("{} ", variable.rust_type());
+        }
+
+        // An unused import would cause a warning.
+        let import_used = |module, mut names: Vec<&str>| {
+            names.retain(|name| words(&types).any(|word| word == *name));
+            import(module, &names)
+        };
+        let imports = import_used("modelfuzz", vec!["NodeId", "Value"])
+            + "use serde::Serialize;\n"
+            + &import_used("std::collections", vec!["BTreeMap", "BTreeSet"]);
+
+        let mut comments = String::new();
+        for omission in self.omissions() {
+            comments += &format!("// {omission}.\n");
+        }
+        comments += &self.message_comment();
+
+        let values = [
+            ("spec", spec.to_owned()),
+            ("imports", imports),
+            ("fields", format!("{{{fields}}}")),
+            ("comments", comments),
+        ];
+        fill(include_str!("../templates/state.rs.txt"), &values)
+    }
+
+    fn message_comment(&self) -> String {
+        let kinds = match self.network.as_ref().map(|network| &network.message) {
+            None | Some(Type::Unknown) => return String::new(),
+            Some(Type::Records(records)) => {
+                records.iter().map(|fields| record_text(fields)).collect()
+            }
+            Some(other) => vec![other.to_string()],
+        };
+
+        let mut text = String::from(
+            "//\n// `Node::spec_messages` returns messages like these, and may omit any field:\n//\n",
+        );
+        for kind in kinds {
+            text += &comment("// - ", "//    ", &kind);
+        }
+        text
+    }
+
+    /// Returns the `Node::LINKS` constant, unless the default is right.
+    pub fn links(&self) -> &'static str {
+        if self.is_ordered() { ORDERED_LINKS } else { "" }
+    }
+
+    /// Returns the methods of `impl Node` that connect a node to the spec.
+    pub fn node_methods(&self) -> String {
+        let mut fields = String::new();
+        for (field, variable) in self.fields() {
+            fields += &format!(
+                "            {field}: todo!(\"report {}\"),\n",
+                variable.name
+            );
+        }
+        if fields.is_empty() {
+            fields += "            ..todo!(\"add the variables that a node knows to `State`\")\n";
+        }
+
+        let mut text = fill(
+            include_str!("../templates/report_state.rs.txt"),
+            &[("fields", fields)],
+        );
+        if self.network.is_some() {
+            text += SPEC_MESSAGES;
+        }
+        text
+    }
+
+    /// Returns the statements that adjust a `simulation` variable to the spec.
+    pub fn settings(&self) -> String {
+        let mut text = String::new();
+        if let Some(network) = &self.network {
+            let name = &self.variables[network.variable].name;
+            text += &format!("    let simulation = simulation.message_variable({name:?});\n");
+        }
+
+        for (kind, reason) in self.disabled_faults() {
+            text += &format!("    // {reason}\n");
+            text += &format!(
+                "    let simulation = simulation.disable(&[modelfuzz::ChoiceKind::{kind}]);\n"
+            );
+        }
+        text
+    }
+}
+
+/// Wraps a comment, given the prefix of its first line and of the others.
+fn comment(first: &str, continuation: &str, text: &str) -> String {
+    // A line break in one of the spec's strings would end the comment.
+    let text = text.replace(char::is_control, " ");
+
+    let mut lines = String::new();
+    let mut line = first.to_owned();
+    for part in text.split_inclusive(", ") {
+        if line != first && line.len() + part.len() > MAX_LINE_WIDTH {
+            lines += &format!("{}\n", line.trim_end());
+            line = continuation.to_owned();
+        }
+        line += part;
+    }
+    lines + &line + "\n"
+}

@@ -1,0 +1,117 @@
+//! Tests of the guesses about a spec's state, messages and faults.
+
+use super::StateOutline;
+use crate::new::outline::Reporting;
+use crate::new::outline::tests::read_for;
+
+fn guess(body: &str) -> StateOutline {
+    read_for(Reporting::State, body, None)
+        .unwrap()
+        .state
+        .unwrap()
+}
+
+fn disabled(state: &StateOutline) -> Vec<&str> {
+    state
+        .disabled_faults()
+        .into_iter()
+        .map(|(kind, _)| kind)
+        .collect()
+}
+
+#[test]
+fn fields_have_the_types_of_later_states() {
+    let state = guess(
+        r#"CONSTANTS Node, Nil, Idle
+VARIABLES votedFor, type, peers, log, epoch, oldLogs, msgs
+Each(v) == [i \in Node |-> v]
+Init == /\ votedFor = Each(Nil) /\ type = Each(Idle) /\ peers = Each({}) /\ log = Each(<<>>)
+        /\ epoch = 0 /\ oldLogs = {} /\ msgs = {}
+Vote(i, j, v) ==
+  /\ votedFor[i] = Nil
+  /\ votedFor' = [votedFor EXCEPT ![i] = j] /\ type' = [type EXCEPT ![i] = "busy"]
+  /\ peers' = [peers EXCEPT ![i] = {j}] /\ log' = [log EXCEPT ![i] = <<[value |-> v]>>]
+  /\ epoch' = epoch - 1 /\ oldLogs' = oldLogs \cup {log[i]}
+  /\ msgs' = msgs \cup {[kind |-> "vote", to |-> j], [kind |-> "ping"]}
+Next == \E i, j \in Node, v \in Nat : Vote(i, j, v)"#,
+    );
+
+    let module = state.module("A");
+    for part in [
+        "#[serde(rename = \"votedFor\")]\n    pub voted_for: Option<NodeId>,",
+        "#[serde(rename = \"type\")]\n    pub type_: &'static str,",
+        "pub peers: BTreeSet<NodeId>,",
+        "Seq([value: Nat])`\n    pub log: Vec<Value>,",
+        "\"Option::is_none\")]\n    pub epoch: Option<i64>,\n}",
+        "`oldLogs`, which looks like a history variable",
+        "// - [kind: {\"ping\"}]\n// - [kind: {\"vote\"}, to: Node]\n",
+    ] {
+        assert!(module.contains(part), "{part}\n{module}");
+    }
+    assert!(state.settings().contains("message_variable(\"msgs\")"));
+}
+
+#[test]
+fn faults_follow_the_network_and_the_fault_actions() {
+    let spec = |[empty, full]: [&str; 2], actions: &str| {
+        guess(&format!(
+            r"CONSTANT Node
+VARIABLE net
+m == [term |-> 1]
+Init == net = {empty}
+Send == net' = {full}
+Receive == net' = {empty}
+LoseMsg == net' = {empty}
+Duplicate == net' = {full}
+Restart == net' = {full}
+Next == Send \/ {actions}"
+        ))
+    };
+    let set = ["{}", "{m}"];
+    let bag = ["<<>>", r"[x \in {m} |-> 1]"];
+    let queues = [r"[i \in Node |-> <<>>]", r"[i \in Node |-> <<m>>]"];
+
+    for (network, actions, expected) in [
+        (set, "LoseMsg", &["Crash"][..]),
+        (set, "Receive", &["Crash", "Duplicate"]),
+        (bag, r"Receive \/ Restart", &["Duplicate"]),
+        (bag, r"Receive \/ Duplicate", &["Crash"]),
+        (queues, "Receive", &["Crash", "Drop"]),
+        (queues, r"Receive \/ LoseMsg", &["Crash"]),
+    ] {
+        let state = spec(network, actions);
+        assert_eq!(disabled(&state), expected, "{network:?} {actions}");
+        assert_eq!(state.links().contains("Links::Ordered"), network == queues);
+        assert!(state.module("A").contains("// - [term: Nat]\n"));
+    }
+}
+
+#[test]
+fn a_count_of_messages_in_transit_is_not_node_state() {
+    let body = r"Node == 0..2
+VARIABLES sent, waiting
+Init == sent \in [Node -> 0..1] /\ waiting = sent
+Send(i, j) == sent[i] = 1 /\ sent' = [sent EXCEPT ![i] = 2] /\ waiting' = [waiting EXCEPT ![j] = @ + 1]
+Steps == \E i, j \in Node : Send(i, j)
+Spec == Init /\ [][Steps]_<<sent, waiting>> /\ WF_sent(Steps)";
+
+    let state = guess(body);
+    assert_eq!(
+        state.omissions(),
+        ["`State` omits `waiting`, which is changed by other nodes"]
+    );
+    assert_eq!(disabled(&state), ["Crash", "Drop", "Duplicate"]);
+}
+
+#[test]
+fn strings_in_a_spec_cannot_inject_code() {
+    let body = r#"VARIABLE x
+Init == x = [key \in {"\n evil"} |-> "\n evil"]
+Next == x' = x /\ x' # <<>>"#;
+
+    let module = guess(body).module("A");
+    assert_eq!(module.matches("evil").count(), 2, "{module}");
+    for line in module.lines().filter(|line| line.contains("evil")) {
+        assert!(line.starts_with("    /// "), "{line}");
+    }
+}
