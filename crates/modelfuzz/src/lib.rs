@@ -72,6 +72,15 @@
 //! On Linux, `HashMap`, `rand`, `Instant` and `SystemTime` behave identically every time a schedule
 //! runs. Your code must not spawn threads or keep state in global variables.
 //!
+//! # Checking against a spec
+//!
+//! Return each node's part of the spec's variables from [`Node::state`]. After every input, modelfuzz
+//! searches for spec steps that lead to this state, and fails the test if there are none.
+//! [`Simulation::message_variable`] extends the check to the messages that nodes send.
+//! `modelfuzz new NAME --spec=FILE.tla` generates a state struct from your spec.
+//!
+//! Nodes can also name their steps with [`Context::emit`], in addition to their state or instead of it.
+//!
 //! # Features
 //!
 //! | Feature | Effect |

@@ -1,9 +1,9 @@
 ---- MODULE Lock ----
 CONSTANT Node
-VARIABLE holders
+VARIABLE holds
 
-Init == holders = {}
-Acquire(i) == holders = {} /\ holders' = {i}
-Release(i) == i \in holders /\ holders' = {}
+Init == holds = [i \in Node |-> FALSE]
+Acquire(i) == (\A j \in Node : ~holds[j]) /\ holds' = [holds EXCEPT ![i] = TRUE]
+Release(i) == holds[i] /\ holds' = [holds EXCEPT ![i] = FALSE]
 Next == \E i \in Node : Acquire(i) \/ Release(i)
 ====

@@ -3,7 +3,7 @@
 //! Run it with `cargo test -p modelfuzz --example token_ring`. To see a failure, change `>` to `>=`
 //! in `receive`: a duplicated message then creates a second token.
 
-use modelfuzz::{Boot, ChoiceKind, Context, Event, Node, NodeId, Simulation, Value, include_spec};
+use modelfuzz::{Boot, ChoiceKind, Context, Node, NodeId, Simulation, Value, include_spec};
 
 #[derive(Default)]
 struct Peer {
@@ -23,18 +23,20 @@ impl Node for Peer {
         Peer::default()
     }
 
-    fn receive(&mut self, _: NodeId, epoch: u64, cx: &mut Context<'_, Self>) {
+    fn receive(&mut self, _: NodeId, epoch: u64, _: &mut Context<'_, Self>) {
         if epoch > self.epoch {
             self.epoch = epoch;
             self.has_token = true;
-            cx.emit(Event::new("Acquire").with("i", cx.id()));
         }
+    }
+
+    fn state(&self) -> impl serde::Serialize {
+        Value::record([("holds", self.has_token.into())])
     }
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
         if self.has_token {
             self.has_token = false;
-            cx.emit(Event::new("Release").with("i", cx.id()));
             cx.send(NodeId((cx.id().0 + 1) % 3), self.epoch + 1);
         }
     }
