@@ -90,14 +90,14 @@ impl StateOutline {
             variables.push(Variable::from_samples(name.as_str(), &samples, &special));
         }
 
-        let mut messages = 0;
+        let mut observed = checked_variables(spec);
         if let Some(network) = &network {
             variables[network.variable].role = Role::Messages;
-            messages = bit(network.variable);
+            observed |= bit(network.variable);
         }
         mark_history(
             &mut variables,
-            relevant_variables(disjuncts.iter(), messages),
+            relevant_variables(disjuncts.iter(), observed),
         );
         mark_channels(&mut variables, &steps, nodes);
 
@@ -176,6 +176,19 @@ impl Variable {
             values: special.type_of(values.into_iter().cloned()),
         }
     }
+}
+
+/// Returns the variables that an invariant reads, except for a type invariant, which reads them all.
+fn checked_variables(spec: &Spec) -> u64 {
+    let mut checked = 0;
+    for (name, invariant) in spec.invariants() {
+        if !name.contains("Type") {
+            for variable in spec.reads(*invariant) {
+                checked |= bit(*variable);
+            }
+        }
+    }
+    checked
 }
 
 /// Marks the history variables.

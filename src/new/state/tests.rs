@@ -104,6 +104,21 @@ Spec == Init /\ [][Steps]_<<sent, waiting>> /\ WF_sent(Steps)";
 }
 
 #[test]
+fn a_variable_that_an_invariant_checks_is_reported() {
+    let body = r"VARIABLE chosen
+Init == chosen = {}
+Next == chosen' = {1}
+Agreement == Cardinality(chosen) <= 1
+TypeOK == chosen \subseteq Nat";
+
+    for (invariant, omitted) in [("Agreement", 0), ("TypeOK", 1)] {
+        let config = format!("INIT Init NEXT Next INVARIANT {invariant}");
+        let outline = read_for(Reporting::State, body, Some(&config)).unwrap();
+        assert_eq!(outline.state.unwrap().omissions().len(), omitted);
+    }
+}
+
+#[test]
 fn strings_in_a_spec_cannot_inject_code() {
     let body = r#"VARIABLE x
 Init == x = [key \in {"\n evil"} |-> "\n evil"]
