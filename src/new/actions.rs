@@ -5,7 +5,7 @@ mod operator;
 #[cfg(test)]
 mod tests;
 
-use modelfuzz_simulator::EVENTS as CLUSTER_EVENTS;
+use modelfuzz_core::trace::SIMULATOR_EVENTS;
 use modelfuzz_tla::ast::{Bound, Expr, ExprKind, Pattern};
 use modelfuzz_tla::level::Level;
 use modelfuzz_tla::value::Value;
@@ -199,7 +199,7 @@ impl Events {
             suggestion: None,
         };
 
-        if existing.is_some() && CLUSTER_EVENTS.contains(&action.name.as_str()) {
+        if existing.is_some() && SIMULATOR_EVENTS.contains(&action.name.as_str()) {
             // The simulated cluster reports these events, so their names cannot change.
             if !is_plain {
                 self.notes.push(format!(

@@ -94,7 +94,13 @@ type Render = fn(&Explanation) -> String;
 
 #[test]
 fn all_formats_have_the_expected_output() {
-    let explanation = explain(EVERYTHING);
+    let mut explanation = explain(EVERYTHING);
+
+    // The expected files must not depend on line numbers in Rust code.
+    let reason = &mut explanation.failure.as_mut().unwrap().reason;
+    let note = reason.find("note: the event was emitted at tests/explain/echo.rs:");
+    reason.truncate(note.unwrap());
+
     let formats: [(&str, Render); 3] = [("html", html), ("txt", text), ("itf.json", itf)];
 
     for (extension, print) in formats {

@@ -21,6 +21,9 @@ pub struct Profile {
     /// The names of events that need no action in the spec. Any other event without an action is an
     /// error in the target.
     pub ignored_events: Vec<&'static str>,
+    /// The event fields that need no parameter in their action. `None` allows any field, which suits
+    /// targets whose events are built by modelfuzz.
+    pub ignored_fields: Option<Vec<String>>,
     /// The spec variable that holds the messages, if state reports are to be matched with it.
     pub message_variable: Option<&'static str>,
     /// The failures that a run counts instead of reporting.

@@ -17,14 +17,17 @@ use crate::state::{STATE_EVENT, StateReport};
 /// [`declared`](crate::observation::declared).
 pub const OBSERVATION: &str = "observe ";
 
+/// The names of the events that the simulator itself emits for library nodes.
+pub const SIMULATOR_EVENTS: [&str; 3] = ["DropMessage", "DuplicateMessage", "Crash"];
+
 /// The events of one execution, in order.
 pub type Trace = Vec<Event>;
 
 /// A protocol step reported by the system.
 ///
 /// An event corresponds to the action of the same name in the spec or its mapping module. Its
-/// fields are matched by name to the action's parameters, and any extra fields appear only in
-/// reports.
+/// fields are matched by name to the action's parameters. Any other field is a setup error, unless
+/// it is listed in `Simulation::ignore_fields` or is the acting node, `i`.
 ///
 /// ```
 /// # mod modelfuzz {

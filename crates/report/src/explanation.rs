@@ -7,6 +7,7 @@ use modelfuzz_core::assertion::Assertion;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::fault::Fault;
 use modelfuzz_core::schedule::{Choice, Schedule};
+use modelfuzz_core::state::STATE_EVENT;
 use modelfuzz_core::system::Moved;
 use modelfuzz_core::trace::Event;
 use modelfuzz_engine::failure::{ASSERTION, CHECK, CRASH, Failure, LIVENESS};
@@ -141,11 +142,28 @@ impl Explanation {
     }
 
     /// Formats an event. Call events are shown as a request and its reply.
-    pub(super) fn event_text(&self, event: &Event) -> String {
-        match self.calls.describe(event) {
+    ///
+    /// A state report shows only what changed, and nothing if inferred steps already explain it.
+    pub(super) fn event_text(&self, recorded: &RecordedEvent) -> Option<String> {
+        let RecordedEvent {
+            event,
+            steps,
+            changed,
+        } = recorded;
+        if event.name == STATE_EVENT {
+            return (steps.is_empty() && !changed.nodes.is_empty()).then(|| changed.to_string());
+        }
+
+        Some(match self.calls.describe(event) {
             Some(call) => call.text,
             None => event.to_string(),
-        }
+        })
+    }
+
+    /// Returns whether the system reported its state.
+    pub(super) fn has_state_reports(&self) -> bool {
+        let mut events = self.steps.iter().flat_map(|step| &step.events);
+        events.any(|recorded| recorded.event.report.is_some())
     }
 
     /// Returns the index where the stable phase starts, or the step count if there is none.
@@ -211,22 +229,29 @@ impl Explanation {
         // The states are collected from the last one to the first one.
         let (mut states, mut actions) = self.violating_states();
         for recorded in self.steps.iter().flat_map(|step| &step.events).rev() {
+            for step in recorded.steps.iter().rev() {
+                if let Some((action, _)) = &step.inferred
+                    && states.last().is_none_or(|state| *state == step.after)
+                {
+                    prepend(step, &mut states);
+                    actions.push(action.clone());
+                }
+            }
+
             // Going backwards, the step of the event comes first, then the internal steps before
             // it.
             let mut internal = false;
             loop {
                 let leads_here = |step: &&SpecStep| {
-                    step.internal == internal
+                    step.inferred.is_none()
+                        && step.internal == internal
                         && states.last().is_none_or(|state| *state == step.after)
                 };
                 let Some(step) = recorded.steps.iter().find(leads_here) else {
                     break;
                 };
 
-                if states.is_empty() {
-                    states.push(step.after.clone());
-                }
-                states.push(step.before.clone());
+                prepend(step, &mut states);
                 actions.push(if internal {
                     INTERNAL_ACTION.to_owned()
                 } else {
@@ -264,6 +289,14 @@ impl Explanation {
             None => (vec![after.clone()], Vec::new()),
         }
     }
+}
+
+/// Adds an earlier step to a behaviour whose states are in reverse order.
+fn prepend(step: &SpecStep, states: &mut Vec<State>) {
+    if states.is_empty() {
+        states.push(step.after.clone());
+    }
+    states.push(step.before.clone());
 }
 
 /// Returns the position of the step that failed.

@@ -7,8 +7,9 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::fault::{Fault, Role};
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::schedule::{Choice, LinkRef};
+use modelfuzz_core::state::StateReport;
 use modelfuzz_core::system::{Applied, Moved, Movement};
-use modelfuzz_core::trace::{Event, Fields, Value};
+use modelfuzz_core::trace::{Event, Fields, Text, Value};
 use modelfuzz_engine::execution::{ModelState, Observer, Visit};
 use modelfuzz_engine::model::INTERNAL_ACTION;
 use modelfuzz_tla::State;
@@ -50,6 +51,8 @@ pub struct RecordedEvent {
     pub event: Event,
     /// The matching steps. There are none if the model ignores the event or rejects it.
     pub steps: Vec<SpecStep>,
+    /// The fields of the event's state report that differ from each node's previous report.
+    pub(super) changed: StateReport,
 }
 
 /// A spec step.
@@ -62,6 +65,25 @@ pub struct SpecStep {
     /// Whether this is an internal step, which has no event. Internal steps come before the step of
     /// the event.
     pub internal: bool,
+    /// The action and the acting node, if the step was inferred from a state report. Such steps
+    /// follow one another, whereas the steps of an event are alternatives.
+    pub inferred: Option<(String, Option<NodeId>)>,
+}
+
+impl RecordedEvent {
+    /// Returns the line that introduces the changes of the step at `index`, if it needs one.
+    pub(super) fn heading(&self, index: usize) -> Option<String> {
+        let step = &self.steps[index];
+        let is_first = self.steps[..index].iter().all(|earlier| earlier.internal);
+
+        match &step.inferred {
+            Some((action, Some(node))) => Some(format!("{node} takes {action}")),
+            Some((action, None)) => Some(format!("the spec takes {action}")),
+            None if step.internal => Some(format!("by the internal action {INTERNAL_ACTION}:")),
+            None if is_first => None,
+            None => Some(format!("or by another step of {}:", self.event.name)),
+        }
+    }
 }
 
 /// Records an execution for an [`Explanation`](super::Explanation).
@@ -71,6 +93,10 @@ pub struct Recording {
     format: TextFormat,
     /// The simulated time of the last step.
     elapsed: Duration,
+    /// The last reported values, by node and field name.
+    reported: BTreeMap<(Value, Text), Value>,
+    /// The inferred step whose visit comes next.
+    inferred: Option<(String, Option<NodeId>)>,
     pub(super) initial: Vec<State>,
     pub(super) steps: Vec<ReplayStep>,
     /// The step of a choice that the system has begun, but not completed.
@@ -88,6 +114,8 @@ impl Recording {
             choices,
             format: format.clone(),
             elapsed: Duration::ZERO,
+            reported: BTreeMap::new(),
+            inferred: None,
             initial: Vec::new(),
             steps: vec![ReplayStep::new(0, None, true)],
             interrupted: None,
@@ -270,10 +298,26 @@ impl Observer for Recording {
     }
 
     fn event(&mut self, event: &Event) {
+        let mut changed = StateReport::default();
+        for mut state in event.report.iter().flat_map(|report| report.nodes.clone()) {
+            state.fields.retain(|(name, value)| {
+                let key = (state.node.clone(), name.clone());
+                self.reported.insert(key, value.clone()).as_ref() != Some(value)
+            });
+            if !state.fields.is_empty() {
+                changed.nodes.push(state);
+            }
+        }
+
         self.current_step().events.push(RecordedEvent {
             event: event.clone(),
             steps: Vec::new(),
+            changed,
         });
+    }
+
+    fn inferred(&mut self, action: &str, node: Option<NodeId>) {
+        self.inferred = Some((action.to_owned(), node));
     }
 
     fn visit(&mut self, visit: Visit<'_>) {
@@ -283,12 +327,14 @@ impl Observer for Recording {
             return;
         };
 
+        let inferred = self.inferred.take();
         if let Some(event) = self.current_step().events.last_mut() {
             let internal = visit.action == INTERNAL_ACTION;
             event.steps.push(SpecStep {
                 before: before.to_state(),
                 after,
                 internal,
+                inferred,
             });
         }
     }

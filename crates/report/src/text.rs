@@ -3,7 +3,6 @@
 
 use modelfuzz_core::system::Moved;
 use modelfuzz_engine::failure::LIVENESS;
-use modelfuzz_engine::model::INTERNAL_ACTION;
 use modelfuzz_tla::{shorten, state_changes};
 
 use super::explanation::Explanation;
@@ -150,30 +149,19 @@ fn add_messages(explanation: &Explanation, step: &ReplayStep, text: &mut String)
     }
 }
 
-fn add_event(
-    explanation: &Explanation,
-    RecordedEvent { event, steps }: &RecordedEvent,
-    text: &mut String,
-) {
-    let mark = if event.after_sync {
+fn add_event(explanation: &Explanation, recorded: &RecordedEvent, text: &mut String) {
+    let mark = if recorded.event.after_sync {
         " (after sync)"
     } else {
         ""
     };
-    push_line!(
-        text,
-        "       {}{mark}",
-        shorten(&explanation.event_text(event))
-    );
+    if let Some(line) = explanation.event_text(recorded) {
+        push_line!(text, "       {}{mark}", shorten(&line));
+    }
 
-    let mut is_first = true;
-    for step in steps {
-        if step.internal {
-            push_line!(text, "       by the internal action {INTERNAL_ACTION}:");
-        } else if is_first {
-            is_first = false;
-        } else {
-            push_line!(text, "       or by another step of {}:", event.name);
+    for (index, step) in recorded.steps.iter().enumerate() {
+        if let Some(heading) = recorded.heading(index) {
+            push_line!(text, "       {heading}");
         }
 
         for change in state_changes(&explanation.subject.variables, &step.before, &step.after) {

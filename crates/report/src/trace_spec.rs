@@ -18,7 +18,7 @@ use std::fmt;
 
 use modelfuzz_core::SpecFiles;
 use modelfuzz_core::trace::Event;
-use modelfuzz_engine::model::INTERNAL_ACTION;
+use modelfuzz_engine::model::{INTERNAL_ACTION, ModelValues};
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::cfg::{Config, Constant, ConstantKind};
 use modelfuzz_tla::level::Level;
@@ -39,8 +39,8 @@ pub enum TraceSpecError {
         /// The root module's file.
         root: String,
     },
-    /// The event with this name has no action.
-    NoAction(String),
+    /// The steps were inferred from state reports, so their arguments are unknown.
+    StateReports,
     /// An event lacks a parameter of its action.
     NoField {
         /// The event as text.
@@ -58,7 +58,10 @@ impl fmt::Display for TraceSpecError {
                 "the initial predicate of the SPECIFICATION in {config} is not defined in {root}; \
                  use INIT and NEXT instead"
             ),
-            Self::NoAction(name) => write!(f, "the spec has no action {name}"),
+            Self::StateReports => f.write_str(
+                "a trace spec replays events, but this target reports its state; use --format=itf \
+                 to export the inferred states",
+            ),
             Self::NoField { event, field } => write!(
                 f,
                 "the event {event} has no field {field}, but its action has this parameter"
@@ -74,13 +77,17 @@ impl std::error::Error for TraceSpecError {}
 ///
 /// # Errors
 ///
-/// Returns an error if an event has no action, or if the initial predicate cannot be written as
-/// text.
+/// Returns an error if the system reports its state, or if the initial predicate cannot be written
+/// as text.
 pub fn trace_spec(
     explanation: &Explanation,
     files: &SpecFiles,
     spec: &Spec,
 ) -> Result<Vec<(String, String)>, TraceSpecError> {
+    if explanation.has_state_reports() {
+        return Err(TraceSpecError::StateReports);
+    }
+
     let config = spec.config();
     let Some(init) = spec.initial_predicate() else {
         return Err(TraceSpecError::NoInit {
@@ -104,23 +111,24 @@ pub fn trace_spec(
 
 /// Returns the events that the model does not ignore, as calls of their actions.
 fn steps(explanation: &Explanation, spec: &Spec) -> Result<Vec<String>, TraceSpecError> {
+    let model_values = ModelValues::new(spec);
+
     let mut steps = Vec::new();
     for RecordedEvent { event, .. } in explanation.steps.iter().flat_map(|step| &step.events) {
         if let Some(definition) = spec.definition(&event.name)
             && definition.level == Level::Action
         {
-            steps.push(call(event, &definition.params)?);
-        } else if let Some(failure) = &explanation.failure
-            && failure.signature.detail == format!("{} has no action", event.name)
-        {
-            // All other events without an action were ignored by the model.
-            return Err(TraceSpecError::NoAction(event.name.to_string()));
+            steps.push(call(event, &definition.params, &model_values)?);
         }
     }
     Ok(steps)
 }
 
-fn call(event: &Event, params: &[std::rc::Rc<str>]) -> Result<String, TraceSpecError> {
+fn call(
+    event: &Event,
+    params: &[std::rc::Rc<str>],
+    model_values: &ModelValues,
+) -> Result<String, TraceSpecError> {
     if params.is_empty() {
         return Ok(event.name.to_string());
     }
@@ -133,7 +141,7 @@ fn call(event: &Event, params: &[std::rc::Rc<str>]) -> Result<String, TraceSpecE
                 field: name.to_string(),
             });
         };
-        arguments.push(value.to_string());
+        arguments.push(model_values.resolve(value).to_string());
     }
     Ok(format!("{}({})", event.name, arguments.join(", ")))
 }

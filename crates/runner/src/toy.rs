@@ -17,6 +17,7 @@ CONSTANT Server
 VARIABLE count
 Init == count = 0
 Add(node) == count' = (count + 1) % 8
+Bad(node) == count > 7 /\\ Add(node)
 Next == \\E node \\in Server : Add(node)
 ====
 ";

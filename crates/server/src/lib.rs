@@ -120,6 +120,8 @@ impl Target for Server {
             api: file.api()?,
             observe: Some(declared),
             ignored_events,
+            ignored_fields: None,
+            message_variable: None,
             liveness: file.liveness(),
             unused: unused_choices(&file),
             has_generic_spec: file.check.spec.is_none(),

@@ -44,7 +44,7 @@ const LIBRARY: TargetOption = TargetOption::new(
 const SPEC: TargetOption =
     TargetOption::new("spec", "", "root module of the spec, such as Protocol.tla");
 
-const OPTIONS: [TargetOption; 6] = [
+const OPTIONS: [TargetOption; 7] = [
     LIBRARY,
     SPEC,
     TargetOption::new(
@@ -69,6 +69,13 @@ const OPTIONS: [TargetOption; 6] = [
         "unused",
         "",
         "choice kinds that the library ignores, such as tick,timeout",
+    )
+    .list()
+    .allow_in_schedules(),
+    TargetOption::new(
+        "ignore-fields",
+        "",
+        "event fields that need no parameter in their action",
     )
     .list()
     .allow_in_schedules(),
@@ -105,6 +112,7 @@ impl Target for SharedLibrary {
             api,
             observe: Some(declared),
             ignored_events: vec!["DropMessage", "DuplicateMessage"],
+            ignored_fields: Some(items(options, "ignore-fields").map(str::to_owned).collect()),
             unused: unused(options)?,
             ..Profile::default()
         })

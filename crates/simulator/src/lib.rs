@@ -43,6 +43,3 @@ pub use cluster::{Cluster, NODES, check_nodes};
 pub use faults::Faults;
 pub use node::{Boot, Context, Disk, Durable, Links, Node};
 pub use snapshot::{Restorable, Snapshot};
-
-/// The names of the events that the cluster reports.
-pub const EVENTS: [&str; 3] = ["DropMessage", "DuplicateMessage", "Crash"];

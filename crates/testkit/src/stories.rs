@@ -9,6 +9,7 @@ use std::path::Path;
 
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_core::state::STATE_EVENT;
 use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::{Event, Trace, Value};
 
@@ -127,6 +128,10 @@ fn apply(system: &mut dyn System, format: &TextFormat, schedule: &str) -> String
 }
 
 fn event_line(event: &Event) -> String {
+    if event.name == STATE_EVENT {
+        return event.to_string();
+    }
+
     let fields: Vec<String> = event
         .fields
         .iter()

@@ -226,10 +226,12 @@ impl Search {
     fn refuse(&mut self, stack: &[Frame], line: Position, refusal: Refusal) {
         let record = self.record(line);
         let error = || spec_error(&record.log, Some(record.line), &refusal.failure);
-        if refusal.failure.signature.oracle == failure::SPEC || refusal.failure.is_setup_error() {
-            self.incomplete = Some(Verdict::Invalid(error()));
-        } else if failures::is_ambiguous(&refusal.failure) {
+        if failures::is_ambiguous(&refusal.failure) {
             self.incomplete = Some(Verdict::Unknown(error()));
+        } else if refusal.failure.signature.oracle == failure::SPEC
+            || refusal.failure.is_setup_error()
+        {
+            self.incomplete = Some(Verdict::Invalid(error()));
         }
 
         let frame = stack.last().expect("the line follows a frame");

@@ -43,6 +43,7 @@ pub fn simulation() -> Simulation<RaftNode> {
         .api(raft_spec::api())
         .spec(spec)
         .ignore_events(&["Ignored", "PassRead"])
+        .ignore_fields(&["commit", "first", "index", "last", "log", "term", "voters"])
         .observe(raft_spec::observe)
 }
 

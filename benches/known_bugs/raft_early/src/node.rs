@@ -61,7 +61,7 @@ impl Node for RaftNode {
     ) -> RaftNode {
         let started = Core::new(&config(id, settings), Log::load(cx.disk.contents(), nodes));
         if let Err(error) = &started {
-            cx.emit(report::refusal(id, error));
+            modelfuzz::assert_unreachable!("the crate refuses to start", "{id}: {error}");
         }
 
         let mut node = RaftNode {

@@ -1,6 +1,6 @@
 //! Derives events from a node's state before and after it acts.
 
-use modelfuzz::{Event, NodeId, Text, Value};
+use modelfuzz::{Event, NodeId, Value};
 use raft::eraftpb::{Entry, Message, MessageType};
 use raft::{Raft, ReadState, StateRole};
 
@@ -386,11 +386,4 @@ fn response(kind: MessageType) -> &'static str {
 
 pub fn ignored(message: &Message) -> Event {
     Event::new("Ignored").with("m", describe(message))
-}
-
-/// Reports that the crate could not start. The spec has no such step, so this is a failure.
-pub fn refusal(id: NodeId, error: &raft::Error) -> Event {
-    Event::new("StartRefused")
-        .with("i", Value::Node(id))
-        .with("error", Value::Str(Text::Owned(error.to_string())))
 }

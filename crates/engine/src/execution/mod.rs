@@ -178,6 +178,9 @@ impl Execution {
             let mut model =
                 Model::load(&files, &profile.ignored_events, options).map_err(SetUpError::Spec)?;
             model.set_message_variable(profile.message_variable);
+            if let Some(ignored) = &profile.ignored_fields {
+                model.require_known_fields(ignored);
+            }
             Some(model)
         } else {
             None

@@ -8,6 +8,7 @@ use std::rc::Rc;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::schedule::fault::FaultTable;
+use modelfuzz_core::state::STATE_EVENT;
 use modelfuzz_core::system::{Moved, Movement};
 use modelfuzz_core::trace::{Event, Value};
 use modelfuzz_tla::hash::stable64;
@@ -113,7 +114,7 @@ impl Traffic {
         }
     }
 
-    /// Records the name and simple fields of a node's event.
+    /// Records the name and simple fields of a node's event or state report.
     pub fn event(&mut self, event: &Event, node: NodeId, units: &mut Units) {
         let Some(remembered) = self.remembered.get_mut(node.index()) else {
             return;
@@ -121,9 +122,20 @@ impl Traffic {
 
         let root = Place::root("event", None);
         self.buffer.clear();
-        self.buffer
-            .push(root.label(stable64(event.name.as_bytes())));
-        for (name, value) in &event.fields {
+
+        // A report follows every step, so its name would replace that of every other event.
+        if event.name != STATE_EVENT {
+            self.buffer
+                .push(root.label(stable64(event.name.as_bytes())));
+        }
+
+        let states = event.report.iter().flat_map(|report| &report.nodes);
+        let own = states.filter(|state| state.node == Value::Node(node));
+        for (name, value) in event
+            .fields
+            .iter()
+            .chain(own.flat_map(|state| &state.fields))
+        {
             // Records are usually messages, which the network reports.
             if !matches!(value, Value::Record(_) | Value::Seq(_) | Value::Set(_)) {
                 read(value, units.field(root, name), units, &mut self.buffer);

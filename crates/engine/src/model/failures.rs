@@ -9,7 +9,7 @@ use crate::failure::{Failure, INVARIANT, PROPERTY, SPEC, Signature, one_line, pl
 use modelfuzz_core::trace::Event;
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::source::SourceMap;
-use modelfuzz_tla::{EvalError, FailedCondition, Requirement};
+use modelfuzz_tla::{EvalError, FailedCondition, Requirement, shorten};
 
 pub use super::describe::{describe_culprit, describe_invariant, describe_step};
 
@@ -38,28 +38,19 @@ pub fn forbidden(event: &Event, conditions: &[FailedCondition], sources: &Source
     Failure::new(signature, event.to_string(), reason)
 }
 
-/// Reports an event without an action. `hint` explains the problem.
-pub fn unmapped(event: &Event, hint: &str) -> Failure {
-    let reason = format!(
-        "no action in the spec or its mapping module matches this event: {hint}\n\
-         define an operator with this name whose parameters are fields of the event, or ignore \
-         the event in the target"
-    );
-    Failure::new(
-        signature(format!("{} has no action", event.name)),
-        event.to_string(),
-        reason,
-    )
+/// Reports an event that does not fit the spec in any state.
+pub(super) fn unmapped(event: &Event, error: &MappingError) -> Failure {
+    let event = event.to_string();
+    Failure::from_setup_error(format!("{error}\nnote: the event is {}", shorten(&event)))
 }
 
-/// Reports an event whose fields cannot be passed to its action.
-pub(super) fn wrong_arguments(event: &Event, error: &MappingError) -> Failure {
-    match error {
-        MappingError::UnknownConstant(_) => {
-            Failure::from_setup_error(format!("{error}\nnote: the event is {event}"))
-        }
-        _ => unmapped(event, &error.to_string()),
+/// Adds the Rust code that emitted an event, if it is known.
+pub(super) fn with_location(mut failure: Failure, event: &Event) -> Failure {
+    if let Some(location) = event.location {
+        let reason = failure.reason.trim_end();
+        failure.reason = format!("{reason}\nnote: the event was emitted at {location}");
     }
+    failure
 }
 
 /// Reports an event whose new states all differ from the state that the system reported.
@@ -75,25 +66,26 @@ pub fn unmatched(event: &Event) -> Failure {
     )
 }
 
-/// Returns whether a failure comes from [`ambiguous`]. The system may still be correct.
+/// Returns whether a setup error means that too many spec states match the events.
 pub fn is_ambiguous(failure: &Failure) -> bool {
-    failure.signature.oracle == ORACLE && failure.signature.detail.ends_with(AMBIGUOUS)
+    failure.is_setup_error() && failure.signature.detail == AMBIGUOUS
 }
 
-const AMBIGUOUS: &str = "matches too many states";
+const AMBIGUOUS: &str = "too many spec states match";
 
-/// Reports that too many model states match the events so far.
-pub fn ambiguous(event: &Event, states: usize, limit: usize) -> Failure {
-    let reason = format!(
-        "{states} model states match the events so far, but at most {limit} are allowed\n\
-         add fields to the event, restrict the mapping, or raise the limit with \
-         --max-matching-states=N"
-    );
-    Failure::new(
-        signature(format!("{} {AMBIGUOUS}", event.name)),
-        event.to_string(),
-        reason,
-    )
+/// Reports that too many spec states match the events so far. They differ in `variables`.
+pub(super) fn ambiguous(event: &Event, states: usize, limit: usize, variables: &[&str]) -> Failure {
+    let mut failure = Failure::from_setup_error(format!(
+        "{states} spec states match after {}, but at most {limit} can be tracked\n\
+         note: they differ in {}\n\
+         help: report these variables as state, or add parameters and event fields that determine \
+         them; the CLI can also raise the limit with --max-matching-states",
+        event.name,
+        variables.join(", ")
+    ));
+    failure.signature.detail = AMBIGUOUS.to_owned();
+    failure.event = event.to_string();
+    failure
 }
 
 /// Reports a failure that may be due to a limit of modelfuzz. `doubt` names the limit and a remedy.
@@ -234,21 +226,10 @@ mod tests {
     #[test]
     fn setup_errors_and_limits_differ_from_other_failures() {
         let event = Event::new("Step");
-        assert!(is_ambiguous(&ambiguous(&event, 2, 1)));
+        assert!(is_ambiguous(&ambiguous(&event, 2, 1, &["x"])));
         assert!(!is_ambiguous(&unmatched(&event)));
 
         assert!(Failure::from_setup_error("no sandbox".to_owned()).is_setup_error());
         assert!(!unmatched(&event).is_setup_error());
-    }
-
-    #[test]
-    fn an_unmapped_event_says_what_to_do() {
-        let failure = unmapped(&Event::new("Vote"), "the spec defines Votes");
-        assert_eq!(failure.signature.detail, "Vote has no action");
-        assert!(
-            failure.reason.contains("the spec defines Votes"),
-            "{}",
-            failure.reason
-        );
     }
 }

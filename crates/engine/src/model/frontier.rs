@@ -6,6 +6,7 @@
 
 use super::Model;
 use super::failures;
+use super::matching::{differing_variables, variable_names};
 use crate::failure::Failure;
 use crate::observer::Observer;
 use modelfuzz_core::trace::Event;
@@ -138,22 +139,45 @@ impl InternalSteps {
         }
     }
 
-    /// Returns a hint for failures if more internal steps might help.
-    pub fn hint(&self) -> Option<String> {
+    /// Qualifies the rejection of an event that more internal steps might have allowed.
+    pub fn qualify(&self, mut failure: Failure, spec: &Spec) -> Failure {
         // The constant does not limit the steps of the next-state relation.
-        if !self.may_need_more || self.next.is_some() {
-            return None;
-        }
+        let (Some(bound), true, None) = (self.bound, self.may_need_more, self.next) else {
+            return failure;
+        };
 
-        let bound = self.bound?;
-        Some(format!(
+        let hint = format!(
             "the model tried up to {bound} internal steps ({INTERNAL_ACTION}) before this event, \
              but more may be needed: define {BOUND} in the mapping module to raise the limit"
-        ))
+        );
+
+        // The user's own bound is part of the spec, whereas the default is only a guess.
+        if !spec.has_name(BOUND) {
+            return failures::undecided(&failure, &hint);
+        }
+        failure.reason = format!("{}\n{hint}", failure.reason.trim_end());
+        failure
     }
 }
 
 impl Model {
+    /// Fails if a frontier has more states than the options allow.
+    pub(super) fn check_size(&self, frontier: &Frontier, event: &Event) -> Result<(), Failure> {
+        let count = frontier.states.len();
+        if count <= self.max_frontier {
+            return Ok(());
+        }
+
+        let states = frontier.states.iter().map(|checked| checked.state);
+        let variables = variable_names(&self.spec, differing_variables(&self.evaluator, states));
+        Err(failures::ambiguous(
+            event,
+            count,
+            self.max_frontier,
+            &variables,
+        ))
+    }
+
     /// Allows up to `bound` steps of the next-state relation before each event. They replace the
     /// internal steps that the spec defines.
     pub fn allow_unreported_steps(&mut self, bound: usize) {
@@ -207,11 +231,7 @@ impl Model {
                 self.add_internal_successors(&checked, action, &event, observer)?;
             }
             expanded = end;
-
-            let count = self.frontier.states().len();
-            if count > self.max_frontier {
-                return Err(failures::ambiguous(&event, count, self.max_frontier));
-            }
+            self.check_size(&self.frontier, &event)?;
         }
 
         // If the last round added states, another round might add more.

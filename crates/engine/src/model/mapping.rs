@@ -2,15 +2,15 @@
 
 use std::rc::Rc;
 
-use super::MappingError;
 use super::literal_cache::LiteralCache;
+use super::{MappingError, ModelValues};
 use modelfuzz_bridge::{convert, node_value};
 use modelfuzz_core::trace::{Event, OBSERVATION, Text, Value};
 use modelfuzz_tla::fast::{FastEvaluator, Word};
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::level::Level;
 use modelfuzz_tla::value::{Symbol, Value as Tla};
-use modelfuzz_tla::{ActionId, Spec};
+use modelfuzz_tla::{ActionId, Spec, nearest};
 
 /// An action that matches the events with its name.
 #[derive(Clone, Debug)]
@@ -70,7 +70,8 @@ impl Mapping {
                 }
                 Err(diagnostic) => {
                     // The error matters only if an event has this name.
-                    let hint = diagnostic.render(spec.sources());
+                    let error = diagnostic.describe_styled(spec.sources(), false);
+                    let hint = format!("{name} does not compile: {}", error.trim_end());
                     mapping.unusable.insert(name, hint);
                 }
             }
@@ -120,13 +121,17 @@ impl Mapping {
 
         let mut names: Vec<&str> = self.by_name.keys().map(String::as_str).collect();
         names.sort_unstable();
-        format!("the spec's actions are {}", names.join(", "))
+        match nearest(name, names.iter().copied()) {
+            Some(action) => format!("did you mean `{action}`?"),
+            None => format!("the spec's actions are {}", names.join(", ")),
+        }
     }
 }
 
 /// Converts event values to evaluator values, caching names.
 #[derive(Debug, Default)]
 pub struct Converter {
+    pub model_values: ModelValues,
     strings: Map<Text, Word>,
     string_literals: LiteralCache<Word>,
     constants: Map<Text, Word>,
@@ -162,6 +167,14 @@ fn same(a: &Text, b: &Text) -> bool {
 }
 
 impl Converter {
+    /// Empties the caches, whose words belong to one evaluator.
+    pub fn clear(&mut self) {
+        *self = Converter {
+            model_values: std::mem::take(&mut self.model_values),
+            ..Converter::default()
+        };
+    }
+
     /// Returns the number of strings in the cache.
     pub fn strings(&self) -> usize {
         self.strings.len()
@@ -182,7 +195,8 @@ impl Converter {
             Some(word) => Ok(word),
             None => {
                 self.items.clear();
-                let converted = convert(value, spec).map_err(MappingError::UnknownConstant)?;
+                let value = self.model_values.resolve(value);
+                let converted = convert(&value, spec).map_err(MappingError::UnknownConstant)?;
                 Ok(evaluator.add(&converted))
             }
         }
@@ -304,7 +318,11 @@ impl Converter {
         let word = match self.strings.get(text) {
             Some(word) => *word,
             None => {
-                let word = evaluator.string(&spec.symbol(text));
+                let word = if self.model_values.contains(text) {
+                    evaluator.add(&spec.constant(text).expect("the spec has this model value"))
+                } else {
+                    evaluator.string(&spec.symbol(text))
+                };
                 self.strings.insert(text.clone(), word);
                 word
             }

@@ -1,8 +1,7 @@
 //! The model, which steps a TLA+ spec through the system's events.
 //!
 //! Each event is a step of the operator with the same name, defined in the spec's root module or in
-//! a mapping module that extends it. Parameters are bound to event fields by name; any other fields
-//! are purely informational.
+//! a mapping module that extends it. Parameters are bound to event fields by name.
 //!
 //! If an event does not determine the next state, the model keeps all states that match: the
 //! frontier. Steps without an event are possible if the root module defines the `InternalStep`
@@ -15,6 +14,7 @@
 mod describe;
 mod diagnostics;
 mod error;
+mod event_fields;
 pub mod failures;
 mod frontier;
 mod invariant_checker;
@@ -22,6 +22,7 @@ mod literal_cache;
 mod mapping;
 mod mark;
 mod matching;
+mod model_values;
 mod properties;
 mod requirements;
 mod single_steps;
@@ -43,6 +44,7 @@ use modelfuzz_tla::loader::Memory as Files;
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{ActionId, EvalError, Evaluator, LoadError, Requirement, Spec, State};
 
+use event_fields::FieldRules;
 use frontier::{CheckedState, Frontier, InternalSteps};
 use invariant_checker::InvariantChecker;
 use literal_cache::LiteralCache;
@@ -56,6 +58,7 @@ pub use error::MappingError;
 pub use frontier::INTERNAL_ACTION;
 pub(crate) use mark::Mark;
 pub use matching::FaultAction;
+pub use model_values::ModelValues;
 pub use properties::{Property, PropertyKind, PropertyStatus};
 pub use stable_phase::AFTER_HEALING;
 pub use view::MAX_SYMMETRIC_NODES;
@@ -91,6 +94,7 @@ pub struct Model {
     /// Caches [`Model::find_action`] by event name.
     found_actions: LiteralCache<Option<usize>>,
     converter: Converter,
+    field_rules: Option<FieldRules>,
     checker: InvariantChecker,
     definitions: Definitions,
     /// The fairness conditions and the liveness properties.
@@ -157,11 +161,15 @@ impl Model {
                 .requirements()
                 .map_err(|error| load_error(&spec, error))?;
         }
-        Model::new(spec, requirements, ignored, options)
+
+        let mut model = Model::new(spec, requirements, ignored, options)?;
+        model.converter.model_values = ModelValues::new(&model.spec);
+        Ok(model)
     }
 
     /// Creates a model from a spec that is loaded already. Liveness properties and statements that
-    /// only a model checker supports have no effect.
+    /// only a model checker supports have no effect. Strings stay strings, because log formats have
+    /// their own rules for model values.
     ///
     /// # Errors
     ///
@@ -192,6 +200,7 @@ impl Model {
             mapping,
             found_actions: LiteralCache::default(),
             converter: Converter::default(),
+            field_rules: None,
             checker,
             definitions,
             requirements: requirements.into(),
@@ -228,7 +237,7 @@ impl Model {
         if self.compare_evaluators {
             self.evaluator.compare_results();
         }
-        self.converter = Converter::default();
+        self.converter.clear();
         self.matcher = None;
 
         let initial = self.evaluator.complete().initial_states(&self.spec)?;
@@ -327,7 +336,7 @@ impl Model {
         if result.is_err() {
             self.show_rejected(&event.name, observer);
         }
-        result
+        result.map_err(|failure| failures::with_location(failure, event))
     }
 
     /// Replaces the frontier with the states after an event.
@@ -349,7 +358,7 @@ impl Model {
 
         // Internal steps clear the arguments, so the arguments are read after them.
         self.read_arguments(event, action)
-            .map_err(|error| failures::wrong_arguments(event, &error))?;
+            .map_err(|error| failures::unmapped(event, &error))?;
 
         let id = self.mapping.action(action).id;
         self.find_next_states(event, id, observer)?;
@@ -369,11 +378,7 @@ impl Model {
             }
         }
 
-        let count = self.next.states().len();
-        if count > self.max_frontier {
-            return Err(failures::ambiguous(event, count, self.max_frontier));
-        }
-
+        self.check_size(&self.next, event)?;
         std::mem::swap(&mut self.frontier, &mut self.next);
 
         // The path needs its earlier states.
@@ -485,7 +490,9 @@ impl Model {
 
         let action = match self.mapping.find(event) {
             Mapped::Ignored => None,
-            Mapped::Unmapped(hint) => return Err(failures::unmapped(event, &hint)),
+            Mapped::Unmapped(hint) => {
+                return Err(failures::unmapped(event, &MappingError::NoAction { hint }));
+            }
             Mapped::Action(action) => Some(action),
         };
         self.found_actions.insert(&event.name, action);
@@ -504,7 +511,7 @@ impl Model {
                 .convert(value, &self.spec, &mut self.evaluator)?;
             self.args.push(word);
         }
-        Ok(())
+        self.check_fields(event, &self.mapping.action(action).params)
     }
 
     /// Returns the current arguments as values for the complete evaluator.
@@ -600,19 +607,16 @@ impl Model {
             }
         }
 
-        let mut failure = failures::forbidden(event, &conditions, self.spec.sources());
-        if let Some(hint) = self.internal.hint() {
-            failure.reason = format!("{}\n{hint}", failure.reason.trim_end());
-        }
-        failure
+        let failure = failures::forbidden(event, &conditions, self.spec.sources());
+        self.internal.qualify(failure, &self.spec)
     }
 
     /// Returns whether an action matches an event, or false if the target ignores the event.
     ///
     /// # Errors
     ///
-    /// Fails if the event can never be a step: no action has its name, a parameter has no field, or
-    /// a constant has no value.
+    /// Fails if the event can never be a step: no action has its name, its fields do not fit the
+    /// parameters, or a constant has no value.
     pub fn takes(&mut self, event: &Event) -> Result<bool, MappingError> {
         match self.mapping.find(event) {
             Mapped::Ignored => Ok(false),

@@ -23,7 +23,7 @@ impl Model {
 
         let from = self.start_from(state)?;
         self.read_arguments(event, action)
-            .map_err(|error| failures::wrong_arguments(event, &error))?;
+            .map_err(|error| failures::unmapped(event, &error))?;
         self.exported_successors(&from, self.mapping.action(action).id, event)
     }
 

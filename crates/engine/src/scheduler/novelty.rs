@@ -6,6 +6,7 @@ use crate::features::Place;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::fault::Fault;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, LinkRef, Rng};
+use modelfuzz_core::state::STATE_EVENT;
 use modelfuzz_core::system::{Moved, Movement, Pending, PendingLinks, System};
 use modelfuzz_core::trace::{Event, Value};
 use modelfuzz_tla::hash::{Map, stable64};
@@ -279,6 +280,11 @@ impl NoveltyScheduler {
     }
 
     fn event(&mut self, event: &Event) {
+        // A report would hide the event that names the step.
+        if event.name == STATE_EVENT {
+            return;
+        }
+
         // An event belongs to the first node in its fields.
         let node = event.fields.iter().find_map(|(_, value)| match value {
             Value::Node(node) => Some(node.index()),

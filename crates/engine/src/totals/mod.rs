@@ -35,6 +35,7 @@ pub struct Totals {
     reached: Reached,
     /// The same names as in [`Reached::taken`]. Each step looks for its name, and a hash set is faster.
     taken: Set<String>,
+    uncompared: Option<Vec<String>>,
     has_model: bool,
     calls: CallCounts,
     /// The number of executions whose history got the verdict "unknown".
@@ -71,7 +72,8 @@ impl Totals {
         let has_after_healing = execution.model().is_some_and(Model::has_after_healing);
 
         Totals {
-            reached: Reached::new(execution),
+            reached: Reached::new(options, execution),
+            uncompared: None,
             taken: Set::default(),
             has_model: execution.model().is_some(),
             calls: CallCounts::new(execution.operations()),
@@ -129,6 +131,29 @@ impl Totals {
         if self.separating_argument.is_none() {
             self.separating_argument = execution.separating_argument().map(str::to_owned);
         }
+        if let Some(model) = execution.model() {
+            self.add_state_matching(model);
+        }
+    }
+
+    fn add_state_matching(&mut self, model: &Model) {
+        let Some(actions) = model.inferable_actions() else {
+            return;
+        };
+
+        let uncompared = model.uncompared_variables();
+        if let Some(names) = &mut self.uncompared {
+            names.retain(|name| uncompared.contains(&name.as_str()));
+        } else {
+            self.uncompared = Some(uncompared.into_iter().map(str::to_owned).collect());
+            self.reached.inferable = actions.map(str::to_owned).collect();
+        }
+    }
+
+    /// Lists the spec variables that no state report was compared with. Returns `None` if the spec
+    /// has seen no report.
+    pub fn uncompared_variables(&self) -> Option<&[String]> {
+        self.uncompared.as_deref()
     }
 
     /// Returns whether the failure that ended the current execution is known, and counts

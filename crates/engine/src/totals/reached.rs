@@ -2,12 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use modelfuzz_core::Profile;
 use modelfuzz_core::assertion::{Assertion, Claim};
+use modelfuzz_core::oracle::OracleKind;
+use modelfuzz_core::{Options, Profile};
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::level::Level;
 
 use crate::execution::Execution;
+use crate::model::FaultAction;
 
 /// What a run was expected to reach, and what it did reach. The fields are plain data so that a job
 /// can send them to its parent process.
@@ -30,6 +32,10 @@ pub struct Reached {
     /// The spec's actions in definition order, each with the definitions it uses. Excludes the
     /// next-state relation.
     pub actions: Vec<(String, Vec<String>)>,
+    /// The names that inferred steps can have. Empty unless the system reports its state.
+    pub inferable: BTreeSet<String>,
+    /// Whether the run checks conformance to the user's spec, which must then take a step.
+    pub needs_steps: bool,
     /// Whether to hide the actions because the user did not write the spec.
     pub hides_actions: bool,
     /// The actions taken so far, or the event names if there is no spec.
@@ -42,7 +48,7 @@ pub struct Reached {
 
 impl Reached {
     /// Starts a run.
-    pub(super) fn new(execution: &Execution) -> Reached {
+    pub(super) fn new(options: &Options, execution: &Execution) -> Reached {
         let profile = execution.profile();
         let declared = profile.sometimes.iter().flatten();
 
@@ -53,6 +59,9 @@ impl Reached {
             actions: execution
                 .model()
                 .map_or_else(Vec::new, |model| actions(model.spec())),
+            needs_steps: options.model
+                && options.oracles.has(OracleKind::Conformance)
+                && !profile.has_generic_spec,
             hides_actions: profile.has_generic_spec,
             sometimes: declared.map(|name| ((*name).to_owned(), false)).collect(),
             required: profile.required.clone(),
@@ -83,6 +92,7 @@ impl Reached {
         self.missing_calls
             .retain(|name| other.missing_calls.contains(name));
         self.taken.extend(other.taken);
+        self.inferable.extend(other.inferable);
 
         for (name, has_held) in other.sometimes {
             *self.sometimes.entry(name).or_default() |= has_held;
@@ -95,13 +105,23 @@ impl Reached {
     /// An untaken composite action is listed without its sub-actions.
     pub fn missing_actions(&self) -> Vec<&str> {
         let is_taken = |name: &String| self.taken.contains(name);
+        let is_part_of_taken = |name: &String| {
+            let mut others = self.actions.iter();
+            others.any(|(other, parts)| is_taken(other) && parts.contains(name))
+        };
+
+        // No other operator is ever inferred, so listing one would be misleading.
+        if !self.inferable.is_empty() {
+            let missing = self
+                .inferable
+                .iter()
+                .filter(|name| !is_taken(name) && !is_part_of_taken(name));
+            return missing.map(String::as_str).collect();
+        }
 
         let mut never_taken = Vec::new();
         for (name, parts) in &self.actions {
-            let mut others = self.actions.iter();
-            let is_part_of_taken =
-                others.any(|(other, parts)| is_taken(other) && parts.contains(name));
-            if !is_taken(name) && !is_part_of_taken && !parts.iter().any(is_taken) {
+            if !is_taken(name) && !is_part_of_taken(name) && !parts.iter().any(is_taken) {
                 never_taken.push((name, parts));
             }
         }
@@ -174,6 +194,18 @@ impl Reached {
             );
         }
 
+        // Faults happen even if the nodes report nothing.
+        let has_step = self
+            .taken
+            .iter()
+            .any(|name| FaultAction::from_name(name).is_none());
+        if self.needs_steps && self.explored > 0 && !has_step {
+            text += &format!(
+                "unknown: the spec took no step in {executions}, apart from any faults\n\
+                 help: check that the nodes report their state or emit events, or pass --no-model\n"
+            );
+        }
+
         for name in &self.missing_calls {
             text += &format!(
                 "unknown: no call to the `{name}` action succeeded in {executions}, so the run \
@@ -190,6 +222,10 @@ impl Reached {
                  assertion with exactly this name\n",
                 quoted(&missing)
             );
+            if !self.inferable.is_empty() {
+                let names = Vec::from_iter(self.inferable.iter().map(String::as_str));
+                text += &format!("note: inferred steps are named {}\n", quoted(&names));
+            }
         }
         (!text.is_empty()).then_some(text)
     }
@@ -203,14 +239,28 @@ impl Reached {
             |name: &str| self.taken.contains(name) || self.sometimes.get(name) == Some(&true);
 
         let names = self.required.iter().map(String::as_str);
-        names.filter(|name| !has_happened(name)).collect()
+        names
+            .filter(|name| !has_happened(name) && !self.has_inferred_part(name))
+            .collect()
+    }
+
+    /// Returns whether `name` groups actions, as in `Vote == Grant \/ Refuse`, and one of them was
+    /// inferred.
+    fn has_inferred_part(&self, name: &str) -> bool {
+        let Some((_, parts)) = self.actions.iter().find(|(action, _)| action == name) else {
+            return false;
+        };
+
+        let was_inferred = |part| self.inferable.contains(part) && self.taken.contains(part);
+        !self.inferable.contains(name) && parts.iter().any(was_inferred)
     }
 
     /// Returns a warning for each required name that may be misspelled.
     pub(super) fn doubtful_requirements(&self) -> Vec<String> {
         let mut warnings = Vec::new();
         for name in self.missing_requirements() {
-            let is_action = self.actions.iter().any(|(action, _)| action == name);
+            let is_action = self.inferable.contains(name)
+                || self.actions.iter().any(|(action, _)| action == name);
             if !is_action && !self.sometimes.contains_key(name) {
                 warnings.push(format!(
                     "the required name {name:?} is not a spec action, and the system reported no \
@@ -238,8 +288,11 @@ pub(crate) fn check_required(profile: &Profile, spec: Option<&Spec>) -> Result<(
     let mut known = Vec::from_iter(actions.iter().map(|(name, _)| name.as_str()));
     known.extend(sometimes);
 
+    // An inferred step may belong to an instance, whose actions the root module does not define.
+    let steps = spec.action_names();
+
     for name in &profile.required {
-        if !known.contains(&name.as_str()) {
+        if !known.contains(&name.as_str()) && !steps.contains(name) {
             return Err(format!(
                 "the required name {name:?} is neither a spec action nor a `sometimes` assertion: \
                  expected one of {}",
@@ -338,6 +391,25 @@ Next == Vote \/ Crash
         };
 
         assert!(verdict("Vote").unwrap().contains(": \"Grant\"\n"));
+        assert_eq!(verdict("Grant"), None);
+    }
+
+    #[test]
+    fn a_spec_that_only_saw_faults_has_checked_nothing() {
+        let verdict = |taken| {
+            Reached {
+                needs_steps: true,
+                explored: 1,
+                ..reached(&[taken])
+            }
+            .unknown()
+        };
+
+        assert!(
+            verdict("Crash")
+                .unwrap()
+                .starts_with("unknown: the spec took no step")
+        );
         assert_eq!(verdict("Grant"), None);
     }
 

@@ -65,6 +65,7 @@ pub struct Simulation<N> {
     #[cfg(feature = "tracing")]
     tracing_target: Option<String>,
     ignored_events: Vec<&'static str>,
+    ignored_fields: Vec<String>,
     message_variable: Option<&'static str>,
     known_failures: Vec<KnownFailure>,
     required: Vec<String>,
@@ -91,6 +92,7 @@ impl<N> Simulation<N> {
             #[cfg(feature = "tracing")]
             tracing_target: None,
             ignored_events: NETWORK_EVENTS.into(),
+            ignored_fields: Vec::new(),
             message_variable: None,
             known_failures: Vec::new(),
             required: Vec::new(),
@@ -300,6 +302,16 @@ impl<N> Simulation<N> {
         self
     }
 
+    /// Allows events to carry these fields for reports and oracles. Any other field that is not a
+    /// parameter of the event's action is a setup error, because the spec would not check it.
+    ///
+    /// An action that does have such a parameter still receives the field.
+    pub fn ignore_fields(mut self, names: &[&str]) -> Self {
+        self.ignored_fields
+            .extend(names.iter().map(ToString::to_string));
+        self
+    }
+
     /// Suppresses the failures whose signature contains a string such as `invariant: Durable`.
     ///
     /// A matching failure ends its execution, but the search continues. The run's summary shows the
@@ -372,6 +384,7 @@ impl<N> Target for Simulation<N> {
         profile.api = self.api.clone().or(profile.api);
         profile.observe = self.observe.or(profile.observe);
         profile.ignored_events.extend(&self.ignored_events);
+        profile.ignored_fields = Some(self.ignored_fields.clone());
         profile.message_variable = self.message_variable;
         profile.known_failures = self.known_failures.clone();
         profile.required = self.required.clone();

@@ -6,13 +6,12 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::state::STATE_EVENT;
 use modelfuzz_core::system::{Moved, Movement};
-use modelfuzz_core::trace::{Event, OBSERVATION, Value};
+use modelfuzz_core::trace::{Event, OBSERVATION, SIMULATOR_EVENTS, Value};
 use modelfuzz_core::{Options, Profile};
 use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_report::ExecutionLog;
-use modelfuzz_simulator::EVENTS;
 
 use super::TestError;
 
@@ -130,7 +129,7 @@ impl Observer for SanityChecks {
 
         // The cluster reports every call and the initial state, even if the node does nothing.
         let is_automatic = ["observe Called", STATE_EVENT, assertion::EVENT].contains(&name);
-        if !EVENTS.contains(&name) && !is_automatic {
+        if !SIMULATOR_EVENTS.contains(&name) && !is_automatic {
             self.lacks_activity = false;
             self.lacks_events &=
                 self.ignored_events.contains(&name) || name.starts_with(OBSERVATION);

@@ -73,7 +73,10 @@ impl Host {
     }
 
     /// Emits an event, which must be a valid step of the spec.
-    pub fn emit(&self, event: Event) {
+    #[track_caller]
+    pub fn emit(&self, mut event: Event) {
+        event.location.get_or_insert(std::panic::Location::caller());
+
         if callback::running_node().is_some() {
             callback::emit(event);
         } else {

@@ -5,6 +5,7 @@
 
 mod connections;
 mod determinism;
+mod events;
 mod liveness;
 mod lock;
 mod operations;

@@ -117,7 +117,12 @@ fn add_failure(explanation: &Explanation, page: &mut String) {
         page.push_str(&history_html(history));
     } else if let Some(failure) = &explanation.failure {
         let details = failure.details();
-        let lines: Vec<&str> = details.lines().collect();
+        let mut lines: Vec<&str> = details.lines().collect();
+
+        // The diff matters more than the message that led to it, which can be long.
+        if explanation.has_state_reports() && details.starts_with("event: ") {
+            lines.rotate_left(1);
+        }
         push_line!(page, "<pre class=\"reason\">{}</pre>", escape_lines(&lines));
     }
 }
@@ -408,27 +413,18 @@ fn add_messages(explanation: &Explanation, step: &ReplayStep, lines: &mut Vec<Li
     }
 }
 
-fn add_event(
-    explanation: &Explanation,
-    RecordedEvent { event, steps }: &RecordedEvent,
-    lines: &mut Vec<Line>,
-) {
-    match explanation.calls.describe(event) {
-        Some(call) => {
-            let first = lines.len();
-            add_start(lines, "call", &call.text);
-            lines[first].replier = call.replier;
-        }
-        None => add_start(lines, "event", &event.to_string()),
+fn add_event(explanation: &Explanation, recorded: &RecordedEvent, lines: &mut Vec<Line>) {
+    if let Some(call) = explanation.calls.describe(&recorded.event) {
+        let first = lines.len();
+        add_start(lines, "call", &call.text);
+        lines[first].replier = call.replier;
+    } else if let Some(line) = explanation.event_text(recorded) {
+        add_start(lines, "event", &line);
     }
 
-    for (index, step) in steps.iter().enumerate() {
-        if index > 0 {
-            add_text(
-                lines,
-                "change",
-                &format!("  or by another step of {}:", event.name),
-            );
+    for (index, step) in recorded.steps.iter().enumerate() {
+        if let Some(heading) = recorded.heading(index) {
+            add_text(lines, "event", &heading);
         }
         for change in state_changes(&explanation.subject.variables, &step.before, &step.after) {
             add_start(lines, "change", &format!("  {change}"));

@@ -111,13 +111,7 @@ pub(super) fn run(
 
     let _activity = Activity::start("checking the spec and settings");
     let mut runner = Runner::new(target, &settings.options)?;
-    results.extend(check_spec(
-        target,
-        &settings,
-        &counts,
-        totals.reached(),
-        &mut runner,
-    ));
+    results.extend(check_spec(target, &settings, &counts, &totals, &mut runner));
     results.extend(propose_settings(&mut runner));
 
     for result in &results {

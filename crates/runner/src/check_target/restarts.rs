@@ -138,9 +138,8 @@ fn compare_restarts(
 fn compared_events(step: &LoggedStep, is_compared: &dyn Fn(&str) -> bool) -> Vec<String> {
     let mut events = step.events.clone();
     events.retain(|event| {
-        let (name, _) = event
-            .split_once('(')
-            .expect("an event is printed as a call");
+        // A state report is not printed as a call.
+        let name = event.split_once('(').map_or("", |(name, _)| name);
         is_compared(name.trim()) && !OUTCOMES.contains(&name.trim())
     });
     events

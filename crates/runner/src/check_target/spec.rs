@@ -3,10 +3,11 @@
 use modelfuzz_bridge::node_value;
 use modelfuzz_core::schedule::ChoiceKind;
 use modelfuzz_core::schedule::fault::FaultTable;
+use modelfuzz_core::trace::SIMULATOR_EVENTS;
 use modelfuzz_core::{Profile, Target};
 use modelfuzz_engine::model::{Model, Property, PropertyStatus};
-use modelfuzz_engine::totals::Reached;
-use modelfuzz_simulator::{EVENTS, NODES};
+use modelfuzz_engine::totals::{Reached, Totals};
+use modelfuzz_simulator::NODES;
 use modelfuzz_tla::Spec;
 
 use super::CheckResult;
@@ -21,7 +22,7 @@ pub(super) fn check_spec(
     target: &dyn Target,
     settings: &Settings,
     counts: &Counts,
-    reached: &Reached,
+    totals: &Totals,
     runner: &mut Runner<'_>,
 ) -> Vec<CheckResult> {
     let options = &settings.options;
@@ -46,8 +47,13 @@ pub(super) fn check_spec(
 
     let nodes = runner.execution().nodes();
     if let Some(model) = runner.execution_mut().model_mut() {
-        results.push(check_events(&profile, model, counts));
-        results.push(check_actions(reached));
+        // Inferred steps come from the next-state relation, so the advice on events does not apply.
+        let uncompared = totals.uncompared_variables();
+        if uncompared.is_none() {
+            results.push(check_events(&profile, model, counts));
+        }
+        results.push(check_variables(uncompared));
+        results.push(check_actions(totals.reached()));
         results.push(check_properties(&model.properties()));
 
         // A system that sets its own node count may have several roles. For example, the Sentinel
@@ -85,6 +91,23 @@ fn check_events(profile: &Profile, model: &mut Model, counts: &Counts) -> CheckR
     }
 
     events
+}
+
+fn check_variables(uncompared: Option<&[String]>) -> CheckResult {
+    let mut notes = Vec::new();
+    let checked = match uncompared {
+        None => "no node reports its state, so only event fields are checked",
+        Some([]) => "every spec variable is compared with the system",
+        Some(names) => {
+            notes.push(format!("never compared: {}", names.join(", ")));
+            "some spec variables are not reported"
+        }
+    };
+
+    CheckResult {
+        notes,
+        ..CheckResult::new("variables", checked.to_owned())
+    }
 }
 
 fn check_actions(reached: &Reached) -> CheckResult {
@@ -138,7 +161,7 @@ fn missing_conditions(spec: &Spec, counts: &Counts) -> Vec<String> {
     let mut problems = Vec::new();
     for unchecked in spec.unchecked_parameters() {
         let action = &*unchecked.action;
-        if !counts.events.contains_key(action) || EVENTS.contains(&action) {
+        if !counts.events.contains_key(action) || SIMULATOR_EVENTS.contains(&action) {
             continue;
         }
 

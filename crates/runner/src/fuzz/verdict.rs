@@ -28,6 +28,8 @@ struct Fields {
     lacks_results: bool,
     missing_calls: Vec<String>,
     actions: Vec<(String, Vec<String>)>,
+    inferable: BTreeSet<String>,
+    needs_steps: bool,
     hides_actions: bool,
     taken: BTreeSet<String>,
     sometimes: BTreeMap<String, bool>,

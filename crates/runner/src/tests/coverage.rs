@@ -84,10 +84,6 @@ fn check_target_finds_the_problems_of_the_toy() {
 
     let (out, _, _) = run_line("check-target --runs=30 --inject=bad --nodes=4");
     assert!(
-        out.contains("PROBLEM events: 2 event types occurred\n        Bad(node = n"),
-        "{out}"
-    );
-    assert!(
         out.contains("ok      constants: ") && out.contains("FAILURE executions: "),
         "{out}"
     );

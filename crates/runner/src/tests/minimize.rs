@@ -13,7 +13,7 @@ fn minimize_writes_the_smallest_schedule_to_a_new_file() {
     let start = "call n1 0\n\
                  call n1 0\n\
                  call n1 0\n\n\
-                 failure: conformance: Bad has no action\n\
+                 failure: conformance: Bad needs count > 7\n\
                  minimised from 7 to 3 choices in ";
     let end = format!("\nreplay: modelfuzz replay toy {small} --inject=bad\n");
     assert!(out.starts_with(start) && out.ends_with(&end), "{out}");
@@ -67,7 +67,7 @@ fn the_files_of_a_directory_are_grouped_by_signature() {
     let (out, _, exit) = run_line(&format!("minimize {path} --inject=bad --out={path}/out"));
     assert_eq!(exit, Exit::Failure);
     let expected = format!(
-        "conformance: Bad has no action\n  \
+        "conformance: Bad needs count > 7\n  \
          3 files, such as {path}/3; minimised to 3 choices:\n    \
          call n1 0\n    \
          call n1 0\n    \

@@ -176,7 +176,7 @@ fn a_recorded_failure_that_does_not_happen_gets_a_note() {
     let text = "# modelfuzz schedule, format 1\n\
                 # target toy\n\
                 # options --inject=bad --no-model\n\
-                # finding conformance: Bad has no action\n\
+                # finding conformance: Bad needs count > 7\n\
                 call n1 0\n\
                 call n1 0\n\
                 call n1 0\n";
@@ -241,7 +241,9 @@ fn replay_and_minimize_use_a_variation_that_exceeds_the_choice_limit() {
     let old = Settings::defaults(&Toy)
         .record(&mut runner, &schedule)
         .unwrap();
-    let text = old.with_signature(&"conformance: Bad has no action").text();
+    let text = old
+        .with_signature(&"conformance: Bad needs count > 7")
+        .text();
 
     let directory = Directory::new();
     let file = directory.file("old.txt", text.as_bytes());

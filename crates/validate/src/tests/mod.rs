@@ -450,5 +450,5 @@ fn an_incomplete_search_for_an_order_does_not_blame_the_logs() {
     let Verdict::Unknown(limit) = check(2).verdict else {
         panic!("the search was incomplete");
     };
-    assert!(limit.message.contains("3 model states match"));
+    assert!(limit.message.contains("3 spec states match"));
 }

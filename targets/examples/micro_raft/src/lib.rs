@@ -55,6 +55,7 @@ pub fn simulation() -> Simulation<MicroRaft> {
         .spec(spec)
         // Ignored messages change nothing.
         .ignore_events(&["Ignored"])
+        .ignore_fields(&["applied", "index", "last", "members", "term"])
         .observe(observe::observe)
         // The nodes do not count ticks. Their timers can fire at any time.
         .unused(&[ChoiceKind::Tick])

@@ -46,6 +46,7 @@ pub fn simulation() -> Simulation<Library> {
         .spec(spec)
         // Ignored messages change nothing, and all servers start in the initial state.
         .ignore_events(&["Ignored", "Started"])
+        .ignore_fields(&["commit", "index", "last", "log", "term", "voters"])
         .observe(raft_spec::observe)
 }
 

@@ -82,6 +82,9 @@ pub fn simulation() -> Simulation<Program> {
     .spec(spec)
     // All nodes start with the same log.
     .ignore_events(&["Started"])
+    .ignore_fields(&[
+        "commit", "first", "held", "index", "last", "log", "term", "voters",
+    ])
     .observe(observe)
 }
 

@@ -43,6 +43,7 @@ pub fn simulation() -> Simulation<Server> {
         .spec(spec)
         // Ignored messages change nothing.
         .ignore_events(&["Ignored"])
+        .ignore_fields(&["commit", "index", "last", "log", "next", "term", "voters"])
         .observe(raft_spec::observe)
 }
 

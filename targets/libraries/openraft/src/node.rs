@@ -99,7 +99,7 @@ impl Node for Server {
         };
         let before = Status::of(&contents, role);
 
-        node.launch(&settings.config, cx);
+        node.launch(&settings.config);
         match boot {
             Boot::First => node.settle(Cause::Time, before, None, cx),
             Boot::Restart => node.settle(Cause::Restart(contents), before, None, cx),
@@ -218,7 +218,7 @@ impl Node for Server {
 
 impl Server {
     /// Starts the server.
-    fn launch(&mut self, config: &Arc<Config>, cx: &mut Context<'_, Server>) {
+    fn launch(&mut self, config: &Arc<Config>) {
         let state_machine =
             StateMachine::new(self.applied.clone(), self.bug == Some(Bug::ApplyPanics));
         let parts = Parts {
@@ -231,7 +231,11 @@ impl Server {
             Ok((process, refused)) => {
                 self.process = Some(process);
                 if let Some(error) = refused {
-                    cx.emit(report::refused(self.id, &error));
+                    modelfuzz::assert_unreachable!(
+                        "the crate refuses to start",
+                        "{}: {error}",
+                        self.id
+                    );
                 }
             }
             Err(error) => self.failure = Some(error),

@@ -222,13 +222,6 @@ pub fn synced(id: NodeId, status: &Status) -> Event {
     observed("Synced", id, status, message::candidate(status.vote))
 }
 
-/// Returns the event for a server that the crate refused to start. The spec has no such action.
-pub fn refused(id: NodeId, error: &str) -> Event {
-    Event::new("StartRefused")
-        .with("i", Value::Node(id))
-        .with("error", Value::Str(error.to_owned().into()))
-}
-
 /// Creates an event with the node's term, vote, end of the log and commit index.
 fn observed(name: &'static str, id: NodeId, status: &Status, vote: Value) -> Event {
     Event::new(name)

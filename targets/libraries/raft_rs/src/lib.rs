@@ -59,6 +59,9 @@ pub fn simulation() -> Simulation<RaftNode> {
         })
         // Ignored messages change nothing.
         .ignore_events(&["Ignored"])
+        .ignore_fields(&[
+            "commit", "first", "index", "last", "log", "outgoing", "restored", "term", "voters",
+        ])
         .observe(raft_spec::observe)
 }
 

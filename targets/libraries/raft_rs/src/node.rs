@@ -9,7 +9,6 @@ use raft::{INVALID_ID, RawNode, SoftState, StateRole};
 use crate::clients::Clients;
 use crate::disk::Contents;
 use crate::message;
-use crate::report;
 use crate::settings::Settings;
 use crate::step::Input;
 use crate::storage::Log;
@@ -74,7 +73,7 @@ impl Node for RaftNode {
         let raft = match RawNode::new(&config, log, &settings.logger) {
             Ok(raft) => raft,
             Err(error) => {
-                cx.emit(report::refusal(id, &error));
+                modelfuzz::assert_unreachable!("the crate refuses to start", "{id}: {error}");
                 return RaftNode(None);
             }
         };

@@ -484,14 +484,6 @@ impl Report<'_> {
     }
 }
 
-/// Returns the event for a node that the crate refused to start. The spec has no such action, so
-/// this is a failure.
-pub fn refusal(id: NodeId, error: &raft::Error) -> Event {
-    Event::new("StartRefused")
-        .with("i", Value::Node(id))
-        .with("error", Value::Str(error.to_string().into()))
-}
-
 /// Creates an event with one allocation for all fields.
 fn event<const N: usize>(name: &'static str, fields: [(&'static str, Value); N]) -> Event {
     let fields = Vec::from(fields.map(|(name, value)| (Text::Borrowed(name), value)));

@@ -34,6 +34,7 @@ pub fn simulation() -> Simulation<Library> {
         .spec(spec)
         // Ignored messages change nothing.
         .ignore_events(&["Ignored"])
+        .ignore_fields(&["index", "last", "log", "term", "voters"])
         .observe(raft_spec::observe)
 }
 

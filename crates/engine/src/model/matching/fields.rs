@@ -208,7 +208,7 @@ pub(super) fn find_variable(spec: &Spec, name: &str) -> Option<usize> {
 }
 
 /// Lists the names in a bit set of variables.
-pub(super) fn variable_names(spec: &Spec, variables: u64) -> Vec<&str> {
+pub(in crate::model) fn variable_names(spec: &Spec, variables: u64) -> Vec<&str> {
     let all = spec.variables().iter().enumerate();
     let selected = all.filter(|(index, _)| variables & bit(*index) != 0);
     selected.map(|(_, name)| name.as_str()).collect()

@@ -31,9 +31,10 @@ impl Model {
         matcher: &Matcher,
         event: &Event,
     ) -> Result<Option<Hint>, Failure> {
-        let wrong = |error| failures::wrong_arguments(event, &error);
+        let wrong = |error| failures::unmapped(event, &error);
 
         let mut actions = Vec::new();
+        let mut parameters = Vec::new();
         for (index, action) in matcher.actions.iter().enumerate() {
             if *action.disjunct.name != *event.name {
                 continue;
@@ -41,6 +42,9 @@ impl Model {
 
             let mut pins = Vec::new();
             for (parameter, (name, _)) in action.disjunct.parameters.iter().enumerate() {
+                if !parameters.contains(name) {
+                    parameters.push(name.clone());
+                }
                 if let Some(value) = event.field(name) {
                     let word = self
                         .converter
@@ -52,6 +56,7 @@ impl Model {
         }
 
         let steps = if !actions.is_empty() {
+            self.check_fields(event, &parameters).map_err(wrong)?;
             HintedSteps::Actions(actions)
         } else if let Some(action) = self.find_action(event)? {
             self.read_arguments(event, action).map_err(wrong)?;

@@ -9,7 +9,7 @@ use super::history::Belief;
 use super::search::{MAX_CANDIDATES, Search};
 
 /// Returns the variables that do not have the same value in all states.
-pub(super) fn differing_variables(
+pub(in crate::model) fn differing_variables(
     evaluator: &FastEvaluator,
     mut states: impl Iterator<Item = StateRef>,
 ) -> u64 {

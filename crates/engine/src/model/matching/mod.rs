@@ -33,13 +33,15 @@ use crate::failure::Failure;
 use crate::observer::Observer;
 use actions::Action;
 use compare::{Comparer, Names};
-use fields::{find_variable, unknown_variable, variable_names};
+use fields::{find_variable, unknown_variable};
 use goal::{Goal, MAX_SENT};
 use network::Network;
 use search::{Effort, Search};
 
 pub use actions::FaultAction;
+pub(super) use fields::variable_names;
 pub(super) use history::History;
+pub(super) use limits::differing_variables;
 
 /// The memory size, in 8-byte words, at which matching gives up. Its history needs all old states.
 const MAX_MEMORY: usize = 1 << 27;
@@ -118,6 +120,13 @@ impl Model {
             .as_ref()
             .map_or(0, |matcher| matcher.compared.get());
         variable_names(&self.spec, !compared)
+    }
+
+    /// Lists the names that inferred steps can have, with repetitions. Returns `None` before the
+    /// first state report.
+    pub(crate) fn inferable_actions(&self) -> Option<impl Iterator<Item = &str>> {
+        let actions = &self.matcher.as_ref()?.actions;
+        Some(actions.iter().map(|action| &*action.disjunct.name))
     }
 
     /// Follows a state report, or keeps an event as a hint for the next report.
@@ -219,7 +228,7 @@ impl Model {
         let belief = &history.belief;
         let states = belief.states.iter().map(|checked| checked.state);
         let mut uncertain =
-            limits::differing_variables(&self.evaluator, states) | belief.discarded.unwrap_or(0);
+            differing_variables(&self.evaluator, states) | belief.discarded.unwrap_or(0);
 
         // The search postpones a step that no report shows, although the system may have taken it.
         let report = StateReport {

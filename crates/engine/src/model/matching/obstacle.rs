@@ -272,11 +272,9 @@ impl Search<'_, '_> {
         let closest = conditions
             .into_iter()
             .max_by_key(|condition| condition.progress);
-        Ok(failures::forbidden(
-            &hint.event,
-            closest.as_slice(),
-            self.context.spec.sources(),
-        ))
+        let sources = self.context.spec.sources();
+        let failure = failures::forbidden(&hint.event, closest.as_slice(), sources);
+        Ok(failures::with_location(failure, &hint.event))
     }
 
     /// Copies a candidate's state and an action's arguments for the complete evaluator.

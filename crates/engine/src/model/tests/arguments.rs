@@ -86,3 +86,27 @@ fn an_undefined_node_or_constant_is_a_setup_error() {
         assert!(failure.reason.contains(&format!("CONSTANT {value} =")));
     }
 }
+
+#[test]
+fn a_string_is_a_model_value_unless_the_spec_uses_the_string() {
+    for (definition, expected) in [
+        (r#"\* "Nil" is only in a comment."#, "Nil"),
+        (r#"IsNil == x = "Nil""#, r#""Nil""#),
+        (r"TypeOK == x \in STRING", r#""Nil""#),
+    ] {
+        let module = format!(
+            "---- MODULE M ----\nCONSTANT Nil\nVARIABLE x\nInit == x = 0\n\
+             Store(value) == x' = value\nNext == Store(0)\n{definition}\n===="
+        );
+        let mut model = load(
+            &files("M", &module, "CONSTANT Nil = Nil INIT Init NEXT Next"),
+            8,
+        );
+
+        // The large number takes the converter's slow path.
+        for number in [1, i64::MAX] {
+            let pair = Value::Seq(vec!["Nil".into(), number.into()]);
+            assert_eq!(store(&mut model, pair), format!("<<{expected}, {number}>>"));
+        }
+    }
+}

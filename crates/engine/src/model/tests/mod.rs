@@ -149,15 +149,12 @@ fn a_broken_invariant_is_named() {
 }
 
 #[test]
-fn events_without_an_action_are_failures_unless_ignored() {
+fn events_without_an_action_are_setup_errors_unless_ignored() {
     let mut model = model(8);
     model.step(Event::new("Noise"), &mut ()).unwrap();
 
     let failure = model.step(Event::new("Tkae"), &mut ()).unwrap_err();
-    assert_eq!(
-        failure.signature.to_string(),
-        "conformance: Tkae has no action"
-    );
+    assert!(failure.is_setup_error());
     assert!(failure.reason.contains("Take"), "{}", failure.reason);
 
     let failure = model.step(Event::new("Helper"), &mut ()).unwrap_err();
@@ -176,7 +173,7 @@ fn a_parameter_without_a_field_is_reported() {
     assert!(
         failure
             .reason
-            .contains("parameter i, but the event's fields are node"),
+            .contains("parameter `i`, but the event has no such field"),
         "{}",
         failure.reason
     );
@@ -210,7 +207,7 @@ fn the_frontier_is_bounded() {
     assert!(
         failure
             .reason
-            .contains("2 model states match the events so far, but at most 1 are allowed"),
+            .contains("but at most 1 can be tracked\nnote: they differ in coin\n"),
         "{}",
         failure.reason
     );
@@ -431,20 +428,22 @@ mod missing_information {
         let hint = "tried up to 2 internal steps (InternalStep) before this event, but more may be \
                     needed: define InternalSteps";
         assert!(failure.reason.contains(hint), "{}", failure.reason);
+        assert!(!failure.is_setup_error());
+
+        let mut model = worker("InternalStep == Rest", 32);
+        let failure = model.step(number("Count", "d", 1), &mut ()).unwrap_err();
+        assert!(failure.is_setup_error(), "the default bound proves nothing");
     }
 
     #[test]
     fn the_frontier_bounds_internal_steps_too() {
         let mut model = worker("InternalStep == Rest\nInternalSteps == 100", 10);
         let failure = model.step(Event::new("Arrive"), &mut ()).unwrap_err();
-        assert_eq!(
-            failure.signature.detail,
-            "InternalStep matches too many states"
-        );
+        assert!(failure.is_setup_error());
         assert!(
             failure
                 .reason
-                .contains("11 model states match the events so far, but at most 10 are allowed")
+                .contains("11 spec states match after InternalStep, but at most 10")
         );
     }
 
