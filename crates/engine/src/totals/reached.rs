@@ -106,8 +106,11 @@ impl Reached {
     pub fn missing_actions(&self) -> Vec<&str> {
         let is_taken = |name: &String| self.taken.contains(name);
         let is_part_of_taken = |name: &String| {
+            // An inferred step has the innermost name, so it is not a step of any sub-action.
             let mut others = self.actions.iter();
-            others.any(|(other, parts)| is_taken(other) && parts.contains(name))
+            others.any(|(other, parts)| {
+                is_taken(other) && !self.inferable.contains(other) && parts.contains(name)
+            })
         };
 
         // No other operator is ever inferred, so listing one would be misleading.
@@ -371,6 +374,15 @@ Next == Vote \/ Crash
         assert_eq!(reached(&[]).missing_actions(), ["Vote", "Crash"]);
         assert_eq!(reached(&["Grant"]).missing_actions(), ["Refuse", "Crash"]);
         assert_eq!(reached(&["Vote"]).missing_actions(), ["Crash"]);
+    }
+
+    #[test]
+    fn an_inferred_step_does_not_cover_its_sub_actions() {
+        let inferred = Reached {
+            inferable: ["Vote", "Grant"].map(String::from).into(),
+            ..reached(&["Vote"])
+        };
+        assert_eq!(inferred.missing_actions(), ["Grant"]);
     }
 
     #[test]
