@@ -327,8 +327,8 @@ fn a_target_must_be_able_to_start() {
     }
 
     let notes = |init: &str| with_init(init).unwrap().notes.concat();
-    assert!(notes(r"x \in 1..17 /\ y = 0").contains("more than 16 initial states"));
-    assert_eq!(notes(r"x \in 1..16 /\ y = 0"), "");
+    assert!(notes(r"x \in 1..1001 /\ y = 0").contains("more than 1000 initial states"));
+    assert_eq!(notes(r"x \in 1..1000 /\ y = 0"), "");
 }
 
 #[test]
