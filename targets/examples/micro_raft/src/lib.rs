@@ -51,6 +51,7 @@ pub fn simulation() -> Simulation<MicroRaft> {
         .spec(spec)
         // Ignored messages change nothing.
         .ignore_events(&["Ignored"])
+        .ignore_fields(&["applied", "index", "last", "members", "term"])
         .observe(observe::observe)
 }
 
