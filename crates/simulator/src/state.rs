@@ -61,7 +61,7 @@ impl<N: Node> Cluster<N> {
         if let Trigger::Restart { .. } = trigger {
             host.reported.unsynced = 0;
         }
-        if is_visible || last.is_none() {
+        if is_visible {
             host.reported.unsynced = 0;
         } else {
             host.reported.unsynced += 1;

@@ -144,12 +144,21 @@ impl Model {
         Some(actions.iter().map(|action| &*action.disjunct.name))
     }
 
+    /// Treats all further events of this execution as hints. The first state report implies this.
+    pub(crate) fn begin_matching(&mut self) {
+        if self.history.is_none() {
+            let history = self.history.insert(History::default());
+            history.belief.states = self.frontier.states().to_vec();
+        }
+    }
+
     /// Follows a state report, or keeps an event as a hint for the next report.
     pub(super) fn match_event(
         &mut self,
         event: &Event,
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
+        self.begin_matching();
         let matcher = self.matcher()?;
         if let Some(report) = &event.report {
             return self.match_report(&matcher, report, observer);
@@ -200,12 +209,7 @@ impl Model {
             ));
         }
 
-        let mut history = self.history.take().unwrap_or_else(|| {
-            let mut history = History::default();
-            history.belief.states = self.frontier.states().to_vec();
-            history
-        });
-
+        let mut history = self.history.take().expect("matching has begun");
         let result = self.extend_history(matcher, &mut history, report, observer);
         self.frontier.replace(&history.belief.states);
         self.history = Some(history);

@@ -13,6 +13,7 @@ enum Variant {
     Correct,
     HidesBackers,
     EmitsHints,
+    CampaignsAtStart,
     EmitsWrongHint,
     EndorsesTwice,
     EndorsesBeforeSync,
@@ -86,7 +87,9 @@ impl Scribe {
 
         match self.variant {
             Variant::NeedsNoMajority => self.role = Role::Writer,
-            Variant::EmitsHints => cx.emit(Event::new("Campaign").with("i", from)),
+            Variant::EmitsHints | Variant::CampaignsAtStart => {
+                cx.emit(Event::new("Campaign").with("i", from))
+            }
             Variant::EmitsWrongHint => cx.emit(Event::new("Write").with("i", from).with("v", 1)),
             _ => {}
         }
@@ -100,12 +103,17 @@ impl Node for Scribe {
 
     fn start(_: NodeId, _: u8, variant: &Variant, _: Boot, cx: &mut Context<'_, Self>) -> Self {
         let stored = cx.disk.contents().clone().unwrap_or_default();
-        Scribe {
+        let mut scribe = Scribe {
             stored,
             role: Role::Idle,
             backers: BTreeSet::new(),
             variant: *variant,
+        };
+
+        if *variant == Variant::CampaignsAtStart {
+            scribe.campaign(cx);
         }
+        scribe
     }
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
@@ -267,4 +275,10 @@ fn the_spec_restarts_a_node_only_if_the_simulation_does() {
 fn an_event_must_be_one_of_the_steps() {
     let lines = ["conformance: Write needs role[i] = Writer"];
     assert_fails_at_end(Variant::EmitsWrongHint, "timeout n1", &lines);
+}
+
+#[test]
+fn a_node_may_act_and_emit_events_before_its_first_report() {
+    let choices = "crash n1 lose, restart n1, deliver n2->n1, crash n2 keep, restart n2";
+    assert_eq!(run(Variant::CampaignsAtStart, choices), None);
 }
