@@ -37,7 +37,7 @@ Members(i) == MembersAt(log[i], Len(log[i]))
 HasEffect(l, k) ==
   /\ l[k].request # 0
   /\ l[k].members = {}
-  /\ \A earlier \in 1..(k - 1) : l[earlier].request # l[k].request
+  /\ \A earlier \in 1..(k - 1) : l[earlier].request # l[k].request \/ l[earlier].members # {}
 
 \* The effects of log entries m+1..n: the requests that change the state machine.
 RECURSIVE Effects(_, _, _)
