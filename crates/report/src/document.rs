@@ -10,6 +10,9 @@ pub enum Block {
     Line(String),
     /// A list.
     List(Vec<String>),
+    /// A list of links within the page, each with its target's ID and its text. Markdown output
+    /// has only the text.
+    Links(Vec<(String, String)>),
     /// A table's header and rows. The first column contains names.
     Table(Vec<String>, Vec<Vec<String>>),
     /// An HTML figure and its caption. Omitted from Markdown output.
@@ -57,6 +60,12 @@ impl Document {
                         text += &format!("- {item}\n");
                     }
                 }
+                Block::Links(links) => {
+                    text.push('\n');
+                    for (_, item) in links {
+                        text += &format!("- {item}\n");
+                    }
+                }
                 Block::Table(head, rows) => text += &markdown_table(head, rows),
                 Block::Figure(..) => {}
             }
@@ -92,6 +101,14 @@ impl Document {
                     page += "<ul>\n";
                     for item in items {
                         page += &format!("<li>{}</li>\n", escape(item));
+                    }
+                    page += "</ul>\n";
+                }
+                Block::Links(links) => {
+                    page += "<ul>\n";
+                    for (id, item) in links {
+                        let (id, item) = (escape(id), escape(item));
+                        page += &format!("<li><a href=\"#{id}\">{item}</a></li>\n");
                     }
                     page += "</ul>\n";
                 }

@@ -96,8 +96,8 @@ pub mod types;
 pub mod value;
 
 pub use compile::{
-    Condition, Context, Disjunct, DisjunctOptions, Fairness, Footprint, Formula, NextAction,
-    Occurrence, Output, OutputAction, Requirement,
+    Branch, BranchKind, Condition, Context, Disjunct, DisjunctOptions, Fairness, Footprint,
+    Formula, NextAction, Occurrence, Output, OutputAction, Requirement,
 };
 pub use difference::{Comparison, changes, state_changes};
 pub use eval::{Culprit, EvalError, Evaluator, FailedCondition, Interrupt, Limits, SearchStats};

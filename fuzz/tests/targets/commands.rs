@@ -113,17 +113,18 @@ fn check_target_finds_a_restart_that_loses_writes() {
 }
 
 #[test]
-fn coverage_starts_with_what_was_not_reached() {
+fn coverage_lists_what_was_not_reached() {
     let directory = Directory::new();
     directory.create("corpus");
     directory.write("corpus/one", bytes("timeout n1\ntimeout n2\ntimeout n1\n"));
     directory.write("corpus/two", bytes("timeout n1\ntimeout n2\n"));
 
     let output = directory.canary("coverage corpus", SUCCESS);
-    let start = "# canary: coverage of 2 corpus schedules\n\n## Not reached\n";
+    let start = "# canary: coverage of 2 corpus schedules\n\n## Properties\n";
     assert!(output.stdout.starts_with(start), "{output:#?}");
-    output.prints("- actions never taken: Copy, Crash, Restart\n");
-    output.prints("- never true together with the other conditions of Restart: Canary.tla:");
+    for action in ["Copy", "Crash", "Restart"] {
+        output.prints(&format!(": action {action}\n"));
+    }
     output.prints("| Add | 5 |");
 
     let json: Value = serde_json::from_str(
@@ -146,19 +147,14 @@ fn coverage_starts_with_what_was_not_reached() {
 fn random_schedules_cover_all_actions() {
     let directory = Directory::new();
     let output = directory.canary("coverage --runs=300", SUCCESS);
-    for line in [
-        "coverage of 300 random schedules",
-        "- actions never taken: none",
-        "- ignored events that never occurred: none",
-        "- invariants never evaluated: none",
-        "- conditions never false: 0 of 5\n",
-    ] {
-        output.prints(line);
+    output.prints("coverage of 300 random schedules");
+    for gap in [": action ", "never occurred", "UNKNOWN"] {
+        assert!(!output.stdout.contains(gap), "{output:#?}");
     }
 
-    directory
-        .micro_raft("coverage --runs=500", SUCCESS)
-        .prints("actions never taken: none");
+    let output = directory.micro_raft("coverage --runs=500", SUCCESS);
+    output.prints("| HandleAppendRequest | ");
+    assert!(!output.stdout.contains(": action "), "{output:#?}");
 }
 
 #[test]
@@ -185,7 +181,7 @@ fn coverage_shows_the_log_of_a_fuzz_run() {
             && page.matches("class=\"curve").count() == 4,
         "{page}"
     );
-    assert!(page.contains("actions never taken: none"), "{page}");
+    assert!(page.contains("<figcaption>Canary.tla"), "{page}");
 
     directory
         .canary("coverage corpus --log=log.ndjson", SUCCESS)

@@ -201,7 +201,15 @@ pub(crate) fn unfulfilled(
         describe_requirement(requirement, sources),
         more_time()
     );
-    Failure::of_liveness(&format!("{} is not fulfilled", requirement.name), reason)
+    Failure::of_liveness(&format!("{}{UNFULFILLED}", requirement.name), reason)
+}
+
+const UNFULFILLED: &str = " is not fulfilled";
+
+/// Returns the name of the liveness property that a failure violates, if any.
+pub fn unfulfilled_property(signature: &Signature) -> Option<&str> {
+    let name = signature.detail.strip_suffix(UNFULFILLED)?;
+    (signature.oracle == crate::failure::LIVENESS).then_some(name)
 }
 
 /// Returns the text of a requirement, its location and its arguments.

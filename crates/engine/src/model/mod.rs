@@ -12,6 +12,7 @@
 //!
 //! An execution's states all live in one [`FastEvaluator`], whose memory the next execution reuses.
 
+mod coverage;
 mod describe;
 mod diagnostics;
 mod error;
@@ -51,7 +52,7 @@ use matching::{History, Matcher};
 use requirements::Path;
 use stable_phase::Definitions;
 
-pub use diagnostics::Condition;
+pub use diagnostics::Excerpt;
 pub use error::MappingError;
 pub use frontier::INTERNAL_ACTION;
 pub(crate) use mark::Mark;
@@ -224,7 +225,11 @@ impl Model {
     /// Resets the memory to just the code and the initial states, invalidating all other states.
     fn renew_memory(&mut self) -> Result<(), EvalError> {
         self.generation += 1;
+        let records_steps = self.evaluator.records_steps();
         self.evaluator = FastEvaluator::new(&self.spec);
+        if records_steps {
+            self.evaluator.record_steps();
+        }
         if self.compare_evaluators {
             self.evaluator.compare_results();
         }
@@ -376,8 +381,11 @@ impl Model {
 
         std::mem::swap(&mut self.frontier, &mut self.next);
 
-        // The path needs its earlier states.
-        if self.evaluator.size() > MAX_MEMORY && self.requirements.is_empty() {
+        // The path and the recorded steps need the earlier states.
+        if self.evaluator.size() > MAX_MEMORY
+            && self.requirements.is_empty()
+            && !self.evaluator.records_steps()
+        {
             self.trim()?;
         }
         Ok(())

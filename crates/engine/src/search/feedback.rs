@@ -180,6 +180,10 @@ impl Feedback {
     /// Runs the stable phase, unless the earlier phases have used up their share of the choices.
     fn run_stable_phase(&mut self, run: &mut Run<'_>) -> Result<(), Failure> {
         let count = run.choices.len();
+        if self.is_from_corpus {
+            let observer = &mut (&mut *run.totals, &mut *run.observer);
+            return run.execution.run_stable_phase(count, observer).map(drop);
+        }
         if self.needs_stable_phase || !run.execution.may_skip_stable_phase() {
             return run.execution.run_stable_phase(count, run.totals).map(drop);
         }

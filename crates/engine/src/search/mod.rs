@@ -498,6 +498,21 @@ impl Search {
         schedule: &Schedule,
         record: &mut Recorder<'_>,
     ) -> Result<(), Failure> {
+        self.add_observed(execution, schedule, record, &mut ())
+    }
+
+    /// Runs a schedule like [`Search::add`]. The observer also sees the stable phase.
+    ///
+    /// # Errors
+    ///
+    /// Returns the execution's failure.
+    pub fn add_observed(
+        &mut self,
+        execution: &mut Execution,
+        schedule: &Schedule,
+        record: &mut Recorder<'_>,
+        observer: &mut dyn Observer,
+    ) -> Result<(), Failure> {
         self.begin(execution, true);
 
         let mut choices = schedule.0.clone();
@@ -509,7 +524,7 @@ impl Search {
             repeated: 0,
             tail: None,
             totals: &mut self.totals,
-            observer: &mut (),
+            observer,
             record,
         });
 

@@ -16,7 +16,7 @@ pub enum TargetCommand {
     /// Shrink a failing schedule, or triage a directory of failures
     #[command(visible_alias = "minimise")]
     Minimize(MinimizeArgs),
-    /// Report which spec states and actions a corpus reaches
+    /// Report which spec actions, branches and states a corpus reaches
     Coverage(CoverageArgs),
     /// Merge or prune corpora
     Merge(MergeArgs),

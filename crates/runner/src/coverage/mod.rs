@@ -1,19 +1,24 @@
-//! `coverage`: reports which states and actions of the spec a corpus reaches.
+//! `coverage`: reports which properties hold, and which parts of the spec a corpus reaches.
 
 mod plot;
 mod report;
+mod source;
 mod statistics;
+mod verdicts;
 
-use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::Path;
 
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::{Profile, Target};
-use modelfuzz_engine::model::Model;
-use modelfuzz_tla::source::Span;
+use modelfuzz_engine::execution::Execution;
+use modelfuzz_engine::failure::Failure;
+use modelfuzz_engine::search::Search;
+use modelfuzz_tla::fast::BranchCounts;
 use report::Report;
 pub(super) use statistics::Counts;
-use statistics::{Samples, SpecCoverage};
+use statistics::SpecCoverage;
+use verdicts::Verdicts;
 
 use super::random::RandomSchedules;
 use super::{Runner, schedule_files as files};
@@ -119,7 +124,50 @@ impl Inputs {
     }
 }
 
-/// Runs all schedules and collects the results.
+/// Everything that is collected while the schedules run.
+struct Measurements {
+    counts: Counts,
+    coverage: SpecCoverage,
+    verdicts: Verdicts,
+    branches: BranchCounts,
+    /// Coverage growth, as `[executions, features]` samples.
+    growth: Vec<[u64; 2]>,
+}
+
+impl Measurements {
+    /// Runs a schedule the way a fuzz run loads its corpus.
+    fn run(
+        &mut self,
+        search: &mut Search,
+        execution: &mut Execution,
+        schedule: &Schedule,
+    ) -> Result<(), Failure> {
+        let mut properties = Vec::new();
+        if let Some(model) = execution.model_mut() {
+            model.compute_views();
+            model.record_steps();
+            properties = model.properties();
+        }
+
+        // The runner replaces the model after a panic, so its steps must be counted first.
+        let outcome = catch_unwind(AssertUnwindSafe(|| {
+            let observer = &mut (
+                &mut self.counts,
+                &mut (&mut self.coverage, &mut self.verdicts),
+            );
+            search.add_observed(execution, schedule, &mut |_, _| {}, observer)
+        }));
+
+        if let Some(model) = execution.model_mut() {
+            model.count_branches(&mut self.branches);
+            self.verdicts
+                .add_evaluations(&properties, model.properties());
+        }
+        outcome.unwrap_or_else(|panic| resume_unwind(panic))
+    }
+}
+
+/// Runs each schedule once and collects the results.
 fn measure(
     target: &dyn Target,
     inputs: &mut Inputs,
@@ -127,122 +175,48 @@ fn measure(
 ) -> Result<Report, CommandError> {
     let activity = Activity::for_schedules("measuring coverage", inputs.count as usize);
     let mut runner = Runner::new(target, &inputs.settings.options)?;
-    let mut counts = Counts::default();
-    let mut totals = runner.new_totals();
-    let mut samples = Samples::default();
-    let mut coverage = SpecCoverage::new(
-        runner
-            .execution()
-            .variables()
-            .iter()
-            .map(ToString::to_string)
-            .collect(),
-    );
+    let mut search = runner.new_search(inputs.settings.coverage);
 
-    let mut schedules = Vec::new();
-    for number in 0..inputs.count {
-        let schedule = inputs.schedule(target, number, console)?;
-        let mut observers = (&mut counts, &mut samples);
-        let failure =
-            runner.run_counted(&schedule, &mut totals, &mut (&mut observers, &mut coverage))?;
-        coverage.end_execution(failure.map(|failure| failure.signature.to_string()));
-        schedules.push(schedule);
-
-        activity.set_count(number + 1);
-    }
-
-    let conditions = match runner.execution_mut().model_mut() {
-        Some(model) => Conditions::new(model, &counts, &samples),
-        None => Conditions::default(),
+    let variables = runner.execution().variables();
+    let mut measured = Measurements {
+        counts: Counts::default(),
+        coverage: SpecCoverage::new(variables.iter().map(ToString::to_string).collect()),
+        verdicts: Verdicts::new(runner.options(), search.totals().reached()),
+        branches: BranchCounts::default(),
+        growth: Vec::new(),
     };
-    let mut report = Report::new(
-        target,
-        inputs,
-        runner.execution().model(),
-        &counts,
-        totals.reached(),
-        coverage,
-        conditions,
-    );
-    drop(activity);
 
-    // Invariant evaluations in this second pass must not be counted.
-    count_features(&mut runner, &inputs.settings, &schedules, &mut report)?;
-    Ok(report)
-}
-
-/// Runs the schedules the way a fuzz run loads its corpus, and adds their features to the report.
-fn count_features(
-    runner: &mut Runner<'_>,
-    settings: &Settings,
-    schedules: &[Schedule],
-    report: &mut Report,
-) -> Result<(), CommandError> {
-    let mut search = runner.new_search(settings.coverage);
-    let activity = Activity::for_schedules("counting features", schedules.len());
-    let count = schedules.len() as u64;
     let mut next_point = 1;
-
-    for (done, schedule) in (1..).zip(schedules) {
-        // The report already has the failures.
-        runner.run_with(|execution| search.add(execution, schedule, &mut |_, _| {}))?;
-        report.features = search.statistics().features as u64;
+    for done in 1..=inputs.count {
+        let schedule = inputs.schedule(target, done - 1, console)?;
+        let failure =
+            runner.run_with(|execution| measured.run(&mut search, execution, &schedule))?;
+        measured.coverage.end_execution();
+        measured
+            .verdicts
+            .end_execution(failure.map(|failure| failure.signature));
 
         // The points are evenly spaced on a logarithmic axis.
-        if done == next_point || done == count {
-            report.growth.push([done, report.features]);
+        if done == next_point || done == inputs.count {
+            measured
+                .growth
+                .push([done, search.statistics().features as u64]);
             next_point = done + (done / 12).max(1);
         }
         activity.set_count(done);
     }
-    Ok(())
-}
 
-/// The conditions of all actions that were taken, omitting those that no sample reaches.
-#[derive(Default)]
-struct Conditions {
-    count: usize,
-    /// Conditions that were never false, as `[action, location, source text]`.
-    never_false: Vec<[String; 3]>,
-}
-
-impl Conditions {
-    /// Evaluates the conditions of sampled events in sampled states. Most events happened in
-    /// another state, so a condition that is never false does not restrict the system.
-    fn new(model: &mut Model, counts: &Counts, samples: &Samples) -> Conditions {
-        // For each action, the conditions that were evaluated, and whether they were ever false.
-        let mut evaluated: BTreeMap<String, BTreeMap<Span, bool>> = BTreeMap::new();
-        for event in samples.events.iter() {
-            let was_false = evaluated.entry(event.name.to_string()).or_default();
-            for state in samples.states.iter() {
-                for (span, is_false) in model.evaluated_conditions(event, state) {
-                    *was_false.entry(span).or_default() |= is_false;
-                }
-            }
-        }
-
-        let mut result = Conditions::default();
-        for (action, conditions) in model.conditions() {
-            if !counts.actions.contains_key(&action) {
-                continue;
-            }
-            // The sample may contain no events for a rare action.
-            let Some(was_false) = evaluated.get(&action) else {
-                continue;
-            };
-
-            for condition in conditions {
-                let Some(was_false) = was_false.get(&condition.span) else {
-                    continue;
-                };
-                result.count += 1;
-                if !was_false {
-                    result
-                        .never_false
-                        .push([action.clone(), condition.place, condition.text]);
-                }
-            }
-        }
-        result
+    // This omits operators that only combine the events' actions for a model checker.
+    if let Some(model) = runner.execution_mut().model_mut() {
+        let reached = search.totals().reached();
+        let mut actions = reached.missing_actions();
+        actions.extend(reached.taken.iter().map(String::as_str));
+        model.include_branches(&actions, &mut measured.branches);
     }
+    Ok(Report::new(
+        target,
+        inputs,
+        runner.execution().model(),
+        measured,
+    ))
 }

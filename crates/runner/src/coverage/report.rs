@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::ChoiceKind;
-use modelfuzz_engine::model::{Condition, Model, PropertyKind, PropertyStatus};
-use modelfuzz_engine::totals::Reached;
+use modelfuzz_engine::model::Model;
 use modelfuzz_report::{Block, Document};
 use serde::Serialize;
 
 use super::plot::{Curve, Plot};
-use super::statistics::{Counts, Estimate, SpecCoverage, Variable};
-use super::{Conditions, Inputs};
+use super::source::SourceCoverage;
+use super::statistics::{Counts, Estimate, Variable};
+use super::{Inputs, Measurements, verdicts};
 use crate::log::Sample;
 
 /// A coverage report. The field names are also the JSON keys.
@@ -25,23 +25,20 @@ pub(crate) struct Report {
     pub random: bool,
     /// The number of executions.
     pub executions: u64,
+    /// The verdicts on properties and assertions.
+    pub properties: Vec<verdicts::Row>,
     /// Failure counts by signature.
     pub failures: BTreeMap<String, u64>,
-    /// Everything that was not reached.
+    /// The steps per action and branch, unless the target has only an API spec.
+    pub spec: Option<SourceCoverage>,
+    /// The events and choices that never occurred.
     pub gaps: Gaps,
-    /// Step counts by action.
-    pub actions: BTreeMap<String, u64>,
     /// Event counts by name.
     pub events: BTreeMap<String, u64>,
     /// Expressions that are slow to evaluate, as `[location, source text]`.
     pub slow_parts: Vec<[String; 2]>,
-    /// Evaluation counts by invariant. An invariant is evaluated only when a step changes its
-    /// variables.
-    pub invariants: BTreeMap<String, u64>,
     /// For each choice kind, how many choices did and did not take effect.
     pub choices: BTreeMap<String, (u64, u64)>,
-    /// The number of conditions that were evaluated, in the actions that were taken.
-    pub conditions: usize,
     /// The spec states.
     pub states: Estimate,
     /// The steps between spec states.
@@ -58,35 +55,31 @@ pub(crate) struct Report {
     pub log: Vec<Sample>,
 }
 
-/// Everything that executions did not reach.
+/// The events and choices that never occurred.
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct Gaps {
-    /// Actions that were never taken, with their conditions. No state satisfied all of them at
-    /// once.
-    pub actions_never_taken: BTreeMap<String, Vec<String>>,
-    /// `sometimes` assertions that never held.
-    pub assertions_never_held: Vec<String>,
     /// Events that the target hides from the model, and that never occurred.
     pub events_never_seen: Vec<String>,
-    /// Invariants that were never evaluated.
-    pub invariants_never_evaluated: Vec<String>,
     /// Kinds of choices that never had an effect.
     pub choices_without_effect: Vec<String>,
-    /// Conditions that were never false, as `[action, location, source text]`.
-    pub conditions_never_false: Vec<[String; 3]>,
 }
 
 impl Report {
     /// Combines the results of all executions.
-    pub(crate) fn new(
+    pub(super) fn new(
         target: &dyn Target,
         inputs: &Inputs,
         model: Option<&Model>,
-        counts: &Counts,
-        reached: &Reached,
-        coverage: SpecCoverage,
-        conditions: Conditions,
+        measured: Measurements,
     ) -> Report {
+        let Measurements {
+            counts,
+            coverage,
+            verdicts,
+            branches,
+            growth,
+        } = measured;
+        let failures = verdicts.failures.iter();
         let faults = target.description().faults;
         let choices = |kind: ChoiceKind| (faults.word(kind).to_owned(), counts.choices(kind));
         Report {
@@ -94,36 +87,30 @@ impl Report {
             options: inputs.settings.to_args(target),
             random: inputs.files.is_empty(),
             executions: inputs.count,
-            gaps: Gaps::new(
-                target,
-                inputs,
-                model,
-                counts,
-                reached,
-                conditions.never_false,
-            ),
-            actions: counts.actions.clone(),
+            properties: verdicts.rows(model.map(|_| branches.total)),
+            spec: model.map(|model| SourceCoverage::new(&branches, model.spec().sources())),
+            gaps: Gaps::new(target, inputs, &counts),
             events: counts.events.clone(),
             slow_parts: model
                 .into_iter()
                 .flat_map(Model::slow_parts)
                 .map(|part| [part.place, part.text])
                 .collect(),
-            invariants: invariant_evaluations(model),
             choices: faults.all_kinds().map(choices).collect(),
-            conditions: conditions.count,
             states: coverage.states.estimate(),
             transitions: coverage.transitions.estimate(),
             api_states: coverage.api_states.estimate(),
-            features: 0,
-            failures: coverage.failures,
+            features: growth.last().map_or(0, |[_, features]| *features),
+            failures: failures
+                .map(|(signature, count)| (signature.to_string(), *count))
+                .collect(),
             variables: coverage.variables,
-            growth: Vec::new(),
+            growth,
             log: Vec::new(),
         }
     }
 
-    /// Returns the report as a document. The failures and the gaps come first.
+    /// Returns the report as a document.
     pub(crate) fn document(&self) -> Document {
         let schedules = if self.random {
             "random schedules"
@@ -144,35 +131,22 @@ impl Report {
             blocks: Vec::new(),
         };
 
+        verdicts::add_table(&self.properties, &mut document);
         if !self.failures.is_empty() {
             document.heading("Failures");
             add_counts(["signature", "executions"], &self.failures, &mut document);
         }
 
-        document.heading("Not reached");
-        document
-            .blocks
-            .push(Block::List(self.gaps.lines(self.conditions)));
+        if let Some(spec) = &self.spec {
+            spec.add_to(&mut document);
+        }
 
+        self.gaps.add_to(&mut document);
         self.add_reached(&mut document);
         self.add_growth(&mut document);
 
-        if !self.actions.is_empty() {
-            document.heading("Steps per action");
-            add_counts(["action", "steps"], &self.actions, &mut document);
-        }
-
         document.heading("Events by type");
         add_counts(["event", "times"], &self.events, &mut document);
-
-        if !self.invariants.is_empty() {
-            document.heading("Invariants");
-            add_counts(
-                ["invariant", "evaluations"],
-                &self.invariants,
-                &mut document,
-            );
-        }
 
         if !self.slow_parts.is_empty() {
             document.heading("Slow parts of the spec");
@@ -274,42 +248,11 @@ impl Report {
 }
 
 impl Gaps {
-    fn new(
-        target: &dyn Target,
-        inputs: &Inputs,
-        model: Option<&Model>,
-        counts: &Counts,
-        reached: &Reached,
-        conditions_never_false: Vec<[String; 3]>,
-    ) -> Gaps {
-        let mut gaps = Gaps {
-            conditions_never_false,
-            ..Gaps::default()
-        };
-
-        let conditions: BTreeMap<String, Vec<Condition>> =
-            model.into_iter().flat_map(Model::conditions).collect();
-        for action in reached.missing_actions() {
-            let mut lines = Vec::new();
-            for condition in conditions.get(action).into_iter().flatten() {
-                lines.push(format!("{}: {}", condition.place, condition.text));
-            }
-            gaps.actions_never_taken.insert(action.to_string(), lines);
-        }
-
-        for name in reached.missing_assertions() {
-            gaps.assertions_never_held.push(name.to_owned());
-        }
-
+    fn new(target: &dyn Target, inputs: &Inputs, counts: &Counts) -> Gaps {
+        let mut gaps = Gaps::default();
         for &event in &inputs.profile.ignored_events {
             if !counts.events.contains_key(event) {
                 gaps.events_never_seen.push(event.to_owned());
-            }
-        }
-
-        for (invariant, evaluations) in invariant_evaluations(model) {
-            if evaluations == 0 {
-                gaps.invariants_never_evaluated.push(invariant);
             }
         }
 
@@ -326,62 +269,28 @@ impl Gaps {
         gaps
     }
 
-    fn lines(&self, conditions: usize) -> Vec<String> {
-        let list = |names: &[String]| {
-            if names.is_empty() {
-                "none".to_owned()
-            } else {
-                names.join(", ")
-            }
-        };
-        let actions: Vec<String> = self.actions_never_taken.keys().cloned().collect();
-        let mut lines = vec![
-            format!("actions never taken: {}", list(&actions)),
-            format!(
-                "ignored events that never occurred: {}",
-                list(&self.events_never_seen)
+    fn add_to(&self, document: &mut Document) {
+        let mut lines = Vec::new();
+        for (label, names) in [
+            (
+                "ignored events that never occurred",
+                &self.events_never_seen,
             ),
-            format!(
-                "invariants never evaluated: {}",
-                list(&self.invariants_never_evaluated)
+            (
+                "choices that never took effect",
+                &self.choices_without_effect,
             ),
-            format!(
-                "choices that never took effect: {}",
-                list(&self.choices_without_effect)
-            ),
-            format!(
-                "conditions never false: {} of {conditions}",
-                self.conditions_never_false.len()
-            ),
-        ];
-
-        for name in &self.assertions_never_held {
-            lines.push(format!("assertion that never held: {name:?}"));
-        }
-        for (action, conditions) in &self.actions_never_taken {
-            for condition in conditions {
-                lines.push(format!(
-                    "never true together with the other conditions of {action}: {condition}"
-                ));
+        ] {
+            if !names.is_empty() {
+                lines.push(format!("{label}: {}", names.join(", ")));
             }
         }
-        for [action, place, text] in &self.conditions_never_false {
-            lines.push(format!("never false: {action}, {place}: {text}"));
-        }
-        lines
-    }
-}
 
-fn invariant_evaluations(model: Option<&Model>) -> BTreeMap<String, u64> {
-    let mut counts = BTreeMap::new();
-    for property in model.into_iter().flat_map(Model::properties) {
-        if property.kind == PropertyKind::Invariant
-            && let PropertyStatus::Evaluated(count) = property.status
-        {
-            counts.insert(property.name, count);
+        if !lines.is_empty() {
+            document.heading("Not reached");
+            document.blocks.push(Block::List(lines));
         }
     }
-    counts
 }
 
 fn estimate_row(name: &str, estimate: &Estimate) -> Vec<String> {

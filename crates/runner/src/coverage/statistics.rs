@@ -6,11 +6,11 @@ use modelfuzz_core::schedule::{Choice, ChoiceKind};
 use modelfuzz_core::system::Applied;
 use modelfuzz_core::trace::Event;
 use modelfuzz_engine::execution::{ApiVisit, Observer, Visit};
-use modelfuzz_tla::State;
+use modelfuzz_tla::fast::{FastEvaluator, Word};
 use modelfuzz_tla::hash::{Map, Set, stable64};
 use serde::Serialize;
 
-/// Counts choices, events and actions by kind.
+/// Counts choices and events by kind.
 #[derive(Debug, Default)]
 pub(crate) struct Counts {
     choices: BTreeMap<ChoiceKind, (u64, u64)>,
@@ -18,8 +18,6 @@ pub(crate) struct Counts {
     pub events: BTreeMap<String, u64>,
     /// One event for each name and list of fields.
     examples: BTreeMap<(String, Vec<String>), Event>,
-    /// Step counts by action, omitting actions that were never taken.
-    pub actions: BTreeMap<String, u64>,
 }
 
 impl Counts {
@@ -55,92 +53,6 @@ impl Observer for Counts {
             .entry((event.name.to_string(), fields))
             .or_insert_with(|| event.clone());
     }
-
-    fn visit(&mut self, visit: Visit<'_>) {
-        // An initial state is not produced by an action.
-        if visit.before.is_some() {
-            *self.actions.entry(visit.action.to_owned()).or_default() += 1;
-        }
-    }
-}
-
-/// The sample size for both states and events.
-const MAX_SAMPLES: usize = 300;
-
-/// Random samples of the spec states and events of all executions.
-#[derive(Debug)]
-pub(crate) struct Samples {
-    pub states: Sample<State>,
-    pub events: Sample<Event>,
-}
-
-impl Default for Samples {
-    fn default() -> Samples {
-        Samples {
-            states: Sample::new(MAX_SAMPLES),
-            events: Sample::new(MAX_SAMPLES),
-        }
-    }
-}
-
-impl Observer for Samples {
-    fn event(&mut self, event: &Event) {
-        self.events.add(|| event.clone());
-    }
-
-    fn visit(&mut self, visit: Visit<'_>) {
-        self.states.add(|| visit.after.to_state());
-    }
-}
-
-/// A deterministic, uniform sample without duplicates (reservoir sampling; Vitter, 1985).
-#[derive(Debug)]
-pub(crate) struct Sample<T> {
-    items: Vec<T>,
-    capacity: usize,
-    /// The number of items that were added.
-    count: u64,
-}
-
-impl<T: PartialEq> Sample<T> {
-    fn new(capacity: usize) -> Sample<T> {
-        Sample {
-            items: Vec::new(),
-            capacity,
-            count: 0,
-        }
-    }
-
-    /// Offers an item to the sample, constructing it only if it is selected.
-    fn add(&mut self, item: impl FnOnce() -> T) {
-        self.count += 1;
-
-        // A hash of the count stands in for a random number.
-        let place = if self.items.len() < self.capacity {
-            self.items.len()
-        } else {
-            (stable64(&self.count.to_le_bytes()) % self.count) as usize
-        };
-
-        // Once the sample is full, an item is selected with probability `capacity / count`.
-        if place >= self.capacity {
-            return;
-        }
-
-        let item = item();
-        if self.items.contains(&item) {
-            return;
-        }
-        match self.items.get_mut(place) {
-            Some(old) => *old = item,
-            None => self.items.push(item),
-        }
-    }
-
-    /// Returns the sampled items.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = &T> {
-        self.items.iter()
-    }
 }
 
 /// The maximum number of values to list per variable.
@@ -157,8 +69,6 @@ pub(crate) struct SpecCoverage {
     pub api_states: Seen,
     /// The spec's variables.
     pub variables: Vec<Variable>,
-    /// Failure counts by signature.
-    pub failures: BTreeMap<String, u64>,
 }
 
 /// The values of a variable.
@@ -175,14 +85,14 @@ pub(crate) struct Variable {
 }
 
 impl Variable {
-    fn add(&mut self, value: &modelfuzz_tla::value::Value) {
-        if !self.seen.insert(value.fingerprint()) {
+    fn add(&mut self, evaluator: &FastEvaluator, value: Word) {
+        if !self.seen.insert(evaluator.fingerprint(value)) {
             return;
         }
 
         self.distinct += 1;
         if self.distinct <= MAX_LISTED_VALUES {
-            self.values.insert(value.to_string());
+            self.values.insert(evaluator.value(value).to_string());
         } else {
             self.values.clear();
         }
@@ -205,17 +115,14 @@ impl SpecCoverage {
         }
     }
 
-    /// Finishes an execution, given its failure signature if it failed.
-    pub(crate) fn end_execution(&mut self, failure: Option<String>) {
+    /// Finishes an execution.
+    pub(crate) fn end_execution(&mut self) {
         for seen in [
             &mut self.states,
             &mut self.transitions,
             &mut self.api_states,
         ] {
             seen.end_execution();
-        }
-        if let Some(signature) = failure {
-            *self.failures.entry(signature).or_default() += 1;
         }
     }
 }
@@ -228,9 +135,9 @@ impl Observer for SpecCoverage {
     fn visit(&mut self, visit: Visit<'_>) {
         // Record variable values only for states with a new view.
         if self.states.add(visit.to) {
-            let state = visit.after.to_state();
+            let state = visit.after;
             for (variable, value) in self.variables.iter_mut().zip(state.values()) {
-                variable.add(value);
+                variable.add(state.evaluator(), *value);
             }
         }
 
@@ -354,23 +261,6 @@ impl Estimate {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_sample_is_bounded_and_spread() {
-        let mut sample = Sample::new(10);
-        for number in 0..10_000 {
-            sample.add(|| number);
-        }
-        let items: Vec<i32> = sample.iter().copied().collect();
-        assert_eq!((items.len(), sample.count), (10, 10_000));
-        assert!(items.iter().any(|item| *item > 5_000), "{items:?}");
-
-        let mut again = Sample::new(3);
-        for _ in 0..9 {
-            again.add(|| 1);
-        }
-        assert_eq!(again.iter().count(), 1);
-    }
 
     #[test]
     fn items_of_one_execution_are_counted() {

@@ -31,11 +31,11 @@ fn coverage_of_a_corpus_shows_what_is_missing() {
     let (out, err, exit) = run_line(&format!("coverage {path}"));
     assert_eq!((err.as_str(), exit), ("", Exit::Success));
     assert!(
-        out.starts_with("# toy: coverage of 2 corpus schedules\n\n## Not reached\n"),
+        out.starts_with("# toy: coverage of 2 corpus schedules\n\n## Properties\n"),
         "{out}"
     );
     assert!(
-        out.contains("- actions never taken: none\n") && out.contains("| Add | 5 |"),
+        out.contains("took 1 of 1 actions") && out.contains("| Add | 5 |"),
         "{out}"
     );
     assert!(out.contains("| spec states | 4 | 1 | 0.500 |"), "{out}");

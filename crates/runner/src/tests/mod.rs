@@ -7,6 +7,7 @@ mod coverage;
 mod minimize;
 mod replay;
 mod servers;
+mod spec_coverage;
 mod totals;
 
 use modelfuzz_core::schedule::{Choice, NodeRef, Schedule};

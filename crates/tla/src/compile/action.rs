@@ -13,6 +13,7 @@ use crate::standard::Unary;
 use crate::value::Value;
 
 use super::binders::{Bound, UNBOUNDED};
+use super::branches::BranchKind;
 use super::env::{Binding, Env};
 use super::expr::release_bindings;
 use super::info::Info;
@@ -257,7 +258,8 @@ impl<'t> Compiler<'t> {
         let mut info = Info::leaf();
         let mut actions = Vec::new();
         for part in parts {
-            let (action, part_info) = self.action_code(part, env, with_names)?;
+            let action = self.action_code(part, env, with_names)?;
+            let (action, part_info) = self.mark_action(BranchKind::Disjunct, part, action);
             info.add(&part_info);
             actions.push(action);
         }
@@ -299,8 +301,8 @@ impl<'t> Compiler<'t> {
     ) -> Result<ActionCode> {
         let condition = self.expr(condition, env)?;
         self.record_test(&condition.info);
-        let (then, then_info) = self.action_code(then, env, false)?;
-        let (otherwise, otherwise_info) = self.action_code(otherwise, env, false)?;
+        let (then, then_info) = self.arm_action(then, env)?;
+        let (otherwise, otherwise_info) = self.arm_action(otherwise, env)?;
 
         let info = Info::from_parts([&condition.info, &then_info, &otherwise_info]);
         let action = Action::If(Box::new((condition.expr, then, otherwise)));
@@ -340,7 +342,7 @@ impl<'t> Compiler<'t> {
         for (guard, action) in arms {
             let guard = self.expr(guard, env)?;
             self.record_test(&guard.info);
-            let (action, part_info) = self.action_code(action, env, false)?;
+            let (action, part_info) = self.arm_action(action, env)?;
             info.add(&guard.info);
             info.add(&part_info);
             actions.push((guard.expr, action));
@@ -348,7 +350,7 @@ impl<'t> Compiler<'t> {
 
         let mut otherwise = None;
         if let Some(other) = other {
-            let (action, other_info) = self.action_code(other, env, false)?;
+            let (action, other_info) = self.arm_action(other, env)?;
             info.add(&other_info);
             otherwise = Some(Box::new(action));
         }
@@ -541,15 +543,17 @@ impl<'t> Compiler<'t> {
         match &def.body {
             Body::Expr(body) if def.recursive => {
                 let unit = self.action_unit(id, def, body, &env)?;
-                self.call_action_unit(unit, &args, span)
+                let action = self.call_action_unit(unit, &args, span)?;
+                Ok(self.mark_action(BranchKind::action(def), body, action))
             }
             Body::Expr(body) => {
                 let inner = self.bind_params(&def.params, &env, &args);
-                self.in_inlined_call(&def.name, span, |compiler| {
+                let action = self.in_inlined_call(&def.name, span, |compiler| {
                     compiler.nested(span, |compiler| {
                         compiler.action_code(body, &inner, with_names)
                     })
-                })
+                })?;
+                Ok(self.mark_action(BranchKind::action(def), body, action))
             }
             // Native operators and recursive functions assign nothing.
             _ => {

@@ -9,6 +9,7 @@ use crate::resolve::tree::{Binder, Builtin, Callee, DefId, Expr, ExprKind, Path,
 use crate::source::Span;
 
 use super::Compiler;
+use super::branches::BranchKind;
 use super::env::{Binding, Env};
 use super::expr::release_bindings;
 use super::replacement::Meaning;
@@ -29,6 +30,8 @@ pub(super) struct Alternative<'t> {
     pub step: Innermost<'t>,
     /// The parts of the relation around the step, from the innermost to the outermost.
     pub around: Vec<Around<'t>>,
+    /// The branches of the relation that lead to the step.
+    pub branches: Vec<(BranchKind, &'t Expr)>,
     /// Whether the step is inside a conjunction, an `IF` or a `CASE`. TLC does not look there.
     is_nested: bool,
     /// Whether the alternative has no name and changes no variable.
@@ -71,6 +74,7 @@ impl<'t> Alternative<'t> {
             owner: None,
             step,
             around: Vec::new(),
+            branches: Vec::new(),
             is_nested: false,
             is_stuttering,
         }
@@ -155,7 +159,10 @@ impl<'t> Splitter<'_, 't> {
             ExprKind::Or(parts) | ExprKind::Builtin(Builtin::Or, parts) => {
                 let mut found = Vec::new();
                 for part in parts {
-                    found.extend(self.split(part, env, false));
+                    for mut alternative in self.split(part, env, false) {
+                        alternative.branches.push((BranchKind::Disjunct, part));
+                        found.push(alternative);
+                    }
                 }
                 found
             }
@@ -218,6 +225,11 @@ impl<'t> Splitter<'_, 't> {
             let params = &self.compiler.definition(def).params;
             let env = self.compiler.bind_params(params, &env, &call.args);
             found = self.split(body, &env, is_whole);
+
+            let action = BranchKind::action(self.compiler.definition(def));
+            for alternative in &mut found {
+                alternative.branches.push((action.clone(), body));
+            }
         }
 
         // An action usually applies other operators in its conjuncts, which are not actions
@@ -318,6 +330,7 @@ impl<'t> Splitter<'_, 't> {
 
             for mut alternative in self.split(value, env, false) {
                 alternative.around.extend(conditions.iter().cloned());
+                alternative.branches.push((BranchKind::Arm, value));
                 found.push(alternative);
             }
         }

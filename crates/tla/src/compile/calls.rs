@@ -36,7 +36,13 @@ impl<'t> Compiler<'t> {
             return Ok(self.constant_code(value, span));
         }
 
-        let mut code = self.nested(span, |compiler| compiler.body(id, &env, args, span))?;
+        // A constant is computed once, not by a step.
+        let marks_branches = self.marks_branches;
+        self.marks_branches = marks_branches && !self.settings.constant_definitions.contains(&id);
+        let code = self.nested(span, |compiler| compiler.body(id, &env, args, span));
+        self.marks_branches = marks_branches;
+
+        let mut code = code?;
         if !is_shared {
             return Ok(code);
         }

@@ -159,6 +159,9 @@ impl<'t> Compiler<'t> {
         for around in &alternative.around {
             action = self.surround(action, around, &mut pins, fresh)?;
         }
+        for (kind, expr) in &alternative.branches {
+            action = self.mark_action(kind.clone(), expr, action);
+        }
         let action = self.reset_action(fresh.to_vec(), action);
         self.compile_pending()?;
 
@@ -346,7 +349,7 @@ impl<'t> Compiler<'t> {
             return;
         };
 
-        if let Kind::Const(value @ (Value::Set(_) | Value::Lazy(_))) = &set.kind
+        if let Kind::Const(value @ (Value::Set(_) | Value::Lazy(_))) = &set.unmarked().kind
             && !value.cardinality().is_ok_and(|size| size <= MAX_ENUMERATED)
         {
             let slot = frame.slot();
@@ -380,7 +383,7 @@ impl<'t> Compiler<'t> {
             return false;
         };
 
-        match &set.kind {
+        match &set.unmarked().kind {
             Kind::Var(variable) => *variable as usize == messages,
             Kind::Unary(Unary::Domain, inner) | Kind::Let(_, inner) | Kind::Shared(_, inner) => {
                 self.holds_messages(inner)

@@ -40,6 +40,10 @@ impl<'t> Compiler<'t> {
             ExprKind::Decl(decl) => self.decl(*decl, env, span),
             ExprKind::Call(callee, args) => self.call(callee, args, env, span),
             ExprKind::Part(part) => self.part(part, env, span),
+            ExprKind::Or(parts) if self.marks_branches => self.marked_disjunction(parts, env, span),
+            ExprKind::Builtin(Builtin::Or, parts) if self.marks_branches => {
+                self.marked_disjunction(parts, env, span)
+            }
             ExprKind::Builtin(builtin, args) => self.builtin_expr(*builtin, args, env, span),
             ExprKind::And(parts) => self.parts(parts, env, Kind::And, span),
             ExprKind::Or(parts) => self.parts(parts, env, Kind::Or, span),
@@ -144,11 +148,11 @@ impl<'t> Compiler<'t> {
 
         let condition = self.expr(condition, env)?;
         if let Kind::Const(Value::Bool(known)) = condition.expr.kind {
-            return self.expr(if known { then } else { otherwise }, env);
+            return self.arm(if known { then } else { otherwise }, env);
         }
 
-        let then = self.expr(then, env)?;
-        let otherwise = self.expr(otherwise, env)?;
+        let then = self.arm(then, env)?;
+        let otherwise = self.arm(otherwise, env)?;
         let info = Info::from_parts([&condition.info, &then.info, &otherwise.info]);
 
         let kind = Kind::If(Box::new([condition.expr, then.expr, otherwise.expr]));
@@ -167,7 +171,7 @@ impl<'t> Compiler<'t> {
         let mut codes = Vec::new();
         for (guard, value) in arms {
             let guard = self.expr(guard, env)?;
-            let value = self.expr(value, env)?;
+            let value = self.arm(value, env)?;
             info.add(&guard.info);
             info.add(&value.info);
             codes.push((guard.expr, value.expr));
@@ -175,7 +179,7 @@ impl<'t> Compiler<'t> {
 
         let mut otherwise = None;
         if let Some(other) = other {
-            let code = self.expr(other, env)?;
+            let code = self.arm(other, env)?;
             info.add(&code.info);
             otherwise = Some(code.expr);
         }

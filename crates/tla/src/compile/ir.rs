@@ -12,6 +12,7 @@ use crate::source::Span;
 use crate::standard::{Arith, Binary, Compare, Higher, InputFn, RandomFn, StrictFn, Unary};
 use crate::value::{Shape, Symbol, Symbols, Value};
 
+use super::branches::Branch;
 use super::info::Info;
 
 /// The index of a slot in its frame.
@@ -19,6 +20,9 @@ pub type SlotId = u32;
 
 /// The index of a variable in a state.
 pub type VarId = u32;
+
+/// An index into [`Program::branches`].
+pub type BranchId = usize;
 
 /// The origin of a piece of code, as an index into [`Program::sites`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -65,6 +69,8 @@ pub struct Program {
     pub actions: Vec<Entry<Action>>,
     /// The location of each `\cdot` in the next-state relation.
     pub composed_steps: Vec<Span>,
+    /// The branches of all marked code.
+    pub branches: Vec<Branch>,
 }
 
 /// The origin of a piece of code.
@@ -287,6 +293,15 @@ pub enum Kind {
     Assert(Pair),
     /// An expression that cannot be evaluated, with the error message.
     Fail(Box<str>),
+    Marked(Box<Marked>),
+}
+
+/// An expression that records branches when it is evaluated.
+pub struct Marked {
+    pub branches: Box<[BranchId]>,
+    /// Whether the branches, and those in the body, are taken only if the body is true.
+    pub is_disjunct: bool,
+    pub body: Expr,
 }
 
 /// A slot, and a condition on the value in that slot.
@@ -468,6 +483,8 @@ pub enum Action {
     Call(Box<CallExpr>, Site),
     /// A named action within the next-state relation.
     Named(Box<(Rc<str>, Span, Action)>),
+    /// An action that records its branch.
+    Marked(BranchId, Box<Action>),
 }
 
 impl Expr {

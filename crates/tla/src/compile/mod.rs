@@ -12,6 +12,7 @@ mod action;
 mod alternatives;
 mod assignment;
 mod binders;
+mod branches;
 mod calls;
 mod composition;
 mod disjunct;
@@ -48,6 +49,7 @@ use info::{Code, Ids, Info};
 use ir::{Entry, Expr, ExprId, InlinedCall, Kind, Program, Site, SiteInfo, UnitId, VarId};
 
 pub use alternatives::Relation;
+pub use branches::{Branch, BranchKind};
 pub use disjunct::{Disjunct, DisjunctOptions, Footprint};
 pub use formula::{Condition, Fairness, Formula};
 pub use next_actions::{Context, NextAction, Occurrence};
@@ -106,6 +108,8 @@ pub struct Compiler<'t> {
     init: bool,
     /// Whether conditions are decomposed as in TLC, so that both count the same successors.
     exact: bool,
+    /// Whether the code records the branches that it takes.
+    marks_branches: bool,
     /// Whether the variables in the current code are read with a prime.
     primed: bool,
     /// The depth of the frame that contains a `\cdot`, while its second action is compiled.
@@ -181,6 +185,7 @@ impl<'t> Compiler<'t> {
             analysis_depth: 0,
             init: false,
             exact: false,
+            marks_branches: false,
             primed: false,
             composition: None,
             is_step_given: false,
@@ -283,6 +288,7 @@ impl<'t> Compiler<'t> {
             Kind::Late(..) => {
                 let frame = self.frame.size();
                 Machine::constant(self.program, &code.expr, code.info.height, frame)
+                    .map(|(value, _)| value)
             }
             _ => None,
         }
@@ -353,9 +359,10 @@ impl<'t> Compiler<'t> {
     pub(super) fn fold(&mut self, code: &mut Code) {
         let frame = self.frame.size();
         match Machine::constant(self.program, &code.expr, code.info.height, frame) {
-            Some(value) => {
+            Some((value, branches)) => {
                 code.expr.kind = Kind::Const(value);
                 code.info = Info::leaf();
+                code.mark(&branches, false);
             }
             // The evaluation failed. The error is reported if the value is ever needed.
             None => code.info.opaque = true,

@@ -71,6 +71,7 @@ impl<'r> Machine<'r> {
             }
             Action::Compose(composition, site) => self.compose(composition, *site, next),
             Action::Call(call, site) => self.run_unit(call, *site, next),
+            Action::Marked(branch, body) => self.run_marked(*branch, body, next),
             Action::Named(piece) => {
                 let (name, span, body) = &**piece;
                 let outer = self.name.replace((name, *span));
@@ -97,12 +98,14 @@ impl<'r> Machine<'r> {
     ) -> Eval<bool> {
         let mark = self.trail.len();
         let passed = self.passed;
+        let taken = self.taken.len();
         let intermediate = self.intermediate.len();
 
         let more = self.conjuncts_from(parts, later, next);
 
         self.undo(mark);
         self.passed = passed;
+        self.taken.truncate(taken);
         self.intermediate.truncate(intermediate);
         more
     }
@@ -136,9 +139,6 @@ impl<'r> Machine<'r> {
                 return Ok(true);
             }
 
-            if is_explained {
-                self.record_true_conjunct(part);
-            }
             self.passed += 1;
             rest = after;
         }
@@ -170,18 +170,22 @@ impl<'r> Machine<'r> {
         more
     }
 
-    /// Checks whether an action can be true. If so, its intermediate states remain recorded until
-    /// the caller removes them.
+    /// Checks whether an action can be true. If so, its intermediate states and branches remain
+    /// recorded until the caller removes them.
     pub(super) fn is_possible(&mut self, action: &'r Action) -> Eval<bool> {
         let depth = self.depth;
         self.add_depth(HEIGHT, Site::default())?;
 
         // The continuation stops the action at its first solution.
         let mut intermediate = Vec::new();
+        let taken = self.taken.len();
+        let mut branches = Box::default();
         let more = self.run(action, &mut |machine| {
             intermediate.clone_from(&machine.intermediate);
+            branches = machine.taken.since(taken);
             Ok(false)
         });
+        self.taken.extend(&branches);
         if self.intermediate.is_empty() {
             self.intermediate = intermediate;
         }
@@ -374,7 +378,12 @@ impl<'r> Machine<'r> {
             });
         }
 
-        self.for_each_binding(binders, &mut |machine| machine.run(body, next))
+        self.for_each_binding(binders, &mut |machine| {
+            let taken = machine.taken.len();
+            let more = machine.run(body, next);
+            machine.taken.truncate(taken);
+            more
+        })
     }
 
     /// Runs `\A`: the conjunction of the body for all elements.

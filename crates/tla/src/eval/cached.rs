@@ -7,7 +7,7 @@
 
 use std::rc::Rc;
 
-use crate::compile::ir::{LazyId, Site, SlotId};
+use crate::compile::ir::{BranchId, LazyId, Site, SlotId};
 use crate::value::Value;
 
 use super::frames::Slot;
@@ -19,9 +19,11 @@ pub(crate) struct Cached {
     /// The [`Machine::next_version`] for which the value is valid. `None` if the value does not
     /// depend on primed variables.
     version: Option<u64>,
+    /// The branches that computing the value took. Every use takes them again.
+    branches: Box<[BranchId]>,
 }
 
-/// The value of a delayed expression that has read a primed variable.
+/// The value of a delayed expression that has read a primed variable or taken a marked branch.
 pub(crate) struct Expiring {
     pub cached: Cached,
     pub lazy: LazyId,
@@ -33,7 +35,7 @@ impl Cached {
     /// Returns the slot that caches this value of a delayed expression.
     #[inline]
     pub fn into_slot(self, lazy: LazyId, base: u32) -> Slot {
-        if self.version.is_none() {
+        if self.version.is_none() && self.branches.is_empty() {
             return Slot::Value(self.value);
         }
         Slot::Expiring(Rc::new(Expiring {
@@ -49,6 +51,7 @@ impl Machine<'_> {
     #[inline]
     pub(super) fn track(&mut self, compute: impl FnOnce(&mut Self) -> Eval<Value>) -> Eval<Cached> {
         let had_read = self.has_read_next.replace(false);
+        let taken = self.taken.len();
         let value = compute(self);
         let has_read = self.has_read_next.get();
         self.has_read_next.set(had_read || has_read);
@@ -56,6 +59,7 @@ impl Machine<'_> {
         Ok(Cached {
             value: value?,
             version: has_read.then_some(self.next_version),
+            branches: self.taken.since(taken),
         })
     }
 
@@ -68,6 +72,7 @@ impl Machine<'_> {
             // Anything computed from this value must also expire.
             self.has_read_next.set(true);
         }
+        self.taken.extend(&cached.branches);
         Some(cached.value.clone())
     }
 

@@ -1,10 +1,11 @@
 //! Runs composed actions, `A \cdot B`.
 
-use crate::compile::ir::{Action, Composition, Site, VarId};
+use crate::compile::ir::{Action, BranchId, Composition, Site, VarId};
 use crate::state::State;
 use crate::value::Value;
 
 use super::action::{Continuation, HEIGHT};
+use super::branches::Taken;
 use super::frames::Next;
 use super::{Eval, Machine};
 
@@ -16,6 +17,7 @@ struct Outcome {
     intermediate: Vec<State>,
     /// The number of conjuncts that were true.
     passed: u32,
+    branches: Box<[BranchId]>,
 }
 
 impl<'r> Machine<'r> {
@@ -49,6 +51,10 @@ impl<'r> Machine<'r> {
                     self.intermediate.extend(outcome.intermediate);
                 }
 
+                let taken = self.taken.len();
+                self.taken.extend(&between.branches);
+                self.taken.extend(&outcome.branches);
+
                 let mark = self.trail.len();
                 let passed = std::mem::replace(&mut self.passed, outcome.passed);
                 let more = match self.assign_all(outcome.values, site) {
@@ -59,6 +65,7 @@ impl<'r> Machine<'r> {
                 };
                 self.undo(mark);
                 self.passed = passed;
+                self.taken.truncate(taken);
                 self.intermediate.truncate(known);
                 if !more? {
                     return Ok(false);
@@ -137,6 +144,7 @@ impl<'r> Machine<'r> {
                 values: values.collect(),
                 intermediate: machine.intermediate.clone(),
                 passed: machine.passed,
+                branches: machine.taken.since(0),
             });
             Ok(true)
         })?;
@@ -177,6 +185,7 @@ impl<'r> Machine<'r> {
             passed,
             intermediate: Vec::new(),
             seeks_witness: false,
+            taken: Taken::default(),
         };
 
         let found = machine.outcomes(action, site);

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use crate::compile::ir::{ActionId, Expr, ExprId, Site};
+use crate::compile::ir::{ActionId, BranchId, Expr, ExprId, Site};
 use crate::source::Span;
 use crate::spec::Spec;
 use crate::standard::describe;
@@ -64,8 +64,11 @@ struct ActionRun<'c> {
     explanation: Option<Box<Explanation>>,
 }
 
-/// Receives an action name, a successor and its intermediate states. Returns false to stop.
-type Visitor<'v> = dyn FnMut(&str, State, &[State]) -> bool + 'v;
+/// A successor, with the branches that lead to it.
+type Way = (State, Box<[BranchId]>);
+
+/// Receives an action name, a successor and the machine that found it. Returns false to stop.
+type Visitor<'v> = dyn FnMut(&str, State, &Machine<'_>) -> bool + 'v;
 
 impl Evaluator {
     /// Creates an evaluator with the default limits.
@@ -202,10 +205,10 @@ impl Evaluator {
         };
 
         let mut paths = Vec::new();
-        self.run(spec, run, &mut |_, state, intermediate| {
+        self.run(spec, run, &mut |_, state, machine| {
             if !out[first..].contains(&state) {
-                if !intermediate.is_empty() {
-                    paths.push((out.len(), intermediate.to_vec()));
+                if !machine.intermediate.is_empty() {
+                    paths.push((out.len(), machine.intermediate.clone()));
                 }
                 out.push(state);
             }
@@ -329,32 +332,27 @@ impl Evaluator {
         Ok(explanation.map(|found| found.into_condition(spec, action)))
     }
 
-    /// Evaluates an action's conditions in a state, across all disjuncts.
-    ///
-    /// Returns each evaluated condition's location, and whether it was false under any binding. A
-    /// condition is not evaluated if one before it is false. The locations match
-    /// [`Spec::conjuncts`].
-    ///
-    /// # Errors
-    ///
-    /// Fails like [`Evaluator::explain`].
-    pub fn evaluated_conditions(
+    /// Returns each way in which a marked action is true, in evaluation order.
+    pub(crate) fn step_with_branches(
         &mut self,
         spec: &Spec,
         action: ActionId,
         state: &State,
         args: &[Value],
-    ) -> Result<Vec<(Span, bool)>, EvalError> {
+    ) -> Result<Vec<Way>, EvalError> {
         let run = ActionRun {
             action,
             state: state.values(),
             args,
-            explanation: Some(Box::new(Explanation::listing())),
+            explanation: None,
         };
-        let explanation = self.run(spec, run, &mut |_, _, _| true)?;
 
-        let explanation = explanation.expect("the run asked for an explanation");
-        Ok(explanation.into_evaluated(spec))
+        let mut ways = Vec::new();
+        self.run(spec, run, &mut |_, state, machine| {
+            ways.push((state, machine.taken.since(0)));
+            true
+        })?;
+        Ok(ways)
     }
 
     /// Runs an action and passes each successor to `visit`, until `visit` returns false.
@@ -400,7 +398,7 @@ impl Evaluator {
         let result = machine.run(&entry.code, &mut |machine| {
             let (name, span) = machine.name.unwrap_or((&entry.name, entry.span));
             let state = machine.successor(name, span)?;
-            Ok(visit(name, state, &machine.intermediate))
+            Ok(visit(name, state, machine))
         });
         self.action_steps = self.action_steps.saturating_add(machine.steps_taken());
         result?;

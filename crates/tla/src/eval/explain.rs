@@ -1,6 +1,5 @@
 //! Finds the condition that disables an action, and the values that explain it.
 
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use crate::compile::ir::{Action, ActionId, Binder, Expr, Kind, Site, VarId};
@@ -56,17 +55,12 @@ pub struct FailedCondition {
 pub(crate) struct Explanation {
     /// The action's argument count.
     arguments: usize,
-    /// The conditions that were evaluated, by the number of their [`Site`], and whether each was
-    /// ever false.
-    evaluated: BTreeMap<u32, bool>,
     /// The best condition so far, and the number of conjuncts that were true before it.
     condition: Option<(Site, u32)>,
     values: Vec<(Part, Value)>,
     /// The two sides, if the condition is an equation.
     sides: Option<Sides>,
     culprit: Option<CulpritSites>,
-    /// Whether only `evaluated` is needed, which is much faster.
-    only_lists: bool,
     /// The locations of the only guards to consider, or `None` for all conjuncts.
     guards: Option<Vec<Span>>,
     /// The names that the running `\E` quantifiers have bound.
@@ -134,40 +128,9 @@ impl Explanation {
         self.condition.is_some()
     }
 
-    /// Starts a run that only lists the evaluated conditions.
-    pub(super) fn listing() -> Explanation {
-        Explanation {
-            only_lists: true,
-            ..Explanation::default()
-        }
-    }
-
     /// Returns whether a condition after this many true conjuncts replaces the best one.
     fn is_improved_by(&self, passed: u32) -> bool {
-        !self.only_lists && self.condition.is_none_or(|(_, best)| passed > best)
-    }
-
-    /// Returns the location of each condition that was evaluated, and whether it was ever false.
-    pub(super) fn into_evaluated(self, spec: &Spec) -> Vec<(Span, bool)> {
-        self.evaluated
-            .into_iter()
-            .map(|(site, was_false)| (spec.span_of(Site(site)), was_false))
-            .collect()
-    }
-
-    /// Records that all conjuncts of a condition were true.
-    fn add_true(&mut self, condition: &Expr) {
-        let condition = condition.only_disjunct();
-        match &condition.kind {
-            Kind::Let(_, body) => self.add_true(body),
-            Kind::And(parts) => {
-                for part in parts {
-                    self.add_true(part);
-                }
-            }
-            // Keep an existing entry, because the condition may have been false before.
-            _ => _ = self.evaluated.entry(condition.site.0).or_default(),
-        }
+        self.condition.is_none_or(|(_, best)| passed > best)
     }
 
     /// Looks up the source text.
@@ -237,14 +200,6 @@ impl Explanation {
 }
 
 impl<'r> Machine<'r> {
-    /// Records a true conjunct.
-    #[cold]
-    pub(super) fn record_true_conjunct(&mut self, conjunct: &'r Action) {
-        if let (Action::Guard(guard), Some(explanation)) = (conjunct, &mut self.explanation) {
-            explanation.add_true(guard);
-        }
-    }
-
     /// Records a false conjunct. It explains why the action is disabled, unless another one was
     /// reached after more true conjuncts.
     #[cold]
@@ -270,8 +225,7 @@ impl<'r> Machine<'r> {
         // `more` counts the true conjuncts inside a guard that come before the false one.
         let (site, expr, more) = match conjunct {
             Action::Guard(guard) => {
-                let (expr, more) = self.find_false_conjunct(guard, &mut explanation);
-                explanation.evaluated.insert(expr.site.0, true);
+                let (expr, more) = self.find_false_conjunct(guard);
                 (expr.site, Some(expr), more)
             }
             Action::Assign(_, value) => (value.site, Some(value), 0),
@@ -344,7 +298,7 @@ impl<'r> Machine<'r> {
         next: Continuation<'_, 'r>,
     ) -> Eval<bool> {
         let bound = self.bound_names(binders);
-        let Some(explanation) = self.explanation.as_mut().filter(|found| !found.only_lists) else {
+        let Some(explanation) = &mut self.explanation else {
             return self.run(body, next);
         };
         let outer = explanation.scope.len();
@@ -380,11 +334,7 @@ impl<'r> Machine<'r> {
     }
 
     /// Returns the innermost false conjunct of a guard, and the number of true conjuncts before it.
-    fn find_false_conjunct(
-        &mut self,
-        guard: &'r Expr,
-        explanation: &mut Explanation,
-    ) -> (&'r Expr, u32) {
+    fn find_false_conjunct(&mut self, guard: &'r Expr) -> (&'r Expr, u32) {
         let mut expr = guard;
         let mut passed = 0_u32;
         loop {
@@ -400,9 +350,6 @@ impl<'r> Machine<'r> {
                         break;
                     };
 
-                    for part in &parts[..index] {
-                        explanation.add_true(part);
-                    }
                     passed = passed.saturating_add(index as u32);
                     expr = &parts[index];
                 }

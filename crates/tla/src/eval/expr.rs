@@ -101,6 +101,7 @@ impl<'r> Machine<'r> {
             Kind::PrintT(out) => self.print_t(out),
             Kind::MemoDomain(slot, hops) => Ok(self.memo_at(*slot, *hops).domain.clone()),
             Kind::Assert(pair) => self.assert(pair, site),
+            Kind::Marked(marked) => self.eval_marked(marked),
             Kind::Fail(message) => Err(self.error(site, &**message)),
             // All remaining kinds are predicates.
             _ => self.eval_bool(expr).map(Value::Bool),

@@ -6,6 +6,7 @@
 //! non-inlined functions, so that one level of recursion needs little stack space.
 
 mod action;
+mod branches;
 mod cached;
 mod collections;
 mod composition;
@@ -24,7 +25,7 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::compile::ir::{Expr, Program, Site, SlotId};
+use crate::compile::ir::{BranchId, Expr, Program, Site, SlotId};
 use crate::diagnostic::{Diagnostic, floor_char_boundary};
 use crate::source::Span;
 use crate::state::State;
@@ -131,6 +132,7 @@ pub(crate) struct Machine<'r> {
     pub intermediate: Vec<State>,
     /// Whether `\E` tries the elements in a different order, to find a witness sooner.
     pub seeks_witness: bool,
+    pub taken: branches::Taken,
 }
 
 impl<'r> Machine<'r> {
@@ -180,16 +182,23 @@ impl<'r> Machine<'r> {
             passed: 0,
             intermediate: Vec::new(),
             seeks_witness: false,
+            taken: branches::Taken::default(),
         }
     }
 
-    /// Evaluates code that does not depend on a state. Returns `None` if this fails or takes too
-    /// long.
-    pub fn constant(program: &Program, expr: &Expr, height: u32, frame: usize) -> Option<Value> {
+    /// Evaluates code that does not depend on a state, and returns its value and its branches.
+    /// Returns `None` if this fails or takes too long.
+    pub fn constant(
+        program: &Program,
+        expr: &Expr,
+        height: u32,
+        frame: usize,
+    ) -> Option<(Value, Box<[BranchId]>)> {
         let mut scratch = Scratch::default();
         let mut machine = Machine::new(program, &[], &mut scratch, CONSTANT_LIMITS);
         machine.start(frame, height, expr.site).ok()?;
-        machine.eval(expr).ok()
+        let value = machine.eval(expr).ok()?;
+        Some((value, machine.taken.since(0)))
     }
 
     /// Creates the outermost frame.

@@ -15,6 +15,9 @@ impl FastEvaluator {
         self.machine.heap.reset();
         self.exported = None;
         self.intermediate.clear();
+        if let Some(steps) = &mut self.steps {
+            steps.clear();
+        }
     }
 
     /// Discards the states and values that were added since the memory had this

@@ -15,6 +15,7 @@ mod changes;
 mod code;
 mod collections;
 mod control;
+mod coverage;
 mod heap;
 mod loops;
 mod machine;
@@ -46,6 +47,7 @@ use translate::{Constants, Entry, MAX_HEIGHT, Translator};
 
 pub use changes::bit;
 pub(crate) use changes::{Changes, fingerprint_of_values};
+pub use coverage::BranchCounts;
 pub use packed::PackedState;
 pub use word::Word;
 
@@ -93,6 +95,8 @@ pub struct FastEvaluator {
     exported: Option<(StateRef, State)>,
     /// The intermediate states of composed actions, by the offset of the state they lead to.
     intermediate: Map<u32, Vec<StateRef>>,
+    /// The steps to the states in memory, in the same order. `None` unless they are recorded.
+    steps: Option<Vec<coverage::Step>>,
     /// Whether to compare each result with that of the complete evaluator.
     is_compared: bool,
 }
@@ -117,6 +121,7 @@ impl FastEvaluator {
             fallbacks: 0,
             exported: None,
             intermediate: Map::default(),
+            steps: None,
             is_compared: false,
         }
     }
@@ -219,19 +224,21 @@ impl FastEvaluator {
                 // Without a successor, nothing refers to the new values.
                 self.machine.heap.truncate(heap_len);
             }
+            self.record(state, action, args, &out[first..]);
             return Ok(());
         }
 
         self.give_up();
         out.truncate(first);
 
-        let args: Vec<Value> = args.iter().map(|arg| self.value(*arg)).collect();
-        let state = self.last_exported(state);
+        let values: Vec<Value> = args.iter().map(|arg| self.value(*arg)).collect();
+        let exported = self.last_exported(state);
         let mut found = Vec::new();
         let paths = self
             .complete
-            .step_through(spec, action, &state, &args, &mut found)?;
+            .step_through(spec, action, &exported, &values, &mut found)?;
         out.extend(found.iter().map(|state| self.import(state)));
+        self.record(state, action, args, &out[first..]);
 
         for (index, path) in paths {
             let path = path.iter().map(|state| self.import(state)).collect();

@@ -1,14 +1,23 @@
 //! The actions of the next-state relation.
 
-use super::Spec;
 use super::configure::find_def;
+use super::{ActionId, Spec};
 use crate::ast::Pattern;
 use crate::cfg::Config;
 use crate::compile::{Compiler, Context, Disjunct, DisjunctOptions, NextAction, Relation};
 use crate::diagnostic::Diagnostic;
 use crate::hash::stable64;
 use crate::pretty;
-use crate::resolve::tree::Resolved;
+use crate::resolve::tree::{DefId, Path, Resolved};
+
+/// The marked copy of an action, or what to compile it from.
+pub(super) enum MarkedCopy {
+    Definition(DefId, Path),
+    /// The disjunct of the next-state relation with this index.
+    Disjunct(usize, DisjunctOptions),
+    /// `None` if it cannot be compiled.
+    Compiled(Option<ActionId>),
+}
 
 impl Spec {
     /// Returns the names of the actions in the next-state relation, in order. These are the names
@@ -111,10 +120,41 @@ impl Spec {
                 &mut self.constants,
             );
             match compiler.disjunct(relation, disjuncts.len(), options)? {
-                Some(disjunct) => disjuncts.push(disjunct),
+                Some(disjunct) => {
+                    let copy = MarkedCopy::Disjunct(disjuncts.len(), options);
+                    self.marked.insert(disjunct.id, copy);
+                    disjuncts.push(disjunct);
+                }
                 None => return Ok(disjuncts),
             }
         }
+    }
+
+    /// Returns a copy of an action that records its branches. The action must come from
+    /// [`Spec::action`] or [`Spec::disjuncts`].
+    pub(crate) fn marked(&mut self, action: ActionId) -> Option<ActionId> {
+        let (_, name) = self.action_place(action);
+
+        let id = {
+            let compiler = Compiler::new(
+                &self.tree,
+                &self.settings,
+                &mut self.program,
+                &mut self.constants,
+            )
+            .with_marks();
+            match self.marked.get(&action)? {
+                MarkedCopy::Compiled(id) => return *id,
+                MarkedCopy::Definition(def, path) => compiler.action_entry(&name, *def, path).ok(),
+                MarkedCopy::Disjunct(index, options) => {
+                    let relation = relation(&self.tree, &self.config);
+                    let disjunct = compiler.disjunct(relation, *index, *options);
+                    disjunct.ok().flatten().map(|disjunct| disjunct.id)
+                }
+            }
+        };
+        self.marked.insert(action, MarkedCopy::Compiled(id));
+        id
     }
 
     /// Calls `work` with the next-state relation, which must exist.

@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use super::{ActionId, Spec};
-use crate::compile::ir;
+use super::Spec;
 use crate::hash::{Map, Set};
 use crate::level::Level;
 use crate::resolve::tree::{
@@ -14,69 +13,6 @@ use crate::resolve::tree::{
 use crate::source::Span;
 
 impl Spec {
-    /// Returns the locations of an action's conditions, without duplicates. Conditions are the
-    /// conjuncts that assign no variable. Conditions inside recursive operators are omitted.
-    pub fn conjuncts(&self, action: ActionId) -> Vec<Span> {
-        let mut spans = Vec::new();
-        self.conjuncts_of(&self.program.actions[action.0 as usize].code, &mut spans);
-        spans
-    }
-
-    fn conjuncts_of(&self, action: &ir::Action, spans: &mut Vec<Span>) {
-        match action {
-            ir::Action::Guard(guard) => self.conditions(guard, spans),
-            ir::Action::And(parts) | ir::Action::Or(parts) => {
-                for part in parts {
-                    self.conjuncts_of(part, spans);
-                }
-            }
-            ir::Action::Exists(_, body) | ir::Action::All(_, body) | ir::Action::Let(_, body) => {
-                self.conjuncts_of(body, spans)
-            }
-            ir::Action::If(parts) => {
-                self.conjuncts_of(&parts.1, spans);
-                self.conjuncts_of(&parts.2, spans);
-            }
-            ir::Action::Case(arms, other, _) => {
-                for (_, body) in arms {
-                    self.conjuncts_of(body, spans);
-                }
-                if let Some(body) = other {
-                    self.conjuncts_of(body, spans);
-                }
-            }
-            ir::Action::Compose(both, _) => {
-                self.conjuncts_of(&both.first, spans);
-                self.conjuncts_of(&both.second, spans);
-            }
-            ir::Action::Named(piece) => self.conjuncts_of(&piece.2, spans),
-            ir::Action::Assign(..)
-            | ir::Action::AssignIn(..)
-            | ir::Action::Unchanged(..)
-            | ir::Action::Call(..) => {}
-        }
-    }
-
-    /// Adds the conjuncts of a condition, split in the same way as in
-    /// [`FailedCondition`](crate::FailedCondition).
-    fn conditions(&self, expr: &ir::Expr, spans: &mut Vec<Span>) {
-        let expr = expr.only_disjunct();
-        match &expr.kind {
-            ir::Kind::Let(_, body) => self.conditions(body, spans),
-            ir::Kind::And(parts) => {
-                for part in parts {
-                    self.conditions(part, spans);
-                }
-            }
-            _ => {
-                let span = self.span_of(expr.site);
-                if !spans.contains(&span) {
-                    spans.push(span);
-                }
-            }
-        }
-    }
-
     /// Returns the initial predicate as a TLA+ expression that the root module can evaluate.
     ///
     /// This is the name after `INIT`, or the conjuncts of the `SPECIFICATION` that are not temporal

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use super::actions::MarkedCopy;
 use super::configure::find_def;
 use super::{ActionId, ExprId, Possible, Spec};
 use crate::ast::Ident;
@@ -219,7 +220,9 @@ impl Spec {
     /// Fails if the operator does not exist or is a temporal formula.
     pub fn action(&mut self, name: &str) -> Result<ActionId, Diagnostic> {
         let (def, path) = self.find_action(name)?;
-        self.compiler().action_entry(&Rc::from(name), def, &path)
+        let id = self.compiler().action_entry(&Rc::from(name), def, &path)?;
+        self.marked.insert(id, MarkedCopy::Definition(def, path));
+        Ok(id)
     }
 
     /// Compiles an operator as an action that has a result.

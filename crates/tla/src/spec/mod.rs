@@ -8,6 +8,7 @@ use crate::cfg::{Config, embedded_config, parse_config};
 use crate::compile::ir::{Program, Site};
 use crate::compile::{Constants, Formula, Properties, Replacement, Settings};
 use crate::diagnostic::Diagnostic;
+use crate::hash::Map;
 use crate::inputs::Inputs;
 use crate::level::{Level, Levels};
 use crate::loader::{LoadedModules, Loader, load_modules};
@@ -40,6 +41,7 @@ pub struct Spec {
     constants: Constants,
     init: Option<ActionId>,
     next: Option<ActionId>,
+    marked: Map<ActionId, actions::MarkedCopy>,
     invariants: Vec<(Rc<str>, ExprId)>,
     constraints: Vec<(Rc<str>, ExprId)>,
     action_constraints: Vec<(Rc<str>, ExprId)>,
@@ -226,6 +228,7 @@ impl Spec {
                 constants: Constants::default(),
                 init: None,
                 next: None,
+                marked: Map::default(),
                 invariants: Vec::new(),
                 constraints: Vec::new(),
                 action_constraints: Vec::new(),

@@ -336,40 +336,6 @@ fn values_of_the_spec_and_of_the_event_are_distinguished() {
 }
 
 #[test]
-fn the_conditions_of_all_disjuncts_are_evaluated() {
-    let body = "Set(n) == \\/ n = 1 /\\ x >= 0 /\\ x' = 1 /\\ y' = 1\n          \
-        \\/ n = 2 /\\ (y = 0 /\\ x < 9) /\\ x' = 2 /\\ y' = 2";
-    let mut spec = spec(&format!("{HEAD}{body}"), "");
-    let set = spec.action("Set").unwrap();
-    let state = State::new(vec![Value::Int(0), Value::Int(1)]);
-
-    let evaluated = |n| -> Vec<(String, bool)> {
-        let found = Evaluator::new(&spec)
-            .evaluated_conditions(&spec, set, &state, &[Value::Int(n)])
-            .unwrap();
-        found
-            .into_iter()
-            .map(|(span, was_false)| (spec.sources().text(span).to_owned(), was_false))
-            .collect()
-    };
-    let pairs = |pairs: &[(&str, bool)]| {
-        pairs
-            .iter()
-            .map(|(text, was)| ((*text).to_owned(), *was))
-            .collect::<Vec<_>>()
-    };
-
-    assert_eq!(
-        evaluated(1),
-        pairs(&[("n = 1", false), ("x >= 0", false), ("n = 2", true)])
-    );
-    assert_eq!(
-        evaluated(2),
-        pairs(&[("n = 1", true), ("n = 2", false), ("y = 0", true)])
-    );
-}
-
-#[test]
 fn composed_actions_try_every_intermediate_state() {
     assert_eq!(
         next("(x' = x + 1 /\\ y' = 5) \\cdot (x' = x * 10 /\\ y' = y + x)"),

@@ -107,6 +107,7 @@ impl<'a> Inference<'a> {
             Action::Call(call, _) => {
                 self.call(call);
             }
+            Action::Marked(_, body) => self.action(body),
             Action::Named(named) => self.action(&named.2),
         }
     }
@@ -158,6 +159,7 @@ impl<'a> Inference<'a> {
             Kind::Lazy(_, lazy) | Kind::Volatile(lazy) => self.lazy(*lazy),
             Kind::Outer(hops, inner) => self.in_frame(self.outer(*hops), |this| this.expr(inner)),
             Kind::Let(_, inner) | Kind::Shared(_, inner) => self.expr(inner),
+            Kind::Marked(marked) => self.expr(&marked.body),
             Kind::Call(call) => self.call(call),
             Kind::Path(path) => self.path(path),
             Kind::Except(except) => self.except(except),

@@ -26,7 +26,7 @@ use modelfuzz_core::state::{StateReport, Trigger};
 use modelfuzz_core::trace::{Event, Text};
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
 use modelfuzz_tla::hash::Map;
-use modelfuzz_tla::{Disjunct, ExprId, Spec};
+use modelfuzz_tla::{ActionId, Disjunct, ExprId, Spec};
 
 use super::{Model, failures, frontier};
 use crate::failure::Failure;
@@ -65,6 +65,10 @@ pub(super) struct Matcher {
 }
 
 impl Matcher {
+    pub(super) fn action_ids(&self) -> impl Iterator<Item = ActionId> {
+        self.actions.iter().map(|action| action.disjunct.id)
+    }
+
     fn message_bit(&self) -> u64 {
         self.network.map_or(0, Network::bit)
     }

@@ -81,12 +81,7 @@ fn a_failure_mentions_other_states_only_if_they_exist() {
 }
 
 #[test]
-fn actions_and_their_conditions_are_listed() {
+fn enabled_actions_are_listed() {
     let mut model = model(8);
     assert_eq!(Vec::from_iter(model.enabled()), ["Flip", "Take"]);
-
-    let (name, conditions) = model.conditions().pop().unwrap();
-    assert_eq!(name, "Take");
-    assert_eq!(conditions[0].text, "holder = Nil");
-    assert_eq!(conditions[0].place, "Token.tla:8:15");
 }

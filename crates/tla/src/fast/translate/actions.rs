@@ -77,6 +77,7 @@ impl<'a> Translator<'a> {
                 self.emit(Op::Name(self.code.names.len() as u32 - 1));
                 self.step(body);
             }
+            Action::Marked(..) => unreachable!("only the complete evaluator runs marked code"),
             Action::Compose(_, site) | Action::Call(_, site) => self.give_up(*site),
         }
     }

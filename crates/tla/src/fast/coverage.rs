@@ -1,0 +1,137 @@
+//! Counts the branches on the path to a state.
+//!
+//! A search tries many steps that lead nowhere. The fast evaluator therefore only notes where each
+//! state came from, and the complete evaluator repeats the steps of one path with marked code.
+
+use std::collections::BTreeMap;
+
+use super::{FastEvaluator, StateRef, Word};
+use crate::compile::Branch;
+use crate::compile::ir::{ActionId, BranchId};
+use crate::spec::Spec;
+use crate::state::State;
+
+/// How many steps took each branch.
+#[derive(Clone, Debug, Default)]
+pub struct BranchCounts {
+    /// The step counts, including a 0 for each known branch that no step took.
+    pub steps: BTreeMap<Branch, u64>,
+    /// The number of steps in total.
+    pub total: u64,
+    /// The number of steps whose branches are unknown, because repeating them hit a limit of the
+    /// complete evaluator.
+    pub uncounted: u64,
+}
+
+impl BranchCounts {
+    /// Makes the branches of these actions known, even if no step has taken them.
+    pub fn include(&mut self, spec: &mut Spec, actions: impl IntoIterator<Item = ActionId>) {
+        for action in actions {
+            spec.marked(action);
+        }
+        for branch in &spec.program().branches {
+            self.steps.entry(branch.clone()).or_default();
+        }
+    }
+}
+
+/// A step that [`FastEvaluator::step`] has found.
+pub(super) struct Step {
+    before: StateRef,
+    action: ActionId,
+    args: Vec<Word>,
+    after: StateRef,
+}
+
+impl FastEvaluator {
+    /// Remembers all further steps for [`FastEvaluator::count_branches`].
+    pub fn record_steps(&mut self) {
+        self.steps.get_or_insert_default();
+    }
+
+    /// Returns whether [`FastEvaluator::record_steps`] was called.
+    pub fn records_steps(&self) -> bool {
+        self.steps.is_some()
+    }
+
+    #[inline]
+    pub(super) fn record(
+        &mut self,
+        before: StateRef,
+        action: ActionId,
+        args: &[Word],
+        successors: &[StateRef],
+    ) {
+        let Some(steps) = &mut self.steps else {
+            return;
+        };
+
+        for &after in successors {
+            // States at or beyond this offset have been discarded.
+            steps.truncate(steps.partition_point(|step| step.after.0 < after.0));
+            steps.push(Step {
+                before,
+                action,
+                args: args.to_vec(),
+                after,
+            });
+        }
+    }
+
+    /// Counts the branches of the recorded steps that led to `last`, and forgets all steps.
+    pub fn count_branches(&mut self, spec: &mut Spec, last: StateRef, counts: &mut BranchCounts) {
+        let mut path = Vec::new();
+        let mut first = last;
+        while let Some(step) = self.steps.as_mut().and_then(Vec::pop) {
+            if step.after == first {
+                first = step.before;
+                path.push(step);
+            }
+        }
+
+        counts.total += path.len() as u64;
+
+        let mut totals = Vec::new();
+        let mut state = self.export(first);
+        for step in path.iter().rev() {
+            let Some((next, branches)) = self.repeat(spec, step, &state) else {
+                counts.uncounted += 1;
+                state = self.export(step.after);
+                continue;
+            };
+
+            totals.resize(spec.program().branches.len(), 0);
+            for branch in branches {
+                totals[branch] += 1;
+            }
+            state = next;
+        }
+
+        for (branch, total) in spec.program().branches.iter().zip(totals) {
+            *counts.steps.entry(branch.clone()).or_default() += total;
+        }
+    }
+
+    /// Returns the state after a step, and the branches of the first way to get there.
+    fn repeat(
+        &mut self,
+        spec: &mut Spec,
+        step: &Step,
+        before: &State,
+    ) -> Option<(State, Box<[BranchId]>)> {
+        let action = spec.marked(step.action)?;
+        let args = Vec::from_iter(step.args.iter().map(|arg| self.value(*arg)));
+        let mut ways = self
+            .complete
+            .step_with_branches(spec, action, before, &args)
+            .ok()?;
+
+        // Hashing a state takes longer than most steps.
+        if ways.len() == 1 {
+            return ways.pop();
+        }
+        let after = self.state_fingerprint(step.after);
+        ways.into_iter()
+            .find(|(state, _)| state.fingerprint() == after)
+    }
+}
