@@ -5,7 +5,7 @@ use super::MappingError;
 use super::describe::describe;
 use super::properties::PropertyKind;
 use super::stable_phase::{AFTER_HEALING, STABLE_ROUNDS};
-use crate::failure::{Failure, INVARIANT, PROPERTY, SPEC, Signature, one_line, place};
+use crate::failure::{Failure, INVARIANT, LIVENESS, PROPERTY, SPEC, Signature, one_line, place};
 use modelfuzz_core::trace::Event;
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::source::SourceMap;
@@ -209,7 +209,7 @@ const UNFULFILLED: &str = " is not fulfilled";
 /// Returns the name of the liveness property that a failure violates, if any.
 pub fn unfulfilled_property(signature: &Signature) -> Option<&str> {
     let name = signature.detail.strip_suffix(UNFULFILLED)?;
-    (signature.oracle == crate::failure::LIVENESS).then_some(name)
+    (signature.oracle == LIVENESS).then_some(name)
 }
 
 /// Returns the text of a requirement, its location and its arguments.

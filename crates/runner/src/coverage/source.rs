@@ -169,10 +169,21 @@ impl File {
             return format!("{location}: action {}", branch.text);
         }
 
+        // An arm's value alone, such as `0`, is hard to recognise.
+        let before = self.source[..branch.bytes.start]
+            .split_whitespace()
+            .next_back();
+        let text = match before {
+            Some(keyword @ ("THEN" | "ELSE" | "->")) if branch.kind == Kind::Arm => {
+                format!("{keyword} {}", branch.text)
+            }
+            _ => branch.text.clone(),
+        };
+
         let is_owner = |outer: &&Branch| outer.kind == Kind::Action && outer.contains(branch);
         match self.branches.iter().find(is_owner) {
-            Some(action) => format!("{location}: in {}: {}", action.text, branch.text),
-            None => format!("{location}: {}", branch.text),
+            Some(action) => format!("{location}: in {}: {text}", action.text),
+            None => format!("{location}: {text}"),
         }
     }
 

@@ -247,6 +247,27 @@ fn branches_that_were_never_taken_stand_out() {
 }
 
 #[test]
+fn an_arm_is_listed_with_its_keyword() {
+    let target = Scripted::new(r"Next == y' = y /\ x' = IF x = 0 THEN 1 ELSE 0", &["Next"]);
+    assert_contains(&target.report(""), &[": in Next: ELSE 0\n"]);
+}
+
+#[test]
+fn a_liveness_property_has_a_verdict() {
+    let mut target = Scripted::new(
+        "Next == x' = x + 1 /\\ y' = y\nEnds == <>(x = 2)",
+        &["Next"],
+    );
+    target.config = "PROPERTY Ends";
+
+    assert_contains(&target.report(""), &["| VIOLATED | Ends |"]);
+    assert_contains(
+        &target.report("--oracles=conformance"),
+        &["| UNKNOWN | Ends |"],
+    );
+}
+
+#[test]
 fn the_report_starts_with_the_most_urgent_verdicts() {
     let mut target = Scripted::new(GUESS, &["Guess", "Show"]);
     target.config = "INVARIANTS Natural Small PROPERTY Grows";
