@@ -70,6 +70,10 @@ pub(super) struct Matcher {
 }
 
 impl Matcher {
+    pub(super) fn action_ids(&self) -> impl Iterator<Item = ActionId> {
+        self.actions.iter().map(|action| action.disjunct.id)
+    }
+
     fn message_bit(&self) -> u64 {
         self.network.map_or(0, Network::bit)
     }
