@@ -11,7 +11,7 @@ use modelfuzz_validate::{Log, LogFormat, Order, Settings, Validator};
 
 use crate::spec_source::SpecSource;
 
-/// Arguments that `validate` and `map` share.
+/// The input files and how to read them.
 #[derive(Args, Clone, Debug)]
 pub struct LogArgs {
     /// Input files, or `-` for standard input

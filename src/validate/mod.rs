@@ -2,7 +2,7 @@
 
 mod history;
 mod itf;
-pub mod logs;
+mod logs;
 mod output;
 #[cfg(test)]
 mod tests;

@@ -24,7 +24,6 @@ fn module_path_can_be_repeated() {
     for command in [
         &["check", "Top.tla"][..],
         &["validate", "Top.tla", log],
-        &["map", "Top.tla", log],
     ] {
         let both = run(&[command, &["--module-path=a", "--module-path=b"]].concat());
         assert_eq!(both.status.code(), Some(0), "{both:?}");

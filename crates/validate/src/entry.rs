@@ -11,7 +11,7 @@ use serde_json::Value as Json;
 use crate::fields::Fields;
 use crate::format::LogFormat;
 use crate::lines::{Line, LineError};
-use crate::names::{NODE_PARAMETER, identifier, prefixed_operator};
+use crate::names::{identifier, prefixed_operator};
 use crate::tracing;
 use crate::values::Values;
 
@@ -37,8 +37,6 @@ pub(crate) struct Interpreter {
     pub values: Values,
     actions: BTreeMap<String, Vec<Parameter>>,
     observables: Vec<Observable>,
-    /// Whether events may lack an action. Such events keep every field that could be an argument.
-    pub keeps_fields: bool,
     /// Whether the user can skip events with the `--skip-event` option.
     pub has_ignore_option: bool,
 }
@@ -79,7 +77,6 @@ impl Interpreter {
             format,
             actions,
             observables,
-            keeps_fields: false,
             has_ignore_option: true,
         }
     }
@@ -108,7 +105,7 @@ impl Interpreter {
 
         // A program's libraries write to the same log, so most messages are not events.
         match fields.remove(tracing::MESSAGE) {
-            Some(Json::String(name)) if self.keeps_fields || self.action(&name).is_some() => {
+            Some(Json::String(name)) if self.action(&name).is_some() => {
                 fields.insert(event.clone(), Json::String(name));
                 Ok(Some(fields))
             }
@@ -154,17 +151,6 @@ impl Interpreter {
             .or(node.map(str::to_owned));
 
         let renamed = format.events.get(name).unwrap_or(name);
-        if self.keeps_fields {
-            let node = node_name
-                .as_ref()
-                .map(|node| self.values.node(node, logged));
-            return Ok(Some(Entry {
-                event: self.whole_event(renamed, fields, node),
-                node: node_name,
-                state: self.state(fields),
-            }));
-        }
-
         let Some((action, parameters)) = self.action(name) else {
             if format.ignore_unknown {
                 return Ok(None);
@@ -190,34 +176,6 @@ impl Interpreter {
             node: node_name,
             state: self.state(fields),
         }))
-    }
-
-    /// Returns an event with every field that could be an argument, keyed by the parameter name
-    /// that would bind it.
-    fn whole_event(&self, name: &str, fields: &Fields, node: Option<Value>) -> Event {
-        let mut event = Event::new(name);
-        for (field, value) in fields {
-            if *field == self.format.event || *field == self.format.time {
-                continue;
-            }
-
-            // Without the underscore, the parameter would bind the field that already has this
-            // name.
-            let mut parameter = identifier(field);
-            if !self.format.aliases(&parameter).is_empty() {
-                parameter.push('_');
-            }
-
-            // Logs often have fields that TLA+ cannot express, such as fractional durations.
-            if let Ok(value) = self.values.argument(field, value) {
-                event.fields.push((parameter.into(), value));
-            }
-        }
-
-        if let Some(node) = node {
-            event.fields.push((NODE_PARAMETER.into(), node));
-        }
-        event
     }
 
     /// Returns the parts of the state that the line mentions.

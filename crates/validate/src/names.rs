@@ -1,19 +1,8 @@
 //! Mapping module identifiers for events and fields whose own names are not usable in TLA+.
 
-/// A name for the first parameter of a mapping operator, to receive the line's node. Any name that
-/// is not a field name also works.
-pub const NODE_PARAMETER: &str = "this_node";
-
-/// Returns the name of the operator that overrides an event's same-named action.
-///
-/// ```
-/// use modelfuzz_validate::prefixed_operator;
-///
-/// assert_eq!(prefixed_operator("Timeout"), "Event_Timeout");
-/// assert_eq!(prefixed_operator("became leader"), "Event_became_leader");
-/// assert_eq!(prefixed_operator("<"), "Event_x3C");
-/// ```
-pub fn prefixed_operator(event: &str) -> String {
+/// Returns the name of the operator that overrides an event's same-named action, such as
+/// `Event_became_leader` for `became leader`.
+pub(crate) fn prefixed_operator(event: &str) -> String {
     format!("Event_{}", identifier(event))
 }
 

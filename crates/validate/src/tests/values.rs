@@ -78,6 +78,16 @@ fn the_format_can_ignore_all_lines_without_an_action() {
 }
 
 #[test]
+fn a_mapping_module_can_handle_names_that_tla_forbids() {
+    let body = "VARIABLE x\nInit == x = 0\nEvent_go_x3C(x_, last_index) == x' = x_\nNext == x' = x";
+    let reader = EventReader::new(&mut spec(body, "INIT Init NEXT Next"), LogFormat::default());
+
+    let line = r#"{"event": "go <", "x": 1, "last-index": 2}"#;
+    let event = reader.event(line, "n1").unwrap().unwrap();
+    assert_eq!(event.to_string(), "Event_go_x3C(x_ = 1, last_index = 2)");
+}
+
+#[test]
 fn a_node_can_be_a_number() {
     let line = r#"{"event": "Store", "node": 1, "v": 2}"#;
 
