@@ -89,7 +89,10 @@ enum mf_record {
     MF_SUCCEEDED = 5, /* the value is the result; without a value, the result is Nil */
     MF_FAILED = 6,    /* the call will never take effect; the value is the error */
     MF_GAVE_UP = 7,   /* the call may take effect at any time, or never; the value is the error */
-    MF_STREAMED = 8   /* the value is the next item in the stream that the call opened */
+    MF_STREAMED = 8,  /* the value is the next item in the stream that the call opened */
+    /* The node's state: one MF_FIELDS value whose fields are named after spec variables. It holds
+     * until the node's next MF_STATE record or crash, and is checked at the end of each step. */
+    MF_STATE = 9
 };
 
 /* A value starts with a tag word. Bits 0-7 hold its kind, and the remaining bits a number N. */
@@ -259,6 +262,13 @@ static inline void mf_field(mf_words *w, uint32_t name) {
     mf_put(w, name);
 }
 
+/* Starts a state record. Write each field with mf_field and a value, then call mf_end. */
+static inline size_t mf_state(mf_words *w, uint8_t node, uint32_t fields) {
+    size_t begun = mf_begin(w, MF_STATE, node, 0);
+    mf_fields(w, fields);
+    return begun;
+}
+
 /* Writes a message record. `kind` is MF_SEND or MF_SEND_SYNCED. */
 static inline void mf_send(mf_words *w, enum mf_record kind, uint8_t from, uint8_t to,
                            const void *bytes, uint32_t length) {
@@ -366,9 +376,9 @@ int mf_accepts_tick(mf_system *system, uint8_t node);
  * another node. */
 int mf_accepts_call(mf_system *system, uint8_t node, const char *operation);
 
-/* Encodes a message as a value, for reports and for DropMessage and DuplicateMessage events.
- * Returns NULL and 0 words if not implemented. The words must remain valid until the next call into
- * the library. */
+/* Encodes a message as a value, for reports, the spec's message variable, and DropMessage and
+ * DuplicateMessage events. Returns NULL and 0 words if not implemented. The words must remain valid
+ * until the next call into the library. */
 const uint64_t *mf_describe(mf_system *system, const void *bytes, uint32_t length, size_t *words);
 
 /* Returns a hash of the complete state, including the disks. If two runs of the same steps have

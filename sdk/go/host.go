@@ -45,6 +45,11 @@ func Event(name string, fields ...any) {
 	hostEvent(address(scratch), uint32(len(scratch)))
 }
 
+// SetState sets the node's state as alternating spec variable names and values, as in
+// SetState("term", 2, "votedFor", ID(0)). Once all goroutines are blocked, modelfuzz searches for
+// spec steps that lead to the latest state. [Observer.Settled] is a good place to call it.
+func SetState(fields ...any) { Event("observe State", fields...) }
+
 // Write appends a record to the node's disk. If the node crashes before the disk is synced, the
 // record is lost, along with everything that the node did afterwards. From the node's point of
 // view, the write is complete when Write returns.

@@ -48,7 +48,7 @@ type Timer interface {
 	Timeout()
 }
 
-// Observer is a node that reports events after a step.
+// Observer is a node that reports its state or events after a step.
 type Observer interface {
 	// Settled is called once all goroutines are blocked.
 	Settled()
@@ -59,7 +59,7 @@ type Message struct {
 	// Body holds the bytes that the program sends. They must not depend on memory addresses in the
 	// sender.
 	Body []byte
-	// Content is the message as it appears in events, usually as the record that the spec uses.
+	// Content is the message as it appears in events and in the spec's message variable.
 	Content Value
 }
 

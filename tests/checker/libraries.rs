@@ -21,10 +21,7 @@ fn module_path_can_be_repeated() {
     fs::write(&log, "{\"event\": \"Next\"}\n").unwrap();
     let log = log.to_str().unwrap();
 
-    for command in [
-        &["check", "Top.tla"][..],
-        &["validate", "Top.tla", log],
-    ] {
+    for command in [&["check", "Top.tla"][..], &["validate", "Top.tla", log]] {
         let both = run(&[command, &["--module-path=a", "--module-path=b"]].concat());
         assert_eq!(both.status.code(), Some(0), "{both:?}");
 

@@ -7,7 +7,8 @@ use modelfuzz_core::Owner;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::{AdapterError, Request};
 use modelfuzz_core::schedule::Unsynced;
-use modelfuzz_core::trace::{Event, Value};
+use modelfuzz_core::state::STATE_EVENT;
+use modelfuzz_core::trace::{Event, OBSERVATION, Value};
 use modelfuzz_simulator::{Boot, Context, Durable, Links, Node, Restorable};
 
 use crate::machine::Call;
@@ -46,6 +47,8 @@ pub(crate) struct GoNode {
     calls: usize,
     /// The events to report after the next sync.
     unsynced_events: Vec<Event>,
+    /// The last value passed to `modelfuzz.SetState`.
+    state: Option<Value>,
     /// Why the program terminated.
     ended: Option<String>,
 }
@@ -97,6 +100,16 @@ impl GoNode {
         self.process(result, records, cx);
     }
 
+    fn emit(&mut self, event: Event, cx: &mut Context<'_, GoNode>) {
+        // A hint must accompany its state. If a crash loses the write, the model undoes both.
+        let is_hint = self.state.is_some() && !event.name.starts_with(OBSERVATION);
+        if cx.disk.is_dirty() && !is_hint {
+            self.unsynced_events.push(event);
+        } else {
+            cx.emit(event);
+        }
+    }
+
     /// Processes the result of a call.
     ///
     /// From the program's point of view, writes are synced one at a time. A crash can therefore
@@ -118,6 +131,14 @@ impl GoNode {
             }
         }
 
+        for record in &records {
+            if let Record::Event(event) = record
+                && event.name == STATE_EVENT
+            {
+                self.state = Some(Value::Record(event.fields.clone()));
+            }
+        }
+
         let writes = records
             .iter()
             .filter(|record| matches!(record, Record::Write(_)))
@@ -128,8 +149,8 @@ impl GoNode {
 
         for record in records {
             match record {
-                Record::Event(event) if cx.disk.is_dirty() => self.unsynced_events.push(event),
-                Record::Event(event) => cx.emit(event),
+                Record::Event(event) if event.name == STATE_EVENT => {}
+                Record::Event(event) => self.emit(event, cx),
                 Record::Send { to, body, content } => {
                     cx.send_after_sync(
                         to,
@@ -175,6 +196,7 @@ impl Node for GoNode {
             accepts: 0,
             calls: 0,
             unsynced_events: Vec::new(),
+            state: None,
             ended: None,
         };
 
@@ -233,6 +255,10 @@ impl Node for GoNode {
         }
     }
 
+    fn state_value(&mut self) -> Value {
+        self.state.clone().unwrap_or(Value::NIL)
+    }
+
     fn describe(message: &Message) -> Value {
         values::value(&message.content)
             .unwrap_or_else(|| Value::Str(format!("{} bytes", message.body.len()).into()))
@@ -246,6 +272,7 @@ pub(crate) struct SavedNode {
     accepts: u32,
     calls: usize,
     unsynced_events: Vec<Event>,
+    state: Option<Value>,
     ended: Option<String>,
 }
 
@@ -259,6 +286,7 @@ impl Restorable for GoNode {
             accepts: self.accepts,
             calls: self.calls,
             unsynced_events: self.unsynced_events.clone(),
+            state: self.state.clone(),
             ended: self.ended.clone(),
         }
     }
@@ -271,6 +299,7 @@ impl Restorable for GoNode {
             accepts: saved.accepts,
             calls: saved.calls,
             unsynced_events: saved.unsynced_events.clone(),
+            state: saved.state.clone(),
             ended: saved.ended.clone(),
         }
     }

@@ -12,7 +12,8 @@ use modelfuzz_core::operation::Operations;
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::{Event, Trace, Value};
-use modelfuzz_core::{Options, TargetError};
+use modelfuzz_core::{Options, SpecFiles, TargetError};
+use modelfuzz_engine::model::Model;
 use modelfuzz_go::Program;
 use modelfuzz_simulator::foreign::ForeignCode;
 
@@ -217,5 +218,44 @@ fn adapter_mistakes_are_setup_errors() {
         apply(system, &[PUT]);
         let expected = format!("the adapter reads the argument {expected}");
         assert_eq!(system.setup_error(), Some(expected));
+    }
+}
+
+const COUNT: &str = r"---- MODULE Count ----
+EXTENDS Naturals
+CONSTANT Node
+VARIABLES count, msgs
+Init == count = [i \in Node |-> 0] /\ msgs = {}
+Add(i) == count' = [count EXCEPT ![i] = @ + 1] /\ msgs' = msgs \cup {count'[i]}
+Next == \E i \in Node : Add(i)
+====";
+
+#[test]
+fn the_state_is_compared_with_the_spec() {
+    let config = ("Count.cfg", "CONSTANT Node = {n1, n2} INIT Init NEXT Next");
+    let files = SpecFiles::new([("Count.tla", COUNT)], "Count.tla", config);
+    let mut model = Model::load(&files, &[], &Options::default()).unwrap();
+    model.set_message_variable(Some("msgs"));
+
+    for (test, expected) in [
+        ("counts", None),
+        ("forgets its count", Some("count differs from the spec")),
+    ] {
+        let Some(system) = cluster(test) else {
+            return;
+        };
+        let system = &mut *system.unwrap();
+
+        // The crash loses only the second write.
+        let mut trace = Vec::new();
+        system.reset(&mut trace);
+        trace.extend(apply(system, &["call n1 write", "call n1 write"]));
+        trace.extend(apply(system, &["crash n1 lose", "restart n1"]));
+
+        model.begin(&mut ()).unwrap();
+        let mut events = trace.into_iter();
+        let failure = events.find_map(|event| model.step(event, &mut ()).err());
+        let detail = failure.map(|failure| failure.signature.detail);
+        assert_eq!(detail.as_deref(), expected);
     }
 }

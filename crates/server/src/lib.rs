@@ -120,6 +120,7 @@ impl Target for Server {
             api: file.api()?,
             observe: Some(declared),
             ignored_events,
+            message_variable: None,
             liveness: file.liveness(),
             unused: unused_choices(&file),
             has_generic_spec: file.check.spec.is_none(),
@@ -193,18 +194,8 @@ fn event_reader(file: &ClusterFile) -> Result<Option<EventReader>, String> {
         return Ok(None);
     };
 
-    let mut spec = Spec::load(&Memory::new(spec.files), &spec.root, &spec.config)
+    let spec = Spec::load(&Memory::new(spec.files), &spec.root, &spec.config)
         .map_err(|error| error.to_string())?;
 
-    let definitions = spec.definitions();
-    for plan in &file.plans.status {
-        if !definitions.iter().any(|known| *known.name == plan.name) {
-            return Err(format!(
-                "{}: the spec has no action for this status request\n\
-                 help: define `{}(i, result)` in the spec",
-                plan.place, plan.name
-            ));
-        }
-    }
-    Ok(Some(EventReader::new(&mut spec, file.log_format()?)))
+    Ok(Some(EventReader::new(&spec, file.log_format()?)))
 }

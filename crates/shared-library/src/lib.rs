@@ -23,6 +23,7 @@
 
 use std::path::Path;
 
+use modelfuzz_core::interned::permanent;
 use modelfuzz_core::observation::declared;
 use modelfuzz_core::schedule::ChoiceKind;
 use modelfuzz_core::system::System;
@@ -44,7 +45,7 @@ const LIBRARY: TargetOption = TargetOption::new(
 const SPEC: TargetOption =
     TargetOption::new("spec", "", "root module of the spec, such as Protocol.tla");
 
-const OPTIONS: [TargetOption; 6] = [
+const OPTIONS: [TargetOption; 7] = [
     LIBRARY,
     SPEC,
     TargetOption::new(
@@ -52,6 +53,12 @@ const OPTIONS: [TargetOption; 6] = [
         "",
         "TLC configuration, if it is not the .cfg file next to the spec",
     ),
+    TargetOption::new(
+        "message-variable",
+        "",
+        "spec variable that holds the messages, if the nodes report their state",
+    )
+    .allow_in_schedules(),
     // This option is opaque to us, so it could also refer to code.
     TargetOption::new(
         "options",
@@ -100,7 +107,13 @@ impl Target for SharedLibrary {
             api.spec = modelfuzz_quint::read_api(&directory.join(name), None)?;
         }
 
+        let message_variable = match value(options, "message-variable") {
+            "" => None,
+            name => Some(permanent(name)),
+        };
+
         Ok(Profile {
+            message_variable,
             operations: declaration.operations(),
             api,
             observe: Some(declared),

@@ -74,6 +74,11 @@ pub(crate) fn check(
     }
 
     follower.begin(&report.log)?;
+    for record in logs.iter().flatten() {
+        let expected = follower.model.expect_line(&record.event);
+        expected.map_err(|failure| spec_error(&record.log, Some(record.line), &failure))?;
+    }
+
     let mut search = Search {
         name: report.log.clone(),
         sent: sent_messages(&logs),
@@ -86,7 +91,7 @@ pub(crate) fn check(
     }
 
     for record in search.logs.iter().flatten() {
-        follower.count(record, report);
+        report.count(&record.event);
     }
     Ok(Verdict::Accepted)
 }
@@ -145,7 +150,7 @@ impl Search {
 
             let line = frame.next_line(log);
             if let Err(refusal) = self.step(follower, frame, line) {
-                self.refuse(&stack, line, refusal);
+                self.refuse(follower, &stack, line, refusal);
                 continue;
             }
             let mut done = frame.done.clone();
@@ -223,10 +228,20 @@ impl Search {
     }
 
     /// Remembers why a line is not possible, if no other order got further.
-    fn refuse(&mut self, stack: &[Frame], line: Position, refusal: Refusal) {
+    fn refuse(
+        &mut self,
+        follower: &Follower<'_>,
+        stack: &[Frame],
+        line: Position,
+        refusal: Refusal,
+    ) {
         let record = self.record(line);
         let error = || spec_error(&record.log, Some(record.line), &refusal.failure);
-        if refusal.failure.signature.oracle == failure::SPEC || refusal.failure.is_setup_error() {
+        if let Some(unknown) = follower.undecided(record, &refusal.failure) {
+            self.incomplete = Some(unknown);
+        } else if refusal.failure.signature.oracle == failure::SPEC
+            || refusal.failure.is_setup_error()
+        {
             self.incomplete = Some(Verdict::Invalid(error()));
         } else if failures::is_ambiguous(&refusal.failure) {
             self.incomplete = Some(Verdict::Unknown(error()));
@@ -283,7 +298,7 @@ impl Search {
         // A mismatched value is more informative than a step that may just be waiting on another
         // log.
         refusals.sort_by_key(|(_, refusal)| {
-            let has_wrong_value = !refusal.notes.is_empty();
+            let has_wrong_value = failures::is_unmatched(&refusal.failure);
             let waits_for_message = refusal.failure.signature.oracle == ORDER;
             (!has_wrong_value, waits_for_message)
         });
@@ -333,9 +348,5 @@ fn received_too_early(record: &Record, message: &str) -> Refusal {
         detail: "a message is received before it is sent".to_owned(),
     };
     let reason = format!("the message {message} is sent only after this line");
-    Refusal::new(Failure::new(
-        signature,
-        record.entry.event.to_string(),
-        reason,
-    ))
+    Refusal::new(Failure::new(signature, record.event.to_string(), reason))
 }

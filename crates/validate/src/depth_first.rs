@@ -6,6 +6,7 @@
 
 use std::collections::VecDeque;
 
+use modelfuzz_core::state::STATE_EVENT;
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_tla::State;
 use modelfuzz_tla::hash::Map;
@@ -13,7 +14,7 @@ use modelfuzz_tla::hash::Map;
 use crate::lines::InputError;
 use crate::report::{LogReport, Verdict};
 use crate::source::{Record, Source};
-use crate::validator::{Follower, LineTransition, MAX_CONTEXT, read_next, spec_error};
+use crate::validator::{Follower, LineTransition, MAX_CONTEXT, Refusal, read_next, spec_error};
 
 /// The maximum number of states from which a report explains a rejected line.
 const MAX_EXPLAINED: usize = 1000;
@@ -89,7 +90,7 @@ pub(crate) fn check(
 
         // No earlier attempt got past this line.
         if index + 1 == search.lines.len() {
-            search.follower.count(&search.lines[index].record, report);
+            report.count(&search.lines[index].record.event);
             progress(report.events);
 
             let Some(record) = read_next(source, report)? else {
@@ -164,7 +165,10 @@ impl Search<'_, '_> {
         }
 
         let record = &self.lines[index].record;
-        let states = self.follower.states_after(&candidate.state, record);
+        let states = self
+            .follower
+            .model
+            .states_after(&candidate.state, &record.event);
         self.stack[index].current = Some(candidate);
         states
     }
@@ -195,9 +199,15 @@ impl Search<'_, '_> {
     }
 
     /// Describes the first line that no state allows.
-    fn reject(self) -> Result<Verdict, InputError> {
+    fn reject(mut self) -> Result<Verdict, InputError> {
         let record = self.furthest_line().clone();
-        let refusal = self.follower.refusal(&self.furthest, &record);
+
+        // Inferring steps from several states at once could take paths that this search did not.
+        if record.event.name == STATE_EVENT {
+            self.furthest.truncate(1);
+        }
+
+        let refusal = Refusal::new(self.follower.model.refusal(&self.furthest, &record.event));
         self.follower.reject(&record, refusal, &self.furthest[0])
     }
 

@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
+use std::sync::Arc;
 
+use modelfuzz_core::state::{NodeState, StateReport};
 use modelfuzz_core::trace::{Event, Text, Value};
 use modelfuzz_tla::level::Level;
-use modelfuzz_tla::{ExprId, Spec, nearest};
+use modelfuzz_tla::{Spec, nearest};
 use serde_json::Value as Json;
 
 use crate::fields::Fields;
@@ -19,18 +21,7 @@ use crate::values::Values;
 /// quote.
 const MAX_QUOTED_BYTES: usize = 300;
 
-/// The meaning of a line.
-#[derive(Clone, Debug)]
-pub(crate) struct Entry {
-    /// The event, with its action's arguments.
-    pub event: Event,
-    /// The name of the node in the spec.
-    pub node: Option<String>,
-    /// The index and the logged value of each variable or state function that the line mentions.
-    pub state: Vec<(usize, Json)>,
-}
-
-/// Converts lines to entries.
+/// Converts lines to events.
 #[derive(Debug)]
 pub(crate) struct Interpreter {
     pub format: Rc<LogFormat>,
@@ -38,27 +29,15 @@ pub(crate) struct Interpreter {
     actions: BTreeMap<String, Vec<Parameter>>,
     observables: Vec<Observable>,
     /// Whether the user can skip events with the `--skip-event` option.
-    pub has_ignore_option: bool,
+    has_ignore_option: bool,
 }
 
 /// A part of the state that a log can mention: a variable, or an operator without parameters.
 #[derive(Debug)]
-pub(crate) struct Observable {
-    pub name: Rc<str>,
-    pub value: Observed,
+struct Observable {
+    name: Text,
     /// The fields that can contain the value, the most specific one first.
     fields: Vec<String>,
-}
-
-/// The source of a value in a state.
-#[derive(Debug)]
-pub(crate) enum Observed {
-    /// The index of a variable.
-    Variable(usize),
-    /// An operator.
-    Operator(ExprId),
-    /// An operator that cannot be compiled, for this reason. It matters only if a line mentions it.
-    Invalid(String),
 }
 
 /// A parameter of an action and the fields that can contain its value.
@@ -69,7 +48,7 @@ struct Parameter {
 }
 
 impl Interpreter {
-    pub fn new(spec: &mut Spec, format: Rc<LogFormat>) -> Interpreter {
+    pub fn new(spec: &Spec, format: Rc<LogFormat>) -> Interpreter {
         let actions = find_actions(spec, &format);
         let observables = find_observables(spec, &format);
         Interpreter {
@@ -81,9 +60,17 @@ impl Interpreter {
         }
     }
 
-    /// Returns the variable or operator with an index of [`Entry::state`].
-    pub fn observable(&self, index: usize) -> &Observable {
-        &self.observables[index]
+    /// Creates an interpreter for server output, in which variables are ignored.
+    pub fn for_servers(spec: &Spec, format: Rc<LogFormat>) -> Interpreter {
+        Interpreter {
+            observables: Vec::new(),
+            has_ignore_option: false,
+            ..Interpreter::new(spec, format)
+        }
+    }
+
+    pub fn has_action(&self, name: &str) -> bool {
+        self.actions.contains_key(name)
     }
 
     /// Splits a line into fields. Returns `None` if the line is to be ignored.
@@ -109,6 +96,7 @@ impl Interpreter {
                 fields.insert(event.clone(), Json::String(name));
                 Ok(Some(fields))
             }
+            None if self.report(&fields, None).is_some() => Ok(Some(fields)),
             _ => Ok(None),
         }
     }
@@ -126,7 +114,7 @@ impl Interpreter {
     /// # Errors
     ///
     /// Fails if the event has no action, or if a parameter of the action has no field.
-    pub fn entry(&self, fields: &Fields, node: Option<&str>) -> Result<Option<Entry>, LineError> {
+    pub fn entry(&self, fields: &Fields, node: Option<&str>) -> Result<Option<Event>, LineError> {
         let format = &self.format;
         let name = match find(fields, &format.event) {
             Some(Json::String(name)) => name,
@@ -138,18 +126,18 @@ impl Interpreter {
                     "choose a different field in the log format: event = \"FIELD\"",
                 ));
             }
-            None => return Err(self.without_event(fields)),
+            None => {
+                return match self.report(fields, self.node(fields, node)) {
+                    Some(report) => Ok(Some(report.into_event())),
+                    None => Err(self.without_event(fields)),
+                };
+            }
         };
         if format.is_ignored(name) {
             return Ok(None);
         }
 
-        // The node in the line takes precedence over the node of the whole log.
-        let logged = find(fields, &format.node);
-        let node_name = logged
-            .and_then(|node| self.values.node_name(node))
-            .or(node.map(str::to_owned));
-
+        let node = self.node(fields, node);
         let renamed = format.events.get(name).unwrap_or(name);
         let Some((action, parameters)) = self.action(name) else {
             if format.ignore_unknown {
@@ -162,36 +150,51 @@ impl Interpreter {
         for (position, parameter) in parameters.iter().enumerate() {
             let found = find_first(fields, &parameter.fields)
                 .or_else(|| find_by_identifier(fields, &parameter.name));
-            let value = match (found, &node_name) {
+            let value = match (found, &node) {
                 (Some((field, value)), _) => self.values.argument(field, value)?,
                 // Most actions of a node have the node as their first parameter.
-                (None, Some(node)) if position == 0 => self.values.node(node, logged),
+                (None, Some(node)) if position == 0 => node.clone(),
                 _ => return Err(missing(name, action, parameter, fields)),
             };
             event.fields.push((parameter.name.clone(), value));
         }
 
-        Ok(Some(Entry {
-            event,
-            node: node_name,
-            state: self.state(fields),
-        }))
+        event.report = self.report(fields, node).map(Arc::new);
+        Ok(Some(event))
     }
 
-    /// Returns the parts of the state that the line mentions.
-    fn state(&self, fields: &Fields) -> Vec<(usize, Json)> {
+    /// Returns the line's node, or else the node of the whole log.
+    fn node(&self, fields: &Fields, default: Option<&str>) -> Option<Value> {
+        let logged = find(fields, &self.format.node);
+        let name = logged.and_then(|node| self.values.node_name(node));
+        Some(self.values.node(name.as_deref().or(default)?, logged))
+    }
+
+    /// Returns the parts of the state that the line mentions, if any.
+    fn report(&self, fields: &Fields, node: Option<Value>) -> Option<StateReport> {
         let mut state = Vec::new();
-        for (index, observable) in self.observables.iter().enumerate() {
+        for observable in &self.observables {
             let Some((_, value)) = find_first(fields, &observable.fields) else {
                 continue;
             };
 
             // A variable may share its name with the object that holds the other variables.
             if *observable.name != *self.format.state || !self.has_variables(value) {
-                state.push((index, value.clone()));
+                state.push((observable.name.clone(), self.values.state(value)));
             }
         }
-        state
+        if state.is_empty() {
+            return None;
+        }
+
+        let node = node.unwrap_or(Value::NIL);
+        Some(StateReport {
+            nodes: vec![NodeState {
+                node,
+                fields: state,
+            }],
+            ..StateReport::default()
+        })
     }
 
     /// Returns whether a value is an object that contains a part of the state.
@@ -263,13 +266,12 @@ fn find_actions(spec: &Spec, format: &LogFormat) -> BTreeMap<String, Vec<Paramet
 }
 
 /// Returns the spec's variables and parameterless state functions.
-fn find_observables(spec: &mut Spec, format: &LogFormat) -> Vec<Observable> {
+fn find_observables(spec: &Spec, format: &LogFormat) -> Vec<Observable> {
     let mut observables = Vec::new();
-    for (index, variable) in spec.variables().iter().enumerate() {
+    for variable in spec.variables() {
         let name = variable.as_str();
         observables.push(Observable {
-            name: name.into(),
-            value: Observed::Variable(index),
+            name: name.to_owned().into(),
             fields: [format.state_fields_for(name), format.fields_for(name)].concat(),
         });
     }
@@ -280,16 +282,11 @@ fn find_observables(spec: &mut Spec, format: &LogFormat) -> Vec<Observable> {
         }
 
         let name = definition.name;
-        let value = match spec.expression(&name) {
-            Ok(id) => Observed::Operator(id),
-            Err(error) => Observed::Invalid(error.message),
-        };
 
         // A field outside the state can have the same name by accident, so only aliases count.
         let fields = [format.state_fields_for(&name), format.aliases(&name)].concat();
         observables.push(Observable {
-            name,
-            value,
+            name: name.to_string().into(),
             fields,
         });
     }

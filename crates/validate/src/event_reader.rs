@@ -23,10 +23,10 @@ use crate::lines::{Line, LineError};
 /// ====";
 /// let files = [("Vote.tla", module), ("Vote.cfg", "INIT Init NEXT Init")];
 /// let files = files.map(|(name, text)| (name.to_owned(), text.to_owned()));
-/// let mut spec = Spec::load(&Memory::new(files.to_vec()), "Vote.tla", "Vote.cfg")?;
+/// let spec = Spec::load(&Memory::new(files.to_vec()), "Vote.tla", "Vote.cfg")?;
 ///
 /// let format = LogFormat::parse("patterns.Vote = 'votes in (?<e>[0-9]+)'")?;
-/// let reader = EventReader::new(&mut spec, format);
+/// let reader = EventReader::new(&spec, format);
 /// let event = reader.event("12:00 votes in 7", "n1")?.ok_or("no event")?;
 /// assert_eq!(event.to_string(), "Vote(i = \"n1\", e = 7)");
 /// # Ok::<(), Box<dyn std::error::Error>>(())
@@ -36,10 +36,13 @@ pub struct EventReader(Interpreter);
 
 impl EventReader {
     /// Creates a reader for a spec's events.
-    pub fn new(spec: &mut Spec, format: LogFormat) -> EventReader {
-        let mut interpreter = Interpreter::new(spec, Rc::new(format));
-        interpreter.has_ignore_option = false;
-        EventReader(interpreter)
+    pub fn new(spec: &Spec, format: LogFormat) -> EventReader {
+        EventReader(Interpreter::for_servers(spec, Rc::new(format)))
+    }
+
+    /// Returns whether the spec defines an action with this name.
+    pub fn has_action(&self, name: &str) -> bool {
+        self.0.has_action(name)
     }
 
     /// Converts a line from a node's log. Returns `None` if it is not an event.
@@ -66,7 +69,6 @@ impl EventReader {
             return Ok(None);
         };
 
-        let entry = self.0.entry(&fields, Some(node))?;
-        Ok(entry.map(|entry| entry.event))
+        self.0.entry(&fields, Some(node))
     }
 }

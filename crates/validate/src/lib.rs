@@ -1,7 +1,7 @@
 //! Checks the logs of running systems against a TLA+ spec.
 //!
-//! Each log line is an event. It must be a step of the action with the same name, and any variables
-//! it logs must match the spec state:
+//! A line's event must be a step of the action with the same name, and any variables that it logs
+//! must match the spec state. For a line without an event, the steps are inferred.
 //!
 //! ```
 //! use modelfuzz_tla::Spec;

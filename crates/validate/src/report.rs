@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use modelfuzz_core::state::STATE_EVENT;
+use modelfuzz_core::trace::Event;
 use modelfuzz_history::Explanation;
 use modelfuzz_tla::shorten;
 use serde_json::{Value as Json, json};
@@ -16,8 +18,10 @@ pub struct LogReport {
     pub log: String,
     /// Whether the spec allows the log.
     pub verdict: Verdict,
-    /// The number of event lines in a log, or calls in a history.
+    /// The number of checked lines in a log, or calls in a history.
     pub events: u64,
+    /// The number of accepted lines that have a state but no event.
+    pub state_lines: u64,
     /// The number of lines that were ignored.
     pub ignored: u64,
     /// The step count per action, or the success count per operation.
@@ -102,11 +106,27 @@ impl LogReport {
             log,
             verdict: Verdict::Accepted,
             events: 0,
+            state_lines: 0,
             ignored: 0,
             actions: BTreeMap::new(),
             compared: BTreeMap::new(),
             outcomes: None,
             separate_keys: None,
+        }
+    }
+
+    /// Counts an accepted line's action, and the variables that were compared.
+    pub(crate) fn count(&mut self, line: &Event) {
+        if line.name == STATE_EVENT {
+            self.state_lines += 1;
+        } else {
+            increment(&mut self.actions, &line.name);
+        }
+
+        for state in line.report.iter().flat_map(|report| &report.nodes) {
+            for (name, _) in &state.fields {
+                increment(&mut self.compared, name);
+            }
         }
     }
 
@@ -152,13 +172,14 @@ impl LogReport {
             return text;
         }
 
-        match self.ignored {
+        let mut text = match self.state_lines {
             0 => format!("{} event{plural}", self.events),
-            ignored => format!(
-                "{} event{plural}, {ignored} other lines ignored",
-                self.events
-            ),
+            states => format!("{} line{plural}, {states} without an event", self.events),
+        };
+        if self.ignored > 0 {
+            text += &format!(", {} other lines ignored", self.ignored);
         }
+        text
     }
 
     /// Returns the result as JSON, with the fields of this type. `verdict` is `accepted`,
@@ -183,6 +204,7 @@ impl LogReport {
             "log": self.log,
             "verdict": verdict,
             "events": self.events,
+            "state_lines": self.state_lines,
             "ignored": self.ignored,
             "actions": self.actions,
             "compared": self.compared,
@@ -191,6 +213,15 @@ impl LogReport {
             "rejection": rejection,
             "error": error,
         })
+    }
+}
+
+fn increment(counts: &mut BTreeMap<String, u64>, name: &str) {
+    // `entry` would copy the name for each line.
+    if let Some(count) = counts.get_mut(name) {
+        *count += 1;
+    } else {
+        counts.insert(name.to_owned(), 1);
     }
 }
 

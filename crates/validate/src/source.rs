@@ -2,20 +2,21 @@
 
 use std::rc::Rc;
 
+use modelfuzz_core::trace::Event;
 use serde_json::Value as Json;
 
-use crate::entry::{Entry, Interpreter, find};
+use crate::entry::{Interpreter, find};
 use crate::fields::Fields;
 use crate::lines::{InputError, LineError, Lines};
 use crate::time::parse_time;
 
-/// A line with an event.
+/// A line with an event, a state or both.
 #[derive(Clone, Debug)]
 pub(crate) struct Record {
     pub log: Rc<str>,
     pub line: u64,
     pub text: String,
-    pub entry: Entry,
+    pub event: Event,
     /// The timestamp in billionths of the log's time unit, if several logs are merged.
     pub time: Option<i128>,
     /// The messages that the line sends and receives, if several logs are merged.
@@ -79,7 +80,7 @@ impl<'r, 'i> LogReader<'r, 'i> {
 
     /// Converts the last line. Returns `None` if the format ignores its event.
     fn record(&self, text: String, fields: &Fields) -> Result<Option<Record>, LineError> {
-        let Some(entry) = self.interpreter.entry(fields, self.node.as_deref())? else {
+        let Some(event) = self.interpreter.entry(fields, self.node.as_deref())? else {
             return Ok(None);
         };
 
@@ -87,7 +88,7 @@ impl<'r, 'i> LogReader<'r, 'i> {
             log: self.lines.log.clone(),
             line: self.lines.number,
             text,
-            entry,
+            event,
             time: None,
             sent: Vec::new(),
             received: Vec::new(),

@@ -1,6 +1,6 @@
 //! Checks a log's events against a spec.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 use std::io::BufRead;
 use std::rc::Rc;
 
@@ -8,10 +8,10 @@ use modelfuzz_core::Options;
 use modelfuzz_engine::failure::{self, Failure};
 use modelfuzz_engine::model::failures;
 use modelfuzz_engine::model::{Model, Violations};
-use modelfuzz_tla::value::{Symbol, Value};
-use modelfuzz_tla::{Comparison, Evaluator, LoadError, Spec, State, shorten, state_changes};
+use modelfuzz_tla::value::Symbol;
+use modelfuzz_tla::{LoadError, Spec, State, shorten, state_changes};
 
-use crate::entry::{Entry, Interpreter, Observed};
+use crate::entry::Interpreter;
 use crate::format::LogFormat;
 use crate::lines::{InputError, Lines};
 use crate::report::{AcceptedLine, LogReport, Rejection, Verdict};
@@ -80,12 +80,8 @@ impl Validator {
     /// # Errors
     ///
     /// Fails if the initial spec states cannot be computed.
-    pub fn new(
-        mut spec: Spec,
-        format: &LogFormat,
-        settings: Settings,
-    ) -> Result<Validator, LoadError> {
-        let interpreter = Interpreter::new(&mut spec, Rc::new(format.clone()));
+    pub fn new(spec: Spec, format: &LogFormat, settings: Settings) -> Result<Validator, LoadError> {
+        let interpreter = Interpreter::new(&spec, Rc::new(format.clone()));
         let actions = spec.action_names();
         let variables = spec.variables().to_vec();
 
@@ -121,10 +117,14 @@ impl Validator {
         reports: impl IntoIterator<Item = &'r LogReport>,
     ) -> Vec<String> {
         let mut missing = self.actions.clone();
-        let seen: BTreeSet<&String> = reports
-            .into_iter()
-            .flat_map(|report| report.actions.keys())
-            .collect();
+        let mut seen = BTreeSet::new();
+        for report in reports {
+            // Any action may have occurred between two states.
+            if report.state_lines > 0 {
+                return Vec::new();
+            }
+            seen.extend(report.actions.keys());
+        }
 
         for name in seen {
             // An action of a mapping module covers the actions that it uses.
@@ -168,7 +168,6 @@ impl Validator {
 
         let mut follower = Follower {
             model: &mut self.model,
-            interpreter: &self.interpreter,
             settings: &self.settings,
             variables: &self.variables,
             recent: VecDeque::new(),
@@ -192,7 +191,6 @@ impl Validator {
 /// The state of a check.
 pub(crate) struct Follower<'v> {
     pub model: &'v mut Model,
-    interpreter: &'v Interpreter,
     pub settings: &'v Settings,
     variables: &'v [Symbol],
     /// The last accepted lines.
@@ -209,7 +207,7 @@ pub(crate) struct LineTransition {
 /// Why a line is not accepted.
 pub(crate) struct Refusal {
     pub failure: Box<Failure>,
-    /// Additional detail, such as how the logged state differs from the closest spec state.
+    /// Additional detail, such as why the other logs cannot continue either.
     pub notes: Vec<String>,
 }
 
@@ -219,14 +217,6 @@ impl Refusal {
             failure: Box::new(failure),
             notes: Vec::new(),
         }
-    }
-
-    fn with_differences(failure: Failure, closest: &[Comparison]) -> Refusal {
-        let mut refusal = Refusal::new(failure);
-        for difference in closest.iter().flat_map(Comparison::differences) {
-            refusal.notes.push(format!("\n    {difference}"));
-        }
-        refusal
     }
 }
 
@@ -288,44 +278,17 @@ impl Follower<'_> {
 
     /// Applies a line to the model.
     pub fn step(&mut self, record: &Record) -> Result<(), Refusal> {
-        let mut closest = Vec::new();
-        let result = self.model.step_to(
-            record.entry.event.clone(),
-            &mut matcher(self.interpreter, &record.entry, &mut closest),
-            &mut (),
-        );
-        result.map_err(|failure| Refusal::with_differences(failure, &closest))?;
+        self.model
+            .follow_line(&record.event)
+            .map_err(Refusal::new)?;
 
         // A log can be long, so the model must forget old states from time to time.
         self.model.trim().map_err(Refusal::new)
     }
 
-    /// Returns the states after a line that follow from one state, without unlogged steps.
-    pub fn states_after(&mut self, state: &State, record: &Record) -> Result<Vec<State>, Failure> {
-        let entry = &record.entry;
-        let mut states = self.model.states_after(state, &entry.event)?;
-
-        let (spec, evaluator) = self.model.evaluator();
-        states.retain(|state| {
-            compare_state(self.interpreter, entry, spec, evaluator, state).is_empty()
-        });
-        Ok(states)
-    }
-
-    /// Explains why none of `states` allows a line.
-    pub fn refusal(&mut self, states: &[State], record: &Record) -> Refusal {
-        let mut closest = Vec::new();
-        let failure = self.model.refusal(
-            states,
-            record.entry.event.clone(),
-            &mut matcher(self.interpreter, &record.entry, &mut closest),
-        );
-        Refusal::with_differences(failure, &closest)
-    }
-
     /// Counts an accepted line and keeps it as context for later lines.
     fn accept(&mut self, record: Record, before: State, report: &mut LogReport) {
-        self.count(&record, report);
+        report.count(&record.event);
         self.remember(LineTransition {
             record,
             before,
@@ -341,13 +304,22 @@ impl Follower<'_> {
         self.recent.push_back(step);
     }
 
-    /// Counts a line's action, and the variables that were compared.
-    pub fn count(&self, record: &Record, report: &mut LogReport) {
-        count(&mut report.actions, &record.entry.event.name);
-        for (index, _) in &record.entry.state {
-            let observable = self.interpreter.observable(*index);
-            count(&mut report.compared, &observable.name);
+    /// Returns the "unknown" verdict if a line may have failed only because of a limit.
+    pub fn undecided(&self, record: &Record, failure: &Failure) -> Option<Verdict> {
+        if failure.signature.oracle == failure::SPEC {
+            return None;
         }
+
+        let doubt = self.model.log_doubt()?;
+        let (limit, help) = doubt
+            .split_once("\nhelp: ")
+            .unwrap_or((doubt, "log more variables"));
+        Some(Verdict::Unknown(InputError {
+            log: record.log.to_string(),
+            line: Some(record.line),
+            message: format!("no steps were found for this line, but {limit}"),
+            help: help.to_owned(),
+        }))
     }
 
     /// Describes a line that the spec does not allow. `before` is a spec state before the line.
@@ -357,8 +329,12 @@ impl Follower<'_> {
         refusal: Refusal,
         before: &State,
     ) -> Result<Verdict, InputError> {
-        // An error in the spec says nothing about the system.
         let failure = *refusal.failure;
+        if let Some(unknown) = self.undecided(record, &failure) {
+            return Ok(unknown);
+        }
+
+        // An error in the spec says nothing about the system.
         if failure.signature.oracle == failure::SPEC || failure.is_setup_error() {
             return Err(spec_error(&record.log, Some(record.line), &failure));
         }
@@ -398,51 +374,6 @@ pub(crate) fn read_next(
     next
 }
 
-/// Returns a predicate that tests whether a state matches a line's values. It records the nearest
-/// mismatch's differences in `closest`.
-fn matcher(
-    interpreter: &Interpreter,
-    entry: &Entry,
-    closest: &mut Vec<Comparison>,
-) -> impl FnMut(&Spec, &mut Evaluator, &State) -> bool {
-    move |spec, evaluator, state| {
-        let differences = compare_state(interpreter, entry, spec, evaluator, state);
-        if differences.is_empty() {
-            return true;
-        }
-        if closest.is_empty() || differences.len() < closest.len() {
-            *closest = differences;
-        }
-        false
-    }
-}
-
-/// Returns the differences between a spec state and the values in a line.
-pub(crate) fn compare_state(
-    interpreter: &Interpreter,
-    entry: &Entry,
-    spec: &Spec,
-    evaluator: &mut Evaluator,
-    state: &State,
-) -> Vec<Comparison> {
-    let values = &interpreter.values;
-    let node = entry.node.as_deref();
-
-    let mut differences = Vec::new();
-    for (index, logged) in &entry.state {
-        let observable = interpreter.observable(*index);
-        let value = match &observable.value {
-            Observed::Variable(index) => state.values()[*index].clone(),
-            Observed::Operator(id) => evaluator
-                .eval(spec, *id, state)
-                .unwrap_or_else(|error| undefined(&error.message)),
-            Observed::Invalid(reason) => undefined(reason),
-        };
-        differences.extend(values.compare(&observable.name, &value, logged, node));
-    }
-    differences
-}
-
 /// Returns the name and value of each variable, as text.
 pub(crate) fn describe_state(variables: &[Symbol], state: &State) -> Vec<(String, String)> {
     variables
@@ -450,11 +381,6 @@ pub(crate) fn describe_state(variables: &[Symbol], state: &State) -> Vec<(String
         .zip(state.values())
         .map(|(name, value)| (name.to_string(), value.brief(MAX_VALUE).to_string()))
         .collect()
-}
-
-/// Returns the value that reports show if an operator cannot be evaluated.
-fn undefined(reason: &str) -> Value {
-    Value::model(&format!("(an error: {reason})"))
 }
 
 /// Suggests what to try if the system is believed to be correct.
@@ -467,15 +393,6 @@ fn unlogged_help(allowed: usize) -> String {
             "the check allowed {steps} unlogged steps; --unlogged={} allows more",
             steps + 1
         ),
-    }
-}
-
-fn count(counts: &mut BTreeMap<String, u64>, name: &str) {
-    // `entry` would copy the name for each line.
-    if let Some(count) = counts.get_mut(name) {
-        *count += 1;
-    } else {
-        counts.insert(name.to_owned(), 1);
     }
 }
 

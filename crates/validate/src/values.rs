@@ -1,17 +1,17 @@
-//! Converts logged values to event values, and compares them with spec values.
+//! Converts logged values to event values.
 //!
 //! JSON has fewer types than TLA+: a string may denote a constant from the configuration, and an
 //! array may be a sequence or a set. Action arguments are disambiguated by the constant names and
-//! the log format, and variables by their value in the spec.
+//! the log format, while the model reads a variable according to its value in the spec.
 
 use std::borrow::Cow;
 use std::rc::Rc;
 
 use modelfuzz_bridge::{NULLS, named_constants};
 use modelfuzz_core::trace::Value;
+use modelfuzz_tla::Spec;
 use modelfuzz_tla::hash::Map;
-use modelfuzz_tla::value::{Set, Symbol, Value as Tla};
-use modelfuzz_tla::{Comparison, Spec};
+use modelfuzz_tla::value::Value as Tla;
 use serde_json::Value as Json;
 
 use crate::fields::Fields;
@@ -146,11 +146,7 @@ impl Values {
             return Ok(Value::Int(number));
         }
 
-        if self.is_constant(name) {
-            Ok(Value::Constant(name.to_owned().into()))
-        } else {
-            Ok(Value::Str(name.to_owned().into()))
-        }
+        Ok(self.name(name))
     }
 
     fn convert_array(
@@ -184,150 +180,37 @@ impl Values {
         Ok(Value::Record(converted))
     }
 
-    /// Compares a spec variable with its value in the log. Returns `None` if they are equal.
-    ///
-    /// If the variable is indexed by node, a log usually holds just one node's value. `node` is
-    /// that node's name in the spec.
-    pub fn compare(
-        &self,
-        variable: &str,
-        value: &Tla,
-        logged: &Json,
-        node: Option<&str>,
-    ) -> Option<Comparison> {
-        let node_entry = match node {
-            Some(node) if !self.is_whole(value, logged) => entry(value, node),
-            _ => None,
-        };
-        let expected = match &node_entry {
-            Some((_, node_value)) => node_value,
-            None => value,
-        };
-
-        let seen = self.coerce(logged, Some(expected));
-        if seen == *expected {
-            return None;
-        }
-
-        let place = match &node_entry {
-            Some((key, _)) => format!("{variable}[{key}]"),
-            None => variable.to_owned(),
-        };
-        Some(Comparison {
-            place,
-            first: ("the spec has", expected.clone()),
-            second: ("the log has", seen),
-        })
-    }
-
-    /// Returns whether a logged object has the same keys as a function.
-    fn is_whole(&self, function: &Tla, logged: &Json) -> bool {
-        let (Json::Object(fields), Some(domain)) = (logged, function.domain()) else {
-            return false;
-        };
-
-        let is_key = |name: &str| domain.iter().any(|key| has_text(key, self.renamed(name)));
-        fields.len() == domain.len() && fields.keys().all(|name| is_key(name))
-    }
-
-    /// Converts a value to the types of the value that the spec expects.
-    fn coerce(&self, value: &Json, expected: Option<&Tla>) -> Tla {
+    /// Converts the value of a variable. Anything that TLA+ cannot express becomes a string.
+    pub fn state(&self, value: &Json) -> Value {
         match value {
-            Json::Array(items) => self.coerce_array(items, expected),
-            // In TLA+, the empty record, function and sequence are the same value.
-            Json::Object(fields) if fields.is_empty() => Tla::seq(Vec::new()),
-            Json::Object(fields) => match expected {
-                Some(function @ (Tla::Function(_) | Tla::Seq(_))) => {
-                    self.coerce_function(fields, function)
-                }
-                _ => self.coerce_record(fields, expected),
+            Json::Null => self.name(self.null.as_deref().unwrap_or("null")),
+            Json::Bool(bool) => Value::Bool(*bool),
+            Json::Number(number) => match number.as_i64() {
+                Some(number) => Value::Int(number),
+                None => number.to_string().into(),
             },
-            scalar => self.coerce_scalar(scalar, expected),
-        }
-    }
-
-    /// Converts an array to a set if the spec expects a set, and otherwise to a sequence.
-    fn coerce_array(&self, items: &[Json], expected: Option<&Tla>) -> Tla {
-        let mut converted = Vec::with_capacity(items.len());
-        for (index, item) in items.iter().enumerate() {
-            let expected_item = match expected {
-                // Elements have no position, so the first element decides the types for all.
-                Some(Tla::Set(set)) => set.iter().next(),
-                Some(other) => other.range().and_then(|values| values.get(index)),
-                None => None,
-            };
-            converted.push(self.coerce(item, expected_item));
-        }
-
-        match expected {
-            Some(Tla::Set(_) | Tla::Lazy(_)) => Tla::set(converted),
-            _ => Tla::seq(converted),
-        }
-    }
-
-    fn coerce_record(&self, fields: &Fields, expected: Option<&Tla>) -> Tla {
-        let mut converted = Vec::with_capacity(fields.len());
-        for (name, value) in fields {
-            let symbol = Symbol::new(self.format.fields.get(name).unwrap_or(name));
-            let expected_field = match expected {
-                Some(Tla::Record(record)) => record.get(&symbol),
-                _ => None,
-            };
-            converted.push((symbol, self.coerce(value, expected_field)));
-        }
-        Tla::record(converted)
-    }
-
-    /// Converts an object to a function with the same kind of keys as `expected`.
-    fn coerce_function(&self, fields: &Fields, expected: &Tla) -> Tla {
-        let mut pairs = Vec::with_capacity(fields.len());
-        for (name, value) in fields {
-            let name = self.renamed(name);
-            pairs.push(match entry(expected, name) {
-                Some((key, expected_value)) => (key, self.coerce(value, Some(expected_value))),
-                None => (self.name(name), self.coerce(value, None)),
-            });
-        }
-
-        // Function values are in domain order.
-        let domain = Set::new(pairs.iter().map(|(key, _)| key.clone()).collect());
-        let mut values = Vec::with_capacity(pairs.len());
-        for key in domain.iter() {
-            let pair = pairs.iter().find(|(other, _)| other == key);
-            let (_, value) = pair.expect("the domain consists of the keys");
-            values.push(value.clone());
-        }
-        Tla::function(domain, values)
-    }
-
-    /// Converts a scalar value. The result equals `expected` if both have the same text, such as
-    /// `3` and `"3"`.
-    fn coerce_scalar(&self, value: &Json, expected: Option<&Tla>) -> Tla {
-        let text = match value {
-            Json::Null => Cow::Borrowed(self.null.as_deref().unwrap_or("null")),
-            Json::String(text) => Cow::Borrowed(self.renamed(text)),
-            Json::Bool(bool) => return Tla::Bool(*bool),
-            other => Cow::Owned(other.to_string()),
-        };
-
-        if let Some(expected) = expected
-            && has_text(expected, &text)
-        {
-            return expected.clone();
-        }
-
-        match value.as_i64() {
-            Some(number) => Tla::Int(number),
-            None => self.name(&text),
+            Json::String(text) => self.name(self.renamed(text)),
+            Json::Array(items) => Value::Seq(items.iter().map(|item| self.state(item)).collect()),
+            Json::Object(fields) => {
+                let mut converted = Vec::new();
+                for (key, value) in fields {
+                    // The key may be a record field, or a function argument such as a node.
+                    let field = self.format.fields.get(key).map(String::as_str);
+                    let key = field.unwrap_or_else(|| self.renamed(key));
+                    converted.push((key.to_owned().into(), self.state(value)));
+                }
+                Value::Record(converted)
+            }
         }
     }
 
     /// Returns the constant of this name, or a string.
-    fn name(&self, text: &str) -> Tla {
-        self.constants
-            .get(text)
-            .cloned()
-            .unwrap_or_else(|| Tla::string(text))
+    fn name(&self, name: &str) -> Value {
+        if self.is_constant(name) {
+            Value::Constant(name.to_owned().into())
+        } else {
+            Value::Str(name.to_owned().into())
+        }
     }
 }
 
@@ -338,32 +221,6 @@ fn scalar_text(value: &Json) -> Option<Cow<'_, str>> {
         Json::Number(number) => Some(Cow::Owned(number.to_string())),
         _ => None,
     }
-}
-
-/// Returns whether a value is a string, model value or number with this text.
-fn has_text(value: &Tla, text: &str) -> bool {
-    match value {
-        Tla::Str(symbol) | Tla::Model(symbol) => symbol.as_str() == text,
-        Tla::Int(number) => number.to_string() == text,
-        _ => false,
-    }
-}
-
-/// Returns the entry of a function whose key has this text.
-fn entry<'v>(function: &'v Tla, text: &str) -> Option<(Tla, &'v Tla)> {
-    let key = match function {
-        Tla::Function(function) => {
-            let (key, value) = function.entries().find(|(key, _)| has_text(key, text))?;
-            return Some((key.clone(), value));
-        }
-        // Sequences and records are functions as well. Their keys are numbers and strings.
-        Tla::Seq(_) => Tla::Int(text.parse().ok()?),
-        Tla::Record(_) => Tla::string(text),
-        _ => return None,
-    };
-
-    let value = function.apply(&key)?;
-    Some((key, value))
 }
 
 /// Parses a decimal number, or a hexadecimal number such as `0x1f`.

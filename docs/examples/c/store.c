@@ -1,12 +1,17 @@
 /* A key-value store with named operations. The first node is the primary, and the other nodes copy
- * its writes. With the option reads=any, the copies answer reads, too, which is a bug. */
+ * its writes. With the option reads=any, the copies answer reads, too, which is a bug. With
+ * copies=any, they accept outdated copies, which is another. */
 #include "modelfuzz.h"
 
 enum { PRIMARY = 0, MAX_NODES = 16, KEYS = 2 };
 
 static const char schema[] = "operation put key=one_of(0,1) value=fresh\n"
                              "operation get key=one_of(0,1)\n"
-                             "api KeyValue\n";
+                             "api KeyValue\n"
+                             "name version\n";
+
+/* The schema index of `name version`. */
+enum { VERSION = 3 };
 
 /* The data of a node, which is also the only message. The value 0 means that a key is missing. */
 typedef struct data {
@@ -21,7 +26,7 @@ typedef struct node {
 
 struct mf_system {
     uint32_t nodes;
-    int copies_answer;
+    int copies_answer, accepts_old;
     node node[MAX_NODES];
     mf_words out, taken;
 };
@@ -63,7 +68,7 @@ static void apply(mf_system *s, const mf_step *step) {
         put(s, step);
     } else if (mf_is_call(step, "get")) {
         get(s, step);
-    } else if (step->kind == MF_RECEIVE && copy->version > n->memory.version) {
+    } else if (step->kind == MF_RECEIVE && (copy->version > n->memory.version || s->accepts_old)) {
         n->memory = *copy;
     } else if (step->kind == MF_SYNC) {
         /* The write is durable, so the client gets its answer. */
@@ -74,6 +79,11 @@ static void apply(mf_system *s, const mf_step *step) {
     } else if (step->kind == MF_RESTART) {
         n->memory = n->disk;
     }
+
+    size_t state = mf_state(&s->out, step->node, 1);
+    mf_field(&s->out, VERSION);
+    mf_int(&s->out, n->memory.version);
+    mf_end(&s->out, state);
 }
 
 uint32_t mf_abi(void) {
@@ -89,6 +99,7 @@ mf_system *mf_create(const mf_config *config) {
     if (s) {
         s->nodes = config->nodes;
         s->copies_answer = strstr(config->options, "reads=any\n") != NULL;
+        s->accepts_old = strstr(config->options, "copies=any\n") != NULL;
     }
     return s;
 }

@@ -268,3 +268,29 @@ fn check_target_reports_failures_and_changed_digests() {
         .1
         .prints("system hash 1\n");
 }
+
+#[test]
+fn a_library_can_report_its_state_instead_of_events() {
+    let directory = Directory::new();
+    compile(&directory, "docs/examples/c/store.c", &[]);
+    let spec = include_str!("../../../docs/examples/c/Versions.tla");
+    directory.write("Versions.tla", spec);
+    directory.write(
+        "Versions.cfg",
+        include_str!("../../../docs/examples/c/Versions.cfg"),
+    );
+
+    let run = |arguments: &str, code: i32| {
+        let options = "--library=libsystem.so --spec=Versions.tla --message-variable=msgs";
+        directory.run(
+            "shared_library",
+            &format!("{RANDOM} {arguments} {options}"),
+            code,
+        )
+    };
+    run("-runs=100", SUCCESS);
+    run("-runs=1000 --options=copies=any", CRASH).reports("Copy needs m > version[i]");
+
+    directory.write("Versions.tla", &spec.replace("{version'[Primary]}", "{0}"));
+    run("-runs=100", CRASH).reports("a message that the spec does not");
+}

@@ -557,7 +557,7 @@ impl Execution {
         if let Some(model) = &mut self.model
             && !self.model_stopped
         {
-            let stepped = model.follow(event, None, observer);
+            let stepped = model.follow(event, observer);
             self.accept_model_failure(stepped)?;
         }
         observed

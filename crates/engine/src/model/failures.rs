@@ -63,16 +63,24 @@ pub(super) fn wrong_arguments(event: &Event, error: &MappingError) -> Failure {
 }
 
 /// Reports an event whose new states all differ from the state that the system reported.
-pub fn unmatched(event: &Event) -> Failure {
+pub fn unmatched(event: &Event, differences: &[String]) -> Failure {
     let reason = format!(
-        "the spec allows this step of {}, but it leads to a different state",
-        event.name
+        "the spec allows this step of {}, but it leads to a different state\n    {}",
+        event.name,
+        differences.join("\n    ")
     );
     Failure::new(
-        signature(format!("{} leads to another state", event.name)),
+        signature(format!("{} {UNMATCHED}", event.name)),
         event.to_string(),
         reason,
     )
+}
+
+const UNMATCHED: &str = "leads to another state";
+
+/// Returns whether a failure comes from [`unmatched`].
+pub fn is_unmatched(failure: &Failure) -> bool {
+    failure.signature.detail.ends_with(UNMATCHED)
 }
 
 /// Returns whether a failure comes from [`ambiguous`]. The system may still be correct.
@@ -235,10 +243,10 @@ mod tests {
     fn setup_errors_and_limits_differ_from_other_failures() {
         let event = Event::new("Step");
         assert!(is_ambiguous(&ambiguous(&event, 2, 1)));
-        assert!(!is_ambiguous(&unmatched(&event)));
+        assert!(!is_ambiguous(&unmatched(&event, &[])));
 
         assert!(Failure::from_setup_error("no sandbox".to_owned()).is_setup_error());
-        assert!(!unmatched(&event).is_setup_error());
+        assert!(!unmatched(&event, &[]).is_setup_error());
     }
 
     #[test]

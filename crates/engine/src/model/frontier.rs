@@ -49,7 +49,7 @@ impl Frontier {
     /// Returns whether a state is not in the set. The caller must then add the state.
     fn is_new(&mut self, evaluator: &FastEvaluator, state: StateRef) -> bool {
         if self.states.len() >= MAX_LINEAR_SEARCH {
-            // The map is filled on its first use, and again after `retain`.
+            // The map is filled on its first use, and again after `replace`.
             if self.fingerprints.is_empty() {
                 for (position, checked) in self.states.iter().enumerate() {
                     let fingerprint = evaluator.state_fingerprint(checked.state);
@@ -87,12 +87,6 @@ impl Frontier {
     pub fn replace(&mut self, states: &[CheckedState]) {
         self.clear();
         self.states.extend_from_slice(states);
-    }
-
-    /// Removes the states that `keep` does not accept.
-    pub fn retain(&mut self, mut keep: impl FnMut(StateRef) -> bool) {
-        self.states.retain(|checked| keep(checked.state));
-        self.fingerprints.clear();
     }
 }
 

@@ -41,13 +41,13 @@ use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
 use modelfuzz_tla::loader::Memory as Files;
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{ActionId, EvalError, Evaluator, LoadError, Requirement, Spec, State};
+use modelfuzz_tla::{ActionId, EvalError, LoadError, Requirement, Spec, State};
 
 use frontier::{CheckedState, Frontier, InternalSteps};
 use invariant_checker::InvariantChecker;
 use literal_cache::LiteralCache;
 use mapping::{Converter, Mapped, Mapping};
-use matching::{History, Matcher};
+use matching::{History, Logged, Matcher};
 use requirements::Path;
 use stable_phase::Definitions;
 
@@ -70,9 +70,6 @@ pub enum Violations {
     /// matches.
     Skip,
 }
-
-/// Decides whether a spec state matches the state that the system reported.
-pub type Matches<'m> = dyn FnMut(&Spec, &mut Evaluator, &State) -> bool + 'm;
 
 /// The memory size, in 8-byte words, at which [`Model::trim`] discards old states.
 const TRIM_THRESHOLD: usize = 1 << 20;
@@ -114,6 +111,8 @@ pub struct Model {
     matcher: Option<Rc<Matcher>>,
     /// The state reports of this execution, or `None` before the first one.
     history: Option<History>,
+    /// What is known about the log, if the model follows one instead of a running system.
+    logged: Option<Logged>,
     compare_evaluators: bool,
     internal: InternalSteps,
     violations: Violations,
@@ -207,6 +206,7 @@ impl Model {
             message_variable: None,
             matcher: None,
             history: None,
+            logged: None,
             compare_evaluators: options.compare_evaluators,
             internal,
             violations: Violations::default(),
@@ -229,7 +229,7 @@ impl Model {
             self.evaluator.compare_results();
         }
         self.converter = Converter::default();
-        self.matcher = None;
+        self.reload_matcher();
 
         let initial = self.evaluator.complete().initial_states(&self.spec)?;
         self.initial = initial
@@ -261,6 +261,7 @@ impl Model {
         self.frontier.clear();
         self.path.rewind(0);
         self.history = None;
+        self.logged = None;
         self.rejected = None;
         self.generation += 1;
         self.evaluator.reset();
@@ -295,34 +296,19 @@ impl Model {
     /// Fails if the spec does not allow the event, if the new state violates an invariant, if too
     /// many states match, or if the spec cannot be evaluated.
     pub fn step(&mut self, event: Event, observer: &mut dyn Observer) -> Result<(), Failure> {
-        self.follow(&event, None, observer)
-    }
-
-    /// Follows an event like [`Model::step`], but keeps only the new states that `matches` accepts.
-    ///
-    /// # Errors
-    ///
-    /// Fails like [`Model::step`], or if `matches` accepts none of the new states.
-    pub fn step_to(
-        &mut self,
-        event: Event,
-        matches: &mut Matches<'_>,
-        observer: &mut dyn Observer,
-    ) -> Result<(), Failure> {
-        self.follow(&event, Some(matches), observer)
+        self.follow(&event, observer)
     }
 
     /// Follows an event. After a failure, shows the rejected state to the observer.
     pub(crate) fn follow(
         &mut self,
         event: &Event,
-        matches: Option<&mut Matches<'_>>,
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
         let result = if event.report.is_some() || self.history.is_some() {
             self.match_event(event, observer)
         } else {
-            self.advance_frontier(event, matches, observer)
+            self.advance_frontier(event, observer)
         };
         if result.is_err() {
             self.show_rejected(&event.name, observer);
@@ -334,7 +320,6 @@ impl Model {
     fn advance_frontier(
         &mut self,
         event: &Event,
-        matches: Option<&mut Matches<'_>>,
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
         let Some(action) = self.find_action(event)? else {
@@ -359,16 +344,14 @@ impl Model {
             return Err(violation.unwrap_or_else(|| self.explain(event, id)));
         }
 
-        if let Some(matches) = matches {
-            self.next.retain(|state| {
-                let state = self.evaluator.export(state);
-                matches(&self.spec, self.evaluator.complete(), &state)
-            });
-            if self.next.states().is_empty() {
-                return Err(failures::unmatched(event));
-            }
+        if let Some(differences) = self.retain_logged_state(event)? {
+            return Err(failures::unmatched(event, &differences));
         }
+        self.enter_next_states(event)
+    }
 
+    /// Makes `self.next` the frontier.
+    fn enter_next_states(&mut self, event: &Event) -> Result<(), Failure> {
         let count = self.next.states().len();
         if count > self.max_frontier {
             return Err(failures::ambiguous(event, count, self.max_frontier));
@@ -634,16 +617,11 @@ impl Model {
     /// # Panics
     ///
     /// Panics if one of the states allows the event.
-    pub fn refusal(
-        &mut self,
-        states: &[State],
-        event: Event,
-        matches: &mut Matches<'_>,
-    ) -> Failure {
+    pub fn refusal(&mut self, states: &[State], event: &Event) -> Failure {
         let internal = std::mem::take(&mut self.internal);
         let result = self
             .set_frontier(states)
-            .and_then(|()| self.step_to(event, matches, &mut ()));
+            .and_then(|()| self.follow_line(event));
         self.internal = internal;
         result.expect_err("no state allows the event")
     }

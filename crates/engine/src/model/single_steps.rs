@@ -1,7 +1,8 @@
 //! Steps from one state, for searches that keep the matching states themselves.
 
+use modelfuzz_core::state::STATE_EVENT;
 use modelfuzz_core::trace::Event;
-use modelfuzz_tla::{ActionId, Evaluator, Spec, State};
+use modelfuzz_tla::State;
 
 use super::failures;
 use super::frontier::CheckedState;
@@ -9,22 +10,28 @@ use super::{INTERNAL_ACTION, Model};
 use crate::failure::Failure;
 
 impl Model {
-    /// Returns the states after an event. If the spec does not allow the event, the list is empty.
+    /// Returns the states after a log line. If the spec does not allow the line, the list is empty.
     ///
-    /// The function takes no internal steps, and it empties the frontier.
+    /// The function takes no internal steps, and it overwrites the frontier.
     ///
     /// # Errors
     ///
     /// Fails if the event has no action, or if the spec cannot be evaluated.
     pub fn states_after(&mut self, state: &State, event: &Event) -> Result<Vec<State>, Failure> {
-        let Some(action) = self.find_action(event)? else {
-            return Ok(vec![state.clone()]);
-        };
-
         let from = self.start_from(state)?;
-        self.read_arguments(event, action)
-            .map_err(|error| failures::wrong_arguments(event, &error))?;
-        self.exported_successors(&from, self.mapping.action(action).id, event)
+        self.frontier.replace(&[from]);
+
+        if event.name == STATE_EVENT {
+            self.infer_next_states(event)?;
+        } else if let Some(action) = self.find_action(event)? {
+            self.read_arguments(event, action)
+                .map_err(|error| failures::wrong_arguments(event, &error))?;
+            self.find_next_states(event, self.mapping.action(action).id, &mut ())?;
+            self.retain_logged_state(event)?;
+        } else {
+            return Ok(vec![state.clone()]);
+        }
+        Ok(self.export_states(self.next.states()))
     }
 
     /// Returns the states after one internal step. The function empties the frontier.
@@ -39,12 +46,8 @@ impl Model {
 
         let from = self.start_from(state)?;
         self.args.clear();
-        self.exported_successors(&from, action, &Event::new(INTERNAL_ACTION))
-    }
-
-    /// Returns the spec, and an evaluator for its expressions.
-    pub fn evaluator(&mut self) -> (&Spec, &mut Evaluator) {
-        (&self.spec, self.evaluator.complete())
+        self.find_successors(&from, action, &Event::new(INTERNAL_ACTION))?;
+        Ok(self.export_states(&self.successors))
     }
 
     /// Copies a state that was checked before to the memory of the evaluator.
@@ -60,21 +63,8 @@ impl Model {
         })
     }
 
-    fn exported_successors(
-        &mut self,
-        from: &CheckedState,
-        action: ActionId,
-        event: &Event,
-    ) -> Result<Vec<State>, Failure> {
-        self.find_successors(from, action, event)?;
-
-        let mut states = Vec::new();
-        for to in &self.successors {
-            states.push(self.evaluator.export(to.state));
-        }
-
-        // A state that violates an invariant was skipped, and no report will show it.
-        self.rejected = None;
-        Ok(states)
+    fn export_states(&self, states: &[CheckedState]) -> Vec<State> {
+        let states = states.iter();
+        states.map(|to| self.evaluator.export(to.state)).collect()
     }
 }

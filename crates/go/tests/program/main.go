@@ -28,12 +28,16 @@ type node struct {
 	test string
 	// block is the memory that the last request allocated.
 	block []byte
+	count int
 }
 
 func start(c modelfuzz.Cluster) modelfuzz.Node {
 	n := &node{test: c.Options["test"]}
 	if n.test == "sends to itself" {
 		modelfuzz.Send(c.ID, modelfuzz.Message{})
+	}
+	if n.test == "counts" {
+		n.count = len(c.Disk)
 	}
 	if n.test == "lacks Handle" {
 		return struct{ modelfuzz.Node }{n}
@@ -43,6 +47,12 @@ func start(c modelfuzz.Cluster) modelfuzz.Node {
 
 func (*node) Receive(int, modelfuzz.Message) {}
 func (*node) Accepts(string) bool            { return true }
+
+func (n *node) Settled() {
+	if n.test == "counts" || n.test == "forgets its count" {
+		modelfuzz.SetState("count", n.count)
+	}
+}
 
 func (n *node) Handle(call modelfuzz.Call) {
 	switch {
@@ -95,6 +105,12 @@ func (n *node) write() {
 	case "creates a file":
 		_, err := os.Create("/file")
 		modelfuzz.Event("Create", "failed", err != nil)
+
+	case "counts", "forgets its count":
+		n.count++
+		modelfuzz.Write([]byte{1})
+		modelfuzz.Event("Add", "i", modelfuzz.ID(0))
+		modelfuzz.Send(1, modelfuzz.Message{Content: modelfuzz.Encode(n.count)})
 
 	case "grows":
 		n.block = make([]byte, len(n.block)+(4<<20))

@@ -47,6 +47,12 @@ impl Envelope {
         describe::from_debug(&self.content)
     }
 
+    /// Returns whether the system sent this message, rather than the simulation.
+    pub fn is_from_system(&self) -> bool {
+        let content: &dyn Any = &*self.content;
+        !content.is::<NoReply>()
+    }
+
     fn open<T: Any>(self) -> Option<T> {
         let content: Box<dyn Any> = self.content;
         Some(*content.downcast().ok()?)

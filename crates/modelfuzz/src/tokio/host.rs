@@ -4,12 +4,13 @@ use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use modelfuzz_simulator::callback;
+use serde_core::Serialize;
 use tokio::sync::Notify;
 
 use super::channel::Mailboxes;
 use super::decisions;
 use super::disk::Cache;
-use crate::{Event, NodeId, Options};
+use crate::{Event, NodeId, Options, Value};
 
 /// A handle to the simulated machine that a node runs on. Clone it to share it between tasks.
 #[derive(Clone)]
@@ -29,6 +30,8 @@ pub(super) struct State {
     pub disk: Cache,
     /// Events emitted while a condition was being evaluated. They are reported with the next input.
     pub late_events: Vec<Event>,
+    /// The last value passed to [`Host::set_state`].
+    pub reported: Value,
     has_yielded: bool,
 }
 
@@ -38,6 +41,7 @@ impl Host {
             mailboxes: Mailboxes::new(id, restarts),
             disk,
             late_events: Vec::new(),
+            reported: Value::NIL,
             has_yielded: false,
         };
 
@@ -79,6 +83,18 @@ impl Host {
         } else {
             self.state().late_events.push(event);
         }
+    }
+
+    /// Sets the node's state, a struct or map whose fields are named after spec variables:
+    ///
+    /// ```ignore
+    /// host.set_state(&State { term, log: &log });
+    /// ```
+    ///
+    /// Call this when the node starts and after every change. Once the node's tasks are all waiting,
+    /// the latest value is checked like [`Node::state`](crate::Node::state).
+    pub fn set_state(&self, state: &impl Serialize) {
+        self.state().reported = Value::from_serde(state);
     }
 
     pub(super) fn state(&self) -> MutexGuard<'_, State> {

@@ -374,6 +374,21 @@ impl Node for AsyncNode {
             Message::Packet(packet) => packet.describe(),
         }
     }
+
+    fn state_value(&mut self) -> Value {
+        // An interrupted task may have sent a message without having set its new state yet.
+        if self.is_interrupted {
+            return Value::NIL;
+        }
+        self.host.state().reported.clone()
+    }
+
+    fn spec_messages(_: NodeId, _: NodeId, message: &Message) -> Vec<Value> {
+        match message {
+            Message::Typed(envelope) if envelope.is_from_system() => vec![envelope.describe()],
+            _ => Vec::new(),
+        }
+    }
 }
 
 impl Drop for AsyncNode {

@@ -7,6 +7,7 @@ mod channels;
 mod operations;
 mod service;
 mod sockets;
+mod state;
 mod tasks;
 mod tcp_failures;
 

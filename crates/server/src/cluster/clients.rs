@@ -100,6 +100,7 @@ impl Cluster {
             return;
         }
 
+        self.forget_outdated_states();
         for id in self.ids() {
             let may_ask =
                 self.nodes[id.index()].has_run && self.is_up(id) && !self.network.delays_client(id);
@@ -111,6 +112,19 @@ impl Cluster {
                 self.nodes[id.index()].faults.count_points(true);
 
                 self.nodes[id.index()].has_run = !has_asked;
+            }
+        }
+
+        // A late reply to an earlier request may have arrived in the meantime.
+        self.forget_outdated_states();
+        let ids = self.ids();
+        self.clients.statuses.report(ids, trace);
+    }
+
+    fn forget_outdated_states(&mut self) {
+        for id in self.ids() {
+            if self.nodes[id.index()].has_run {
+                self.clients.statuses.forget_state(id);
             }
         }
     }

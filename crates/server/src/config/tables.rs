@@ -84,8 +84,9 @@ pub(crate) struct ClusterFile {
     #[cfg_attr(test, schemars(with = "BTreeMap<String, shapes::Argument>"))]
     pub arguments: Entries,
 
-    /// Requests that poll the servers after every choice. A changed result becomes the event
-    /// `NAME(i, result)`. An entry is a table, or just the value of its `request`.
+    /// Requests that poll the servers after every choice. The result's fields are compared with the
+    /// spec's variables, unless the spec has an action `NAME(i, result)` to receive changed results.
+    /// An entry is a table, or just the value of its `request`.
     ///
     /// Example: `status.Digest = "DEBUG DIGEST"`
     #[cfg_attr(test, schemars(with = "BTreeMap<String, shapes::Status>"))]

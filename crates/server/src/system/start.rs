@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use modelfuzz_core::assertion;
 use modelfuzz_core::node::NodeId;
+use modelfuzz_core::state::StateReport;
 use modelfuzz_core::trace::Trace;
 use modelfuzz_loader::disk::Disk;
 use modelfuzz_loader::protocol::{Command, Ending, Launch, Report, Role, SECOND, START};
@@ -21,7 +22,7 @@ use crate::process::host;
 use crate::process::launch;
 use crate::process::restart::Restarts;
 use crate::system::bootstrap::form;
-use crate::workload::client::Clients;
+use crate::workload::client::{Clients, Statuses};
 
 /// The maximum time that `bootstrap.init_command` may take.
 const TIMEOUT: i64 = 60 * SECOND;
@@ -86,17 +87,13 @@ pub(crate) fn start(
         ));
     }
 
+    let statuses = Statuses::new(&file.plans, reader.as_ref());
     let mut output = Output::new(nodes, reader);
     output.suppressions = file.suppressions.clone();
     output.recorded = Some(Vec::new());
     output.has_calls = file.server.trace_syscalls;
     output.has_log_format = file.check.log_format.is_some();
-    let clients = Clients::new(
-        file.plans.clone(),
-        nodes,
-        file.check.spec.is_some(),
-        setup_errors.clone(),
-    );
+    let clients = Clients::new(file.plans.clone(), nodes, statuses, setup_errors.clone());
     let mut formed = Cluster::new(nodes, clients, output, setup_errors.clone());
     formed.new_nodes = file.spare_nodes(nodes)?;
     let first_disks = Vec::from_iter(first.iter().map(|(_, disk)| disk.clone()));
@@ -112,6 +109,11 @@ pub(crate) fn start(
     // result only once.
     if !formed.output.has_events() {
         events.retain(|event| event.name == assertion::EVENT);
+    }
+
+    // Events count as hints only after the first report.
+    if formed.clients.statuses.reports_state() && !events.is_empty() {
+        events.insert(0, StateReport::default().into_event());
     }
     formed.ask_status(&mut events);
     formed.runs = 0;

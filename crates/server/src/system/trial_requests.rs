@@ -53,7 +53,7 @@ pub(crate) fn check_requests(file: &ClusterFile, cluster: &mut Cluster) -> Resul
 
     let mut warnings = check_ports(cluster)?;
     cluster.clients.records.0 = Some(Records::new());
-    try_status(cluster);
+    try_status(cluster)?;
     let errors_without_data = try_reads_without_data(file, cluster)?;
     let (records, failure) = try_operations(file, cluster)?;
 
@@ -142,11 +142,28 @@ fn listeners(cluster: &Cluster) -> Vec<NodeId> {
         .collect()
 }
 
-fn try_status(cluster: &mut Cluster) {
-    for id in listeners(cluster) {
-        cluster.clients.ask_status(id, &mut Trace::new());
+fn try_status(cluster: &mut Cluster) -> Result<(), String> {
+    let listeners = listeners(cluster);
+    for id in &listeners {
+        cluster.clients.ask_status(*id, &mut Trace::new());
     }
+    cluster.serve_clients(&mut Trace::new());
+
+    // Late replies are never compared with the spec, so such a request would check nothing.
+    let clients = &cluster.clients;
+    for plan in &clients.plans.status {
+        let is_late = cluster.failure.is_none() && clients.unanswered(plan) >= listeners.len();
+        if is_late && clients.statuses.is_state_request(plan) {
+            return Err(format!(
+                "{}: no server answers immediately, so its state cannot be compared with the spec\n\
+                 help: use a request that waits neither for other nodes nor for a timer",
+                plan.place
+            ));
+        }
+    }
+
     wait(cluster);
+    Ok(())
 }
 
 /// Calls the checked operations that write no fresh value, before anything has been written. Returns

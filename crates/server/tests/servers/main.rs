@@ -37,6 +37,7 @@ mod schedules;
 mod shutdown;
 mod snapshots;
 mod sockets_and_pipes;
+mod states;
 mod system_files;
 mod timeline;
 mod workloads;

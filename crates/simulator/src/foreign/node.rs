@@ -44,17 +44,20 @@ pub(super) struct Packet {
 pub(super) struct LibraryNode {
     id: NodeId,
     instance: SharedInstance,
+    /// The value of the last `MF_STATE` record.
+    state: Value,
 }
 
 impl LibraryNode {
-    fn step(&self, kind: StepKind, value: u64, cx: &mut Context<'_, LibraryNode>) {
+    fn step(&mut self, kind: StepKind, value: u64, cx: &mut Context<'_, LibraryNode>) {
         self.apply(&step(kind, self.id, value), cx);
     }
 
-    fn apply(&self, step: &NodeStep, cx: &mut Context<'_, LibraryNode>) {
+    fn apply(&mut self, step: &NodeStep, cx: &mut Context<'_, LibraryNode>) {
         let mut instance = self.instance.borrow_mut();
         instance.step(step, |record| match record {
             Record::Event(event) => cx.emit(event),
+            Record::State(state) => self.state = state,
             Record::Wrote => cx.disk.write(()),
             Record::Succeeded(call, result) => cx.succeed(call, result),
             Record::Failed(call, error) => cx.fail(call, error),
@@ -96,9 +99,10 @@ impl Node for LibraryNode {
         boot: Boot,
         cx: &mut Context<'_, LibraryNode>,
     ) -> LibraryNode {
-        let node = LibraryNode {
+        let mut node = LibraryNode {
             id,
             instance: Rc::clone(instance),
+            state: Value::NIL,
         };
 
         let kind = match boot {
@@ -156,6 +160,10 @@ impl Node for LibraryNode {
 
         // The records of this step are ignored, because the node is down.
         self.instance.borrow_mut().step(&step, |_| {});
+    }
+
+    fn state_value(&mut self) -> Value {
+        self.state.clone()
     }
 
     fn describe(message: &Packet) -> Value {

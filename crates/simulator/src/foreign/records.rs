@@ -1,5 +1,5 @@
-//! Decodes the records that a library writes as 64-bit words: events, messages, disk writes and
-//! call outcomes.
+//! Decodes the records that a library writes as 64-bit words: events, states, messages, disk
+//! writes and call outcomes.
 //!
 //! `sdk/c/modelfuzz.h` documents the format. Names are encoded as line numbers in the library's
 //! schema.
@@ -25,6 +25,7 @@ const SUCCEEDED: u16 = 5;
 const FAILED: u16 = 6;
 const GAVE_UP: u16 = 7;
 const STREAMED: u16 = 8;
+const STATE: u16 = 9;
 
 /// The line types in a schema.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -136,6 +137,8 @@ pub(super) enum Record<'a> {
         /// Whether the message waits until the sender's disk is synced.
         synced: bool,
     },
+    /// The node reported its state.
+    State(Value),
     /// The node wrote to its disk.
     Wrote,
     /// The call with this number succeeded.
@@ -184,6 +187,7 @@ impl<'a> Reader<'a> {
             EVENT => Record::Event(inner.event()?),
             SEND => inner.message(NodeId(to), false)?,
             SEND_AFTER_SYNC => inner.message(NodeId(to), true)?,
+            STATE => Record::State(inner.value(0)?),
             WROTE => Record::Wrote,
             SUCCEEDED => Record::Succeeded(inner.next()?, inner.result()?),
             FAILED => Record::Failed(inner.next()?, inner.error()?),
@@ -369,6 +373,7 @@ fn describe(record: &Record<'_>) -> String {
     match record {
         Record::Event(event) => format!("the event {}", event.name),
         Record::Send { .. } => "a message".to_owned(),
+        Record::State(_) => "MF_STATE".to_owned(),
         Record::Wrote => "MF_WROTE".to_owned(),
         Record::Succeeded(call, _) | Record::Failed(call, _) | Record::GaveUp(call, _) => {
             format!("the outcome of call {call}")
@@ -494,7 +499,7 @@ mod tests {
     #[test]
     fn invalid_records_are_errors() {
         let cases: [(&[u64], &str); 10] = [
-            (&[9 << 32], "unknown record kind 9"),
+            (&[99 << 32], "unknown record kind 99"),
             (
                 &[1 << 32 | 2, 0],
                 "a record has 2 words, but only 1 are left",

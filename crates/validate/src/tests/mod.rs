@@ -4,6 +4,7 @@ mod depth_first;
 mod hostile_input;
 mod order;
 mod reports;
+mod states;
 mod values;
 
 use super::*;
@@ -152,22 +153,22 @@ fn a_changed_value_is_shown_next_to_the_value_of_the_spec() {
         (
             "\"grants\": 1,",
             "\"grants\": 2,",
-            "grants[c1]: the spec has 1, the log has 2",
+            "grants[c1]: the log has 2, the spec has 1",
         ),
         (
             "\"c2\": 1}",
             "\"c2\": 7}",
-            "grants[c2]: the spec has 1, the log has 7",
+            "grants.c2: the log has 7, the spec has 1",
         ),
         (
             "[\"c2\"]",
             "[\"c1\", \"c2\"]",
-            "waiting: only the log has: c1",
+            "waiting: only the log has c1",
         ),
         (
             "3, \"holder\": null",
             "3, \"holder\": \"c2\"",
-            "holder: the spec has None, the log has c2",
+            "holder: the log has c2, the spec has None",
         ),
     ] {
         let text = ACCEPTED.replacen(old, new, 1);

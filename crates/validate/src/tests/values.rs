@@ -4,8 +4,9 @@ use super::*;
 
 /// Returns whether the fields of a line match a spec whose variable `state` has this value.
 fn matches(value: &str, fields: &str) -> bool {
-    let body =
-        format!("CONSTANT Node\nVARIABLE state\nInit == state = {value}\nStep == state' = state");
+    let body = format!(
+        "EXTENDS Naturals CONSTANT Node VARIABLE state\nInit == state = {value}\nStep == state' = state"
+    );
     let mut validator = validator(&body, "CONSTANT Node = {n1, n2} INIT Init NEXT Step");
 
     let line = format!(r#"{{"event": "Step", {fields}}}"#);
@@ -20,6 +21,18 @@ fn logged_values_get_the_types_of_the_spec() {
     for (value, fields) in [
         ("7", r#""state": "7""#),
         ("7", r#""state": {"state": 7}"#),
+        (r#"[a |-> "7"]"#, r#""state": {"a": 7}"#),
+        ("6..7", r#""state": [7, 6]"#),
+        ("SUBSET {7}", r#""state": [[7], []]"#),
+        (
+            "<<7000000000000000000>>",
+            r#""state": [7000000000000000000]"#,
+        ),
+        ("{7000000000000000000}", r#""state": [7000000000000000000]"#),
+        (
+            "{[a |-> 7], [b |-> {1}]}",
+            r#""state": [{"a": 7}, {"b": [1]}]"#,
+        ),
         ("{1, 7}", r#""state": [7, 1]"#),
         ("<<1, {7}>>", r#""state": [1, [7]]"#),
         ("<<1, 7>>", r#""state": {"1": 1, "2": 7}"#),
@@ -37,7 +50,7 @@ fn logged_values_get_the_types_of_the_spec() {
 
 fn reader(format: LogFormat) -> EventReader {
     let body = "VARIABLE x\nInit == x = 0\nStore(i, v) == x' = v\nNext == Store(0, 0)";
-    EventReader::new(&mut spec(body, "INIT Init NEXT Next"), format)
+    EventReader::new(&spec(body, "INIT Init NEXT Next"), format)
 }
 
 #[test]
@@ -80,7 +93,7 @@ fn the_format_can_ignore_all_lines_without_an_action() {
 #[test]
 fn a_mapping_module_can_handle_names_that_tla_forbids() {
     let body = "VARIABLE x\nInit == x = 0\nEvent_go_x3C(x_, last_index) == x' = x_\nNext == x' = x";
-    let reader = EventReader::new(&mut spec(body, "INIT Init NEXT Next"), LogFormat::default());
+    let reader = EventReader::new(&spec(body, "INIT Init NEXT Next"), LogFormat::default());
 
     let line = r#"{"event": "go <", "x": 1, "last-index": 2}"#;
     let event = reader.event(line, "n1").unwrap().unwrap();

@@ -29,10 +29,12 @@ pub(super) struct Names {
     constants: RefCell<Map<String, Option<u64>>>,
     /// The field names of the spec's records.
     pub fields: Set<String>,
+    /// Whether the values come from a log, whose syntax may not distinguish `7` from `"7"`.
+    pub is_log: bool,
 }
 
 impl Names {
-    pub fn new(spec: &Spec, nodes: u8) -> Names {
+    pub fn new(spec: &Spec, nodes: u8, is_log: bool) -> Names {
         let node = |index| Some(node_value(index, spec).ok()?.fingerprint());
         let nulls = NULLS.iter().filter_map(|name| spec.constant(name));
 
@@ -41,6 +43,7 @@ impl Names {
             nulls: nulls.map(|null| null.fingerprint()).collect(),
             constants: RefCell::default(),
             fields: spec.field_names().map(ToString::to_string).collect(),
+            is_log,
         }
     }
 
@@ -84,7 +87,9 @@ impl Comparer<'_> {
     /// Returns whether the [distance](Comparer::distance) is zero.
     pub fn matches(self, reported: &Value, word: Word) -> bool {
         // Among many messages, a number rules out most without comparing any field name.
-        if let Value::Record(fields) = reported {
+        if let Value::Record(fields) = reported
+            && !self.names.is_log
+        {
             let parts = self.evaluator.parts(word);
             for (_, value) in fields {
                 if let Value::Int(number) = value
@@ -101,6 +106,17 @@ impl Comparer<'_> {
     /// Measures how much two values differ. Zero means that they match.
     pub fn distance(self, reported: &Value, word: Word) -> u64 {
         let is_equal = match reported {
+            Value::Int(number) if self.names.is_log && self.evaluator.text(word).is_some() => {
+                self.evaluator.text(word) == Some(&number.to_string())
+            }
+            Value::Str(text)
+                if self.names.is_log
+                    && text.parse::<i64>().is_ok()
+                    && self.evaluator.text(word).is_none() =>
+            {
+                let number = text.parse().expect("the guard has parsed it");
+                return self.distance(&Value::Int(number), word);
+            }
             Value::Int(number) => match word.to_int() {
                 Some(other) => return number.abs_diff(other).min(MAX_DISTANCE),
                 None => {

@@ -112,7 +112,12 @@ impl Context<'_> {
         }))
     }
 
-    fn resolve_field(&mut self, node: &Value, name: &Text, value: &Value) -> Result<Part, Failure> {
+    pub fn resolve_field(
+        &mut self,
+        node: &Value,
+        name: &Text,
+        value: &Value,
+    ) -> Result<Part, Failure> {
         let observable = self.find_observable(node, name)?;
         let reads = match observable {
             Observable::Variable(variable) => bit(variable),

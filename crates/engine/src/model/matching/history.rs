@@ -51,7 +51,17 @@ pub struct History {
 }
 
 /// The steps from one of a belief's states, given by its index, to a state that explains a report.
-type Path = (usize, Vec<(Rc<str>, StateRef)>);
+pub(super) type Path = (usize, Vec<(Rc<str>, StateRef)>);
+
+impl Search<'_, '_> {
+    /// Returns the steps that lead to a candidate.
+    pub fn steps(&self, index: usize) -> Path {
+        let path = self.path(index);
+        let candidates = path.iter().map(|index| &self.candidates[*index]);
+        let steps = candidates.filter_map(|next| Some((next.step.clone()?.1, next.state)));
+        (path[0], steps.collect())
+    }
+}
 
 impl History {
     /// Returns the history as it was before the entry at `position`.
@@ -250,16 +260,13 @@ impl Model {
 
         let mut paths = Vec::new();
         for index in matches.into_iter().take(limit) {
-            let path = search.path(index);
-            let candidates = path.iter().map(|index| &search.candidates[*index]);
-            let steps = candidates.filter_map(|next| Some((next.step.clone()?.1, next.state)));
-            paths.push(((path[0], steps.collect()), search.candidates[index].variant));
+            paths.push((search.steps(index), search.candidates[index].variant));
         }
         Ok(paths)
     }
 
     /// Checks the properties after every step of a path, and returns its last state.
-    fn check_path(
+    pub(super) fn check_path(
         &mut self,
         sources: &[CheckedState],
         (source, steps): &Path,

@@ -46,7 +46,8 @@ impl Search<'_, '_> {
         let hidden = variables & self.goal.reported.hidden;
         let list = |variables| variable_names(self.context.spec, variables).join(", ");
 
-        if hidden != 0 && self.context.matcher.network.is_none() {
+        // Servers and logs, which have no single actor, cannot report their messages.
+        if hidden != 0 && self.context.matcher.network.is_none() && self.goal.actor.is_some() {
             format!(
                 "report {}, or name the one that holds the messages with `message_variable`",
                 list(hidden)

@@ -87,7 +87,9 @@ impl Search<'_, '_> {
                 .any(|state| is_known(&state.node));
 
             let diff = self.diff(nearest, is_first_report)?;
-            if let Some(error) = diff.type_error {
+            if let Some(error) = diff.type_error
+                && !self.context.matcher.names.is_log
+            {
                 return Ok(Failure::from_setup_error(error));
             }
             self.explain_diff(nearest, diff)?
@@ -241,16 +243,29 @@ impl Search<'_, '_> {
     }
 }
 
+/// Describes how a reported value differs from a spec value, with one line per difference.
+pub(super) fn diff_lines(
+    comparer: Comparer<'_>,
+    label: &str,
+    value: &Value,
+    word: Word,
+) -> Vec<String> {
+    let mut diff = Diff::default();
+    diff.add(comparer, label, value, word);
+    diff.lines
+}
+
 impl Diff {
     fn add(&mut self, comparer: Comparer<'_>, label: &str, value: &Value, word: Word) {
+        let source = if comparer.names.is_log { "log" } else { "code" };
         let differences = comparer.differences(value, word);
         for difference in differences.iter().take(MAX_DIFFERENCES) {
             let spec = difference
                 .spec
                 .map(|word| comparer.evaluator.value(word).brief(MAX_VALUE).to_string());
             let values = match (difference.reported, spec) {
-                (Some(code), Some(spec)) => format!("the code has {code}, the spec has {spec}"),
-                (Some(code), None) => format!("only the code has {code}"),
+                (Some(code), Some(spec)) => format!("the {source} has {code}, the spec has {spec}"),
+                (Some(code), None) => format!("only the {source} has {code}"),
                 (None, Some(spec)) => format!("only the spec has {spec}"),
                 (None, None) => unreachable!("a difference has at least one side"),
             };

@@ -12,6 +12,7 @@ mod goal;
 mod hints;
 mod history;
 mod limits;
+mod logs;
 mod mismatch;
 mod network;
 mod obstacle;
@@ -40,6 +41,7 @@ use search::{Effort, Search};
 
 pub use actions::FaultAction;
 pub(super) use history::History;
+pub(super) use logs::Logged;
 
 /// The memory size, in 8-byte words, at which matching gives up. Its history needs all old states.
 const MAX_MEMORY: usize = 1 << 27;
@@ -149,7 +151,7 @@ impl Model {
         match &self.history {
             Some(history) if !history.hints.is_empty() => self.step(StateReport::default().into_event(), observer),
             None if self.message_variable.is_some() => Err(Failure::from_setup_error(
-                "`message_variable` is set, but no node reports its state\nhelp: implement `Node::state`".to_owned(),
+                "`message_variable` is set, but no node reports its state\nhelp: implement `Node::state`, or call `Host::set_state`, `mf_state` or `modelfuzz.SetState` at startup".to_owned(),
             )),
             _ => Ok(()),
         }
@@ -255,6 +257,31 @@ impl Model {
         }
     }
 
+    /// Adds [`Matcher::any`] and [`Matcher::nodes`] to the memory. They survive a reset if code is
+    /// prepared afterwards.
+    fn add_matcher_values(&mut self) -> (Word, Vec<Word>) {
+        let any = self.evaluator.add(&Disjunct::any());
+        let nodes = (0..usize::from(self.nodes)).map(|index| node_value(index, &self.spec));
+        let nodes = nodes.map(|node| node.map_or(any, |node| self.evaluator.add(&node)));
+        (any, nodes.collect())
+    }
+
+    /// Moves the matcher to a new evaluator. Compiling it again would grow the spec every time.
+    pub(super) fn reload_matcher(&mut self) {
+        let Some(mut shared) = self.matcher.take() else {
+            return;
+        };
+        let matcher = Rc::get_mut(&mut shared).expect("no search is running");
+        (matcher.any, matcher.nodes) = self.add_matcher_values();
+
+        let relaxed = matcher.relaxed.get().into_iter().flatten();
+        let actions = matcher.actions.iter().chain(relaxed);
+        let actions = actions.map(|action| action.disjunct.id);
+        let operators = matcher.operators.get_mut().values().copied();
+        self.evaluator.prepare(&self.spec, actions, operators);
+        self.matcher = Some(shared);
+    }
+
     fn matcher(&mut self) -> Result<Rc<Matcher>, Failure> {
         if let Some(matcher) = &self.matcher {
             return Ok(matcher.clone());
@@ -279,13 +306,7 @@ impl Model {
             network = Some(Network::new(&self.evaluator, initial, variable));
         }
 
-        // Values that are added before the actions are compiled survive a reset of the memory.
-        let any = self.evaluator.add(&Disjunct::any());
-        let nodes = (0..usize::from(self.nodes)).map(|index| node_value(index, &self.spec));
-        let nodes = nodes
-            .map(|node| node.map_or(any, |node| self.evaluator.add(&node)))
-            .collect();
-
+        let (any, nodes) = self.add_matcher_values();
         let matcher = Matcher {
             actions: actions::compile(
                 &mut self.spec,
@@ -297,7 +318,7 @@ impl Model {
             relaxed: OnceCell::new(),
             operators: RefCell::default(),
             network,
-            names: Names::new(&self.spec, self.nodes),
+            names: Names::new(&self.spec, self.nodes, self.logged.is_some()),
             nodes,
             any,
             max_detours: frontier::internal_bound(&self.spec),

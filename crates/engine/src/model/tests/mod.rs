@@ -399,23 +399,6 @@ mod missing_information {
     }
 
     #[test]
-    fn the_new_state_can_be_compared_with_the_one_that_the_system_reported() {
-        let mut model = worker("", 8);
-        let mut is_two =
-            |_: &Spec, _: &mut Evaluator, state: &State| state.get(0) == Some(&Tla::Int(2));
-
-        model
-            .step_to(Event::new("Some"), &mut is_two, &mut ())
-            .unwrap();
-        assert_eq!(states(&model), ["2 0 0"]);
-
-        let failure = model
-            .step_to(Event::new("Some"), &mut is_two, &mut ())
-            .unwrap_err();
-        assert_eq!(failure.signature.detail, "Some leads to another state");
-    }
-
-    #[test]
     fn the_bound_on_steps_in_a_row_is_reported() {
         let mut model = worker("InternalStep == Work\nInternalSteps == 8", 32);
         model.step(Event::new("Arrive"), &mut ()).unwrap();

@@ -6,6 +6,7 @@
 mod connections;
 mod program;
 mod replies;
+mod status;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -26,6 +27,7 @@ use crate::workload::{Plan, Plans, Saved};
 pub(crate) use connections::ClientFault;
 use connections::{Connections, Incoming};
 pub(crate) use replies::{Outcome, Record, Recorder, describe_unclassified};
+pub(crate) use status::Statuses;
 
 /// The number of a task within an execution.
 type TaskId = u64;
@@ -72,10 +74,7 @@ pub(crate) struct Clients {
     last_task: TaskId,
     connections: Connections,
     program: Program,
-    /// The last result of each status request, by node and name.
-    statuses: BTreeMap<(NodeId, String), Value>,
-    /// Whether the cluster has a user-supplied spec, which has an action for each status request.
-    has_spec: bool,
+    pub statuses: Statuses,
     /// The outcome of the last bootstrap step.
     pub form_outcome: Option<Outcome>,
     pub records: Recorder,
@@ -101,7 +100,7 @@ impl Clients {
     pub(crate) fn new(
         plans: Rc<Plans>,
         servers: u8,
-        has_spec: bool,
+        statuses: Statuses,
         setup_errors: SetupErrors,
     ) -> Clients {
         Clients {
@@ -120,8 +119,7 @@ impl Clients {
                 has_closed: false,
                 calls: Vec::new(),
             },
-            statuses: BTreeMap::new(),
-            has_spec,
+            statuses,
             form_outcome: None,
             records: Recorder::default(),
             messages: None,
@@ -185,6 +183,12 @@ impl Clients {
             }
         }
         asks_all
+    }
+
+    /// Returns how many nodes have yet to answer a request.
+    pub(crate) fn unanswered(&self, plan: &Rc<Plan>) -> usize {
+        let tasks = self.tasks.values();
+        tasks.filter(|task| Rc::ptr_eq(&task.plan, plan)).count()
     }
 
     /// Returns whether a task is still waiting for its outcome.
@@ -380,7 +384,7 @@ impl Clients {
     /// Breaks the connections to a server that has stopped.
     pub(crate) fn lose_node(&mut self, node: NodeId) {
         self.set_address(node, None);
-        self.statuses.retain(|(known, _), _| *known != node);
+        self.statuses.lose_node(node);
         self.connections.break_all(node);
     }
 

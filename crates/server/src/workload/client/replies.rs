@@ -451,7 +451,9 @@ impl Clients {
         match (purpose, outcome) {
             (Purpose::Form, outcome) => self.form_outcome = Some(outcome),
             (Purpose::Status, Outcome::Success(_, result)) => {
-                self.add_status(node, &plan.name, result, trace)
+                if let Err(error) = self.statuses.add(node, &plan, result, trace) {
+                    self.setup_errors.add_error(error);
+                }
             }
             (Purpose::Call(call), Outcome::Success(_, result)) => {
                 self.workload.succeed(call, &result);
@@ -491,25 +493,6 @@ impl Clients {
     fn end_task(&mut self, id: TaskId) {
         self.tasks.remove(&id);
         self.connections.close_owned(id);
-    }
-
-    /// Appends the event of a status request if the result has changed.
-    fn add_status(&mut self, node: NodeId, name: &str, result: Value, trace: &mut Trace) {
-        let before = self
-            .statuses
-            .insert((node, name.to_owned()), result.clone());
-        if before.as_ref() == Some(&result) {
-            return;
-        }
-
-        let event = if self.has_spec {
-            Event::new(name).with("i", node)
-        } else {
-            Event::new("Status")
-                .with("i", node)
-                .with("name", name.to_owned())
-        };
-        trace.push(event.with("result", result));
     }
 }
 
