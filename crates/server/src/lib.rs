@@ -196,18 +196,8 @@ fn event_reader(file: &ClusterFile) -> Result<Option<EventReader>, String> {
         return Ok(None);
     };
 
-    let mut spec = Spec::load(&Memory::new(spec.files), &spec.root, &spec.config)
+    let spec = Spec::load(&Memory::new(spec.files), &spec.root, &spec.config)
         .map_err(|error| error.to_string())?;
 
-    let definitions = spec.definitions();
-    for plan in &file.plans.status {
-        if !definitions.iter().any(|known| *known.name == plan.name) {
-            return Err(format!(
-                "{}: the spec has no action for this status request\n\
-                 help: define `{}(i, result)` in the spec",
-                plan.place, plan.name
-            ));
-        }
-    }
-    Ok(Some(EventReader::new(&mut spec, file.log_format()?)))
+    Ok(Some(EventReader::new(&spec, file.log_format()?)))
 }

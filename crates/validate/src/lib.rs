@@ -1,7 +1,7 @@
 //! Checks the logs of running systems against a TLA+ spec.
 //!
-//! Each log line is an event. It must be a step of the action with the same name, and any variables
-//! it logs must match the spec state:
+//! A line's event must be a step of the action with the same name, and any variables that it logs
+//! must match the spec state. For a line without an event, the steps are inferred.
 //!
 //! ```
 //! use modelfuzz_tla::Spec;
@@ -44,7 +44,6 @@ mod format;
 mod history;
 mod itf;
 mod json;
-mod line_reader;
 mod lines;
 mod names;
 mod report;
@@ -62,9 +61,7 @@ pub use format::{FormatError, LogFormat};
 pub use history::{HistorySettings, HistoryValidator};
 pub use itf::{DEFAULT_ITF_LIMIT, check_itf};
 pub use json::{from_json, quote_inexact_numbers};
-pub use line_reader::{LineReader, LogLine};
 pub use lines::{InputError, LineError};
-pub use names::{NODE_PARAMETER, prefixed_operator};
 pub use report::{AcceptedLine, LogReport, Outcomes, Rejection, Verdict};
 pub use trace_spec::check_log;
 pub use validator::{Log, Order, Settings, Validator};

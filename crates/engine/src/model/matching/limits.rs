@@ -82,7 +82,8 @@ impl Search<'_, '_> {
         let hidden = variables & self.goal.reported.hidden;
         let list = |variables| variable_names(self.context.spec, variables).join(", ");
 
-        if hidden != 0 && self.context.matcher.network.is_none() {
+        // Servers and logs, which have no single actor, cannot report their messages.
+        if hidden != 0 && self.context.matcher.network.is_none() && self.goal.actor.is_some() {
             format!(
                 "report {} (use `message_variable` for messages)",
                 list(hidden)
