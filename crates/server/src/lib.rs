@@ -115,7 +115,6 @@ impl Target for Server {
         }
 
         Ok(Profile {
-            message_variable: None,
             fixed_nodes: file.nodes.and_then(|nodes| nodes.try_into().ok()),
             operations: file.plans.operations.clone(),
             api: file.api()?,

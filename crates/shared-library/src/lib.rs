@@ -45,7 +45,7 @@ const LIBRARY: TargetOption = TargetOption::new(
 const SPEC: TargetOption =
     TargetOption::new("spec", "", "root module of the spec, such as Protocol.tla");
 
-const OPTIONS: [TargetOption; 7] = [
+const OPTIONS: [TargetOption; 8] = [
     LIBRARY,
     SPEC,
     TargetOption::new(

@@ -94,7 +94,7 @@ impl Search<'_, '_> {
                 .any(|state| is_known(&state.node));
 
             let diff = self.diff(nearest, is_first_report)?;
-            if let Some(error) = diff.type_error
+            if let Some(error) = diff.type_error.clone()
                 && !self.context.matcher.names.is_log
             {
                 return Ok(Failure::from_setup_error(error));
