@@ -10,6 +10,7 @@ use modelfuzz_tla::value::Value as Tla;
 use modelfuzz_tla::{Disjunct, EvalError};
 
 use super::actions::{Action, Arguments};
+use super::goal::Candidate;
 use super::network::Packet;
 use super::search::Search;
 
@@ -73,15 +74,19 @@ impl Search<'_, '_> {
         let mut values = Vec::new();
         let mut replaced = Vec::new();
         let mut other_writes = action.writes & self.goal.reported.relevant;
+        for (part, _) in &self.goal.fields {
+            other_writes &= !part.reads;
+        }
 
         for (part, value) in &self.goal.fields {
-            other_writes &= !part.reads;
             if let Value::Int(_) | Value::Str(_) = value
                 && part.reads & (action.writes | action.disjunct.footprint.tested) != 0
             {
                 values.push((*value).clone());
             }
-            if part.reads & action.writes == 0 {
+
+            // A value may also reach a field through a message or a hidden variable.
+            if part.reads & action.writes == 0 && other_writes == 0 {
                 continue;
             }
 
@@ -180,6 +185,47 @@ impl Search<'_, '_> {
             let values = contents.iter().map(|content| evaluator.value(*content));
             evaluator.add(&Tla::set(values.collect()))
         })
+    }
+
+    /// Keeps the spec from losing an element of a set that also stands for another copy: one that is
+    /// in flight, as after a broadcast, or one that a node has received and may use later.
+    pub fn spare_shared_messages(&mut self, start: &mut Candidate<'_>) {
+        let Some(network) = self
+            .context
+            .matcher
+            .network
+            .filter(|network| !network.counts_copies)
+        else {
+            return;
+        };
+
+        let mut lost = Vec::new();
+        for input @ (message, _) in start.inputs.iter() {
+            let comparer = self.context.comparer();
+            let find = |state| {
+                let mut packets = network.packets(comparer, state).into_iter();
+                packets.find(|packet| packet.matches(comparer, message))
+            };
+            let packet = find(start.state).expect("an input matches a spec message");
+
+            // Only deliveries since the element last entered the set count.
+            let entries = self.history.iter().rev();
+            let mut recent =
+                entries.take_while(|entry| find(entry.before.states[0].state).is_some());
+            let was_received = recent.any(|entry| match &entry.report.trigger {
+                Trigger::Received(inputs) => {
+                    inputs.iter().any(|input| packet.matches(comparer, input))
+                }
+                _ => false,
+            });
+
+            if !was_received && self.fate(packet).in_flight <= 0 {
+                lost.push(input.clone());
+            }
+        }
+
+        start.unhandled = lost.len();
+        start.inputs = lost.into();
     }
 
     fn fate(&mut self, packet: Packet) -> Fate {

@@ -13,8 +13,8 @@ use modelfuzz_tla::Spec;
 use modelfuzz_tla::fast::{FastEvaluator, Kind, Word};
 use modelfuzz_tla::hash::{Map, Set};
 
-/// The largest distance between two values without parts. The cap keeps sums from overflowing.
-const MAX_DISTANCE: u64 = 1 << 20;
+/// The distance between a collection and a value of another kind.
+const WRONG_KIND: u64 = 1 << 20;
 
 /// The penalty for a part that differs. It exceeds the distance of a missing part, so removing a
 /// wrong log entry counts as progress.
@@ -121,7 +121,7 @@ impl Comparer<'_> {
                 return self.distance(&Value::Int(number), word);
             }
             Value::Int(number) => match word.to_int() {
-                Some(other) => return number.abs_diff(other).min(MAX_DISTANCE),
+                Some(other) => return number.abs_diff(other),
                 None => {
                     let number = modelfuzz_tla::value::Value::Int(*number);
                     number.fingerprint() == self.evaluator.fingerprint(word)
@@ -143,19 +143,33 @@ impl Comparer<'_> {
     }
 
     fn distance_of_parts(self, reported: &Value, word: Word) -> u64 {
-        let mut sum = 0;
+        let mut sum = 0_u64;
         let has_parts = self.align(reported, word, &mut |_, reported, word| {
-            sum += match reported
+            let distance = match reported
                 .zip(word)
                 .map(|(one, other)| self.distance(one, other))
             {
                 Some(0) => 0,
-                Some(distance) => WRONG_PART + distance,
+                Some(distance) => distance.saturating_add(WRONG_PART),
                 None => 1,
             };
+            sum = sum.saturating_add(distance);
         });
 
-        if has_parts { sum } else { MAX_DISTANCE }
+        if has_parts { sum } else { WRONG_KIND }
+    }
+
+    /// Returns whether a reported value omits a record field of the spec value, at any depth.
+    pub fn omits_fields(self, reported: &Value, word: Word) -> bool {
+        let len = self.evaluator.parts(word).len();
+        let mut omits = matches!(reported, Value::Record(fields) if fields.len() < len);
+
+        self.align(reported, word, &mut |_, reported, word| {
+            if let Some((reported, word)) = reported.zip(word) {
+                omits |= self.omits_fields(reported, word);
+            }
+        });
+        omits
     }
 
     /// Lists the innermost parts that do not match.
@@ -301,7 +315,13 @@ impl Comparer<'_> {
         let parts = self.evaluator.parts(word);
         let key = |at| self.evaluator.key(word, at);
 
-        if self.evaluator.kind(word) == Kind::Seq || key(0).to_int().is_some() {
+        let is_interval = || {
+            let last = parts.len() - 1;
+            let ends = key(0).to_int().zip(key(last).to_int());
+            ends.is_some_and(|(low, high)| low.abs_diff(high) == last as u64)
+        };
+
+        if self.evaluator.kind(word) == Kind::Seq || is_interval() {
             for at in 0..items.len().max(parts.len()) {
                 let index = key(0)
                     .to_int()

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::{StateReport, Trigger};
 use modelfuzz_core::trace::{Text, Value};
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word, bit};
@@ -34,6 +35,8 @@ pub(super) struct Part {
     pub observable: Observable,
     /// Whether the observable is indexed by node, so that the part is only the node's entry.
     pub is_entry: bool,
+    /// Whether the first value that was reported omitted a record field of the initial state.
+    pub omits_fields: bool,
     /// The variables that the part depends on.
     pub reads: u64,
 }
@@ -57,8 +60,10 @@ pub(super) struct Reported {
     pub observed: u64,
     /// The variables that are not history variables.
     pub relevant: u64,
-    /// The relevant variables that no node reports directly.
+    /// The relevant variables that the nodes do not report directly and in full.
     pub hidden: u64,
+    /// The last node to have started. Nodes start in order.
+    pub newest: Option<NodeId>,
 }
 
 impl Reported {
@@ -84,8 +89,11 @@ impl Context<'_> {
         known: &Rc<Reported>,
         report: &StateReport,
     ) -> Result<Rc<Reported>, Failure> {
+        let nodes = report.nodes.iter().map(|state| state.node.to_node());
+        let newest = nodes.fold(known.newest, Option::max);
+
         // A node that is down keeps its parts, so that the spec cannot act on its behalf.
-        let is_first = known.relevant == 0;
+        let is_first = known.relevant == 0 || newest != known.newest;
         if !is_first && (report.trigger == Trigger::Crash || known.has_same_fields(report)) {
             return Ok(known.clone());
         }
@@ -94,7 +102,12 @@ impl Context<'_> {
         for state in &report.nodes {
             parts.retain(|part| part.node != state.node);
             for (name, value) in &state.fields {
-                parts.push(self.resolve_field(&state.node, name, value)?);
+                // A later value may no longer resemble the initial state.
+                let is_same = |part: &&Part| part.node == state.node && part.name == *name;
+                parts.push(match known.parts.iter().find(is_same) {
+                    Some(part) => part.clone(),
+                    None => self.resolve_field(&state.node, name, value)?,
+                });
             }
         }
 
@@ -102,7 +115,7 @@ impl Context<'_> {
         let mut observed = known.observed | direct;
         for part in &parts {
             observed |= part.reads;
-            if let Observable::Variable(_) = part.observable {
+            if direct & part.reads == 0 && self.is_covered(part.observable, &parts, newest) {
                 direct |= part.reads;
             }
         }
@@ -115,7 +128,28 @@ impl Context<'_> {
             observed,
             relevant,
             hidden: relevant & !direct,
+            newest,
         }))
+    }
+
+    /// Returns whether the parts show all of a variable, except for nodes that have yet to start.
+    fn is_covered(&self, observable: Observable, parts: &[Part], newest: Option<NodeId>) -> bool {
+        let Observable::Variable(variable) = observable else {
+            return false;
+        };
+
+        let complete = parts
+            .iter()
+            .filter(|part| part.observable == observable && !part.omits_fields);
+        if complete.clone().any(|part| !part.is_entry) {
+            return true;
+        }
+
+        let whole = self.evaluator.values(self.initial)[variable];
+        let len = self.evaluator.parts(whole).len();
+        let is_awaited = |at: &usize| self.comparer().node(self.evaluator.key(whole, *at)) > newest;
+        let entries = complete.count();
+        entries > 0 && entries + (0..len).filter(is_awaited).count() >= len
     }
 
     pub fn resolve_field(
@@ -139,22 +173,24 @@ impl Context<'_> {
             node: node.clone(),
             observable,
             is_entry: false,
+            omits_fields: false,
             reads,
         };
 
         // The initial state decides, because later any long enough sequence has an entry for node 1.
-        let is_entry = self.read(&part, self.initial, |comparer, whole| {
+        let shape = self.read(&part, self.initial, |comparer, whole| {
             let Some(entry) = comparer.entry(whole, node) else {
-                return false;
+                return (false, comparer.omits_fields(value, whole));
             };
 
             // A coordinator may report the whole function, such as one vote per node.
             let is_scalar = entry.to_int().is_some() || entry.to_bool().is_some();
             let is_whole = is_collection(value) && (is_scalar || comparer.matches(value, whole));
-            !is_whole
+            let word = if is_whole { whole } else { entry };
+            (!is_whole, comparer.omits_fields(value, word))
         });
-        part.is_entry =
-            is_entry.map_err(|error| failures::faulty(name, &error, self.spec.sources()))?;
+        (part.is_entry, part.omits_fields) =
+            shape.map_err(|error| failures::faulty(name, &error, self.spec.sources()))?;
         Ok(part)
     }
 

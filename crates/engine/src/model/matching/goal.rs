@@ -12,6 +12,7 @@ use super::Context;
 use super::actions::FaultAction;
 use super::fields::{Part, Reported};
 use super::hints::Hint;
+use super::history::Entry;
 use super::network::{Route, Traffic};
 use crate::model::frontier::CheckedState;
 
@@ -87,8 +88,9 @@ impl Candidate<'_> {
     }
 
     pub fn distance(&self) -> u64 {
-        let fields: u64 = self.distances.iter().map(|(distance, _)| distance).sum();
-        fields + u64::from(self.unsent.count_ones()) + self.unhandled as u64
+        let messages = u64::from(self.unsent.count_ones()) + self.unhandled as u64;
+        let fields = self.distances.iter().map(|(distance, _)| *distance);
+        fields.fold(messages, u64::saturating_add)
     }
 
     /// Returns the inputs that the next step may handle. A batch is handled in order.
@@ -212,9 +214,22 @@ impl<'a> Goal<'a> {
                     .filter(move |packet| packet.matches(comparer, message))
             };
 
+            // A route has no direction, so the packet that a node has received would otherwise
+            // also pass for the one that it forwards.
+            let mut received = Vec::new();
+            for input in self.inputs.iter().filter(|_| network.depth > 0) {
+                if let [only] = Vec::from_iter(find(input))[..]
+                    && only.route[0].is_some()
+                    && input.from != input.to
+                {
+                    received.push(only);
+                }
+            }
+
             // Sending a message that a set already contains needs no step.
             for (index, message) in self.sent.iter().enumerate() {
-                let is_new = network.counts_copies || find(message).next().is_none();
+                let is_received = |packet| message.from != message.to && received.contains(&packet);
+                let is_new = network.counts_copies || find(message).all(is_received);
                 unsent |= u128::from(is_new) << index;
             }
 
@@ -385,17 +400,13 @@ impl<'a> Goal<'a> {
     pub fn changed_lock(
         &self,
         context: &mut Context<'_>,
+        history: &[Rc<Entry>],
         before: StateRef,
         after: StateRef,
     ) -> Result<Option<&'a Part>, EvalError> {
         let changed = context.evaluator.changed_variables(before, after);
         for part in self.locked.iter().filter(|part| part.reads & changed != 0) {
-            let mut read = |state| {
-                context.read(part, state, |comparer, word| {
-                    comparer.evaluator.fingerprint(word)
-                })
-            };
-            if read(before)? != read(after)? {
+            if has_changed(context, history, part, before, after)? {
                 return Ok(Some(part));
             }
         }
@@ -416,6 +427,29 @@ impl<'a> Goal<'a> {
         }
         wanted
     }
+}
+
+/// Returns whether a step has changed a part in a way that its node's report would show.
+pub(super) fn has_changed(
+    context: &mut Context<'_>,
+    history: &[Rc<Entry>],
+    part: &Part,
+    before: StateRef,
+    after: StateRef,
+) -> Result<bool, EvalError> {
+    let mut last = None;
+    if part.omits_fields {
+        last = history.iter().rev().find_map(|entry| entry.value(part));
+    }
+
+    // All values that match the last report look the same.
+    let mut read = |state| {
+        context.read(part, state, |comparer, word| {
+            let is_match = last.is_some_and(|last| comparer.matches(last, word));
+            (!is_match).then(|| comparer.evaluator.fingerprint(word))
+        })
+    };
+    Ok(read(before)? != read(after)?)
 }
 
 /// Adds a number to a hash.

@@ -7,11 +7,12 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use modelfuzz_core::state::{StateReport, Trigger};
+use modelfuzz_core::trace::Value;
 use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::StateRef;
 
 use super::actions::FaultAction;
-use super::fields::Reported;
+use super::fields::{Part, Reported};
 use super::goal::Goal;
 use super::hints::Hint;
 use super::search::{Effort, Search};
@@ -42,12 +43,27 @@ pub(super) struct Entry {
     pub is_undone: bool,
 }
 
+impl Entry {
+    /// Returns the value that was reported for a part, unless the report has been undone.
+    pub fn value(&self, part: &Part) -> Option<&Value> {
+        let state = self
+            .report
+            .nodes
+            .iter()
+            .find(|state| state.node == part.node)?;
+        let (_, value) = state.fields.iter().find(|(name, _)| *name == part.name)?;
+        (!self.is_undone).then_some(value)
+    }
+}
+
 /// The reports of one execution.
 #[derive(Clone, Debug, Default)]
 pub struct History {
     pub(super) entries: Vec<Rc<Entry>>,
     pub(super) belief: Belief,
     pub(super) effort: Effort,
+    /// The variables that had been observed when the reports were last reconsidered.
+    pub(super) considered: u64,
     /// The events since the last report.
     pub(super) hints: Vec<Hint>,
 }
@@ -73,6 +89,7 @@ impl History {
             entries: self.entries[..position].to_vec(),
             belief: entry.map_or(&self.belief, |entry| &entry.before).clone(),
             effort: self.effort,
+            considered: self.considered,
             hints: Vec::new(),
         }
     }
@@ -128,25 +145,37 @@ impl Model {
             if self.advance(matcher, history, report, &hints, Some(observer))? {
                 return Ok(());
             }
-            if history.effort == Effort::Thorough {
+
+            let reported = self
+                .context(matcher)
+                .resolve(&history.belief.reported, report)?;
+            if !self.reconsider(matcher, history, reported.observed)? {
                 return Err(self.reject(matcher, history, report, &hints));
             }
-            self.reconsider(matcher, history)?;
         }
     }
 
-    /// Explains all reports again, this time keeping every state that fits them.
+    /// Explains all reports again, this time keeping every state that fits them. Returns false if
+    /// that has already been done for these observed variables.
     pub(super) fn reconsider(
         &mut self,
         matcher: &Matcher,
         history: &mut History,
-    ) -> Result<(), Failure> {
-        if history.effort == Effort::Thorough {
-            return Ok(());
+        observed: u64,
+    ) -> Result<bool, Failure> {
+        if history.effort == Effort::Thorough && history.considered == observed {
+            return Ok(false);
         }
         history.effort = Effort::Thorough;
+        history.considered = observed;
 
+        // A variable that is reported late must not count as a history variable until then.
         let mut thorough = history.before(0);
+        thorough.belief.reported = Rc::new(Reported {
+            observed,
+            ..Reported::default()
+        });
+
         if self.replay(matcher, &mut thorough, history, &[])? {
             *history = thorough;
         } else {
@@ -154,7 +183,7 @@ impl Model {
             let hidden = history.belief.reported.hidden;
             history.belief.discarded = thorough.belief.discarded.or(Some(hidden));
         }
-        Ok(())
+        Ok(true)
     }
 
     /// Extends a prefix of `original` with its remaining reports, except those at `undone`. Returns
@@ -247,6 +276,7 @@ impl Model {
             Effort::Thorough => self.max_frontier.max(history.belief.states.len()),
         };
 
+        let size = self.evaluator.size();
         let mut context = self.context(matcher);
         let goal = Goal::new(&context, report, &after.reported, hints);
         let mut search = Search::new(&mut context, &goal, &history.entries, history.effort);
@@ -267,6 +297,10 @@ impl Model {
         let mut paths = Vec::new();
         for index in matches.into_iter().take(limit) {
             paths.push((search.steps(index), search.candidates[index].variant));
+        }
+
+        if paths.is_empty() {
+            self.evaluator.truncate(size);
         }
         Ok(paths)
     }

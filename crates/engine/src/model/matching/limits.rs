@@ -4,9 +4,9 @@ use modelfuzz_core::state::{Message, Trigger};
 use modelfuzz_tla::fast::{FastEvaluator, StateRef};
 
 use super::actions::FaultAction;
-use super::fields::variable_names;
+use super::fields::{Observable, variable_names};
 use super::history::Belief;
-use super::search::{MAX_CANDIDATES, Search};
+use super::search::Search;
 
 /// Returns the variables that do not have the same value in all states.
 pub(in crate::model) fn differing_variables(
@@ -34,7 +34,8 @@ impl Search<'_, '_> {
 
         if self.gave_up {
             return Some(format!(
-                "the search gave up after {MAX_CANDIDATES} spec states\nhelp: {}",
+                "the search gave up after {} spec states\nhelp: {}",
+                self.candidates.len(),
                 self.advice(self.goal.reported.hidden)
             ));
         }
@@ -79,7 +80,13 @@ impl Search<'_, '_> {
     }
 
     fn advice(&self, variables: u64) -> String {
-        let hidden = variables & self.goal.reported.hidden;
+        let reported = self.goal.reported;
+        let mut hidden = variables & reported.hidden;
+        for part in &reported.parts {
+            if let Observable::Variable(_) = part.observable {
+                hidden &= !part.reads;
+            }
+        }
         let list = |variables| variable_names(self.context.spec, variables).join(", ");
 
         // Servers and logs, which have no single actor, cannot report their messages.
@@ -91,7 +98,10 @@ impl Search<'_, '_> {
         } else if hidden != 0 {
             format!("report {}", list(hidden))
         } else if variables != 0 {
-            format!("report more record fields of {}", list(variables))
+            format!(
+                "report more entries or record fields of {}",
+                list(variables)
+            )
         } else {
             "emit events that name the steps, or lower InternalSteps".to_owned()
         }
@@ -132,13 +142,37 @@ impl Search<'_, '_> {
             }
         }
 
-        let advice = "the network reordered messages, but the spec keeps them in a queue\n\
-                      help: set `Node::LINKS` to `Links::Ordered`";
-        (is_queued && self.has_overtaken(input)).then(|| advice.to_owned())
+        let is_on_link = |sent: &Message| (sent.from, sent.to) == (input.from, input.to);
+        if is_queued && self.has_overtaken(input, is_on_link) {
+            let advice = "the network reordered messages, but the spec keeps them in a queue\n\
+                          help: set `Node::LINKS` to `Links::Ordered`";
+            return Some(advice.to_owned());
+        }
+
+        let comparer = self.context.comparer();
+        if let Some(own) = packets
+            .iter()
+            .find(|packet| packet.matches(comparer, input))
+            && own.is_queued
+            && own.route[1].is_none()
+        {
+            let queue = packets.iter().filter(|packet| packet.route == own.route);
+            let is_in_queue =
+                |sent: &Message| queue.clone().any(|packet| packet.matches(comparer, sent));
+            if self.has_overtaken(input, is_in_queue) {
+                let advice = "a message overtook one on another link, but the spec keeps both in one queue\n\
+                              help: use one queue per link in the spec, or remove `message_variable`";
+                return Some(advice.to_owned());
+            }
+        }
+
+        let advice = "the network delivered a message that the spec has already removed\n\
+                      help: if several copies can be in flight, use a bag in the spec";
+        (is_missing && !matcher.network?.counts_copies).then(|| advice.to_owned())
     }
 
-    /// Returns whether a message is not the oldest one in flight on its link.
-    fn has_overtaken(&self, input: &Message) -> bool {
+    /// Returns whether a message is not the oldest one in flight among those in its queue.
+    fn has_overtaken(&self, input: &Message, is_in_queue: impl Fn(&Message) -> bool) -> bool {
         let mut in_flight = Vec::new();
         for entry in self.history {
             match &entry.report.trigger {
@@ -155,15 +189,26 @@ impl Search<'_, '_> {
             in_flight.extend(entry.report.sent.iter().filter(|_| !entry.is_undone));
         }
 
-        in_flight.retain(|sent| (sent.from, sent.to) == (input.from, input.to));
+        in_flight.retain(|sent| is_in_queue(sent));
         in_flight.first() != Some(&input)
     }
 
     /// Detects an action that can store a value from an infinite set where no report shows it.
     fn unobserved_choice(&self) -> Option<String> {
         let reported = self.goal.reported;
-        for action in &self.context.matcher.actions {
-            let unobserved = action.writes & reported.relevant & !reported.observed;
+        let wanted = self
+            .goal
+            .wanted_variables(self.context, &self.candidates[0]);
+
+        for (number, action) in self.context.matcher.actions.iter().enumerate() {
+            let mut unobserved = action.writes & reported.relevant & !reported.observed;
+
+            // A state function such as a length may show no value at all, which disables the action.
+            let mut subsets = self.subsets.get(&number).into_iter().flatten();
+            if subsets.any(|subset| self.context.evaluator.parts(*subset).is_empty()) {
+                unobserved |= action.writes & reported.hidden & wanted;
+            }
+
             if let Some(set) = action.disjunct.footprint.open_sets.first()
                 && unobserved != 0
             {

@@ -141,6 +141,7 @@ impl Model {
             observed,
             relevant,
             hidden,
+            ..Reported::default()
         };
         Ok(Belief {
             states: self.frontier.states().to_vec(),

@@ -17,6 +17,9 @@ use crate::model::{Model, failures};
 /// The maximum number of differences that are shown for one value.
 const MAX_DIFFERENCES: usize = 4;
 
+/// The maximum number of steps that are listed, or searched for the cause of a mismatch.
+pub(super) const MAX_STEPS: usize = 20;
+
 /// The maximum length of a spec value in a diff, in bytes.
 const MAX_VALUE: usize = 200;
 
@@ -120,6 +123,11 @@ impl Search<'_, '_> {
             .filter_map(|index| Some(&*self.candidates[*index].step.as_ref()?.1));
         match Vec::from_iter(steps).as_slice() {
             [] => reason += "the nearest spec state is the current one\n",
+            steps @ [.., last] if steps.len() > MAX_STEPS => {
+                let count = steps.len();
+                reason +=
+                    &format!("the nearest spec state follows {count} steps, ending with {last}\n");
+            }
             steps => reason += &format!("the nearest spec state follows {}\n", steps.join(", ")),
         }
 
@@ -209,12 +217,12 @@ impl Search<'_, '_> {
         let network = matcher.network.expect("messages are compared");
 
         let mut packets = Vec::new();
-        for index in self.path(nearest).into_iter().rev() {
+        for index in self.path(nearest).into_iter().rev().take(MAX_STEPS) {
             let before = self.candidates[index].state;
             for (_, state) in self.successors(index)? {
                 if self
                     .goal
-                    .changed_lock(self.context, before, state)?
+                    .changed_lock(self.context, self.history, before, state)?
                     .is_none()
                 {
                     packets.extend(
@@ -328,7 +336,9 @@ impl Diff {
                 is_quoted || (self.is_first_report && !comparer.spec.has_name(text))
             }
             Value::Node(_) | Value::Constant(_) => false,
-            Value::Seq(_) | Value::Set(_) | Value::Record(_) => true,
+            // A list may fit a function with another domain.
+            Value::Seq(_) => kind != Kind::Function || self.is_first_report,
+            Value::Set(_) | Value::Record(_) => true,
         };
         is_mistyped.then_some("report a value of the type that the spec uses")
     }

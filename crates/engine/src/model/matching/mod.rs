@@ -254,7 +254,7 @@ impl Model {
         matcher: &Matcher,
         history: &mut History,
     ) -> Result<u64, Failure> {
-        self.reconsider(matcher, history)?;
+        self.reconsider(matcher, history, history.belief.reported.observed)?;
         let belief = &history.belief;
         let states = belief.states.iter().map(|checked| checked.state);
         let mut uncertain =
@@ -330,6 +330,7 @@ impl Model {
             ));
         };
 
+        let names = Names::new(&self.spec, self.nodes, self.logged.is_some());
         let mut network = None;
         if let Some(name) = self.message_variable {
             let unknown = || {
@@ -340,7 +341,12 @@ impl Model {
                 )
             };
             let variable = find_variable(&self.spec, name).ok_or_else(unknown)?;
-            network = Some(Network::new(&self.evaluator, initial, variable));
+            let comparer = Comparer {
+                names: &names,
+                spec: &self.spec,
+                evaluator: &self.evaluator,
+            };
+            network = Some(Network::new(comparer, initial, variable));
         }
 
         let (any, nodes) = self.add_matcher_values();
@@ -356,7 +362,7 @@ impl Model {
             operators: RefCell::default(),
             operator_values: RefCell::default(),
             network,
-            names: Names::new(&self.spec, self.nodes, self.logged.is_some()),
+            names,
             nodes,
             any,
             max_detours: frontier::internal_bound(&self.spec),

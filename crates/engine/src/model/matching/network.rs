@@ -28,7 +28,7 @@ pub(super) struct Network {
 pub(super) type Route = [Option<NodeId>; 2];
 
 /// One copy of a message in the spec.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Packet {
     pub content: Word,
     pub route: Route,
@@ -60,7 +60,12 @@ pub(super) struct Traffic {
 
 impl Network {
     /// Derives the layout from an initial state, in which containers are usually empty.
-    pub fn new(evaluator: &FastEvaluator, initial: StateRef, variable: usize) -> Network {
+    pub fn new(comparer: Comparer<'_>, initial: StateRef, variable: usize) -> Network {
+        let evaluator = comparer.evaluator;
+        let is_per_node = |value| {
+            let len = evaluator.parts(value).len();
+            len > 1 && (0..len).all(|at| comparer.node(evaluator.key(value, at)).is_some())
+        };
         let is_container = |part: &Word| {
             matches!(
                 evaluator.kind(*part),
@@ -75,7 +80,7 @@ impl Network {
         let mut depth = 0;
         while let parts @ [first, ..] = evaluator.parts(value)
             && evaluator.kind(value) != Kind::Set
-            && parts.iter().all(is_container)
+            && (parts.iter().all(is_container) || is_per_node(value))
         {
             value = *first;
             depth += 1;
@@ -135,10 +140,7 @@ impl Network {
         }
 
         for (at, part) in evaluator.parts(new).iter().enumerate() {
-            let route = match comparer.node(evaluator.key(new, at)) {
-                Some(node) => [Some(node), route[0]],
-                None => route,
-            };
+            let route = extend_route(comparer, route, evaluator.key(new, at));
             let old = old.and_then(|old| evaluator.parts(old).get(at).copied());
             self.descend(comparer, [old, Some(*part)], depth - 1, route, traffic);
         }
@@ -216,6 +218,21 @@ impl Network {
         };
         Contents { messages, counts }
     }
+}
+
+/// Adds the nodes in a key, which may be a node or a pair such as `<<from, to>>`.
+fn extend_route(comparer: Comparer<'_>, route: Route, key: Word) -> Route {
+    if let Some(node) = comparer.node(key) {
+        return [Some(node), route[0]];
+    }
+
+    // In any other key, a number may look like a node by chance.
+    if let [one, other] = *comparer.evaluator.parts(key)
+        && let link @ [Some(_), Some(_)] = [other, one].map(|end| comparer.node(end))
+    {
+        return link;
+    }
+    route
 }
 
 /// The messages in one container, in ascending order.

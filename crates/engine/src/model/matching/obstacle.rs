@@ -8,6 +8,7 @@ use modelfuzz_tla::{Disjunct, EvalError, State};
 
 use super::actions::{Action, Arguments};
 use super::goal::StepKind;
+use super::mismatch::MAX_STEPS;
 use super::search::Search;
 use crate::failure::{Failure, place};
 use crate::model::describe::describe;
@@ -41,7 +42,7 @@ impl Search<'_, '_> {
         let relaxed = relaxed.expect("the actions are compiled");
 
         let mut forbidden = Vec::new();
-        for candidate in self.path(nearest).into_iter().rev() {
+        for candidate in self.path(nearest).into_iter().rev().take(MAX_STEPS) {
             let inbox = self.inbox(candidate, false);
             for (number, action) in relaxed.iter().enumerate() {
                 let mut arguments = self.arguments(number, inbox)?;
@@ -102,7 +103,9 @@ impl Search<'_, '_> {
                 .rate(self.context, parent, state, StepKind::default())
                 && step.candidate.mismatches() < parent.mismatches()
                 && step.candidate.explains_more_than(&self.candidates[nearest])
-                && let Ok(None) = self.goal.changed_lock(self.context, parent.state, state)
+                && let Ok(None) =
+                    self.goal
+                        .changed_lock(self.context, self.history, parent.state, state)
             {
                 scores.push((
                     parent.cost,
@@ -189,19 +192,23 @@ impl Search<'_, '_> {
                 .rate(self.context, &parent, state, StepKind::default())?;
             let mismatches = step.map_or(parent.mismatches(), |step| step.candidate.mismatches());
 
-            let objection = match self.goal.changed_lock(self.context, parent.state, state)? {
-                Some(part) if mismatches < parent.mismatches() => {
-                    format!(
-                        "also changes {}, which belongs to {}",
-                        part.label(),
-                        part.node
-                    )
-                }
-                None if action.writes & wanted != 0 && mismatches <= parent.mismatches() => {
-                    "computes a different value".to_owned()
-                }
-                _ => continue,
-            };
+            let objection =
+                match self
+                    .goal
+                    .changed_lock(self.context, self.history, parent.state, state)?
+                {
+                    Some(part) if mismatches < parent.mismatches() => {
+                        format!(
+                            "also changes {}, which belongs to {}",
+                            part.label(),
+                            part.node
+                        )
+                    }
+                    None if action.writes & wanted != 0 && mismatches <= parent.mismatches() => {
+                        "computes a different value".to_owned()
+                    }
+                    _ => continue,
+                };
 
             let (span, name) = self.context.spec.action_place(action.disjunct.id);
             let location = place(span, self.context.spec.sources());

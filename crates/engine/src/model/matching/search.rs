@@ -9,20 +9,23 @@ use std::collections::BinaryHeap;
 use std::rc::Rc;
 
 use modelfuzz_core::state::Trigger;
-use modelfuzz_tla::fast::{Word, bit};
+use modelfuzz_tla::fast::{StateRef, Word, bit};
 use modelfuzz_tla::hash::{Map, Set};
 use modelfuzz_tla::{ActionId, EvalError};
 
-use super::Context;
 use super::actions::{Action, FaultAction};
 use super::choices::Fate;
-use super::goal::{Candidate, Goal, StepKind, mix};
+use super::goal::{Candidate, Goal, StepKind, has_changed, mix};
 use super::hints::{Hint, HintedSteps};
 use super::history::Entry;
+use super::{Context, MAX_MEMORY};
 use crate::model::frontier::CheckedState;
 
 /// The number of candidates at which a search gives up.
-pub(super) const MAX_CANDIDATES: usize = 50_000;
+const MAX_CANDIDATES: usize = 50_000;
+
+/// The memory, in 8-byte words, that one search may allocate. States can grow with every step.
+const MAX_GROWTH: usize = MAX_MEMORY / 4;
 
 /// A search with fewer candidates than this continues beyond the bound on detours. Specs with a long
 /// chain of internal steps, such as PlusCal labels, then need no tuning.
@@ -81,6 +84,10 @@ pub(super) struct Search<'a, 'm> {
     seen: Map<u64, usize>,
     tasks: BinaryHeap<Reverse<Task>>,
     matches: Vec<usize>,
+    /// The cost up to which every path is tried.
+    bound: usize,
+    /// The memory size at which the search gives up.
+    max_size: usize,
     /// Whether the search gave up before it had tried everything within the bound.
     pub gave_up: bool,
     /// Whether the bound has cut off a series of steps that no report would show.
@@ -99,6 +106,8 @@ impl<'a, 'm> Search<'a, 'm> {
         effort: Effort,
     ) -> Search<'a, 'm> {
         Search {
+            bound: context.matcher.max_detours,
+            max_size: MAX_MEMORY.min(context.evaluator.size() + MAX_GROWTH),
             context,
             goal,
             history,
@@ -117,7 +126,10 @@ impl<'a, 'm> Search<'a, 'm> {
     /// Returns the indices of the candidates that explain the report, the most likely one first.
     pub fn run(&mut self, sources: &[CheckedState]) -> Result<Vec<usize>, EvalError> {
         for source in sources {
-            let candidate = self.goal.start(self.context, source)?;
+            let mut candidate = self.goal.start(self.context, source)?;
+            if self.goal.fault == Some(FaultAction::Loss) {
+                self.spare_shared_messages(&mut candidate);
+            }
             self.seen.insert(self.key(&candidate), 0);
             self.add(candidate);
         }
@@ -128,6 +140,34 @@ impl<'a, 'm> Search<'a, 'm> {
             self.tasks.clear();
         }
 
+        let mut first = 0;
+        loop {
+            self.run_tasks()?;
+            let Some(nearest) = self.unfinished_batch(first) else {
+                return Ok(self.distinct_matches());
+            };
+
+            first = self.candidates.len();
+            self.bound = nearest.cost + self.context.matcher.max_detours;
+            self.seen.clear();
+            self.add(nearest);
+        }
+    }
+
+    /// Returns the nearest candidate since `first`, if the bound stopped a failed search while its
+    /// detours were still paying off. A batch may need one for every item.
+    fn unfinished_batch(&self, first: usize) -> Option<Candidate<'a>> {
+        if self.effort == Effort::Greedy || self.gave_up || !self.matches.is_empty() {
+            return None;
+        }
+
+        let rank = |next: &&Candidate<'_>| (next.hints_left, next.distance(), next.cost);
+        let nearest = self.candidates[first..].iter().min_by_key(rank)?;
+        let spent = nearest.cost - self.candidates[first].cost;
+        (2 * spent > self.context.matcher.max_detours).then(|| nearest.clone())
+    }
+
+    fn run_tasks(&mut self) -> Result<(), EvalError> {
         while let Some(Reverse(task)) = self.tasks.pop() {
             if !self.is_worth_running(&task) {
                 let Candidate {
@@ -138,7 +178,9 @@ impl<'a, 'm> Search<'a, 'm> {
                 self.cut_hidden_steps |= is_hidden;
                 continue;
             }
-            if self.candidates.len() >= MAX_CANDIDATES {
+            if self.candidates.len() >= MAX_CANDIDATES
+                || self.context.evaluator.size() > self.max_size
+            {
                 self.gave_up = true;
                 break;
             }
@@ -150,7 +192,7 @@ impl<'a, 'm> Search<'a, 'm> {
                 stage => self.take_detours(index, stage)?,
             }
         }
-        Ok(self.distinct_matches())
+        Ok(())
     }
 
     /// Returns whether this is a simulated node's first report.
@@ -161,7 +203,7 @@ impl<'a, 'm> Search<'a, 'm> {
     }
 
     fn is_worth_running(&self, task: &Task) -> bool {
-        let is_bounded = task.cost <= self.context.matcher.max_detours;
+        let is_bounded = task.cost <= self.bound;
         let Some(first) = self.matches.first() else {
             return is_bounded || self.candidates.len() < SMALL_SEARCH;
         };
@@ -310,13 +352,24 @@ impl<'a, 'm> Search<'a, 'm> {
         }
 
         let candidate = &self.candidates[index];
-        if !candidate.is_match() {
+        if !candidate.is_match() || self.awaits_node_fault(candidate) {
             if matcher.network.is_some() && !candidate.must_receive {
                 self.schedule(index, Stage::EarlierMessages);
             }
             self.schedule(index, Stage::Detours);
         }
         Ok(())
+    }
+
+    /// Returns whether a crash or restart is still to come. Hidden steps that were postponed, such as
+    /// flushing a buffer, must be tried before it.
+    fn awaits_node_fault(&self, candidate: &Candidate<'_>) -> bool {
+        self.effort == Effort::Thorough
+            && candidate.unhandled > 0
+            && self
+                .goal
+                .fault
+                .is_some_and(|fault| !fault.affects_network())
     }
 
     fn take_detours(&mut self, index: usize, stage: Stage) -> Result<(), EvalError> {
@@ -373,6 +426,7 @@ impl<'a, 'm> Search<'a, 'm> {
 
         match action.fault {
             _ if self.goal.report.trigger == Trigger::Unknown => true,
+            None if self.awaits_node_fault(candidate) => true,
             None => matches!(self.goal.fault, None | Some(FaultAction::Restart)),
             fault => fault == self.goal.fault && candidate.unhandled > 0,
         }
@@ -429,10 +483,7 @@ impl<'a, 'm> Search<'a, 'm> {
                 added == Added::Send && readings.iter().all(|(unsent, ..)| *unsent != next.unsent);
             if stage < Stage::Detours && (next.cost > cost || is_postponed)
                 || !self.may_differ(&next)
-                || self
-                    .goal
-                    .changed_lock(self.context, before, state)?
-                    .is_some()
+                || self.is_locked(kind, before, state)?
             {
                 continue;
             }
@@ -465,6 +516,29 @@ impl<'a, 'm> Search<'a, 'm> {
             self.context.evaluator.truncate(size);
         }
         Ok(added)
+    }
+
+    /// Returns whether a step changes reported state that it must leave alone.
+    fn is_locked(
+        &mut self,
+        kind: StepKind,
+        before: StateRef,
+        after: StateRef,
+    ) -> Result<bool, EvalError> {
+        // A crash reports no state, but the node cannot have done anything visible before it.
+        if self.goal.fault == Some(FaultAction::Crash) && !kind.is_fault && !kind.is_hinted {
+            for part in &self.goal.reported.parts {
+                if has_changed(self.context, self.history, part, before, after)? {
+                    return Ok(true);
+                }
+            }
+            return Ok(false);
+        }
+
+        let lock = self
+            .goal
+            .changed_lock(self.context, self.history, before, after)?;
+        Ok(lock.is_some())
     }
 
     /// Hashes everything that determines how the search continues from a candidate.

@@ -1,4 +1,6 @@
 //! Tests state matching: nodes report their state, and modelfuzz infers the spec steps.
 
 mod journal;
+mod messages;
 mod reports;
+mod walks;

@@ -7,14 +7,18 @@ use modelfuzz_core::state::{Message, NodeState, StateReport, Trigger};
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::model::Model;
 
-const N1: NodeId = NodeId(0);
-const N2: NodeId = NodeId(1);
+pub(super) const N1: NodeId = NodeId(0);
+pub(super) const N2: NodeId = NodeId(1);
 
 type NewTrigger = fn(Vec<Message>) -> Trigger;
-type Outcome = Result<(), Failure>;
+pub(super) type Outcome = Result<(), Failure>;
 
 /// Loads a spec with the variables `x` and `y`. It follows at most ten states.
-fn model(definitions: &str, config: &str) -> Model {
+pub(super) fn model(definitions: &str, config: &str) -> Model {
+    load(definitions, config, true)
+}
+
+fn load(definitions: &str, config: &str, compare_evaluators: bool) -> Model {
     let module = format!(
         "---- MODULE M ----\nEXTENDS Integers, Sequences, TLC\nCONSTANTS n1, n2, None, Up\n\
          VARIABLES x, y\nNode == {{n1, n2}}\n{definitions}\n===="
@@ -25,7 +29,7 @@ fn model(definitions: &str, config: &str) -> Model {
     let options = Options {
         nodes: 2,
         frontier: 10,
-        compare_evaluators: true,
+        compare_evaluators,
         ..Options::default()
     };
 
@@ -34,7 +38,7 @@ fn model(definitions: &str, config: &str) -> Model {
     model
 }
 
-fn state(node: NodeId, name: &'static str, value: impl Into<Value>) -> StateReport {
+pub(super) fn state(node: NodeId, name: &'static str, value: impl Into<Value>) -> StateReport {
     let fields = vec![(name.into(), value.into())];
     StateReport {
         nodes: vec![NodeState {
@@ -46,14 +50,14 @@ fn state(node: NodeId, name: &'static str, value: impl Into<Value>) -> StateRepo
     }
 }
 
-fn follow(mut model: Model, reports: impl IntoIterator<Item = StateReport>) -> Outcome {
+pub(super) fn follow(mut model: Model, reports: impl IntoIterator<Item = StateReport>) -> Outcome {
     reports
         .into_iter()
         .try_for_each(|report| model.step(report.into_event(), &mut ()))
 }
 
 /// Reports successive values of `x`.
-fn count(definitions: &str, values: &[i64]) -> Outcome {
+pub(super) fn count(definitions: &str, values: &[i64]) -> Outcome {
     follow(
         model(definitions, ""),
         values.iter().map(|value| state(N1, "x", *value)),
@@ -71,7 +75,7 @@ fn compare(reported: impl serde::Serialize, spec: &str) -> Outcome {
 }
 
 #[track_caller]
-fn assert_failure(outcome: Outcome, text: &str) {
+pub(super) fn assert_failure(outcome: Outcome, text: &str) {
     let failure = outcome.expect_err("the reports are rejected");
     assert!(
         !failure.is_setup_error() && failure.to_string().contains(text),
@@ -80,7 +84,7 @@ fn assert_failure(outcome: Outcome, text: &str) {
 }
 
 #[track_caller]
-fn assert_setup_error(outcome: Outcome, text: &str) {
+pub(super) fn assert_setup_error(outcome: Outcome, text: &str) {
     let failure = outcome.expect_err("the reports are rejected");
     assert!(
         failure.is_setup_error() && failure.reason.contains(text),
@@ -288,4 +292,125 @@ fn faults_that_the_spec_rules_out_are_setup_errors() {
         channel(&[(Duplicated, 1), (Received, 1), (Received, 1)]),
         "ChoiceKind::Duplicate",
     );
+}
+
+#[test]
+fn a_list_is_not_a_function_with_gaps() {
+    let spec = r"Init == x = <<5>> /\ y = 0  Next == x' = x @@ 3 :> 6 /\ UNCHANGED y";
+    let reports = [vec![5], vec![5, 6]].map(|log| state(N1, "x", Value::from_serde(&log)));
+    assert_failure(follow(model(spec, ""), reports), "only the code has 6");
+}
+
+#[test]
+fn a_list_that_is_read_as_a_set_may_repeat_an_element() {
+    compare([1, 1], "{1}").unwrap();
+    assert_failure(compare([1, 1], "{1, 2}"), "only the spec has 2");
+}
+
+/// Adds a field to a report.
+pub(super) fn with(mut report: StateReport, name: &'static str, value: i64) -> StateReport {
+    report.nodes[0].fields.push((name.into(), value.into()));
+    report
+}
+
+#[test]
+fn a_repeated_field_is_compared_twice() {
+    let report = with(state(N1, "x", 0), "x", 2);
+    assert_failure(follow(model(COUNTER, ""), [report]), "x: the code has");
+}
+
+#[test]
+fn a_field_keeps_its_meaning_when_another_one_appears() {
+    let spec = r"Init == x = [i \in Node |-> None] /\ y = 0
+        Next == x' = [x EXCEPT ![n2] = Up] /\ UNCHANGED y";
+    let votes = |vote| state(N1, "x", Value::from_serde(&["None", vote]));
+    follow(model(spec, ""), [votes("None"), with(votes("Up"), "y", 0)]).unwrap();
+}
+
+#[test]
+fn a_history_variable_may_be_reported_late() {
+    let spec = r"Init == x = 0 /\ y = 0  Next == x' = x + 1 /\ \E n \in 1..2 : y' = y + n";
+    let reveal = |y| {
+        let reports = [state(N1, "x", 1), with(state(N1, "x", 2), "y", y)];
+        follow(model(spec, ""), reports)
+    };
+
+    reveal(4).unwrap();
+    assert_failure(reveal(5), "y: the code has 5");
+}
+
+#[test]
+fn a_variable_that_is_read_indirectly_is_not_a_history_variable() {
+    for show in [
+        r"UNCHANGED y /\ x' = 100 + y'",
+        r"UNCHANGED y /\ LET v == 100 + y IN x' = v",
+        r"UNCHANGED y /\ LET Set(a, v) == a' = v IN Set(x, 100 + y)",
+        r"UNCHANGED y /\ x' = IF ENABLED (y = 3 /\ x' = 0) THEN 103 ELSE 2",
+    ] {
+        let spec = secret("1..3").replace(r"x' = 100 + y /\ UNCHANGED y", show);
+        assert_eq!(count(&spec, &[0, 1, 2, 103]), Ok(()), "{show}");
+    }
+}
+
+#[test]
+fn a_batch_may_need_a_detour_for_every_item() {
+    let spec = r"Init == x = 0 /\ y = 0
+        Begin == y = 0 /\ y' \in 1..20 /\ UNCHANGED x
+        End == y > 0 /\ y' = 0 /\ x' = x + 2
+        Next == Begin \/ End";
+    let batch = |x| follow(model(spec, ""), [with(state(N1, "x", x), "y", 0)]);
+
+    batch(60).unwrap();
+    assert_failure(batch(61), "the code has 61");
+}
+
+#[test]
+fn a_distant_number_is_approached_like_any_other() {
+    let spec = r"Init == x = 0 /\ y = 0  Next == x' = x + 10000 /\ UNCHANGED y";
+    count(spec, &[0, 10_000_000]).unwrap();
+
+    let failure = count(spec, &[0, 10_000_001]).unwrap_err();
+    assert!(failure.reason.len() < 1000, "{failure}");
+}
+
+#[test]
+fn a_search_gives_up_before_growing_states_exhaust_the_memory() {
+    let spec = r"Init == x = 0 /\ y = <<>>  Next == x' = x + 1 /\ y' = Append(y, x)";
+    let mut model = load(spec, "", false);
+    let outcome = model.step(state(N1, "x", 12_000).into_event(), &mut ());
+
+    assert_setup_error(outcome, "the search gave up");
+    model.begin(&mut ()).unwrap();
+    assert!(
+        model.memory() < 1 << 20,
+        "the next execution inherits no states"
+    );
+}
+
+#[test]
+fn hidden_steps_may_precede_a_crash() {
+    let spec = r"Init == x = 0 /\ y = [disk |-> 0, up |-> TRUE]
+        Write == y.up /\ x < 3 /\ x' = x + 1 /\ UNCHANGED y
+        Flush == y' = [y EXCEPT !.disk = x] /\ UNCHANGED x
+        Crash == x' = y.disk /\ y' = [y EXCEPT !.up = FALSE]
+        Next == Write \/ Flush \/ Crash";
+    let recover = |x: i64| {
+        let mut reports = [0, 1, 0, x].map(|x| state(N1, "x", x));
+        reports[2].nodes[0].fields.clear();
+        reports[2].trigger = Trigger::Crash;
+        reports[3].trigger = Trigger::Restart { unsynced: 0 };
+        follow(model(spec, ""), reports)
+    };
+
+    recover(0).unwrap();
+    recover(1).unwrap();
+    assert_failure(recover(2), "the code has 2");
+}
+
+#[test]
+fn an_infinite_set_without_a_sample_is_not_blamed_on_the_system() {
+    let spec = r"Init == x = <<>> /\ y = 0  length == Len(x)
+        Next == UNCHANGED y /\ \E v \in STRING : x' = Append(x, v)";
+    let outcome = follow(model(spec, ""), [state(N1, "length", 1)]);
+    assert_setup_error(outcome, "chooses from STRING");
 }

@@ -1,0 +1,169 @@
+//! Tests the layouts of the message variable with hand-written reports.
+
+use modelfuzz::NodeId;
+use modelfuzz_core::state::{Message, StateReport, Trigger};
+
+use super::reports::{N1, N2, Outcome, assert_failure, assert_setup_error, follow, model, state};
+
+/// Follows reports of one number per node. The message variable `y` starts as `empty`.
+fn exchange(empty: &str, next: &str, reports: &[StateReport]) -> Outcome {
+    let spec = format!(
+        r"Init == x = [i \in Node |-> 0] /\ y = {empty}
+          Add(i, n) == [x EXCEPT ![i] = @ + n]
+          {next}"
+    );
+    let mut model = model(&spec, "");
+    model.set_message_variable(Some("y"));
+
+    let start = [N1, N2].map(|node| state(node, "x", 0));
+    follow(model, [&start, reports].concat())
+}
+
+fn message(from: NodeId, to: NodeId, number: i64) -> Message {
+    let content = number.into();
+    Message { from, to, content }
+}
+
+fn send(message: &Message, x: i64) -> StateReport {
+    StateReport {
+        sent: vec![message.clone()],
+        ..state(message.from, "x", x)
+    }
+}
+
+fn receive(message: &Message, x: i64) -> StateReport {
+    StateReport {
+        trigger: Trigger::Received(vec![message.clone()]),
+        ..state(message.to, "x", x)
+    }
+}
+
+fn lose(message: &Message) -> StateReport {
+    StateReport {
+        trigger: Trigger::Lost(vec![message.clone()]),
+        ..StateReport::default()
+    }
+}
+
+#[test]
+fn each_node_may_have_a_slot_for_one_message() {
+    let next = r"Put == x' = Add(n1, 1) /\ y' = [y EXCEPT ![n2] = 7]
+        Get == y[n2] # None /\ x' = Add(n2, y[n2]) /\ y' = [y EXCEPT ![n2] = None]
+        Next == Put \/ Get";
+    let pass = |number| {
+        let token = message(N1, N2, number);
+        exchange(
+            r"[i \in Node |-> None]",
+            next,
+            &[send(&token, 1), receive(&token, 7)],
+        )
+    };
+
+    pass(7).unwrap();
+    assert_failure(pass(8), "a message that the spec does not: 8");
+}
+
+#[test]
+fn links_may_be_indexed_by_pairs() {
+    let next = r"Next == x' = Add(n1, 1) /\ y' = [y EXCEPT ![n1, n2] = Append(@, 7)]";
+    let send_to = |to| {
+        exchange(
+            r"[i, j \in Node |-> <<>>]",
+            next,
+            &[send(&message(N1, to, 7), 1)],
+        )
+    };
+
+    send_to(N2).unwrap();
+    assert_failure(send_to(N1), "n1 sent n1 a message");
+}
+
+#[test]
+fn a_message_in_an_inbox_does_not_justify_forwarding_it() {
+    let put = r"Next == (x' = Add(n1, 1) /\ y' = [y EXCEPT ![n2] = {7}])";
+    let echo = format!(r"{put} \/ (UNCHANGED x /\ y' = [y EXCEPT ![n1] = y[n2]])");
+
+    let seven = message(N1, N2, 7);
+    let forward = StateReport {
+        sent: vec![message(N2, N1, 7)],
+        ..receive(&seven, 0)
+    };
+    let reports = [send(&seven, 1), forward.clone(), forward];
+
+    let empty = r"[i \in Node |-> {}]";
+    exchange(empty, &echo, &reports).unwrap();
+    assert_failure(exchange(empty, put, &reports), "n2 sent n1 a message");
+}
+
+const LOSSY_SET: &str = r"Put == x' = Add(n1, 1) /\ y' = y \cup {7}
+    Get == \E m \in y : x' = Add(n2, m) /\ y' = y \ {m}
+    GiveUp == y = {} /\ x' = Add(n1, -100) /\ UNCHANGED y
+    Lose == \E m \in y : y' = y \ {m} /\ UNCHANGED x
+    Next == Put \/ Get \/ GiveUp \/ Lose";
+
+#[test]
+fn a_set_loses_a_message_only_with_its_last_copy() {
+    let m = &message(N1, N2, 7);
+    let give_up = state(N1, "x", -98);
+
+    for reports in [
+        vec![send(m, 1), send(m, 2), lose(m), receive(m, 7)],
+        vec![
+            send(m, 1),
+            send(m, 2),
+            receive(m, 0),
+            lose(m),
+            state(N2, "x", 7),
+        ],
+        vec![send(m, 1), send(m, 2), lose(m), lose(m), give_up.clone()],
+        vec![send(m, 1), receive(m, 7), send(m, 2), lose(m), give_up],
+    ] {
+        exchange("{}", LOSSY_SET, &reports).unwrap();
+    }
+}
+
+#[test]
+fn a_set_that_merges_two_copies_is_not_blamed_on_the_system() {
+    let m = &message(N1, N2, 7);
+    let reports = [send(m, 1), send(m, 2), receive(m, 7), receive(m, 14)];
+    assert_setup_error(exchange("{}", LOSSY_SET, &reports), "already removed");
+}
+
+#[test]
+fn a_queue_that_several_links_share_is_not_blamed_on_the_system() {
+    let next = r"Put(i, m) == x[i] = 0 /\ x' = Add(i, 1) /\ y' = [y EXCEPT ![n2] = Append(@, m)]
+        Get == y[n2] # <<>> /\ x' = Add(n2, Head(y[n2])) /\ y' = [y EXCEPT ![n2] = Tail(@)]
+        Next == Put(n1, 10) \/ Put(n2, 20) \/ Get";
+    let (first, second) = (message(N1, N2, 10), message(N2, N2, 20));
+    let deliver = |message, x| {
+        let reports = [send(&first, 1), send(&second, 1), receive(message, x)];
+        exchange(r"[i \in Node |-> <<>>]", next, &reports)
+    };
+
+    deliver(&first, 11).unwrap();
+    assert_failure(deliver(&first, 12), "the code has 12");
+    assert_setup_error(deliver(&second, 21), "one queue per link");
+}
+
+#[test]
+fn the_environment_may_send_a_value_from_an_infinite_set() {
+    let next = r"Request == \E v \in Nat : y' = y \cup {v} /\ UNCHANGED x
+        Serve == \E m \in y : x' = [x EXCEPT ![n1] = m] /\ y' = y \ {m}
+        Next == Request \/ Serve";
+    exchange("{}", next, &[state(N1, "x", 500)]).unwrap();
+}
+
+#[test]
+fn a_node_may_buffer_many_messages() {
+    let next = r"Put == x' = Add(n1, 1) /\ y' = y \cup {x'[n1]}
+        Get == \E m \in y : x' = Add(n2, 1) /\ y' = y \ {m}
+        Next == Put \/ Get";
+
+    let mut reports = Vec::new();
+    for number in 1..=10 {
+        let message = message(N1, N2, number);
+        reports.extend([send(&message, number), receive(&message, 0)]);
+    }
+    reports.push(state(N2, "x", 10));
+    exchange("{}", next, &reports).unwrap();
+}
