@@ -93,8 +93,8 @@ impl Context<'_> {
         let newest = nodes.fold(known.newest, Option::max);
 
         // A node that is down keeps its parts, so that the spec cannot act on its behalf.
-        let is_first = known.relevant == 0 || newest != known.newest;
-        if !is_first && (report.trigger == Trigger::Crash || known.has_same_fields(report)) {
+        let is_new = known.relevant == 0 || newest != known.newest;
+        if !is_new && (report.trigger == Trigger::Crash || known.has_same_fields(report)) {
             return Ok(known.clone());
         }
 

@@ -12,7 +12,6 @@ use super::Context;
 use super::actions::FaultAction;
 use super::fields::{Part, Reported};
 use super::hints::Hint;
-use super::history::Entry;
 use super::network::{Route, Traffic};
 use crate::model::frontier::CheckedState;
 
@@ -28,7 +27,7 @@ pub(super) struct Goal<'a> {
     /// The values to reach.
     pub fields: Vec<(&'a Part, &'a Value)>,
     /// The parts that belong to other nodes, which no step may change.
-    locked: Vec<&'a Part>,
+    pub locked: Vec<&'a Part>,
     /// The messages that the spec must send. Empty if there is no message variable.
     pub sent: &'a [Message],
     /// The messages that were received, lost or duplicated.
@@ -396,23 +395,6 @@ impl<'a> Goal<'a> {
         delivery
     }
 
-    /// Returns a part of another node that a step has changed.
-    pub fn changed_lock(
-        &self,
-        context: &mut Context<'_>,
-        history: &[Rc<Entry>],
-        before: StateRef,
-        after: StateRef,
-    ) -> Result<Option<&'a Part>, EvalError> {
-        let changed = context.evaluator.changed_variables(before, after);
-        for part in self.locked.iter().filter(|part| part.reads & changed != 0) {
-            if has_changed(context, history, part, before, after)? {
-                return Ok(Some(part));
-            }
-        }
-        Ok(None)
-    }
-
     /// Returns the variables that a step must change to get closer.
     pub fn wanted_variables(&self, context: &Context<'_>, candidate: &Candidate<'_>) -> u64 {
         let mut wanted = 0;
@@ -427,29 +409,6 @@ impl<'a> Goal<'a> {
         }
         wanted
     }
-}
-
-/// Returns whether a step has changed a part in a way that its node's report would show.
-pub(super) fn has_changed(
-    context: &mut Context<'_>,
-    history: &[Rc<Entry>],
-    part: &Part,
-    before: StateRef,
-    after: StateRef,
-) -> Result<bool, EvalError> {
-    let mut last = None;
-    if part.omits_fields {
-        last = history.iter().rev().find_map(|entry| entry.value(part));
-    }
-
-    // All values that match the last report look the same.
-    let mut read = |state| {
-        context.read(part, state, |comparer, word| {
-            let is_match = last.is_some_and(|last| comparer.matches(last, word));
-            (!is_match).then(|| comparer.evaluator.fingerprint(word))
-        })
-    };
-    Ok(read(before)? != read(after)?)
 }
 
 /// Adds a number to a hash.

@@ -12,6 +12,7 @@ mod goal;
 mod hints;
 mod history;
 mod limits;
+mod locks;
 mod logs;
 mod mismatch;
 mod network;

@@ -9,13 +9,13 @@ use std::collections::BinaryHeap;
 use std::rc::Rc;
 
 use modelfuzz_core::state::Trigger;
-use modelfuzz_tla::fast::{StateRef, Word, bit};
+use modelfuzz_tla::fast::{Word, bit};
 use modelfuzz_tla::hash::{Map, Set};
 use modelfuzz_tla::{ActionId, EvalError};
 
 use super::actions::{Action, FaultAction};
 use super::choices::Fate;
-use super::goal::{Candidate, Goal, StepKind, has_changed, mix};
+use super::goal::{Candidate, Goal, StepKind, mix};
 use super::hints::{Hint, HintedSteps};
 use super::history::Entry;
 use super::{Context, MAX_MEMORY};
@@ -516,29 +516,6 @@ impl<'a, 'm> Search<'a, 'm> {
             self.context.evaluator.truncate(size);
         }
         Ok(added)
-    }
-
-    /// Returns whether a step changes reported state that it must leave alone.
-    fn is_locked(
-        &mut self,
-        kind: StepKind,
-        before: StateRef,
-        after: StateRef,
-    ) -> Result<bool, EvalError> {
-        // A crash reports no state, but the node cannot have done anything visible before it.
-        if self.goal.fault == Some(FaultAction::Crash) && !kind.is_fault && !kind.is_hinted {
-            for part in &self.goal.reported.parts {
-                if has_changed(self.context, self.history, part, before, after)? {
-                    return Ok(true);
-                }
-            }
-            return Ok(false);
-        }
-
-        let lock = self
-            .goal
-            .changed_lock(self.context, self.history, before, after)?;
-        Ok(lock.is_some())
     }
 
     /// Hashes everything that determines how the search continues from a candidate.

@@ -414,3 +414,17 @@ fn an_infinite_set_without_a_sample_is_not_blamed_on_the_system() {
     let outcome = follow(model(spec, ""), [state(N1, "length", 1)]);
     assert_setup_error(outcome, "chooses from STRING");
 }
+
+#[test]
+fn a_power_failure_may_lose_part_of_a_report() {
+    let recover = |x: i64| {
+        let mut reports = [2, 6, 10, x].map(|x| state(N1, "x", x));
+        reports[3].trigger = Trigger::Restart { unsynced: 2 };
+        follow(model(COUNTER, ""), reports)
+    };
+
+    for x in [2, 4, 8, 10] {
+        recover(x).unwrap();
+    }
+    assert_failure(recover(0), "n1 restarted");
+}

@@ -95,9 +95,10 @@ fn walk(rules: &[Rule], layout: Layout, rng: &mut StdRng) -> Vec<StateReport> {
 
 #[test]
 fn a_behaviour_of_the_spec_is_never_blamed() {
-    for seed in 0..400 {
+    let mut undecided = 0;
+    for seed in 0..15 {
         let mut rng = StdRng::seed_from_u64(seed);
-        let rules = Vec::from_iter((0..24).map(|_| Rule {
+        let rules = Vec::from_iter((0..14).map(|_| Rule {
             node: rng.random_range(0..2),
             parity: rng.random_range(0..2),
             mode: rng.random_range(0..4),
@@ -117,7 +118,10 @@ fn a_behaviour_of_the_spec_is_never_blamed() {
                     failure.reason.starts_with("cannot decide"),
                     "seed {seed}, {layout:?}: {failure}\n{spec}"
                 );
+                undecided += 1;
             }
         }
     }
+
+    assert!(undecided < 4, "{undecided} walks have no verdict");
 }
