@@ -161,10 +161,22 @@ impl<'a, 'm> Search<'a, 'm> {
             return None;
         }
 
-        let rank = |next: &&Candidate<'_>| (next.hints_left, next.distance(), next.cost);
-        let nearest = self.candidates[first..].iter().min_by_key(rank)?;
+        let round = self.candidates.iter().enumerate().skip(first);
+        let (index, nearest) =
+            round.min_by_key(|(_, next)| (next.hints_left, next.distance(), next.cost))?;
+
+        // One expensive improvement is no sign of a batch.
+        let mut record = u64::MAX;
+        let mut costs = Set::default();
+        for next in self.path(index).into_iter().map(|at| &self.candidates[at]) {
+            if next.distance() < record && next.cost > 0 {
+                costs.insert(next.cost);
+            }
+            record = record.min(next.distance());
+        }
+
         let spent = nearest.cost - self.candidates[first].cost;
-        (2 * spent > self.context.matcher.max_detours).then(|| nearest.clone())
+        (costs.len() > 1 && 2 * spent > self.context.matcher.max_detours).then(|| nearest.clone())
     }
 
     fn run_tasks(&mut self) -> Result<(), EvalError> {
