@@ -73,10 +73,11 @@ impl Search<'_, '_> {
     fn reported_values(&mut self, action: &Action) -> Result<Vec<Tla>, EvalError> {
         let mut values = Vec::new();
         let mut replaced = Vec::new();
-        let mut other_writes = action.writes & self.goal.reported.relevant;
-        for (part, _) in &self.goal.fields {
-            other_writes &= !part.reads;
-        }
+
+        let fields = self.goal.fields.iter();
+        let own = fields.fold(0, |own, (part, _)| own | part.reads);
+        let other_writes = action.writes & self.goal.reported.relevant & !own;
+        let is_environment = (action.writes | action.disjunct.footprint.tested) & own == 0;
 
         for (part, value) in &self.goal.fields {
             if let Value::Int(_) | Value::Str(_) = value
@@ -85,8 +86,8 @@ impl Search<'_, '_> {
                 values.push((*value).clone());
             }
 
-            // A value may also reach a field through a message or a hidden variable.
-            if part.reads & action.writes == 0 && other_writes == 0 {
+            // A client's value may reach any field, through a message or a hidden variable.
+            if part.reads & action.writes == 0 && !is_environment {
                 continue;
             }
 
