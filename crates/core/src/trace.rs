@@ -442,7 +442,7 @@ mod tests {
         let key = String::from("k");
         let event = Event::new(&key)
             .with(&key, &key)
-            .with("r", Value::record([(&key, key.as_str().into())]))
+            .with("r", Value::record([(&*key, key.as_str().into())]))
             .with("s", vec![Value::str(&key), Value::constant(&key)]);
         drop(key);
 

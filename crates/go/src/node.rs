@@ -144,8 +144,10 @@ impl GoNode {
             .filter(|record| matches!(record, Record::Write(_)))
             .count();
 
-        // The remainder is less than `writes`, so the last write is never synced here.
-        let mut to_sync = if writes == 0 { 0 } else { self.calls % writes };
+        // The remainder is less than `writes`, so the last write is never synced here. A state
+        // report covers the whole call, and the model cannot undo just a part of it.
+        let is_atomic = writes == 0 || self.state.is_some();
+        let mut to_sync = if is_atomic { 0 } else { self.calls % writes };
 
         for record in records {
             match record {

@@ -246,7 +246,7 @@ fn the_state_is_compared_with_the_spec() {
         };
         let system = &mut *system.unwrap();
 
-        // The crash loses only the second write.
+        // The crash loses both writes of the second call.
         let mut trace = Vec::new();
         system.reset(&mut trace);
         trace.extend(apply(system, &["call n1 write", "call n1 write"]));

@@ -291,6 +291,6 @@ fn a_library_can_report_its_state_instead_of_events() {
     run("-runs=100", SUCCESS);
     run("-runs=1000 --options=copies=any", CRASH).reports("Copy needs m > version[i]");
 
-    directory.write("Versions.tla", &spec.replace("{version'[Primary]}", "{0}"));
+    directory.write("Versions.tla", spec.replace("{version'[Primary]}", "{0}"));
     run("-runs=100", CRASH).reports("a message that the spec does not");
 }

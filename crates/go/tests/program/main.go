@@ -107,10 +107,12 @@ func (n *node) write() {
 		modelfuzz.Event("Create", "failed", err != nil)
 
 	case "counts", "forgets its count":
-		n.count++
-		modelfuzz.Write([]byte{1})
-		modelfuzz.Event("Add", "i", modelfuzz.ID(0))
-		modelfuzz.Send(1, modelfuzz.Message{Content: modelfuzz.Encode(n.count)})
+		for range 2 {
+			n.count++
+			modelfuzz.Write([]byte{1})
+			modelfuzz.Event("Add", "i", modelfuzz.ID(0))
+			modelfuzz.Send(1, modelfuzz.Message{Content: modelfuzz.Encode(n.count)})
+		}
 
 	case "grows":
 		n.block = make([]byte, len(n.block)+(4<<20))

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use modelfuzz_core::assertion;
 use modelfuzz_core::node::NodeId;
-use modelfuzz_core::state::StateReport;
 use modelfuzz_core::trace::Trace;
 use modelfuzz_loader::disk::Disk;
 use modelfuzz_loader::protocol::{Command, Ending, Launch, Report, Role, SECOND, START};
@@ -109,11 +108,6 @@ pub(crate) fn start(
     // result only once.
     if !formed.output.has_events() {
         events.retain(|event| event.name == assertion::EVENT);
-    }
-
-    // Events count as hints only after the first report.
-    if formed.clients.statuses.reports_state() && !events.is_empty() {
-        events.insert(0, StateReport::default().into_event());
     }
     formed.ask_status(&mut events);
     formed.runs = 0;

@@ -69,6 +69,19 @@ fn a_line_cannot_change_what_another_node_has_logged() {
 }
 
 #[test]
+fn a_line_may_hold_the_entries_of_all_nodes() {
+    let body = r#"CONSTANT Node VARIABLE role
+        Init == role = [i \in Node |-> "idle"]
+        Next == \E i \in Node : role' = [role EXCEPT ![i] = "busy"]"#;
+    let mut validator = validator(body, "CONSTANT Node = {n1, n2} INIT Init NEXT Next");
+
+    let text = br#"{"node": "n1", "role": {"n1": "busy", "n2": "idle"}}
+        {"node": "n1", "role": {"n1": "idle", "n2": "idle"}}"#;
+    let report = validator.check(vec![log("a.log", text)], None, &mut |_| ());
+    assert_eq!(rejection(report).line, 2);
+}
+
+#[test]
 fn an_event_between_states_is_exactly_one_step() {
     let report = check(MUTEX, &["node=n1 has=true; node=n1 event=Leave"]);
     assert_eq!(report.summary(), "accepted (2 lines, 1 without an event)");

@@ -122,6 +122,12 @@ impl Comparer<'_> {
             }
             Value::Int(number) => match word.to_int() {
                 Some(other) => return number.abs_diff(other).min(MAX_DISTANCE),
+                // `Context::read` turns large numbers into model values.
+                None if Word::int(*number).is_none()
+                    && self.evaluator.kind(word) == Kind::Model =>
+                {
+                    self.evaluator.name(word) == Some(&number.to_string())
+                }
                 None => {
                     let number = modelfuzz_tla::value::Value::Int(*number);
                     number.fingerprint() == self.evaluator.fingerprint(word)

@@ -4,9 +4,9 @@ use std::rc::Rc;
 
 use modelfuzz_core::state::{StateReport, Trigger};
 use modelfuzz_core::trace::{Text, Value};
-use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word, bit};
+use modelfuzz_tla::fast::{FastEvaluator, Kind, StateRef, Word, bit};
 use modelfuzz_tla::level::Level;
-use modelfuzz_tla::value::Value as Tla;
+use modelfuzz_tla::value::{Set, Value as Tla};
 use modelfuzz_tla::{EvalError, ExprId, Spec, nearest};
 
 use super::actions::relevant_variables;
@@ -148,6 +148,14 @@ impl Context<'_> {
                 return false;
             };
 
+            // A log line may hold all nodes' entries, whatever their current values.
+            if comparer.names.is_log
+                && has_same_keys(comparer, value, whole)
+                && !has_same_keys(comparer, value, entry)
+            {
+                return false;
+            }
+
             // A coordinator may report the whole function, such as one vote per node.
             let is_scalar = entry.to_int().is_some() || entry.to_bool().is_some();
             let is_whole = is_collection(value) && (is_scalar || comparer.matches(value, whole));
@@ -203,22 +211,72 @@ impl Context<'_> {
             read(comparer, entry.flatten().unwrap_or(whole))
         };
 
-        match part.observable {
+        let value = match part.observable {
             Observable::Variable(index) => {
-                Ok(select(self.evaluator, self.evaluator.values(state)[index]))
+                let whole = self.evaluator.values(state)[index];
+                if !is_opaque(self.evaluator, whole) {
+                    return Ok(select(self.evaluator, whole));
+                }
+                self.evaluator.value(whole)
             }
             Observable::Operator(id) => {
-                let value = self
-                    .matcher
-                    .operator_value(spec, self.evaluator, id, state)?;
-                let size = self.evaluator.size();
-                let whole = self.evaluator.add(&value);
-                let result = select(self.evaluator, whole);
-                self.evaluator.truncate(size);
-                Ok(result)
+                self.matcher
+                    .operator_value(spec, self.evaluator, id, state)?
             }
+        };
+
+        let size = self.evaluator.size();
+        let mut whole = self.evaluator.add(&value);
+        if is_opaque(self.evaluator, whole) {
+            whole = self.evaluator.add(&name_large_numbers(&value));
         }
+
+        let result = select(self.evaluator, whole);
+        self.evaluator.truncate(size);
+        Ok(result)
     }
+}
+
+/// Returns whether the fast evaluator holds a value without access to its parts.
+fn is_opaque(evaluator: &FastEvaluator, word: Word) -> bool {
+    evaluator.kind(word) == Kind::Other
+        && word.to_int().is_none()
+        && word.to_bool().is_none()
+        && evaluator.text(word).is_none()
+}
+
+/// Replaces the numbers that do not fit into a word with model values named after them. A single
+/// hash or nanosecond timestamp would otherwise make the whole value opaque.
+fn name_large_numbers(value: &Tla) -> Tla {
+    let convert = |parts: &[Tla]| Vec::from_iter(parts.iter().map(name_large_numbers));
+
+    match value {
+        Tla::Int(number) if Word::int(*number).is_none() => Tla::model(&number.to_string()),
+        Tla::Set(set) => Tla::set(convert(set.as_slice())),
+        Tla::Seq(items) => Tla::seq(convert(items.as_slice())),
+        Tla::Record(_) | Tla::Function(_) => {
+            let keys = convert(value.domain().expect("it is a function").as_slice());
+            let values = convert(value.range().expect("it is a function"));
+
+            // A function's values follow the order of its keys, which may have changed.
+            let mut entries = Vec::from_iter(keys.into_iter().zip(values));
+            entries.sort_by(|one, other| one.0.cmp(&other.0));
+            let (keys, values): (Vec<_>, Vec<_>) = entries.into_iter().unzip();
+            Tla::function(Set::new(keys), values)
+        }
+        _ => value.clone(),
+    }
+}
+
+/// Returns whether a logged object has the same keys as a function.
+fn has_same_keys(comparer: Comparer<'_>, value: &Value, function: Word) -> bool {
+    let Value::Record(fields) = value else {
+        return false;
+    };
+
+    let mut keys = fields.iter().map(|(key, _)| Value::Str(key.clone()));
+    fields.len() == comparer.evaluator.parts(function).len()
+        && keys.all(|key| comparer.entry(function, &key).is_some())
 }
 
 impl Matcher {

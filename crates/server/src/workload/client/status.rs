@@ -37,10 +37,6 @@ impl Statuses {
         }
     }
 
-    pub(crate) fn reports_state(&self) -> bool {
-        !self.state_requests.is_empty()
-    }
-
     pub(crate) fn is_state_request(&self, plan: &Plan) -> bool {
         self.state_requests.contains(&plan.name)
     }
@@ -93,7 +89,7 @@ impl Statuses {
     /// Appends one report for all nodes, unless nothing has happened. A node that has not answered
     /// has no fields, so the spec may act for it.
     pub(crate) fn report(&mut self, ids: impl Iterator<Item = NodeId>, trace: &mut Trace) {
-        if !self.reports_state() {
+        if self.state_requests.is_empty() {
             return;
         }
 
