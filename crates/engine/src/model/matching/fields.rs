@@ -13,6 +13,7 @@ use modelfuzz_tla::{EvalError, ExprId, Spec, nearest};
 use super::actions::relevant_variables;
 use super::compare::{Comparer, is_collection};
 use super::goal::mix;
+use super::large_numbers::{is_opaque, quote_large_numbers};
 use super::{Context, Matcher};
 use crate::failure::Failure;
 use crate::model::failures;
@@ -183,6 +184,14 @@ impl Context<'_> {
                 return (false, comparer.omits_fields(value, whole));
             };
 
+            // A log line may hold all nodes' entries, whatever their current values.
+            if comparer.names.is_log
+                && has_same_keys(comparer, value, whole)
+                && !has_same_keys(comparer, value, entry)
+            {
+                return (false, comparer.omits_fields(value, whole));
+            }
+
             // A coordinator may report the whole function, such as one vote per node.
             let is_scalar = entry.to_int().is_some() || entry.to_bool().is_some();
             let is_whole = is_collection(value) && (is_scalar || comparer.matches(value, whole));
@@ -239,22 +248,41 @@ impl Context<'_> {
             read(comparer, entry.flatten().unwrap_or(whole))
         };
 
-        match part.observable {
+        let value = match part.observable {
             Observable::Variable(index) => {
-                Ok(select(self.evaluator, self.evaluator.values(state)[index]))
+                let whole = self.evaluator.values(state)[index];
+                if !is_opaque(self.evaluator, whole) {
+                    return Ok(select(self.evaluator, whole));
+                }
+                self.evaluator.value(whole)
             }
             Observable::Operator(id) => {
-                let value = self
-                    .matcher
-                    .operator_value(spec, self.evaluator, id, state)?;
-                let size = self.evaluator.size();
-                let whole = self.evaluator.add(&value);
-                let result = select(self.evaluator, whole);
-                self.evaluator.truncate(size);
-                Ok(result)
+                self.matcher
+                    .operator_value(spec, self.evaluator, id, state)?
             }
+        };
+
+        let size = self.evaluator.size();
+        let mut whole = self.evaluator.add(&value);
+        if is_opaque(self.evaluator, whole) {
+            whole = self.evaluator.add(&quote_large_numbers(&value));
         }
+
+        let result = select(self.evaluator, whole);
+        self.evaluator.truncate(size);
+        Ok(result)
     }
+}
+
+/// Returns whether a logged object has the same keys as a function.
+fn has_same_keys(comparer: Comparer<'_>, value: &Value, function: Word) -> bool {
+    let Value::Record(fields) = value else {
+        return false;
+    };
+
+    let mut keys = fields.iter().map(|(key, _)| Value::Str(key.clone()));
+    fields.len() == comparer.evaluator.parts(function).len()
+        && keys.all(|key| comparer.entry(function, &key).is_some())
 }
 
 impl Matcher {

@@ -11,6 +11,7 @@ mod fields;
 mod goal;
 mod hints;
 mod history;
+mod large_numbers;
 mod limits;
 mod locks;
 mod logs;
