@@ -405,11 +405,7 @@ impl Execution {
         self.model_stopped = false;
         if let Some(model) = &mut self.model {
             let begun = model.begin(observer);
-
-            // A node's start-up events precede its first report, but are hints like any others.
-            if self.trace.iter().any(|event| event.report.is_some()) {
-                model.begin_matching();
-            }
+            let begun = begun.and_then(|()| model.expect_reports(&self.trace));
             self.accept_model_failure(begun)?;
         }
 

@@ -23,6 +23,8 @@ pub struct CheckedState {
     pub view: u64,
     /// Tells apart states that read the same reported message as different spec messages.
     pub variant: u64,
+    /// The last inferred step that led here, if liveness is checked. See `Path::follow`.
+    pub last_step: Option<usize>,
 }
 
 /// An insertion-ordered set of states.

@@ -32,6 +32,10 @@ impl Model {
 
         self.path.rewind(mark.position);
         self.history.clone_from(&mark.history);
+        if let (Some(_), Some(last)) = (&self.history, mark.states.first()) {
+            self.path.follow(last);
+        }
+
         self.restore_frontier(&mark.states);
         true
     }

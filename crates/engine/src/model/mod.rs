@@ -273,7 +273,7 @@ impl Model {
 
     fn enter_initial_states(&mut self, observer: &mut dyn Observer) -> Result<(), Failure> {
         self.frontier.clear();
-        self.path.rewind(0);
+        self.path.clear();
         self.history = None;
         self.logged = None;
         self.rejected = None;
@@ -560,6 +560,7 @@ impl Model {
                 state,
                 view,
                 variant: 0,
+                last_step: None,
             }),
             Err(failure) => {
                 self.rejected = Some((from.map(|from| from.state), state));

@@ -26,6 +26,16 @@ pub(super) struct Path {
     known: Map<(ExprId, usize, bool), bool>,
     /// How often each requirement was evaluated, by index, in all executions.
     evaluations: Map<usize, u64>,
+    /// All inferred steps of the execution, including those of abandoned explanations.
+    steps: Vec<InferredStep>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct InferredStep {
+    from: StateRef,
+    /// The number of steps before this one.
+    position: usize,
+    previous: Option<usize>,
 }
 
 impl Path {
@@ -37,6 +47,45 @@ impl Path {
         self.states
             .extend(states.iter().map(|checked| checked.state));
         self.ends.push(self.states.len());
+    }
+
+    pub fn clear(&mut self) {
+        self.rewind(0);
+        self.steps.clear();
+    }
+
+    /// Records an inferred step from a state, and returns its index.
+    pub fn add_step(&mut self, from: &CheckedState) -> usize {
+        self.steps.push(InferredStep {
+            from: from.state,
+            position: from
+                .last_step
+                .map_or(0, |step| self.steps[step].position + 1),
+            previous: from.last_step,
+        });
+        self.steps.len() - 1
+    }
+
+    /// Replaces the path with the inferred steps that led to a state. A later report may have ruled
+    /// out the previous explanation, including its initial state.
+    pub fn follow(&mut self, last: &CheckedState) {
+        let mut new = Vec::new();
+        let mut shared = 0;
+        let mut next = last.last_step;
+        while let Some(step) = next.map(|index| self.steps[index]) {
+            if step.position < self.len() && self.at(step.position) == [step.from] {
+                shared = step.position + 1;
+                break;
+            }
+            new.push(step.from);
+            next = step.previous;
+        }
+
+        self.rewind(shared);
+        for state in new.into_iter().rev() {
+            self.states.push(state);
+            self.ends.push(self.states.len());
+        }
     }
 
     /// Returns to an earlier position. Other steps may follow.
@@ -127,7 +176,9 @@ impl Model {
     /// Returns whether the action of a fairness condition has occurred since position `start`.
     pub(crate) fn has_occurred(&mut self, index: usize, start: usize) -> Result<bool, Failure> {
         self.evaluate(index, start, |behaviour, formula| match formula {
-            Formula::Fairness(fairness) => behaviour.somewhere(&fairness.occurs, start, true),
+            Formula::Fairness(fairness) => {
+                behaviour.somewhere(&fairness.occurs, behaviour.start, true)
+            }
             _ => Ok(false),
         })
     }
@@ -138,6 +189,8 @@ impl Model {
         start: usize,
         question: impl FnOnce(&mut Behaviour<'_>, &Formula) -> Result<bool, EvalError>,
     ) -> Result<bool, Failure> {
+        // A revised explanation may have fewer steps.
+        let start = start.min(self.path.len());
         let requirements = self.requirements.clone();
         let requirement = &requirements[index];
 

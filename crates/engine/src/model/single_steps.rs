@@ -60,6 +60,7 @@ impl Model {
             state,
             view: 0,
             variant: 0,
+            last_step: None,
         })
     }
 

@@ -172,6 +172,7 @@ impl Model {
         // A variable that is reported late must not count as a history variable until then.
         let mut thorough = history.before(0);
         thorough.belief.reported = Rc::new(Reported {
+            parts: thorough.belief.reported.parts.clone(),
             observed,
             ..Reported::default()
         });
@@ -317,13 +318,13 @@ impl Model {
 
         let mut from = sources[*source].clone();
         for (action, state) in steps {
-            let to = self.check_state(*state, Some(&from), action)?;
+            let mut to = self.check_state(*state, Some(&from), action)?;
             if let Some(observer) = &mut observer {
                 observer.inferred(action, actor);
                 observer.visit(self.visit(action, &from, &to));
-                if !self.requirements.is_empty() {
-                    self.path.push(std::slice::from_ref(&from));
-                }
+            }
+            if !self.requirements.is_empty() {
+                to.last_step = Some(self.path.add_step(&from));
             }
             from = to;
         }

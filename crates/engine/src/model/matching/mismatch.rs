@@ -87,15 +87,7 @@ impl Search<'_, '_> {
         let failure = if self.candidates[nearest].hints_left > 0 {
             self.explain_hint(nearest)?
         } else {
-            let known = &history.belief.reported.parts;
-            let is_known = |node: &Value| known.iter().any(|part| part.node == *node);
-            let is_first_report = !self
-                .goal
-                .report
-                .nodes
-                .iter()
-                .any(|state| is_known(&state.node));
-
+            let is_first_report = self.history.is_empty() || self.is_start_up();
             let diff = self.diff(nearest, is_first_report)?;
             if let Some(error) = diff.type_error.clone()
                 && !self.context.matcher.names.is_log

@@ -152,8 +152,28 @@ impl Model {
         Some(actions.iter().map(|action| &*action.disjunct.name))
     }
 
-    /// Treats all further events of this execution as hints. The first state report implies this.
-    pub(crate) fn begin_matching(&mut self) {
+    /// Looks ahead at the start-up events. If they include reports, even the first event is a hint, and
+    /// the spec may not act for a node whose first report is still to come.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a report has a field that the spec lacks.
+    pub(crate) fn expect_reports(&mut self, events: &[Event]) -> Result<(), Failure> {
+        let mut reported = Rc::default();
+        for report in events.iter().filter_map(|event| event.report.as_ref()) {
+            self.begin_matching();
+            let matcher = self.matcher()?;
+            reported = self.context(&matcher).resolve(&reported, report)?;
+        }
+
+        if let Some(history) = &mut self.history {
+            history.belief.reported = reported;
+        }
+        Ok(())
+    }
+
+    /// Treats all further events of this execution as hints.
+    fn begin_matching(&mut self) {
         if self.history.is_none() {
             let history = self.history.insert(History::default());
             history.belief.states = self.frontier.states().to_vec();
@@ -225,6 +245,7 @@ impl Model {
         let mut history = self.history.take().expect("matching has begun");
         let result = self.extend_history(matcher, &mut history, report, observer);
         self.frontier.replace(&history.belief.states);
+        self.path.follow(&history.belief.states[0]);
         self.history = Some(history);
         result
     }

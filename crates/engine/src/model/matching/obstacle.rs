@@ -46,6 +46,7 @@ impl Search<'_, '_> {
             let inbox = self.inbox(candidate, false);
             for (number, action) in relaxed.iter().enumerate() {
                 let mut arguments = self.arguments(number, inbox)?;
+                self.pin_actor(action, &mut arguments);
                 let allowed = self.score(nearest, candidate, action, &arguments);
 
                 let guards = action.disjunct.footprint.guards.len() as i64;
@@ -212,7 +213,8 @@ impl Search<'_, '_> {
 
             let (span, name) = self.context.spec.action_place(action.disjunct.id);
             let location = place(span, self.context.spec.sources());
-            let mut line = format!("{name} is enabled, but {objection}\n  at {location}\n");
+            let mut line =
+                format!("the action {name} is enabled, but {objection}\n  at {location}\n");
 
             // A bound that was meant for model checking is a common cause.
             for (name, domain) in action
@@ -235,7 +237,7 @@ impl Search<'_, '_> {
         }))
     }
 
-    /// Returns all successors of a candidate, each with the index of its action.
+    /// Returns the states that the acting node can reach in one step, each with the index of its action.
     pub fn successors(&mut self, index: usize) -> Result<Vec<(usize, StateRef)>, EvalError> {
         let inbox = self.inbox(index, false);
         let before = self.candidates[index].state;
@@ -243,7 +245,8 @@ impl Search<'_, '_> {
         let mut successors = Vec::new();
         for (number, action) in self.context.matcher.actions.iter().enumerate() {
             if self.allows(index, action) {
-                let arguments = self.arguments(number, inbox)?;
+                let mut arguments = self.arguments(number, inbox)?;
+                self.pin_actor(action, &mut arguments);
                 let states = self
                     .context
                     .step(action.disjunct.id, before, &arguments.0)?;

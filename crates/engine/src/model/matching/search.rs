@@ -134,8 +134,8 @@ impl<'a, 'm> Search<'a, 'm> {
             self.add(candidate);
         }
 
-        // Until every node has reported, nothing stops the spec from acting for the others. The
-        // first reports therefore only select initial states, if they can.
+        // A spec may have thousands of initial states. Rather than searching from each, the first
+        // reports only select among them, if they can.
         if !self.matches.is_empty() && self.is_start_up() {
             self.tasks.clear();
         }
@@ -208,7 +208,7 @@ impl<'a, 'm> Search<'a, 'm> {
     }
 
     /// Returns whether this is a simulated node's first report.
-    fn is_start_up(&self) -> bool {
+    pub fn is_start_up(&self) -> bool {
         let mut earlier = self.history.iter().flat_map(|entry| &entry.report.nodes);
         self.goal.report.trigger == Trigger::Local
             && !earlier.any(|state| state.node.to_node() == self.goal.actor)

@@ -3,4 +3,5 @@
 mod journal;
 mod messages;
 mod reports;
+mod start_up;
 mod walks;
