@@ -61,24 +61,18 @@ fn a_type_error_includes_the_quint_message() {
 }
 
 #[test]
-fn a_proposed_mapping_reports_the_lines_of_the_quint_file() {
+fn a_rejected_log_reports_the_lines_of_the_quint_file() {
     if !has_quint() {
         return;
     }
 
     let directory = with_lock(&LOCK.replace('\n', "\r\n"));
-    let line = |event, who| format!("{{\"event\": \"{event}\", \"who\": \"{who}\"}}\n");
-    let pair = |first, second| line("locked", first) + &line("unlocked", second);
-    directory.write("good.log", &(pair("n1", "n1") + &pair("n2", "n2")));
-    directory.write("bad.log", &pair("n1", "n2"));
+    let line = |event, node| format!("{{\"event\": \"{event}\", \"node\": \"{node}\"}}\n");
+    let log = line("acquire", "n1") + &line("release", "n2");
+    directory.write("bad.log", &log);
 
     directory.expect(
-        "map lock.qnt good.log --out=Logs.tla",
-        0,
-        &["validate Logs.tla LOG"],
-    );
-    directory.expect(
-        "validate Logs.tla bad.log",
+        "validate lock.qnt bad.log",
         1,
         &["holders.contains(node)", "lock.qnt:7:40"],
     );

@@ -22,7 +22,10 @@ fn the_state_with_the_fewest_differences_is_shown() {
 
     let logs = vec![log("a.log", br#"{"event": "Step", "x": 2, "y": 9}"#)];
     let reason = rejection(validator.check(logs, None, &mut |_| ())).reason;
-    assert!(reason.contains("y: the spec has 2"), "{reason}");
+    assert!(
+        reason.contains("y: the log has 9, the spec has 2"),
+        "{reason}"
+    );
 }
 
 #[test]

@@ -22,7 +22,7 @@ CONSTANT Node
 VARIABLES secret, shown
 Init == secret = 0 /\ shown = 0
 Pick == shown = 0 /\ shown' = 1 /\ \E n \in 5..8 : secret' = n
-Show == shown = 1 /\ shown' = secret /\ UNCHANGED secret
+Show == shown = 1 /\ secret > 1 /\ shown' = secret /\ UNCHANGED secret
 Next == Pick \/ Show
 Safe == secret # 6
 ";
@@ -92,7 +92,8 @@ fn an_event_between_states_is_exactly_one_step() {
 
 #[test]
 fn inferred_steps_must_satisfy_the_invariants() {
-    let report = check(MUTEX, &["node=n1 uses=3; node=n1 uses=4"]);
+    let text = "node=n1 has=false uses=3; node=n1 has=false uses=4";
+    let report = check(MUTEX, &[text]);
     assert_eq!(rejection(report).signature, "invariant: Safe");
 }
 
@@ -129,9 +130,12 @@ fn a_limit_makes_later_mismatches_unknown() {
         &["shown=1; event=Show shown=9"],
         &["shown=1; shown=9", "shown=0"],
     ] {
-        let summary = check(&body, texts).summary();
-        assert!(summary.starts_with("unknown at "), "{summary}");
-        assert!(summary.contains("Pick chooses from Nat"), "{summary}");
+        let verdict = check(&body, texts).verdict;
+        let Verdict::Unknown(limit) = verdict else {
+            panic!("expected an unknown verdict, found {verdict:?}");
+        };
+        assert_eq!(limit.line, Some(2));
+        assert!(limit.help.starts_with("report secret"), "{}", limit.help);
     }
 }
 
