@@ -109,7 +109,7 @@ impl Summary<'_> {
         if !outline.bounds.is_empty() {
             writeln!(
                 out,
-                "note: the spec rejects values that are outside these bounds: {}\n\
+                "note: the spec may reject values that are outside these bounds: {}\n\
                  help: if a bound only keeps the model small for TLC, raise it in Fuzz.cfg, or \
                  write `Name <- Nat` for a set; a set must stay finite if an invariant or a \
                  refinement quantifies over it",

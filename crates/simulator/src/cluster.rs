@@ -13,7 +13,7 @@ use super::state::Reported;
 use modelfuzz_core::environment;
 use modelfuzz_core::node::{NodeId, NodeSet};
 use modelfuzz_core::operation::Workload;
-use modelfuzz_core::schedule::{Choice, LinkRef, NodeRef, Unsynced};
+use modelfuzz_core::schedule::{Choice, NodeRef, Unsynced};
 use modelfuzz_core::state::Trigger;
 use modelfuzz_core::system::PendingLinks;
 use modelfuzz_core::system::{Applied, Moved, Movement, Status, System, Time};
@@ -320,7 +320,7 @@ impl<N: Node> Cluster<N> {
     }
 
     /// Syncs the sender's disk if the message is waiting for it.
-    fn release_message(&mut self, route: Route, depth: usize, trace: &mut Trace) {
+    pub(crate) fn release_message(&mut self, route: Route, depth: usize, trace: &mut Trace) {
         if self.network.is_waiting(route, depth) {
             self.sync(route.from, trace);
         }
@@ -336,7 +336,7 @@ impl<N: Node> Cluster<N> {
         self.call_for(Trigger::Local, id, trace, act);
     }
 
-    fn call_for(
+    pub(crate) fn call_for(
         &mut self,
         trigger: Trigger,
         id: NodeId,
@@ -400,7 +400,7 @@ impl<N: Node> Cluster<N> {
     }
 
     /// Records the movement of a message, if recording is enabled.
-    fn record(&mut self, Route { from, to }: Route, message: u64, what: Moved) {
+    pub(crate) fn record(&mut self, Route { from, to }: Route, message: u64, what: Moved) {
         if let Some(movements) = &mut self.movements {
             movements.push(Movement {
                 message,
@@ -545,123 +545,6 @@ impl<N: Node> Cluster<N> {
         }
     }
 
-    fn deliver(&mut self, link: LinkRef, count: u8, trace: &mut Trace) -> Option<Choice> {
-        let route = self.pick_link(link, |route| self.can_deliver(route))?;
-
-        // The queue can grow during delivery, because the sender resumes when its disk is synced.
-        let mut delivered = 0;
-        while delivered < count && self.holds(route, 1) {
-            self.deliver_next(route, trace);
-            delivered += 1;
-        }
-
-        Some(Choice::Deliver {
-            link: LinkRef::between(route.from, route.to),
-            count: delivered,
-        })
-    }
-
-    /// Delivers the message at the head of a link. If the receiver is down, the message is lost.
-    fn deliver_next(&mut self, route: Route, trace: &mut Trace) {
-        if !self.is_up(route.to) {
-            self.drop_next(route, trace);
-            return;
-        }
-
-        self.release_message(route, 0, trace);
-        let (number, message) = self.network.take(route);
-
-        self.record(route, number, Moved::Delivered);
-
-        let trigger = Trigger::Received(self.spec_messages(route, &message));
-        self.sync_before_input(route.to, trace);
-        self.call_for(trigger, route.to, trace, |node, cx| {
-            node.receive(route.from, message, cx)
-        });
-    }
-
-    fn reorder(&mut self, link: LinkRef, depth: u8, trace: &mut Trace) -> Option<Choice> {
-        if N::LINKS != Links::Unordered {
-            return None;
-        }
-        let route = self.pick_link(link, |route| self.holds(route, 2))?;
-
-        // The depth wraps around, so that every depth names a message behind the head.
-        let behind_head = self.network.len(route) - 1;
-        let depth = usize::from(depth - 1) % behind_head + 1;
-        self.release_message(route, depth, trace);
-        self.network.advance(route, depth);
-
-        Some(Choice::Reorder {
-            link: LinkRef::between(route.from, route.to),
-            depth: u8::try_from(depth).expect("wrapping does not increase the depth"),
-        })
-    }
-
-    fn drop_messages(&mut self, link: LinkRef, count: u8, trace: &mut Trace) -> Option<Choice> {
-        let route = self.pick_link(link, |route| self.holds(route, 1))?;
-
-        if N::LINKS == Links::Connections {
-            self.break_connection(route, trace);
-            let link = LinkRef::between(route.from, route.to);
-            return Some(Choice::Drop { link, count: 1 });
-        }
-
-        let mut dropped = 0;
-        while dropped < count && self.holds(route, 1) {
-            self.drop_next(route, trace);
-            dropped += 1;
-        }
-
-        Some(Choice::Drop {
-            link: LinkRef::between(route.from, route.to),
-            count: dropped,
-        })
-    }
-
-    pub(crate) fn drop_next(&mut self, route: Route, trace: &mut Trace) {
-        self.release_message(route, 0, trace);
-        let (number, message) = self.network.take(route);
-
-        self.record(route, number, Moved::Lost);
-
-        let event = message_event::<N>("DropMessage", route, &message);
-        let trigger = Trigger::Lost(self.spec_messages(route, &message));
-        trace.push(self.with_report(event, trigger, None));
-
-        for id in [route.from, route.to] {
-            if self.is_up(id) {
-                self.call(id, trace, |node, cx| node.lost(&message, cx));
-            }
-        }
-    }
-
-    fn duplicate(&mut self, link: LinkRef, trace: &mut Trace) -> Option<Choice> {
-        if N::LINKS != Links::Unordered {
-            return None;
-        }
-        let route = self.pick_link(link, |route| {
-            self.network.head(route).is_some_and(N::can_duplicate)
-        })?;
-
-        self.release_message(route, 0, trace);
-        // Cloning the message runs the system's code.
-        let (original, message) = N::OWNER.run(|| self.network.duplicate(route));
-        let event = message_event::<N>("DuplicateMessage", route, message);
-        let message = self
-            .network
-            .head(route)
-            .expect("the original is still in flight");
-        let trigger = Trigger::Duplicated(self.spec_messages(route, message));
-        trace.push(self.with_report(event, trigger, None));
-
-        self.record(route, self.network.newest(), Moved::Copied { of: original });
-
-        Some(Choice::Duplicate {
-            link: LinkRef::between(route.from, route.to),
-        })
-    }
-
     fn crash_one(
         &mut self,
         node: NodeRef,
@@ -715,26 +598,4 @@ impl<N: Node> Cluster<N> {
     ) -> Option<NodeId> {
         named.resolve(self.size(), |id| self.fulfils(id, &condition))
     }
-
-    /// Resolves an operand to a link that satisfies the condition.
-    fn pick_link(&self, named: LinkRef, condition: impl Fn(Route) -> bool) -> Option<Route> {
-        let (from, to) = named.resolve(self.size(), |from, to| condition(Route { from, to }))?;
-        Some(Route { from, to })
-    }
-
-    fn can_deliver(&self, route: Route) -> bool {
-        self.holds(route, 1) && !self.network.is_cut(route)
-    }
-
-    /// Returns whether a link holds at least `count` messages.
-    pub(crate) fn holds(&self, route: Route, count: usize) -> bool {
-        self.network.len(route) >= count
-    }
-}
-
-fn message_event<N: Node>(name: &'static str, route: Route, message: &N::Message) -> Event {
-    Event::new(name)
-        .with("i", Value::Node(route.from))
-        .with("j", Value::Node(route.to))
-        .with("m", N::OWNER.run(|| N::describe(message)))
 }

@@ -29,6 +29,7 @@ mod checks;
 mod clock;
 mod cluster;
 mod connections;
+mod delivery;
 mod faults;
 pub mod foreign;
 mod network;

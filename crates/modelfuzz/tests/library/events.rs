@@ -85,7 +85,7 @@ fn event(name: &str) -> Event {
 }
 
 fn run(simulation: &Simulation<Tiny>) -> Result<Summary, TestError> {
-    let directory = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().expect("a temporary directory");
     modelfuzz::test(simulation)
         .failures(directory.path())
         .runs(20)

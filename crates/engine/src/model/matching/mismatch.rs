@@ -124,11 +124,20 @@ impl Search<'_, '_> {
         }
 
         let mut detail = diff.subject.expect("a failed search leaves a difference");
+        let mut has_false_guard = false;
         if let Some(obstacle) = self.find_obstacle(nearest)? {
+            has_false_guard = obstacle.signature.is_some();
             reason += &obstacle.text;
             detail = obstacle.signature.unwrap_or(detail);
         }
         reason += &self.notes();
+
+        let bound = self.context.matcher.max_detours;
+        if !has_false_guard && self.candidates.iter().any(|next| next.cost > bound) {
+            reason += &format!(
+                "note: not every path with more than {bound} detours was tried; InternalSteps sets this bound\n"
+            );
+        }
 
         let event = describe_trigger(self.goal.report);
         Ok(Failure::new(failures::signature(detail), event, reason))

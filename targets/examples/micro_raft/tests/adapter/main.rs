@@ -3,4 +3,5 @@
 mod cluster;
 mod hard_bugs;
 mod harmless_changes;
+mod state;
 mod stored_failures;

@@ -1,0 +1,166 @@
+//! The choices that deliver, reorder, drop and duplicate messages.
+
+use modelfuzz_core::schedule::{Choice, LinkRef};
+use modelfuzz_core::state::Trigger;
+use modelfuzz_core::system::Moved;
+use modelfuzz_core::trace::{Event, Trace, Value};
+
+use super::cluster::Cluster;
+use super::network::Route;
+use super::node::{Links, Node};
+
+impl<N: Node> Cluster<N> {
+    pub(crate) fn deliver(
+        &mut self,
+        link: LinkRef,
+        count: u8,
+        trace: &mut Trace,
+    ) -> Option<Choice> {
+        let route = self.pick_link(link, |route| self.can_deliver(route))?;
+
+        // The queue can grow during delivery, because the sender resumes when its disk is synced.
+        let mut delivered = 0;
+        while delivered < count && self.holds(route, 1) {
+            self.deliver_next(route, trace);
+            delivered += 1;
+        }
+
+        Some(Choice::Deliver {
+            link: LinkRef::between(route.from, route.to),
+            count: delivered,
+        })
+    }
+
+    /// Delivers the message at the head of a link. If the receiver is down, the message is lost.
+    fn deliver_next(&mut self, route: Route, trace: &mut Trace) {
+        if !self.is_up(route.to) {
+            self.drop_next(route, trace);
+            return;
+        }
+
+        self.release_message(route, 0, trace);
+        let (number, message) = self.network.take(route);
+
+        self.record(route, number, Moved::Delivered);
+
+        let trigger = Trigger::Received(self.spec_messages(route, &message));
+        self.sync_before_input(route.to, trace);
+        self.call_for(trigger, route.to, trace, |node, cx| {
+            node.receive(route.from, message, cx)
+        });
+    }
+
+    pub(crate) fn reorder(
+        &mut self,
+        link: LinkRef,
+        depth: u8,
+        trace: &mut Trace,
+    ) -> Option<Choice> {
+        if N::LINKS != Links::Unordered {
+            return None;
+        }
+        let route = self.pick_link(link, |route| self.holds(route, 2))?;
+
+        // The depth wraps around, so that every depth names a message behind the head.
+        let behind_head = self.network.len(route) - 1;
+        let depth = usize::from(depth - 1) % behind_head + 1;
+        self.release_message(route, depth, trace);
+        self.network.advance(route, depth);
+
+        Some(Choice::Reorder {
+            link: LinkRef::between(route.from, route.to),
+            depth: u8::try_from(depth).expect("wrapping does not increase the depth"),
+        })
+    }
+
+    pub(crate) fn drop_messages(
+        &mut self,
+        link: LinkRef,
+        count: u8,
+        trace: &mut Trace,
+    ) -> Option<Choice> {
+        let route = self.pick_link(link, |route| self.holds(route, 1))?;
+
+        if N::LINKS == Links::Connections {
+            self.break_connection(route, trace);
+            let link = LinkRef::between(route.from, route.to);
+            return Some(Choice::Drop { link, count: 1 });
+        }
+
+        let mut dropped = 0;
+        while dropped < count && self.holds(route, 1) {
+            self.drop_next(route, trace);
+            dropped += 1;
+        }
+
+        Some(Choice::Drop {
+            link: LinkRef::between(route.from, route.to),
+            count: dropped,
+        })
+    }
+
+    pub(crate) fn drop_next(&mut self, route: Route, trace: &mut Trace) {
+        self.release_message(route, 0, trace);
+        let (number, message) = self.network.take(route);
+
+        self.record(route, number, Moved::Lost);
+
+        let event = message_event::<N>("DropMessage", route, &message);
+        let trigger = Trigger::Lost(self.spec_messages(route, &message));
+        trace.push(self.with_report(event, trigger, None));
+
+        for id in [route.from, route.to] {
+            if self.is_up(id) {
+                self.call(id, trace, |node, cx| node.lost(&message, cx));
+            }
+        }
+    }
+
+    pub(crate) fn duplicate(&mut self, link: LinkRef, trace: &mut Trace) -> Option<Choice> {
+        if N::LINKS != Links::Unordered {
+            return None;
+        }
+        let route = self.pick_link(link, |route| {
+            self.network.head(route).is_some_and(N::can_duplicate)
+        })?;
+
+        self.release_message(route, 0, trace);
+        // Cloning the message runs the system's code.
+        let (original, message) = N::OWNER.run(|| self.network.duplicate(route));
+        let event = message_event::<N>("DuplicateMessage", route, message);
+        let message = self
+            .network
+            .head(route)
+            .expect("the original is still in flight");
+        let trigger = Trigger::Duplicated(self.spec_messages(route, message));
+        trace.push(self.with_report(event, trigger, None));
+
+        self.record(route, self.network.newest(), Moved::Copied { of: original });
+
+        Some(Choice::Duplicate {
+            link: LinkRef::between(route.from, route.to),
+        })
+    }
+
+    /// Resolves an operand to a link that satisfies the condition.
+    fn pick_link(&self, named: LinkRef, condition: impl Fn(Route) -> bool) -> Option<Route> {
+        let (from, to) = named.resolve(self.size(), |from, to| condition(Route { from, to }))?;
+        Some(Route { from, to })
+    }
+
+    fn can_deliver(&self, route: Route) -> bool {
+        self.holds(route, 1) && !self.network.is_cut(route)
+    }
+
+    /// Returns whether a link holds at least `count` messages.
+    pub(crate) fn holds(&self, route: Route, count: usize) -> bool {
+        self.network.len(route) >= count
+    }
+}
+
+fn message_event<N: Node>(name: &'static str, route: Route, message: &N::Message) -> Event {
+    Event::new(name)
+        .with("i", Value::Node(route.from))
+        .with("j", Value::Node(route.to))
+        .with("m", N::OWNER.run(|| N::describe(message)))
+}
