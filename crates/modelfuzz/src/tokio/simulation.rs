@@ -96,7 +96,7 @@ pub trait AsyncSimulation<T> {
     /// ```
     ///
     /// If the handler returns an error, the call's outcome is treated as unknown. Return
-    /// [`Refused`] if it definitely had no effect.
+    /// [`Refused`](super::Refused) if it definitely had no effect.
     #[must_use]
     fn operation<V: Into<Value>>(
         self,
