@@ -36,6 +36,11 @@ pub struct ApiFeatures {
 }
 
 impl ApiFeatures {
+    /// Starts an execution.
+    pub fn begin(&mut self) {
+        self.units.begin();
+    }
+
     /// Forgets the visits that are not yet reported.
     pub fn clear(&mut self) {
         self.visits.clear();

@@ -36,6 +36,10 @@ impl Feature {
         Feature(VIEW_BIT | (hash % (VIEW_SIZE as u64 * VALUES)))
     }
 
+    pub(crate) fn hash(self) -> u64 {
+        self.0
+    }
+
     pub(crate) fn is_view(self) -> bool {
         self.0 & VIEW_BIT != 0
     }

@@ -15,7 +15,7 @@ use super::relations::{Group, NumberBuffer};
 use super::scalar::Units;
 use super::state::StateReader;
 use super::traffic::Traffic;
-use super::{CoverageSource, Feature, Place, Sink};
+use super::{CoverageSource, Feature, Place, Sink, Vocabulary};
 use crate::model::Model;
 use crate::observer::{ApiVisit, ModelState, Observer, Visit};
 
@@ -25,6 +25,9 @@ const MAX_TABLE_SIZE: usize = 1 << 12;
 
 /// How many of each link's oldest messages contribute features.
 const MESSAGES_PER_LINK: usize = 4;
+
+/// The number of log templates that always count. All of a server's lines form a single source.
+const TEMPLATE_ALLOWANCE: usize = 2048;
 
 /// Kinds for the non-message tables.
 const NODES: u64 = 1;
@@ -43,11 +46,14 @@ pub(crate) struct Extractor {
     saved: Traffic,
     /// The receiver of the messages that the current choice delivers.
     receiver: Option<NodeId>,
-    /// The features since the last report that are not pairs: views, event names, and the outcomes
-    /// of assertions.
+    /// The features since the last report that are not pairs: event names, and the outcomes of
+    /// assertions.
     hashes: Vec<u64>,
+    /// The views since the last report, if they are the only source.
+    pub views: Vec<u64>,
     /// The log templates seen since the last report, with the nodes that printed them.
     lines: Vec<(NodeId, u64)>,
+    templates: Vocabulary,
     api: ApiFeatures,
 
     /// Each node's scalars. The last group has the scalars that belong to no node.
@@ -97,7 +103,9 @@ impl Extractor {
             saved: Traffic::new(nodes),
             receiver: None,
             hashes: Vec::new(),
+            views: Vec::new(),
             lines: Vec::new(),
+            templates: Vocabulary::new(TEMPLATE_ALLOWANCE),
             api: ApiFeatures::default(),
             groups: vec![Group::default(); nodes + 1],
             previous: vec![Group::default(); nodes + 1],
@@ -124,6 +132,8 @@ impl Extractor {
             number: self.round.number + 1,
             is_complete,
         };
+        self.units.begin();
+        self.api.begin();
         self.traffic.clear();
         self.receiver = None;
         self.clear_unreported();
@@ -154,6 +164,7 @@ impl Extractor {
 
     fn clear_unreported(&mut self) {
         self.hashes.clear();
+        self.views.clear();
         self.lines.clear();
         self.api.clear();
     }
@@ -347,8 +358,13 @@ impl Observer for Extractor {
     }
 
     fn output(&mut self, node: NodeId, line: &str) {
-        if self.uses_relations() {
-            self.lines.push((node, log_template(line)));
+        if !self.uses_relations() {
+            return;
+        }
+
+        let template = log_template(line);
+        if self.templates.admits(template, self.round.number) {
+            self.lines.push((node, template));
         }
     }
 
@@ -391,8 +407,8 @@ impl Observer for Extractor {
     }
 
     fn visit(&mut self, visit: Visit<'_>) {
-        if self.source == CoverageSource::View && self.hashes.last() != Some(&visit.to) {
-            self.hashes.push(visit.to);
+        if self.source == CoverageSource::View && self.views.last() != Some(&visit.to) {
+            self.views.push(visit.to);
         }
     }
 }

@@ -18,7 +18,8 @@
 //! Features also come from the API spec's state (`api`), servers' log templates, and hashes of the
 //! spec's `VIEW`.
 //!
-//! A schedule's features are the same in every process, so corpora can be merged.
+//! A schedule's features are the same in every process, so corpora can be merged. The exception is a
+//! source that finds something new in most executions, which `vocabulary` mutes.
 
 mod api;
 mod counters;
@@ -31,12 +32,14 @@ mod state;
 #[cfg(test)]
 mod tests;
 mod traffic;
+mod vocabulary;
 
 use modelfuzz_core::node::NodeId;
 
 pub use counters::{COUNTERS, Counters, Feature, SIZE, VIEW_SIZE};
 pub(crate) use extractor::Extractor;
 pub use source::CoverageSource;
+pub(crate) use vocabulary::{MAX_REJECTED, Vocabulary};
 
 /// The node or message that a feature belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,14 +5,19 @@ use modelfuzz_tla::fast::Word;
 use modelfuzz_tla::hash::{Map, stable64};
 use modelfuzz_tla::types::{Part, Type, Types};
 
+use super::Vocabulary;
+
 /// The cap on set sizes. Larger sets are treated as this size.
 pub const MAX_SET_SIZE: usize = 4;
 
 /// Values nested deeper than this are ignored.
 const MAX_DEPTH: u8 = 6;
 
-/// The size at which the field name cache is cleared.
+/// The size at which the tables of field names and labels are cleared.
 const MAX_CACHED_NAMES: usize = 1 << 12;
+
+/// The number of strings per field that always get a label of their own.
+const LABEL_ALLOWANCE: usize = 64;
 
 /// A single value, such as `log[i][Len(log[i])].term`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -100,19 +105,44 @@ impl Place {
     }
 }
 
-/// The units assigned to value components. Without a spec, all units are names.
+/// The units and labels assigned to value components. Without a spec, all units are names.
 #[derive(Debug, Default)]
 pub struct Units {
     types: Types,
     /// Field units, by hashed field name.
     fields: Map<u64, Unit>,
+    /// The labels of the strings that each path has held.
+    labels: Map<u64, Vocabulary>,
+    /// The number of the current execution.
+    execution: u64,
 }
 
 impl Units {
     pub fn new(types: Types) -> Units {
         Units {
             types,
-            fields: Map::default(),
+            ..Units::default()
+        }
+    }
+
+    /// Starts an execution.
+    pub fn begin(&mut self) {
+        self.execution += 1;
+        if self.labels.len() >= MAX_CACHED_NAMES {
+            self.labels.clear();
+        }
+    }
+
+    /// Returns a string's label, or 0 if its position keeps holding new strings, such as random IDs.
+    pub fn label(&mut self, place: Place, text: &str) -> u64 {
+        let label = label_of_text(text);
+        let vocabulary = self.labels.entry(place.path);
+        let vocabulary = vocabulary.or_insert_with(|| Vocabulary::new(LABEL_ALLOWANCE));
+
+        if vocabulary.admits(label, self.execution) {
+            label
+        } else {
+            0
         }
     }
 
@@ -157,7 +187,7 @@ impl Units {
 /// Returns a string's label: the hash of its first word, or 0 if that word contains a digit.
 ///
 /// This gives roles and message types distinct labels, but not addresses or identifiers.
-pub fn label_of_text(text: &str) -> u64 {
+fn label_of_text(text: &str) -> u64 {
     let bytes = text.as_bytes();
     let is_in_word = |byte: &u8| byte.is_ascii_alphabetic() || b"_-+".contains(byte);
     let length = bytes.iter().take_while(|byte| is_in_word(byte)).count();

@@ -13,7 +13,7 @@ use modelfuzz_tla::Spec;
 use modelfuzz_tla::fast::{FastEvaluator, Kind, Word};
 use modelfuzz_tla::types::{Part, Types};
 
-use super::scalar::{Content, MAX_SET_SIZE, Place, Scalar, Unit, Units, label_of_text};
+use super::scalar::{Content, MAX_SET_SIZE, Place, Scalar, Unit, Units};
 use crate::observer::ModelState;
 
 /// How many set elements are read.
@@ -169,7 +169,7 @@ impl Walk<'_> {
                 OTHER_NODE
             }
         } else if let Some(text) = self.evaluator.text(value) {
-            label_of_text(text)
+            self.units.label(place, text)
         } else if self.evaluator.kind(value) == Kind::Model {
             self.evaluator.fingerprint(value)
         } else {

@@ -14,7 +14,7 @@ use modelfuzz_core::trace::{Event, Value};
 use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::types::Part;
 
-use super::scalar::{Content, MAX_SET_SIZE, Place, Scalar, Unit, Units, label_of_text, mix};
+use super::scalar::{Content, MAX_SET_SIZE, Place, Scalar, Unit, Units, mix};
 
 /// The limit on scalars per message and on remembered fields per node.
 const MAX_SCALARS: usize = 32;
@@ -63,11 +63,12 @@ impl Traffic {
         let link = &mut self.inboxes[to][from];
         match &movement.what {
             Moved::Sent { content, .. } => {
+                let root = Place::root("", None);
                 self.buffer.clear();
-                read(content, Place::root("", None), units, &mut self.buffer);
+                read(content, root, units, &mut self.buffer);
                 link.push(Message {
                     number: movement.message,
-                    kind: kind_of(content),
+                    kind: kind_of(content, root, units),
                     scalars: self.buffer[..].into(),
                     is_covered: false,
                 });
@@ -163,11 +164,11 @@ fn remember(remembered: &mut Vec<Scalar>, mut scalar: Scalar) {
     }
 }
 
-fn kind_of(message: &Value) -> u64 {
+fn kind_of(message: &Value, root: Place, units: &mut Units) -> u64 {
     match message {
-        Value::Str(text) | Value::Constant(text) => label_of_text(text),
+        Value::Str(text) | Value::Constant(text) => units.label(root, text),
         Value::Record(fields) => {
-            let mut kinds = fields.iter().map(|(_, value)| kind_of(value));
+            let mut kinds = fields.iter().map(|(_, value)| kind_of(value, root, units));
             kinds.find(|kind| *kind != 0).unwrap_or(0)
         }
         _ => 0,
@@ -182,7 +183,9 @@ fn read(value: &Value, place: Place, units: &mut Units, scalars: &mut Vec<Scalar
     match value {
         Value::Bool(truth) => scalars.push(place.label(u64::from(*truth))),
         Value::Int(number) => scalars.push(place.number(*number)),
-        Value::Str(text) | Value::Constant(text) => scalars.push(place.label(label_of_text(text))),
+        Value::Str(text) | Value::Constant(text) => {
+            scalars.push(place.label(units.label(place, text)))
+        }
         Value::Node(_) => {}
         Value::Set(items) => scalars.push(place.label(items.len().min(MAX_SET_SIZE) as u64)),
         Value::Seq(items) if units.is_tuple(place) => {

@@ -270,6 +270,11 @@ impl InvariantChecker {
             .map_err(|error| failures::faulty("none", &error, spec.sources()))
     }
 
+    /// Returns the view, or `None` if the whole state counts.
+    pub fn view_expression(&self) -> Option<ExprId> {
+        self.view.as_ref().map(|view| view.expr)
+    }
+
     /// Hashes a state's view, or reuses the hash of the parent.
     fn view(
         &self,

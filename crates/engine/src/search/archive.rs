@@ -37,8 +37,8 @@ pub struct Discovery {
 #[derive(Debug)]
 pub struct Archive {
     records: Map<Feature, Record>,
-    /// View features, and whether the corpus covers each. Nearly all views are rare, so they have
-    /// no prefixes and guide only libFuzzer's corpus.
+    /// View features, and whether the corpus covers each. They have no prefixes, and guide only
+    /// libFuzzer's corpus.
     views: Map<Feature, bool>,
     prefixes: Vec<Prefix>,
     /// The last known scores with the indices of their prefixes. Scores only rise, so they are
@@ -179,8 +179,7 @@ impl Archive {
     }
 
     /// Adds the view of the state reached by the latest [`Archive::add_prefix`] choices.
-    pub fn add_view(&mut self, hash: u64) {
-        let view = Feature::of_view(hash);
+    pub fn add_view(&mut self, view: Feature) {
         let is_stored = *self.views.entry(view).or_default();
         if !is_stored {
             self.use_counter(view);
@@ -475,7 +474,7 @@ mod tests {
         for expected in [&[Feature::of_view(7)][..], &[]] {
             archive.begin(false);
             archive.add_prefix(&[Choice::Heal; 3], 3, |_| {});
-            archive.add_view(7);
+            archive.add_view(Feature::of_view(7));
             archive.mark_stored();
 
             assert_eq!(archive.reported(), expected);

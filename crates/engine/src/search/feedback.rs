@@ -10,9 +10,10 @@ use modelfuzz_core::trace::Event;
 use super::Recorder;
 use super::archive::Archive;
 use super::budget::{Budget, Work};
+use super::views::Views;
 use crate::execution::Execution;
 use crate::failure::Failure;
-use crate::features::Extractor;
+use crate::features::{Extractor, Feature};
 use crate::observer::Observer;
 use crate::scheduler::{Effect, Scheduler, choose_effective};
 use crate::totals::Totals;
@@ -52,6 +53,9 @@ pub struct Feedback {
     /// The number of choices that schedules must make before the next stable phase.
     choices_until_stable_phase: usize,
     extractor: Extractor,
+    views: Views,
+    /// The number of the current execution.
+    execution: u64,
     /// Whether computing a state's features takes longer than applying and checking a choice.
     has_costly_features: bool,
     /// The number of choices and events in the prefix of the checkpoint.
@@ -81,7 +85,12 @@ pub struct Tail<'a> {
 }
 
 impl Feedback {
-    pub fn new(extractor: Extractor, budget: Budget, has_costly_features: bool) -> Feedback {
+    pub fn new(
+        extractor: Extractor,
+        views: Views,
+        budget: Budget,
+        has_costly_features: bool,
+    ) -> Feedback {
         let common_hits = if has_costly_features {
             COSTLY_COMMON_HITS
         } else {
@@ -97,6 +106,8 @@ impl Feedback {
             needs_stable_phase: false,
             choices_until_stable_phase: 0,
             extractor,
+            views,
+            execution: 0,
             has_costly_features,
             prefix_cost: 0,
             is_from_corpus: false,
@@ -112,6 +123,7 @@ impl Feedback {
         }
         self.extractor.begin(is_complete);
 
+        self.execution = number;
         self.is_from_corpus = is_from_corpus;
         self.has_run_all_choices = false;
         self.needs_stable_phase = is_from_corpus;
@@ -253,17 +265,33 @@ impl Feedback {
             .archive
             .add_prefix(&run.choices[..length], cost, |sink| {
                 self.extractor.report(state, sink);
+
+                for view in self.extractor.views.drain(..).map(Feature::from_hash) {
+                    if self.views.admits(view, self.execution) {
+                        sink.add(view);
+                    }
+                }
             });
         self.spend(Work::Hit, hits);
 
-        if self.counts_views {
+        if self.counts_views && !self.views.is_given_up() {
             let view = run.execution.current_view().map_err(|failure| Failure {
                 choice: Some(length - 1),
                 ..failure
             })?;
-            if let Some(view) = view {
+            if let Some(view) = view.map(Feature::of_view)
+                && self.views.admits(view, self.execution)
+            {
                 self.archive.add_view(view);
             }
+        }
+
+        // Users cannot change the view of the built-in spec for servers.
+        if !run.execution.profile().has_generic_spec
+            && let Some(model) = run.execution.model_mut()
+            && let Some(warning) = self.views.diagnose(model)
+        {
+            run.totals.add_warning(warning);
         }
         Ok(())
     }

@@ -34,6 +34,7 @@ mod feedback;
 mod mutation;
 #[cfg(test)]
 mod tests;
+mod views;
 
 use std::ops::Range;
 
@@ -51,6 +52,7 @@ use archive::Discovery;
 use budget::{Budget, Strategy};
 use feedback::{Feedback, Run, Tail};
 pub use mutation::{MutateBytes, Mutation, Mutator};
+use views::Views;
 
 /// The number of choices that a long prefix leaves for its tail, unless schedules are very short.
 const MIN_TAIL_LENGTH: usize = 20;
@@ -234,7 +236,8 @@ impl Search {
             MIX_WITH_ROUNDS
         };
 
-        let mut feedback = Feedback::new(extractor, budget, has_costly_features);
+        let views = Views::new(coverage);
+        let mut feedback = Feedback::new(extractor, views, budget, has_costly_features);
         feedback.counts_views = coverage == CoverageSource::Model;
 
         Search {

@@ -62,6 +62,8 @@ pub struct Totals {
     is_new: bool,
     /// Whether the current execution has applied a choice.
     has_choice: bool,
+    /// The warnings that the search has added.
+    search_warnings: Vec<String>,
 }
 
 impl Totals {
@@ -93,7 +95,12 @@ impl Totals {
             new_choices: 0..0,
             is_new: false,
             has_choice: false,
+            search_warnings: Vec::new(),
         }
+    }
+
+    pub(crate) fn add_warning(&mut self, warning: String) {
+        self.search_warnings.push(warning);
     }
 
     /// Starts an execution. Only the calls of `new_choices` count.
@@ -216,6 +223,7 @@ impl Totals {
     pub fn warnings(&self) -> Vec<String> {
         let has_enough = self.reached.executions >= MIN_EXECUTIONS;
         let mut warnings = self.calls.rare_successes();
+        warnings.extend_from_slice(&self.search_warnings);
         if has_enough {
             warnings.extend(self.calls.never_called());
             warnings.extend(self.reached.doubtful_requirements());

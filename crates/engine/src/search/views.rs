@@ -1,0 +1,70 @@
+//! Turns `VIEW` hashes into features, and explains a view that is too fine to guide the search.
+
+use modelfuzz_tla::State;
+
+use crate::features::{CoverageSource, Feature, MAX_REJECTED, VIEW_SIZE, Vocabulary};
+use crate::model::Model;
+
+/// The number of views that always count, if the search also has other features.
+const ALLOWANCE: usize = 64;
+
+/// The number of states from which a view is diagnosed.
+const SAMPLES: usize = 128;
+
+/// Decides which views count as coverage.
+#[derive(Debug)]
+pub struct Views {
+    vocabulary: Vocabulary,
+    /// States whose views did not count, sampled at regular intervals.
+    samples: Vec<State>,
+}
+
+impl Views {
+    pub fn new(coverage: CoverageSource) -> Views {
+        let allowance = match coverage {
+            CoverageSource::View => VIEW_SIZE,
+            _ => ALLOWANCE,
+        };
+
+        Views {
+            vocabulary: Vocabulary::new(allowance),
+            samples: Vec::new(),
+        }
+    }
+
+    /// Returns whether the view has proved too fine, so that computing it would waste time.
+    pub fn is_given_up(&self) -> bool {
+        self.vocabulary.is_given_up()
+    }
+
+    /// Returns whether a view counts. `execution` is the current execution's number.
+    pub fn admits(&mut self, view: Feature, execution: u64) -> bool {
+        self.vocabulary.admits(view.hash(), execution)
+    }
+
+    /// Samples the model's state if one is due. Returns a warning once, when the view is given up.
+    pub fn diagnose(&mut self, model: &mut Model) -> Option<String> {
+        let due = self.vocabulary.rejected() * SAMPLES / MAX_REJECTED;
+        if self.samples.len() == due {
+            return None;
+        }
+
+        // The model has no state if it has stopped following the execution.
+        let state = model.frontier().next()?;
+        self.samples.resize(due, state);
+        if !self.is_given_up() {
+            return None;
+        }
+
+        let advice = match model.finest_view_variable(&self.samples) {
+            Some((name, values)) => format!(
+                "`{name}` alone gives it {values} values in {SAMPLES} sampled states, so coarsen \
+                 or omit that variable in the VIEW"
+            ),
+            None => "coarsen the VIEW".to_owned(),
+        };
+        Some(format!(
+            "the view is too fine, so its hashes no longer guide the search; {advice}"
+        ))
+    }
+}
