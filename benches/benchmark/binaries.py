@@ -91,10 +91,10 @@ def build(target: str, version: str | None) -> Path:
 
 
 @functools.cache
-def install(cluster: str, version: str) -> list[str]:
+def install(cluster: str, version: str | None) -> list[str]:
     """Runs a cluster's install script, and returns the options that select that version."""
     directory = (ROOT / cluster).parent
-    if version != "debian":
+    if version not in (None, "debian"):
         return [f"--set={run([directory / 'install', version])}"]
 
     if (directory / "build").exists():

@@ -30,7 +30,8 @@ class Bug:
     # A schedule that reproduces the bug.
     schedule: str | None = None
 
-    # A server's cluster file. The `install` script next to it installs a given version.
+    # A server's cluster file. The `install` script next to it installs a given version, and the
+    # `build` script, if any, prepares the default one.
     cluster: str | None = None
     # The version with the bug. For a server, `debian` is the default of its cluster file.
     version: str | None = None
