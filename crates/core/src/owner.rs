@@ -46,8 +46,19 @@ impl Owner {
     #[inline]
     pub fn run<T>(self, code: impl FnOnce() -> T) -> T {
         let _scope = self.enter();
-        code()
+        match self {
+            Owner::System => run_system(code),
+            Owner::Modelfuzz => code(),
+        }
     }
+}
+
+/// Under cargo-fuzz, edges in modelfuzz's functions do not count. This function is exempt by name, and
+/// keeps the system's code from being inlined into the others.
+#[cfg_attr(fuzzing, inline(never))]
+#[cfg_attr(not(fuzzing), inline)]
+fn run_system<T>(code: impl FnOnce() -> T) -> T {
+    code()
 }
 
 /// A guard that restores the previous [`Owner`] when it is dropped.

@@ -26,6 +26,8 @@ use modelfuzz_runner::log::Log;
 use modelfuzz_runner::{Activity, CommandError, Exit, dictionary, print_message};
 use modelfuzz_tla::hash::{Set, stable128};
 
+#[cfg(fuzzing)]
+use crate::edges::HiddenEdges;
 use crate::engine::{self, Input};
 use crate::signature::OriginalSignature;
 use crate::{input_recorder, panic_handlers, report, signals, timeout_watchdog};
@@ -52,6 +54,8 @@ static DIRECTORIES: OnceLock<Directories> = OnceLock::new();
 pub(crate) struct Driver {
     runner: Runner<'static>,
     search: Search,
+    #[cfg(fuzzing)]
+    hidden_edges: HiddenEdges,
     choices: usize,
     /// The signature to preserve while libFuzzer minimises an input.
     original_signature: Option<OriginalSignature>,
@@ -115,6 +119,8 @@ impl Driver {
         let mut driver = Driver {
             search,
             runner,
+            #[cfg(fuzzing)]
+            hidden_edges: HiddenEdges::find(target.description().runtime),
             choices: settings.options.max_choices,
             original_signature: OriginalSignature::find(),
             log,
@@ -545,6 +551,9 @@ pub(crate) fn test(mut input: Input) -> libc::c_int {
     input_recorder::end();
 
     driver.report_progress();
+
+    #[cfg(fuzzing)]
+    driver.hidden_edges.clear();
     result
 }
 

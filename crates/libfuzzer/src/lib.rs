@@ -20,6 +20,8 @@ compile_error!("fuzz target binaries require Linux; on other platforms, use `car
 #[doc(hidden)]
 pub mod callbacks;
 mod driver;
+#[cfg(any(fuzzing, test))]
+mod edges;
 mod engine;
 mod exit_hook;
 mod filter_watchdog;

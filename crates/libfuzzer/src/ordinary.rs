@@ -11,6 +11,8 @@ use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::search::Search;
 use modelfuzz_runner::{Exit, print_message};
 
+#[cfg(fuzzing)]
+use crate::edges::HiddenEdges;
 use crate::signature::{self, OriginalSignature};
 use crate::{panic_handlers, signals, timeout_watchdog};
 
@@ -34,7 +36,11 @@ pub fn execute<T: Target + 'static>(schedule: &Schedule, create: impl FnOnce() -
                 checker.insert(Box::leak(Box::new(Checker::new(target)?)))
             }
         };
-        checker.execute(schedule)
+        let result = checker.execute(schedule);
+
+        #[cfg(fuzzing)]
+        checker.hidden_edges.clear();
+        result
     });
 
     if let Err(error) = result {
@@ -47,6 +53,8 @@ struct Checker {
     runner: Runner<'static>,
     /// Used only to compute features, never to plan schedules.
     search: Search,
+    #[cfg(fuzzing)]
+    hidden_edges: HiddenEdges,
     original_signature: Option<OriginalSignature>,
 }
 
@@ -71,6 +79,8 @@ impl Checker {
         Ok(Checker {
             runner,
             search,
+            #[cfg(fuzzing)]
+            hidden_edges: HiddenEdges::find(target.description().runtime),
             original_signature: OriginalSignature::find(),
         })
     }

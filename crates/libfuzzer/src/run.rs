@@ -92,6 +92,7 @@ fn dispatch(
     }
     prepare(target, &line)?;
     choose_seed(&mut line);
+    turn_off_value_profile(&mut line);
     Ok(engine::run(&line.arguments))
 }
 
@@ -136,6 +137,18 @@ fn choose_seed(line: &mut CommandLine) {
     print_message(format_args!("modelfuzz: running with -{flag}\n"));
     line.arguments
         .push(CString::new(flag).expect("the flag has no zero byte"));
+}
+
+/// Overrides `-use_value_profile`, which ClusterFuzz passes to some runs. libFuzzer cannot tell the
+/// system's comparisons from the evaluator's, which would make nearly every input look new.
+fn turn_off_value_profile(line: &mut CommandLine) {
+    if line.number::<i64>("use_value_profile").unwrap_or(0) != 0 {
+        print_message(
+            "modelfuzz: warning: ignoring '-use_value_profile', which would mostly measure \
+             modelfuzz itself\n",
+        );
+        line.arguments.push(c"-use_value_profile=0".to_owned());
+    }
 }
 
 /// Starts several processes of this binary and waits for them.

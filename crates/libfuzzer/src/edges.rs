@@ -1,0 +1,293 @@
+//! Hides modelfuzz's own edge coverage from libFuzzer.
+//!
+//! cargo-fuzz instruments every crate, and stable Rust cannot exempt one. The TLA+ evaluator alone
+//! has more edges than most systems, so its hit counts would make nearly every input look new.
+//! After each execution, we therefore clear all counters except those of the system under test.
+//!
+//! The compiler's PC table gives each counter's function, and the symbol table gives its crate.
+//! Shared libraries and Go packages register their own counters, which stay untouched.
+
+use std::ffi::CString;
+use std::ops::Range;
+
+use modelfuzz_tla::hash::Map;
+use object::{Object, ObjectSymbol, SymbolKind};
+
+/// The libraries that modelfuzz uses during an execution. A system may use them too, but their
+/// edges say little about it.
+const LIBRARIES: [&str; 17] = [
+    "ahash",
+    "alloc",
+    "arbitrary",
+    "core",
+    "hashbrown",
+    "itoa",
+    "libfuzzer_sys",
+    "memchr",
+    "once_cell",
+    "rand",
+    "rand_core",
+    "rand_pcg",
+    "serde",
+    "serde_core",
+    "serde_json",
+    "std",
+    "xxhash_rust",
+];
+
+/// The prefixes of the C symbols that modelfuzz defines, apart from those that replace libc's.
+const C_PREFIXES: [&str; 3] = ["LLVMFuzzer", "modelfuzz_", "rust_fuzzer_"];
+
+/// The function through which modelfuzz calls the system, and into which the compiler may inline
+/// the system's code.
+const BOUNDARY: &str = "modelfuzz_core::owner::run_system";
+
+/// An entry in SanitizerCoverage's PC table, which has one for each counter.
+#[derive(Clone, Copy)]
+#[repr(C)]
+struct Edge {
+    address: usize,
+    flags: usize,
+}
+
+impl Edge {
+    fn is_function_entry(self) -> bool {
+        self.flags & 1 == 1
+    }
+}
+
+/// Returns the index ranges of the edges outside the system under test. `system` tells which
+/// function addresses belong to it.
+fn ranges_outside(edges: &[Edge], system: &Map<usize, bool>) -> Vec<Range<usize>> {
+    let mut ranges: Vec<Range<usize>> = Vec::new();
+    let mut is_in_system = false;
+
+    for (index, edge) in edges.iter().enumerate() {
+        if edge.is_function_entry() {
+            is_in_system = system.get(&edge.address) == Some(&true);
+        }
+        if is_in_system {
+            continue;
+        }
+
+        match ranges.last_mut() {
+            Some(last) if last.end == index => last.end += 1,
+            _ => ranges.push(index..index + 1),
+        }
+    }
+    ranges
+}
+
+/// Returns whether each of this executable's functions belongs to the system, by address.
+fn read_functions() -> Result<Map<usize, bool>, Box<dyn std::error::Error>> {
+    let bytes = std::fs::read("/proc/self/exe")?;
+    let file = object::File::parse(&*bytes)?;
+
+    // SAFETY: `getauxval` has no preconditions.
+    let entry = unsafe { libc::getauxval(libc::AT_ENTRY) } as usize;
+    let load_bias = entry.wrapping_sub(file.entry() as usize);
+
+    let mut functions = Map::default();
+    for symbol in file.symbols() {
+        if symbol.kind() == SymbolKind::Text {
+            // The compiler merges identical functions, so an address may have several owners.
+            let address = load_bias.wrapping_add(symbol.address() as usize);
+            *functions.entry(address).or_insert(true) &= belongs_to_system(symbol.name()?);
+        }
+    }
+
+    if functions.is_empty() {
+        return Err("it is stripped".into());
+    }
+    Ok(functions)
+}
+
+fn belongs_to_system(symbol: &str) -> bool {
+    let Ok(path) = rustc_demangle::try_demangle(symbol) else {
+        let is_ours = C_PREFIXES.iter().any(|prefix| symbol.starts_with(prefix));
+        return !is_ours && !replaces_libc_function(symbol);
+    };
+
+    let path = format!("{path:#}");
+    if path.starts_with(BOUNDARY) {
+        return true;
+    }
+
+    // In `<Peer as Node>::receive` or `drop_in_place<Peer>`, the first crate decides.
+    let words = path.split(|character: char| !character.is_alphanumeric() && !"_:".contains(character));
+    let mut crates = words.filter_map(|word| Some(word.split_once("::")?.0));
+    crates
+        .find(|name| !name.is_empty() && !LIBRARIES.contains(name))
+        .is_some_and(|name| name != "modelfuzz" && !name.starts_with("modelfuzz_"))
+}
+
+/// Returns whether a shared library also defines a symbol. modelfuzz replaces functions such as
+/// `clock_gettime`.
+fn replaces_libc_function(symbol: &str) -> bool {
+    let name = CString::new(symbol).expect("a symbol has no zero byte");
+
+    // SAFETY: the name is a C string, and the result is never called.
+    !unsafe { libc::dlsym(libc::RTLD_NEXT, name.as_ptr()) }.is_null()
+}
+
+#[cfg(fuzzing)]
+pub(crate) use instrumented::HiddenEdges;
+
+#[cfg(fuzzing)]
+mod instrumented {
+    use modelfuzz_core::Runtime;
+    use modelfuzz_runner::print_message;
+
+    use super::{Edge, Map, Range, ranges_outside, read_functions};
+
+    // The linker defines the symbols below only if these sections exist. OSS-Fuzz's coverage builds
+    // set `cfg(fuzzing)` without creating them.
+    #[used]
+    #[unsafe(link_section = "__sancov_cntrs")]
+    static mut NO_COUNTERS: [u8; 0] = [];
+    #[used]
+    #[unsafe(link_section = "__sancov_pcs")]
+    static mut NO_EDGES: [Edge; 0] = [];
+
+    unsafe extern "C" {
+        static mut __start___sancov_cntrs: u8;
+        static __stop___sancov_cntrs: u8;
+        static __start___sancov_pcs: Edge;
+        static __stop___sancov_pcs: Edge;
+    }
+
+    /// The counters that libFuzzer must not see.
+    pub(crate) struct HiddenEdges(Vec<Range<usize>>);
+
+    impl HiddenEdges {
+        /// Finds the counters outside the system under test.
+        pub(crate) fn find(runtime: Runtime) -> HiddenEdges {
+            let (start, stop) = (&raw const __start___sancov_pcs, &raw const __stop___sancov_pcs);
+            let length = (stop.addr() - start.addr()) / size_of::<Edge>();
+
+            // SAFETY: the section consists of the compiler's tables, which never change.
+            let edges = unsafe { std::slice::from_raw_parts(start, length) };
+
+            let counters = (&raw const __stop___sancov_cntrs).addr()
+                - (&raw const __start___sancov_cntrs).addr();
+            if counters != edges.len() {
+                // Without a PC table, the counters cannot be told apart.
+                return HiddenEdges(Vec::from([0..counters]));
+            }
+
+            // Servers and WebAssembly modules have no code in this executable.
+            let mut system = Map::default();
+            if runtime == Runtime::Native {
+                match read_functions() {
+                    Ok(functions) => system = functions,
+                    Err(error) => print_message(format_args!(
+                        "modelfuzz: warning: ignoring edge coverage, because the executable's \
+                         symbols are unreadable: {error}\n"
+                    )),
+                }
+            }
+            HiddenEdges(ranges_outside(edges, &system))
+        }
+
+        /// Clears the counters. Call this last before returning to libFuzzer, so that the remaining
+        /// code takes the same edges every time.
+        pub(crate) fn clear(&self) {
+            let counters = &raw mut __start___sancov_cntrs;
+            for range in &self.0 {
+                // SAFETY: `find` has checked that the ranges lie within the counter section, to which
+                // nothing holds a reference.
+                unsafe { counters.add(range.start).write_bytes(0, range.len()) };
+            }
+
+            hide_stack_depth();
+        }
+    }
+
+    /// libFuzzer treats the deepest stack as a feature, and that stack is usually the evaluator's.
+    fn hide_stack_depth() {
+        // Stable Rust cannot refer to a C thread-local variable.
+        #[cfg(target_arch = "x86_64")]
+        // SAFETY: libFuzzer defines the variable as a pointer-sized integer, and resets it before
+        // each execution.
+        unsafe {
+            std::arch::asm!(
+                "mov {offset}, qword ptr [rip + __sancov_lowest_stack@GOTTPOFF]",
+                "mov qword ptr fs:[{offset}], 0",
+                offset = out(reg) _,
+                options(nostack, preserves_flags),
+            );
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Mangles a path as rustc's legacy scheme does.
+    fn mangle(segments: &[&str]) -> String {
+        let mut symbol = "_ZN".to_owned();
+        for segment in segments {
+            let escaped = segment.replace("::", "..").replace(' ', "$u20$");
+            let escaped = escaped.replace('<', "$LT$").replace('>', "$GT$");
+            symbol += &format!("{}{escaped}", escaped.len());
+        }
+        symbol + "17h0123456789abcdefE"
+    }
+
+    #[test]
+    fn the_first_crate_that_is_no_library_owns_a_function() {
+        for path in [
+            &["raft", "Raft<T>", "step"][..],
+            &["<ring::Peer as modelfuzz::Node>", "receive"],
+            &["ring", "<impl modelfuzz::Node for ring::Peer>", "receive"],
+            &["core", "ptr", "drop_in_place<alloc::vec::Vec<ring::Peer>>"],
+            &["modelfuzz_core", "owner", "run_system"],
+            &["modelfuzzer", "main"],
+        ] {
+            assert!(belongs_to_system(&mangle(path)), "{path:?}");
+        }
+
+        for path in [
+            &["modelfuzz_tla", "fast", "Machine", "run"][..],
+            &["<modelfuzz_simulator::Cluster<ring::Peer> as x::Y>", "f"],
+            &["<u64 as modelfuzz::Argument>", "read"],
+            &["core", "ptr", "drop_in_place<modelfuzz_core::Value>"],
+            &["hashbrown", "raw", "RawTable<T>", "reserve_rehash"],
+        ] {
+            assert!(!belongs_to_system(&mangle(path)), "{path:?}");
+        }
+    }
+
+    #[test]
+    fn nightly_rust_mangles_differently_but_has_the_same_owners() {
+        assert!(belongs_to_system("_RNvCs1234_4raft4step"));
+        assert!(!belongs_to_system("_RNvCs1234_13modelfuzz_tla4eval"));
+    }
+
+    #[test]
+    fn c_functions_belong_to_the_system_unless_modelfuzz_defines_them() {
+        assert!(belongs_to_system("raft_step"));
+        for symbol in ["clock_gettime", "modelfuzz_send", "LLVMFuzzerInitialize"] {
+            assert!(!belongs_to_system(symbol), "{symbol}");
+        }
+    }
+
+    #[test]
+    fn the_symbol_table_names_the_owners_of_running_functions() {
+        let functions = read_functions().unwrap();
+        let owner = |function: *const ()| functions[&function.addr()];
+
+        assert!(!owner(belongs_to_system as *const ()));
+        assert!(owner(rustc_demangle::try_demangle as *const ()));
+    }
+
+    #[test]
+    fn an_edge_is_hidden_unless_its_function_belongs_to_the_system() {
+        let table = [(10, 1), (11, 0), (20, 1), (21, 0), (30, 1), (40, 1), (41, 0)];
+        let edges = table.map(|(address, flags)| Edge { address, flags });
+        let system = Map::from_iter([(10, false), (20, true), (30, false)]);
+
+        assert_eq!(ranges_outside(&edges, &system), [0..2, 4..7]);
+    }
+}
