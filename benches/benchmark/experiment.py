@@ -1,11 +1,11 @@
-"""Replicates the experiment from the ModelFuzz paper, comparing six search strategies.
+"""Reproduces the ModelFuzz paper's experiment: how many spec states does each guide reach?
 
   bench.py experiment --plot=docs/images/experiment.svg
-  bench.py experiment --trials=2 --scale=0.1
+  bench.py experiment --trials=2 --runs=200
 
-The tables show spec states, code coverage, time to find each bug, and the effect of each mutation.
-Setting REDIS_RAFT_DIR adds RedisRaft as a third target. The statistics and the plot require
-`.ci/setup experiment`.
+The paper's inputs and search loop run with and without its state abstraction. A third setting uses
+modelfuzz's own schedules. Setting REDIS_RAFT_DIR adds RedisRaft as a fourth target. The plot
+requires `.ci/setup experiment`.
 """
 
 import argparse
@@ -16,110 +16,138 @@ import shutil
 import statistics
 import subprocess
 import sys
-from dataclasses import asdict, dataclass, field
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
 from pathlib import Path
+from typing import NamedTuple
 
 from . import project
+from .mutants import positive
 from .project import ROOT, Error, print_table
 
 # This build uses different flags, so it needs its own directory.
 DIRECTORY = ROOT / "target/experiment"
 
-CONTENDERS = ["random", "pct", "code", "traces", "states", "default"]
-MUTATIONS = ["paper", "all", "swap", "insert", "delete", "change", "crossover", "bytes"]
+# The stable phase is disabled because it would reach the same states for all contenders. The paper's
+# inputs have 100 steps.
+COMMON_OPTIONS = "--oracles=conformance --max-choices=100"
 
-# The other contenders are compared with this one, as in the paper.
-BASELINE = "random"
-
-# The stable phase is disabled because it would reach the same states for all contenders.
-COMMON_OPTIONS = "--oracles=conformance"
+# These are the flags of `modelfuzz run`.
+FLAGS = ["-verbosity=0", "-len_control=0", "-entropic=0", "-mutate_depth=1", "-use_cmp=0"]
 
 
 @dataclass(frozen=True)
 class Subject:
-    """A target with its options, and the CPU-seconds of each trial."""
+    """A target, with the view that abstracts its states and the requests in each input."""
 
     name: str
-    target: str
-    seconds: float
+    abstract_view: str
+    requests: int
     options: str = ""
-    # A substring of the bug's signature. The empty string matches every failure.
-    signature: str | None = None
 
 
-MICRO = Subject("micro_raft", "micro_raft", 5)
-ETCD = Subject("etcd_raft", "etcd_raft", 15, "--retry-reads=on", "ReadsAreFresh")
+# The paper's Raft has none of these extensions.
+PLAIN_RAFT = "--pre-vote=off --transfer=off --snapshots=off --membership=off"
+
+SUBJECTS = [
+    Subject("micro_raft", "FoldedView", 1),
+    Subject("etcd_raft", "FoldedView", 1, PLAIN_RAFT),
+    # Each request is a transaction, and a single one reaches hardly any states.
+    Subject("two_phase_commit", "View", 5),
+]
 REDIS = Subject(
-    "redis_raft", "redis_raft", 5, "--allow-bug=commit_past_request,next_index_not_above_match"
+    "redis_raft", "FoldedView", 3, "--allow-bug=commit_past_request,next_index_not_above_match"
 )
 
-# These are all bugs of micro_raft in the group `held-out` of hard_bugs/bugs.toml.
-BUGS = {"reads_kept": "", "quorum_cached": "--nodes=5", "earlier_reply": ""}
 
-# With `--symptoms-only`, the spec still provides coverage but rejects only a bug's symptoms.
-INJECTED = [
-    Subject(
-        f"{bug}{symptoms_only}", "micro_raft", 5, f"--inject={bug} {options}{symptoms_only}", ""
-    )
-    for bug, options in BUGS.items()
-    for symptoms_only in ("", " --symptoms-only")
+class Contender(NamedTuple):
+    # The name that the trial binary knows.
+    name: str
+    label: str
+    colour: str
+
+
+class Setting(NamedTuple):
+    title: str
+    is_abstract: bool
+    # The others are compared with the first.
+    contenders: list[Contender]
+
+
+RANDOM = Contender("paper-random", "random inputs", "black")
+MODELFUZZ = Contender("paper-states", "guided by spec states (ModelFuzz)", "tab:red")
+
+SETTINGS = [
+    Setting(
+        "The paper's inputs and abstraction",
+        True,
+        [
+            RANDOM,
+            MODELFUZZ,
+            Contender("paper-traces", "guided by event traces", "tab:blue"),
+            Contender("paper-code", "guided by edge coverage", "tab:green"),
+            Contender("paper-shuffled", "control: shuffled feedback", "tab:orange"),
+        ],
+    ),
+    Setting("The paper's inputs, without abstraction", False, [RANDOM, MODELFUZZ]),
+    Setting(
+        "Our schedules, with the paper's abstraction",
+        True,
+        [
+            Contender("schedules-random", "random schedules", "black"),
+            Contender("schedules-states", "the paper's loop, guided by spec states", "tab:red"),
+            Contender("search-none", "our search, --coverage=none", "tab:olive"),
+            Contender("search-view", "our search, --coverage=view", "tab:cyan"),
+            Contender("search-default", "our search, default", "tab:purple"),
+        ],
+    ),
 ]
 
 
-@dataclass
-class Trial:
-    """The output of one process."""
+class Sample(NamedTuple):
+    """A trial's totals at one moment."""
 
-    limit: float
-    # Each sample is [seconds, executions, states, edges].
-    samples: list[list[float]] = field(default_factory=list)
-    # The seconds taken to find the bug, or None.
-    found: float | None = None
+    executions: float
+    seconds: float
+    states: float
+    edges: float
 
-    def last(self, column: str) -> float:
-        return self.samples[-1][["seconds", "executions", "states", "edges"].index(column)]
+
+Trial = list[Sample]
+
+# The trials of each contender, by setting title and target name.
+Results = dict[str, dict[str, dict[Contender, list[Trial]]]]
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
-    add("--trials", type=int, default=8, metavar="N", help="trials per row [default: 8]")
-    add("--scale", type=float, default=1, help="multiplier for trial durations [default: 1]")
-    add("--plot", type=Path, metavar="FILE", help="draw the states over time as SVG")
+    add("--trials", type=positive, default=4, metavar="N", help="trials per row [default: 4]")
+    add("--runs", type=positive, default=10_000, metavar="N", help="executions [default: 10000]")
+    add("--jobs", type=positive, default=1, metavar="N", help="parallel trials [default: 1]")
+    add("--plot", type=Path, metavar="FILE", help="draw the states over time, as SVG or PNG")
     add("--results", type=Path, metavar="FILE", help="store the trials, and reuse stored trials")
 
 
 def run(args: argparse.Namespace) -> bool:
-    if args.trials < 2 or args.scale <= 0:
-        raise Error("invalid value for --trials or --scale: expected at least 2, and more than 0")
-    check_packages()
+    if args.plot:
+        # Fail now rather than after the trials.
+        try:
+            from .experiment_plot import plot
+        except ImportError as error:
+            advice = "run `.ci/setup experiment`, and then `source .ci/environment`"
+            raise Error(f"{error}: {advice}") from None
 
-    series = Series(args)
-    targets = [MICRO, ETCD, *([REDIS] if os.getenv("REDIS_RAFT_DIR") else [])]
+    subjects = SUBJECTS + ([REDIS] if os.getenv("REDIS_RAFT_DIR") else [])
+    results = Series(args).run(subjects)
 
-    results = {subject: series.of_contenders(subject) for subject in targets + INJECTED}
-    mutations = series.of_mutations(MICRO)
-
-    print_coverage({subject: results[subject] for subject in targets})
-    print()
-    print_bugs(
-        {subject: trials for subject, trials in results.items() if subject.signature is not None}
-    )
-    print()
-    print_mutations(mutations)
+    for title, targets in results.items():
+        print(f"{title}:\n")
+        print_setting(targets)
+        print()
 
     if args.plot:
-        plot({subject: results[subject] for subject in targets}, args.plot)
+        plot(results, args.plot)
     return True
-
-
-def check_packages() -> None:
-    try:
-        import matplotlib  # noqa: F401
-        import scipy  # noqa: F401
-    except ImportError as error:
-        raise Error(
-            f"{error}: run `.ci/setup experiment`, and then `source .ci/environment`"
-        ) from None
 
 
 @functools.cache
@@ -130,8 +158,6 @@ def build(has_redis: bool) -> Path:
         "RUSTC_WRAPPER": str(ROOT / "benches/experiment/instrument"),
         # Makes etcd_raft's build script instrument for coverage.
         "CARGO_CFG_FUZZING": "",
-        # This version has a stale read.
-        "ETCD_RAFT_VERSION": "3.6.0",
     }
     command = ["cargo", "build", "--release", "--locked", "--package=modelfuzz-experiment"]
     if has_redis:
@@ -143,7 +169,7 @@ def build(has_redis: bool) -> Path:
 
 
 class Series:
-    """Runs the trials, interleaving the rows so that load changes affect them equally."""
+    """Runs the trials, interleaving the contenders so that load changes affect them equally."""
 
     def __init__(self, args: argparse.Namespace):
         self.args = args
@@ -151,138 +177,86 @@ class Series:
         if args.results and args.results.exists():
             self.stored = dict(map(json.loads, args.results.read_text().splitlines()))
 
-    def of_contenders(self, subject: Subject) -> dict[str, list[Trial]]:
-        return self.of_rows(subject, {name: f"{name} all" for name in CONTENDERS})
-
-    def of_mutations(self, subject: Subject) -> dict[str, list[Trial]]:
-        return self.of_rows(subject, {name: f"states {name}" for name in MUTATIONS})
-
-    def of_rows(self, subject: Subject, rows: dict[str, str]) -> dict[str, list[Trial]]:
-        results = {name: [] for name in rows}
+    def run(self, subjects: list[Subject]) -> Results:
+        plan = []
         for seed in range(1, self.args.trials + 1):
-            for name, words in rows.items():
-                results[name].append(self.trial(subject, words, seed))
+            for setting in SETTINGS:
+                for subject in subjects:
+                    plan += [(setting, subject, one, seed) for one in setting.contenders]
+
+        # The builds share a directory, so they must not run in the pool.
+        for subject in subjects:
+            build(subject == REDIS)
+
+        results = {}
+        with ThreadPoolExecutor(self.args.jobs) as pool:
+            trials = pool.map(lambda entry: self.trial(*entry), plan)
+            for (setting, subject, contender, _), trial in zip(plan, trials, strict=True):
+                rows = results.setdefault(setting.title, {}).setdefault(subject.name, {})
+                rows.setdefault(contender, []).append(trial)
         return results
 
-    def trial(self, subject: Subject, words: str, seed: int) -> Trial:
-        limit = subject.seconds * self.args.scale
-        line = f"{subject.target} {words} {limit} {COMMON_OPTIONS} {subject.options}"
+    def trial(self, setting: Setting, subject: Subject, contender: Contender, seed: int) -> Trial:
+        view = subject.abstract_view if setting.is_abstract else "RawView"
+        line = f"{subject.name} {contender.name} {self.args.runs} {subject.requests}"
+        line += f" --view={view} {COMMON_OPTIONS} {subject.options}"
         key = f"{line} -seed={seed}"
 
         if key not in self.stored:
             print(key, file=sys.stderr)
-            self.stored[key] = asdict(parse(self.output(subject, line, seed), subject, limit))
+            command = [build(subject == REDIS), f"-seed={seed}", "-max_len=4096", *FLAGS]
+            environment = {**os.environ, "TRIAL": line}
+            output = project.run(command, cwd=DIRECTORY, env=environment, stderr=subprocess.STDOUT)
+
+            self.stored[key] = parse(output)
             if self.args.results:
                 with self.args.results.open("a") as file:
-                    print(json.dumps([key, self.stored[key]]), file=file)
-        return Trial(**self.stored[key])
-
-    def output(self, subject: Subject, line: str, seed: int) -> str:
-        # These are the flags of `modelfuzz run`.
-        flags = ["-verbosity=0", "-len_control=0", "-entropic=0", "-mutate_depth=1"]
-        binary = build(subject == REDIS)
-        command = [binary, f"-seed={seed}", "-max_len=4096", "-use_cmp=0", *flags]
-        return project.run(
-            command, cwd=DIRECTORY, env={**os.environ, "TRIAL": line}, stderr=subprocess.STDOUT
-        )
+                    file.write(json.dumps([key, self.stored[key]]) + "\n")
+        return [Sample(*sample) for sample in self.stored[key]]
 
 
-def parse(output: str, subject: Subject, limit: float) -> Trial:
-    trial = Trial(limit)
+def parse(output: str) -> Trial:
+    samples = []
     for line in output.splitlines():
         kind, _, rest = line.partition(" ")
         if kind == "sample":
-            trial.samples.append([float(word) for word in rest.split()])
+            samples.append(Sample(*map(float, rest.split())))
         elif kind == "failure":
-            seconds, _, signature = rest.partition(" ")
-            if subject.signature is None or subject.signature not in signature:
-                print(f"  another failure: {signature}", file=sys.stderr)
-            elif trial.found is None and float(seconds) <= limit:
-                trial.found = float(seconds)
-    return trial
+            print(f"  warning: an execution failed: {rest}", file=sys.stderr)
+    return samples
 
 
-def compare(values: list[float], baseline: list[float]) -> list[str]:
-    """Returns A12 (the probability that a value exceeds a baseline value) and its p-value."""
-    from scipy.stats import mannwhitneyu
-
-    if values is baseline or len({*values, *baseline}) == 1:
-        return ["", ""]
-
-    test = mannwhitneyu(values, baseline)
-    return [f"{test.statistic / (len(values) * len(baseline)):.2f}", f"{test.pvalue:.2g}"]
-
-
-def summarise(rows: dict[str, list[Trial]], column: str, baseline: str) -> dict[str, list[str]]:
-    """Returns the median of a column for each row, and its comparison with the baseline."""
-    values = {name: [trial.last(column) for trial in trials] for name, trials in rows.items()}
-    return {
-        name: [f"{statistics.median(numbers):,.0f}", *compare(numbers, values[baseline])]
-        for name, numbers in values.items()
-    }
+def states_at(trial: Trial, axis: str, position: float) -> float:
+    """Interpolates the states after some `executions` or `seconds`, within the trial's length."""
+    previous = Sample(0, 0, 0, 0)
+    for sample in trial:
+        start, end = getattr(previous, axis), getattr(sample, axis)
+        if position <= end:
+            fraction = (position - start) / (end - start)
+            return previous.states + fraction * (sample.states - previous.states)
+        previous = sample
+    raise ValueError(f"the trial ends before {position} {axis}")
 
 
-def print_coverage(results: dict[Subject, dict[str, list[Trial]]]) -> None:
+def common_length(rows: dict[Contender, list[Trial]], axis: str) -> float:
+    """Returns the executions or seconds of the shortest trial."""
+    return min(getattr(trial[-1], axis) for trials in rows.values() for trial in trials)
+
+
+def print_setting(targets: dict[str, dict[Contender, list[Trial]]]) -> None:
     table = []
-    for subject, rows in results.items():
-        executions, states, edges = (
-            summarise(rows, column, BASELINE) for column in ("executions", "states", "edges")
-        )
-        for name in rows:
-            table.append(
-                [f"`{subject.name}`", name, executions[name][0], *states[name], *edges[name]]
-            )
+    for target, rows in targets.items():
+        seconds = common_length(rows, "seconds")
 
-    columns = ["target", "contender", "executions", "states", "A12", "p", "edges", "A12", "p"]
-    print_table(columns, table)
+        baseline = None
+        for contender, trials in rows.items():
+            states = [trial[-1].states for trial in trials]
+            median = statistics.median(states)
+            at_equal_time = statistics.median(states_at(one, "seconds", seconds) for one in trials)
+            baseline = baseline or (median, at_equal_time)
 
+            spread = f"{median:,.0f} ({min(states):,.0f} to {max(states):,.0f})"
+            ratios = [f"{median / baseline[0]:.2f}", f"{at_equal_time / baseline[1]:.2f}"]
+            table.append([f"`{target}`", contender.label, spread, *ratios])
 
-def print_bugs(results: dict[Subject, dict[str, list[Trial]]]) -> None:
-    """Prints the time taken to find each bug. Trials that miss the bug rank last."""
-    table = []
-    for subject, rows in results.items():
-        # Negating the times makes a large A12 mean "better", as in the other tables.
-        times = {
-            name: [-(trial.found or float("inf")) for trial in trials]
-            for name, trials in rows.items()
-        }
-        for name, trials in rows.items():
-            finds = sum(trial.found is not None for trial in trials)
-            median = -statistics.median(times[name])
-            shown = f"{median:.2f}" if median <= trials[0].limit else f"> {trials[0].limit:g}"
-
-            tests = compare(times[name], times[BASELINE])
-            table.append([f"`{subject.name}`", name, f"{finds} of {len(trials)}", shown, *tests])
-
-    print_table(["bug", "contender", "finds", "CPU-seconds", "A12", "p"], table)
-
-
-def print_mutations(rows: dict[str, list[Trial]]) -> None:
-    executions, states = (summarise(rows, column, "paper") for column in ("executions", "states"))
-    table = [[name, executions[name][0], *states[name]] for name in rows]
-    print_table(["mutation", "executions", "states", "A12", "p"], table)
-
-
-def plot(results: dict[Subject, dict[str, list[Trial]]], path: Path) -> None:
-    """Plots the median state and edge counts over time for each target."""
-    from matplotlib import pyplot
-
-    pyplot.rcParams.update({"svg.fonttype": "none", "svg.hashsalt": "modelfuzz"})
-    figure, axes = pyplot.subplots(2, len(results), figsize=(9, 5.5), layout="constrained")
-
-    for column, (subject, rows) in enumerate(results.items()):
-        for name, trials in rows.items():
-            samples = list(zip(*(trial.samples for trial in trials), strict=True))
-            seconds = [same_time[0][0] for same_time in samples]
-
-            for row, index in enumerate((2, 3)):
-                medians = [statistics.median(one[index] for one in same) for same in samples]
-                axes[row][column].plot(seconds, medians, label=name)
-
-        axes[0][column].set_title(subject.name)
-        axes[1][column].set_xlabel("CPU-seconds")
-
-    axes[0][0].set_ylabel("distinct states of the spec")
-    axes[1][0].set_ylabel("edge coverage")
-    figure.legend(*axes[0][0].get_legend_handles_labels(), loc="outside right upper")
-    figure.savefig(path, metadata={"Date": None})
+    print_table(["Target", "Strategy", "States (range)", "Ratio", "At equal CPU time"], table)

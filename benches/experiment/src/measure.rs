@@ -1,6 +1,6 @@
 //! Measures a trial's coverage, and prints it periodically.
 
-use std::time::Duration;
+use std::hash::Hash;
 
 use cpu_time::ProcessTime;
 use modelfuzz_core::trace::{Event, Fields, Value};
@@ -10,15 +10,18 @@ use modelfuzz_tla::hash::{Set, stable64};
 use crate::code;
 
 /// The number of samples per trial.
-const SAMPLES: u32 = 20;
+const SAMPLES: u64 = 20;
+
+/// A hash of each node's events.
+type Trace = [u64; 16];
 
 /// The coverage of one execution.
 #[derive(Default)]
 pub struct Reached {
     /// The hashes of the views.
-    pub states: Vec<u64>,
-    /// A hash of each node's events, if a contender needs traces.
-    pub traces: Option<[u64; 16]>,
+    states: Vec<u64>,
+    /// The trace, if the contender needs it.
+    pub trace: Option<Trace>,
 }
 
 impl Observer for Reached {
@@ -29,7 +32,7 @@ impl Observer for Reached {
     }
 
     fn event(&mut self, event: &Event) {
-        let Some(traces) = &mut self.traces else {
+        let Some(trace) = &mut self.trace else {
             return;
         };
 
@@ -40,60 +43,69 @@ impl Observer for Reached {
             _ => value.to_node(),
         });
 
-        let hash = &mut traces[node.map_or(0, |node| node.index())];
+        let hash = &mut trace[node.map_or(0, |node| node.index())];
         *hash = stable64(format!("{hash} {event}").as_bytes());
     }
+}
+
+/// How much of an execution's coverage was new.
+#[derive(Clone, Copy)]
+pub struct Discoveries {
+    pub states: usize,
+    pub traces: usize,
+    pub edges: usize,
 }
 
 /// The totals of a trial.
 pub struct Measure {
     start: ProcessTime,
-    limit: Duration,
-    samples: u32,
+    limit: u64,
     executions: u64,
     states: Set<u64>,
+    traces: Set<Trace>,
     edges: Set<u64>,
 }
 
 impl Measure {
-    /// Starts the clock. The trial ends after `limit` of CPU time.
-    pub fn start(limit: Duration) -> Measure {
+    /// Starts the clock. The trial ends after `limit` executions.
+    pub fn start(limit: u64) -> Measure {
         code::take_edges();
 
         Measure {
             start: ProcessTime::now(),
             limit,
-            samples: 0,
             executions: 0,
             states: Set::default(),
+            traces: Set::default(),
             edges: Set::default(),
         }
     }
 
-    /// Adds an execution, and prints the samples that are due.
-    pub fn add(&mut self, states: &[u64], edges: &[u64]) {
+    /// Adds the execution that has just ended, and prints a sample if one is due.
+    pub fn add(&mut self, reached: &Reached) -> Discoveries {
+        let new = Discoveries {
+            states: insert_all(&mut self.states, &reached.states),
+            traces: insert_all(&mut self.traces, reached.trace.as_slice()),
+            edges: insert_all(&mut self.edges, &code::take_edges()),
+        };
+
         self.executions += 1;
-        self.states.extend(states);
-        self.edges.extend(edges);
-
-        while !self.is_done() && self.start.elapsed() >= self.limit * (self.samples + 1) / SAMPLES {
-            self.samples += 1;
-            println!(
-                "sample {} {} {} {}",
-                (self.limit * self.samples / SAMPLES).as_secs_f64(),
-                self.executions,
-                self.states.len(),
-                self.edges.len()
-            );
+        if self.executions.is_multiple_of(self.limit.div_ceil(SAMPLES)) || self.is_done() {
+            let seconds = self.start.elapsed().as_secs_f64();
+            let (states, edges) = (self.states.len(), self.edges.len());
+            println!("sample {} {seconds} {states} {edges}", self.executions);
         }
-    }
-
-    /// Returns the CPU time so far, in seconds.
-    pub fn seconds(&self) -> f64 {
-        self.start.elapsed().as_secs_f64()
+        new
     }
 
     pub fn is_done(&self) -> bool {
-        self.samples == SAMPLES
+        self.executions == self.limit
     }
+}
+
+/// Returns how many of the values were new.
+fn insert_all<T: Copy + Eq + Hash>(known: &mut Set<T>, values: &[T]) -> usize {
+    let before = known.len();
+    known.extend(values);
+    known.len() - before
 }

@@ -1,65 +1,40 @@
-//! The competing strategies. Each generates schedules and decides what libFuzzer keeps.
+//! The competing strategies.
 
-use std::time::Duration;
-
-use modelfuzz_core::schedule::{Choice, Configuration, Rng, Schedule};
+use modelfuzz_core::schedule::{Rng, Schedule};
 use modelfuzz_core::{Options, Target};
 use modelfuzz_engine::execution::{Execution, SetUpError};
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::features::{CoverageSource, Feature};
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::scheduler::Factory;
-use modelfuzz_engine::search::{Mutation, Mutator, Search};
-use modelfuzz_tla::hash::stable64;
+use modelfuzz_engine::search::{Mutation, Search};
 
 use crate::measure::{Measure, Reached};
-use crate::{code, pct};
+use crate::queue::{Guide, Queue};
+use crate::steps::Steps;
 
-/// The percentage of random schedules in a guided baseline. ModelFuzz has 20 in 200.
-const RANDOM_PERCENT: u8 = 10;
-
-/// The number of times that a baseline applies a mutation, if it has only one kind of mutation.
-const MAX_REPETITIONS: usize = 4;
-
-/// The number of swaps with which ModelFuzz changes a schedule.
-const SWAPS_OF_PAPER: usize = 40;
-
-/// The mutations of a baseline.
-#[derive(Clone, Copy, Debug)]
-pub enum Mutations {
-    /// The mutations of `modelfuzz run`.
-    All,
-    Only(Mutation),
-    /// Many swaps, as in ModelFuzz.
-    OfPaper,
-}
+/// The number of swaps that turn one of our schedules into a child, as in the paper.
+const SWAPS: usize = 40;
 
 /// A way to search.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Contender {
-    /// Random schedules without feedback.
-    Random,
-    /// Random schedules whose deliveries follow PCT priorities.
-    Pct,
-    /// Mutations of the inputs that have reached new code.
-    Code,
-    /// Mutations of the inputs in which the nodes had a new sequence of events.
-    Traces,
-    /// Mutates inputs that reached new spec states. This is ModelFuzz.
-    States,
-    /// The search of `modelfuzz run`.
-    Default,
+    /// The paper's loop with the paper's inputs, each of which submits this many requests.
+    Paper(Queue<Steps>, usize),
+    /// The paper's loop with our random schedules.
+    Schedules(Queue<Schedule>),
+    /// The search of `modelfuzz run`, with libFuzzer's corpus.
+    Search(CoverageSource),
 }
 
 /// One run of a contender.
 pub struct Trial {
     contender: Contender,
-    mutations: Mutations,
     runner: Runner<'static>,
     factory: Factory,
-    search: Search,
+    pub search: Search,
     pub measure: Measure,
-    /// The features of the last schedule.
+    /// The schedule that libFuzzer may keep, and its new features.
+    pub schedule: Schedule,
     pub features: Vec<Feature>,
 }
 
@@ -69,123 +44,93 @@ impl Trial {
         target: &'static dyn Target,
         options: &Options,
         contender: Contender,
-        mutations: Mutations,
-        limit: Duration,
+        executions: u64,
     ) -> Result<Trial, SetUpError> {
+        let coverage = match contender {
+            Contender::Search(coverage) => coverage,
+            _ => CoverageSource::None,
+        };
+
         let mut runner = Runner::new(target, options)?;
-        let mut search = runner.new_search(CoverageSource::Model);
+        let mut search = runner.new_search(coverage);
         search.mutator_mut().mutate_bytes =
             Some(|buffer, size| libfuzzer_sys::fuzzer_mutate(buffer, size, buffer.len()));
 
         Ok(Trial {
             contender,
-            mutations,
             factory: Factory::new(&target.description(), runner.execution().profile()),
             runner,
             search,
-            measure: Measure::start(limit),
+            measure: Measure::start(executions),
+            schedule: "heal".parse().expect("this is a choice"),
             features: Vec::new(),
         })
     }
 
-    pub fn mutator(&mut self) -> &mut Mutator {
-        self.search.mutator_mut()
-    }
-
-    /// Generates and runs a schedule. `input` is libFuzzer's selection.
-    pub fn step(
-        &mut self,
-        input: Schedule,
-        seed: u64,
-    ) -> Result<(Schedule, Option<Failure>), SetUpError> {
-        let mut reached = Reached {
-            traces: (self.contender == Contender::Traces).then_some([0; 16]),
-            ..Reached::default()
-        };
-
-        let (schedule, failure) = if self.contender == Contender::Default {
-            self.run_search(&input, seed, &mut reached)?
-        } else {
-            let schedule = self.baseline_schedule(input, &mut Rng::new(seed))?;
-            let failure = self.runner.run(&schedule, &mut reached)?;
-            (schedule, failure)
-        };
-
-        let edges = code::take_edges();
-        self.measure.add(&reached.states, &edges);
-
-        let features = |hashes: &[u64]| hashes.iter().copied().map(Feature::from_hash).collect();
-        self.features = match (self.contender, reached.traces) {
-            _ if failure.is_some() => Vec::new(),
-            (Contender::Default, _) => self.search.features().to_vec(),
-            (Contender::Code, _) => features(&edges),
-            (Contender::States, _) => features(&reached.states),
-            (_, Some(traces)) => features(&[stable64(traces.map(u64::to_le_bytes).as_flattened())]),
-            _ => Vec::new(),
-        };
-        Ok((schedule, failure))
-    }
-
-    fn run_search(
-        &mut self,
-        input: &Schedule,
-        seed: u64,
-        reached: &mut Reached,
-    ) -> Result<(Schedule, Option<Failure>), SetUpError> {
-        let search = &mut self.search;
-        let mut plan = search.plan(&input.0, self.runner.options().max_choices, seed);
-
-        let failure = self.runner.run_with(|execution| {
-            compute_views(execution);
-            search.run_observed(execution, &mut plan, &mut |_, _| {}, reached)
-        })?;
-        Ok((plan.schedule().clone(), failure))
-    }
-
-    fn baseline_schedule(
-        &mut self,
-        input: Schedule,
-        rng: &mut Rng,
-    ) -> Result<Schedule, SetUpError> {
+    /// Generates and runs one input. Only our search uses `selected`, which comes from libFuzzer.
+    pub fn step(&mut self, selected: &Schedule, seed: u64) -> Result<Option<Failure>, SetUpError> {
+        let rng = &mut Rng::new(seed);
         let length = self.runner.options().max_choices;
+        let mut reached = Reached::default();
 
-        if !input.0.is_empty() && !rng.percent(RANDOM_PERCENT) {
-            let mut choices = input.0;
-            self.mutate(&mut choices, rng);
-            choices.truncate(length);
-            return Ok(Schedule(choices));
-        }
+        match &mut self.contender {
+            Contender::Paper(queue, requests) => {
+                let steps = match queue.next_parent() {
+                    Some(mut steps) => {
+                        steps.mutate(rng);
+                        steps
+                    }
+                    None => Steps::draw(self.runner.execution().nodes(), *requests, rng),
+                };
 
-        let mut schedule = self.factory.random_schedule(rng, length);
-        let varying = self.runner.target().description().varying_options();
-        if let Some(configuration) = Configuration::draw(&varying, self.runner.options(), rng) {
-            schedule.0[0] = Choice::Configure(configuration);
-        }
+                // Hashing events takes time, which the other guides should not pay for.
+                reached.trace = (queue.guide == Guide::Traces).then(Default::default);
+                let failure = self.runner.run_with(|execution| {
+                    compute_views(execution);
+                    steps.run(execution, &mut reached)
+                })?;
 
-        if self.contender == Contender::Pct {
-            // If this panics, the checked execution will panic in the same way.
-            self.runner.run_with(|execution| {
-                pct::choose_links(execution.system_mut(), &mut schedule.0, rng);
-                Ok(())
-            })?;
-        }
-        Ok(schedule)
-    }
+                queue.add(steps, self.measure.add(&reached), rng);
+                Ok(failure)
+            }
 
-    fn mutate(&mut self, choices: &mut Vec<Choice>, rng: &mut Rng) {
-        let (mutation, count) = match self.mutations {
-            Mutations::All => return self.mutator().mutate(choices, rng),
-            Mutations::Only(mutation) => (mutation, rng.within(1, MAX_REPETITIONS)),
-            Mutations::OfPaper => (Mutation::Swap, SWAPS_OF_PAPER),
-        };
+            Contender::Schedules(queue) => {
+                let schedule = match queue.next_parent() {
+                    Some(mut schedule) => {
+                        let mutator = self.search.mutator_mut();
+                        for _ in 0..SWAPS {
+                            mutator.apply(Mutation::Swap, &mut schedule.0, rng);
+                        }
+                        schedule
+                    }
+                    None => self.factory.random_schedule(rng, length),
+                };
 
-        for _ in 0..count {
-            self.mutator().apply(mutation, choices, rng);
+                let failure = self.runner.run(&schedule, &mut reached)?;
+                queue.add(schedule, self.measure.add(&reached), rng);
+                Ok(failure)
+            }
+
+            Contender::Search(_) => {
+                let search = &mut self.search;
+                let mut plan = search.plan(&selected.0, length, seed);
+                let failure = self.runner.run_with(|execution| {
+                    compute_views(execution);
+                    search.run_observed(execution, &mut plan, &mut |_, _| {}, &mut reached)
+                })?;
+
+                self.measure.add(&reached);
+                self.schedule = plan.schedule().clone();
+                if failure.is_none() {
+                    self.features = search.features().to_vec();
+                }
+                Ok(failure)
+            }
         }
     }
 }
 
-/// Makes the model hash the view of each state, as it does for the baselines.
+/// Makes the model hash the view of every state, so that all contenders are measured alike.
 fn compute_views(execution: &mut Execution) {
     let model = execution.model_mut().expect("each target has a spec");
     model.compute_views();

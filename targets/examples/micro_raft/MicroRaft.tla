@@ -162,4 +162,13 @@ View ==
        base[i] > 0,
        Cardinality(Members(i))>>]
 
+\* The views of the ModelFuzz paper, for `bench.py experiment`. Its abstraction treats every server
+\* that is not a leader as a follower without a term.
+
+RawView == <<currentTerm, state, votedFor, log, commitIndex, votesGranted, matchIndex>>
+
+FoldedView ==
+  <<[i \in Server |-> IF state[i] = "Leader" THEN <<currentTerm[i], "Leader">> ELSE <<0, "Follower">>],
+    votedFor, log, commitIndex, votesGranted, matchIndex>>
+
 =============================================================================

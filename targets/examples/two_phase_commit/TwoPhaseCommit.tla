@@ -369,4 +369,7 @@ View ==
          Min(Cardinality({ack \in acks : ack[2] = r}), 2),
          preparing \in rm[r].aborted>>]>>
 
+\* The state without any abstraction, apart from its messages, for `bench.py experiment`.
+RawView == <<up, last, preparing, yes, remembered, logged, acks, rm, disk, decided>>
+
 =============================================================================

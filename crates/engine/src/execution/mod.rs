@@ -254,9 +254,24 @@ impl Execution {
     ) -> Result<(), Failure> {
         self.begin(Configuration::of(choices), observer)?;
         for (index, choice) in choices.iter().enumerate() {
-            self.apply(index, *choice, observer, Execution::apply_unchecked)?;
+            self.step(index, *choice, observer)?;
         }
         Ok(())
+    }
+
+    /// Applies and checks one more choice after [`Execution::begin_with`]. `index` is its position.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Execution::run`].
+    pub fn step(
+        &mut self,
+        index: usize,
+        choice: Choice,
+        observer: &mut dyn Observer,
+    ) -> Result<(), Failure> {
+        self.apply(index, choice, observer, Execution::apply_unchecked)
+            .map(drop)
     }
 
     /// Returns the system to its initial state, without any check.
