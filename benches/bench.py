@@ -7,7 +7,16 @@ Exits with 0 if the measurement completes, 1 if a check fails, and 2 on an error
 import argparse
 import sys
 
-from benchmark import build_time, determinism, experiment, find, mutants, replay, signatures
+from benchmark import (
+    admissions,
+    build_time,
+    determinism,
+    experiment,
+    find,
+    mutants,
+    replay,
+    signatures,
+)
 from benchmark.project import Error
 
 COMMANDS = {
@@ -15,6 +24,7 @@ COMMANDS = {
     "replay": replay,
     "signatures": signatures,
     "experiment": experiment,
+    "admissions": admissions,
     "mutants": mutants,
     "build-time": build_time,
     "determinism": determinism,

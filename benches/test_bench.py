@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 from bench import main
-from benchmark import bugs, build_time, project, signatures
+from benchmark import bugs, build_time, experiment, project, signatures
 from benchmark.binaries import Program, adapters
 from benchmark.bugs import Bug
 from benchmark.project import ROOT, Error
@@ -111,6 +111,34 @@ def test_find_counts_the_limit_for_a_trial_without_a_find(tmp_path, capsys):
     assert "| `B4` | --coverage=none | 0 of 2 | 0.4 | 0 | none in 0.4 |" in output
     assert "total of default: 2 of 2 finds, 0.0 CPU-seconds, 14 executions" in output
     assert "speedup over --coverage=none: " in output
+
+
+def test_find_selects_each_mutant(tmp_path, capsys):
+    bug = bugs.read("mutants")[0]
+    script = f'[ "$MODELFUZZ_MUTANT" = {bug.mutant} ] || exit 2; {WANTED}'
+    write_script(tmp_path / f"{bug.target}_mutants", script)
+
+    assert main(["find", "mutants", bug.name, f"--binaries={tmp_path}", "--trials=1"]) == 0
+    assert "total of default: 1 of 1 finds" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(("after", "percent", "code"), [(10, "10.0%", 0), (8, "20.0%", 1)])
+def test_only_admissions_after_the_warm_up_count(after, percent, code, tmp_path, capsys):
+    lines = "#2\\tINITED ft: 1\\n#9\\tNEW    ft: 2\\n#12\\tREDUCE ft: 2\\n#16\\tpulse  ft: 2\\n"
+    write_script(tmp_path / "micro_raft", f"printf '{lines}' >&2")
+
+    options = [f"--binaries={tmp_path}", f"--after={after}", "--runs=10"]
+    assert main(["admissions", "micro_raft", *options]) == code
+    assert f"| `micro_raft` | {percent} |" in capsys.readouterr().out
+
+
+def test_the_experiment_compares_trials_at_the_cpu_time_of_the_shortest(capsys):
+    random, guided = experiment.SETTINGS[1].contenders
+    fast = experiment.parse("sample 10 1.0 100 0\nsample 20 2.0 200 0")
+    slow = experiment.parse("sample 10 4.0 200 0\nsample 20 8.0 600 0")
+
+    experiment.print_setting({"target": {random: [fast], guided: [slow]}})
+    assert "| 600 (600 to 600) | 3.00 | 0.50 |" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize(

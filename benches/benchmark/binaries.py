@@ -23,9 +23,12 @@ class Program:
 
     binary: Path
     options: list[str]
+    # Environment variables, as `NAME=VALUE`.
+    variables: tuple[str, ...] = ()
 
     def command(self, *arguments: str | Path) -> list[str]:
-        return [str(word) for word in (self.binary, *arguments, *self.options)]
+        prefix = ["env", *self.variables] if self.variables else []
+        return [str(word) for word in (*prefix, self.binary, *arguments, *self.options)]
 
     def repeat(self, name: str, *arguments: str | Path) -> list[str]:
         """Returns a `replay` or `minimize` command, without the search-only options."""

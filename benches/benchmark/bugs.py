@@ -11,6 +11,7 @@ LISTS = {
     "databases": "benches/database_bugs.toml",
     "hard": "benches/hard_bugs/bugs.toml",
     "known": "benches/known_bugs/bugs.toml",
+    "mutants": "benches/slow_mutants.toml",
     "servers": "benches/server_bugs/bugs.toml",
 }
 
@@ -29,6 +30,9 @@ class Bug:
     options: list[str] = field(default_factory=list)
     # A schedule that reproduces the bug.
     schedule: str | None = None
+
+    # The number of a mutant in the target's suite, in benches/mutants.toml.
+    mutant: int | None = None
 
     # A server's cluster file. The `install` script next to it installs a given version, and the
     # `build` script, if any, prepares the default one.

@@ -14,7 +14,7 @@ import sys
 import tempfile
 from dataclasses import replace
 
-from . import bugs
+from . import bugs, mutants
 from .binaries import DIRECTORY, Program, prepare
 from .bugs import Bug
 from .project import ROOT, Error, print_table
@@ -47,7 +47,9 @@ def run(args: argparse.Namespace) -> bool:
 
     # Build everything first, so that a build error does not surface hours later.
     selected = bugs.select(args)
-    programs = [prepare(bug, args.binaries) for bug in selected]
+    programs = [
+        (mutants.prepare if bug.mutant else prepare)(bug, args.binaries) for bug in selected
+    ]
 
     results = {}
     for bug, program in zip(selected, programs, strict=True):

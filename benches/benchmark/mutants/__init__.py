@@ -14,11 +14,14 @@ docs/internals/mutation-testing.md for the possible outcomes.
 """
 
 import argparse
+import functools
 import sys
 import tempfile
 import time
 from pathlib import Path
 
+from ..binaries import DIRECTORY, Program, binary_of
+from ..bugs import Bug
 from ..project import ROOT, Error, read_toml
 from . import report
 from .build import build
@@ -99,6 +102,27 @@ def run(args: argparse.Namespace) -> bool:
         report.print_sample(mutants, outcomes, crate.directory, args.sample, args.sample_seed)
     report.print_totals(outcomes, series.unmutated)
     return report.print_errors(outcomes) == 0
+
+
+def prepare(bug: Bug, binaries: Path | None) -> Program:
+    """Returns the program for a mutant in a bug list, building it unless given a directory."""
+    if binaries is None:
+        binary = build_suite(bug.target)
+    else:
+        binary = binary_of(f"{bug.target}_mutants", None, binaries)
+
+    options = [*read_toml(SUITES)[bug.target]["options"], *bug.options]
+    return Program(binary, options, (f"MODELFUZZ_MUTANT={bug.mutant}",))
+
+
+@functools.cache
+def build_suite(target: str) -> Path:
+    project, suite = Project.above(ROOT, target), read_toml(SUITES)[target]
+
+    DIRECTORY.mkdir(parents=True, exist_ok=True)
+    binary = DIRECTORY / f"{target}_mutants"
+    build(project, project.library(suite["crate"]), suite["files"], binary)
+    return binary
 
 
 def select(mutants: list[Mutant], only: set[int] | None) -> list[Mutant]:

@@ -267,3 +267,58 @@ fn the_features_of_a_node_follow_the_changes_of_its_scalars() {
     assert!(!fresh.is_empty());
     assert_eq!(changed, fresh);
 }
+
+/// Returns a word of letters that differs for each number, like an ID in Base64.
+fn random_word(number: u64) -> String {
+    let digits = number.to_string();
+    let letters = digits.bytes().map(|digit| char::from(digit - b'0' + b'p'));
+    letters.collect()
+}
+
+/// Returns the features that 100 further executions add after 3,000, if each sees a new word.
+fn late_features(observe: impl Fn(&mut Extractor, String)) -> usize {
+    let mut extractor = Extractor::new(CoverageSource::Events, None, 2, FAULTS);
+    let mut features = BTreeSet::new();
+    let mut early = 0;
+
+    for number in 0..3100 {
+        if number == 3000 {
+            early = features.len();
+        }
+        extractor.begin(false);
+        observe(&mut extractor, random_word(number));
+        extractor.report(None, &mut features);
+    }
+
+    assert!(early > 50, "the first words count");
+    features.len() - early
+}
+
+#[test]
+fn random_words_in_messages_events_and_log_lines_stop_counting() {
+    let (from, to) = (NodeId(0), NodeId(1));
+
+    let send = |extractor: &mut Extractor, word: String| {
+        let what = Moved::Sent {
+            content: Value::record([("id", word.into())]),
+            label: None,
+            waits: false,
+        };
+        extractor.movement(&Movement {
+            message: 1,
+            from,
+            to,
+            what,
+        });
+    };
+    let emit = |extractor: &mut Extractor, word: String| {
+        extractor.event(&Event::new("Ping").with("id", word));
+    };
+    let print = |extractor: &mut Extractor, word: String| {
+        extractor.output(from, &format!("request {word} done"));
+    };
+
+    assert_eq!(late_features(send), 0);
+    assert_eq!(late_features(emit), 0);
+    assert_eq!(late_features(print), 0);
+}

@@ -15,6 +15,8 @@ Init == sum = 0 /\ read = 0
 Add(amount, total) == total = sum + amount /\ sum' = total /\ UNCHANGED read
 Read == read' = sum /\ UNCHANGED sum
 Next == Add(1, sum + 1) \/ Read
+Coarse == <<sum % 7, read = sum>>
+Fine == <<read % 3, sum>>
 ====";
 
 /// A correct system that adds an amount for each write.
@@ -402,4 +404,49 @@ fn many_inputs_are_continued_at_their_last_new_feature() {
     let rng = &mut Rng::new(1);
     let lengths = (0..100).map(|_| search.split(&input.0, rng).length);
     assert!((40..70).contains(&lengths.filter(|length| *length == 5).count()));
+}
+
+/// Runs 600 schedules on a system whose sums never repeat. Returns how many of the last 200 a corpus
+/// would keep, and the search's warnings about the view.
+fn search_with_view(view: &str, coverage: CoverageSource) -> (usize, Vec<String>) {
+    let target = Sum {
+        amount: 1_000_000,
+        drift: 1,
+        ..Sum::default()
+    };
+    let options = Options {
+        view: Some(view.to_owned()),
+        ..target.defaults()
+    };
+    let mut execution = Execution::new(&target, &options).unwrap();
+    let mut search = Search::new(&target, &options, coverage, &mut execution);
+    let schedule = "call n1 0\ncall n1 1\n".repeat(45).parse().unwrap();
+
+    let mut kept = 0;
+    for number in 0..600 {
+        search
+            .add(&mut execution, &schedule, &mut |_, _| {})
+            .unwrap();
+        kept += usize::from(number >= 400 && !search.features().is_empty());
+    }
+
+    let mut warnings = search.totals().warnings();
+    warnings.retain(|warning| warning.contains("view"));
+    (kept, warnings)
+}
+
+#[test]
+fn a_view_that_is_always_new_adds_no_inputs_and_its_finest_variable_is_named() {
+    for coverage in [CoverageSource::Model, CoverageSource::View] {
+        let (kept, warnings) = search_with_view("Fine", coverage);
+
+        assert_eq!((kept, warnings.len()), (0, 1), "{coverage}");
+        assert!(warnings[0].contains("`sum` alone"), "{warnings:?}");
+    }
+}
+
+#[test]
+fn a_view_that_saturates_causes_no_warning() {
+    let result = search_with_view("Coarse", CoverageSource::Model);
+    assert_eq!(result, (0, Vec::new()));
 }
