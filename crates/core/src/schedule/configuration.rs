@@ -21,6 +21,9 @@ use super::text::TextError;
 use super::{Choice, Rng};
 use crate::{Options, TargetOption};
 
+/// The possible percentages of options that get a random value rather than their first.
+const DRAWN_PERCENTS: [u8; 3] = [0, 35, 100];
+
 /// A four-bit value index for each of a target's [varying](TargetOption::varying) options. The
 /// default selects every option's first value.
 ///
@@ -43,21 +46,27 @@ impl Configuration {
         }
     }
 
-    /// Draws a value for every option that `options` does not pin. Returns `None` if all are
-    /// pinned.
+    /// Draws values for the options that `options` does not pin. Returns `None` if all are pinned.
+    ///
+    /// Most bugs need few options, and some are masked by others. Uniform draws would almost never
+    /// produce a plain configuration, so two thirds of the draws keep all or most first values.
     pub fn draw(
         varying: &[TargetOption],
         options: &Options,
         rng: &mut Rng,
     ) -> Option<Configuration> {
-        let mut drawn = None;
+        if !varying.iter().any(|option| options.is_any(option.name)) {
+            return None;
+        }
+
+        let percent = DRAWN_PERCENTS[rng.below(DRAWN_PERCENTS.len())];
+        let mut configuration = Configuration::default();
         for (index, option) in varying.iter().enumerate() {
-            if options.is_any(option.name) {
-                let configuration: &mut Configuration = drawn.get_or_insert_default();
+            if options.is_any(option.name) && rng.percent(percent) {
                 configuration.set(index, rng.below(option.values.len()));
             }
         }
-        drawn
+        Some(configuration)
     }
 
     /// Sets every option that `options` does not pin, and returns the part of the configuration

@@ -15,15 +15,16 @@ pub enum Strategy {
     Input,
 }
 
-/// The share of [`Strategy::Input`] in all plans, in per cent.
-const INPUT_PERCENT: u64 = 35;
+/// The share of [`Strategy::Input`] in all plans, in per cent. libFuzzer does not know which
+/// features are rare, so these plans find far fewer bugs than the archive's.
+const INPUT_PERCENT: u64 = 10;
 
 /// How the other strategies split their work, in per cent. The archive is several times better for
 /// some bugs, and new schedules for others.
 const SHARES: [(Strategy, u64); 3] = [
     (Strategy::New, 8),
-    (Strategy::CheckOnly, 44),
-    (Strategy::Archive, 48),
+    (Strategy::CheckOnly, 25),
+    (Strategy::Archive, 67),
 ];
 
 /// The shares for a slow system, where features are cheap enough to compute for every schedule.

@@ -34,8 +34,13 @@ const TAIL_FEATURE_CHOICES: usize = 32;
 const COMMON_HITS: u32 = 64;
 const COSTLY_COMMON_HITS: u32 = 16;
 
-/// The ratio of schedule choices to stable-phase choices, when stable phases may be skipped.
-const CHOICES_PER_STABLE_CHOICE: usize = 4;
+/// The ratio of schedule choices to stable-phase choices, when stable phases may be skipped. It grows
+/// during a run: the phases cost the same throughout, and short runs need enough of them.
+const MIN_STABLE_RATIO: u64 = 4;
+const MAX_STABLE_RATIO: u64 = 16;
+
+/// The number of executions after which that ratio grows by one.
+const STABLE_RATIO_INTERVAL: u64 = 100;
 
 /// Everything that the search learns from executions.
 #[derive(Debug)]
@@ -206,7 +211,8 @@ impl Feedback {
 
         if *remaining == 0 {
             let choices = run.execution.run_stable_phase(count, run.totals)?;
-            *remaining = CHOICES_PER_STABLE_CHOICE * choices;
+            let ratio = MIN_STABLE_RATIO + self.execution / STABLE_RATIO_INTERVAL;
+            *remaining = ratio.min(MAX_STABLE_RATIO) as usize * choices;
         }
         Ok(())
     }

@@ -26,7 +26,7 @@
 //!
 //! Each plan has a strategy, which selects the first choices, and a scheduler, which makes the
 //! other choices while the system runs. Many plans continue the cheapest known prefix of a rare
-//! [feature](crate::features). If libFuzzer selects inputs, a third of the plans start with them.
+//! [feature](crate::features). If libFuzzer selects inputs, a tenth of the plans start with them.
 
 mod archive;
 mod budget;

@@ -365,13 +365,13 @@ fn all_schedules_of_a_slow_system_have_features() {
 }
 
 #[test]
-fn a_third_of_the_plans_start_with_the_selected_input() {
+fn a_tenth_of_the_plans_start_with_the_selected_input() {
     let (mut search, mut execution) = search(&Sum::default(), 0).unwrap();
     // No scheduler draws this choice twice in a row at the start.
     let input: Schedule = ["duplicate n9->n7"; 12].join("\n").parse().unwrap();
 
     let (mut selected, mut mutated) = (0, 0);
-    for plans in 1..=300 {
+    for plans in 1..=900 {
         let mut plan = search.plan(&input.0, 20, plans);
         if plan.strategy == Strategy::Input {
             assert_eq!(plan.schedule.0[0], input.0[0]);
@@ -382,11 +382,11 @@ fn a_third_of_the_plans_start_with_the_selected_input() {
             .run(&mut execution, &mut plan, &mut |_, _| {})
             .unwrap();
 
-        assert!(3 * selected >= plans, "{selected} of {plans}");
+        assert!(10 * selected >= plans, "{selected} of {plans}");
     }
 
     assert_eq!(search.statistics().selected, selected);
-    assert!(selected < 120 && (selected / 4..selected * 3 / 4).contains(&mutated));
+    assert!(selected < 110 && (selected / 4..selected * 3 / 4).contains(&mutated));
 }
 
 #[test]
