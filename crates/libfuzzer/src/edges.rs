@@ -114,7 +114,8 @@ fn belongs_to_system(symbol: &str) -> bool {
     }
 
     // In `<Peer as Node>::receive` or `drop_in_place<Peer>`, the first crate decides.
-    let words = path.split(|character: char| !character.is_alphanumeric() && !"_:".contains(character));
+    let words =
+        path.split(|character: char| !character.is_alphanumeric() && !"_:".contains(character));
     let mut crates = words.filter_map(|word| Some(word.split_once("::")?.0));
     crates
         .find(|name| !name.is_empty() && !LIBRARIES.contains(name))
@@ -162,7 +163,10 @@ mod instrumented {
     impl HiddenEdges {
         /// Finds the counters outside the system under test.
         pub(crate) fn find(runtime: Runtime) -> HiddenEdges {
-            let (start, stop) = (&raw const __start___sancov_pcs, &raw const __stop___sancov_pcs);
+            let (start, stop) = (
+                &raw const __start___sancov_pcs,
+                &raw const __stop___sancov_pcs,
+            );
             let length = (stop.addr() - start.addr()) / size_of::<Edge>();
 
             // SAFETY: the section consists of the compiler's tables, which never change.
@@ -284,7 +288,15 @@ mod tests {
 
     #[test]
     fn an_edge_is_hidden_unless_its_function_belongs_to_the_system() {
-        let table = [(10, 1), (11, 0), (20, 1), (21, 0), (30, 1), (40, 1), (41, 0)];
+        let table = [
+            (10, 1),
+            (11, 0),
+            (20, 1),
+            (21, 0),
+            (30, 1),
+            (40, 1),
+            (41, 0),
+        ];
         let edges = table.map(|(address, flags)| Edge { address, flags });
         let system = Map::from_iter([(10, false), (20, true), (30, false)]);
 

@@ -28,6 +28,26 @@ fn fmt_works_for_each_kind_of_failure() {
     }
 }
 
+#[test]
+fn value_profiles_are_turned_off() {
+    let features = |flag: &str| {
+        let output = Directory::new().run("canary", &format!("-runs=20 -seed=1 {flag}"), SUCCESS);
+        let last = output.stderr.lines().rfind(|line| line.contains("DONE"));
+        let count = last
+            .unwrap()
+            .split("ft: ")
+            .nth(1)
+            .unwrap()
+            .split(' ')
+            .next();
+        (count.unwrap().to_owned(), output)
+    };
+
+    let (count, output) = features("-use_value_profile=1");
+    assert!(output.stderr.contains("ignoring '-use_value_profile'"));
+    assert_eq!(count, features("").0);
+}
+
 /// Moves a failure's text file to where a cargo-fuzz binary would write it.
 fn move_text_file(directory: &Directory, file: &str) {
     directory.create("text");

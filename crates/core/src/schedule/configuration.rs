@@ -21,8 +21,8 @@ use super::text::TextError;
 use super::{Choice, Rng};
 use crate::{Options, TargetOption};
 
-/// The possible percentages of options that get a random value rather than their first.
-const DRAWN_PERCENTS: [u8; 3] = [0, 35, 100];
+/// The possible percentages of further options that get a random value rather than their first.
+const DRAWN_PERCENTS: [u8; 3] = [0, 25, 100];
 
 /// A four-bit value index for each of a target's [varying](TargetOption::varying) options. The
 /// default selects every option's first value.
@@ -49,21 +49,22 @@ impl Configuration {
     /// Draws values for the options that `options` does not pin. Returns `None` if all are pinned.
     ///
     /// Most bugs need few options, and some are masked by others. Uniform draws would almost never
-    /// produce a plain configuration, so two thirds of the draws keep all or most first values.
+    /// produce a plain configuration, so two thirds of the draws vary only one or a few options.
     pub fn draw(
         varying: &[TargetOption],
         options: &Options,
         rng: &mut Rng,
     ) -> Option<Configuration> {
-        if !varying.iter().any(|option| options.is_any(option.name)) {
-            return None;
-        }
+        let mut free = Vec::from_iter(0..varying.len());
+        free.retain(|index| options.is_any(varying[*index].name));
 
+        let always = *rng.pick(&free)?;
         let percent = DRAWN_PERCENTS[rng.below(DRAWN_PERCENTS.len())];
+
         let mut configuration = Configuration::default();
-        for (index, option) in varying.iter().enumerate() {
-            if options.is_any(option.name) && rng.percent(percent) {
-                configuration.set(index, rng.below(option.values.len()));
+        for index in free {
+            if index == always || rng.percent(percent) {
+                configuration.set(index, rng.below(varying[index].values.len()));
             }
         }
         Some(configuration)
@@ -184,6 +185,33 @@ mod tests {
             varying: VARYING.into(),
             ..TextFormat::default()
         }
+    }
+
+    /// Returns how many options differ from their first value in each of 1,000 draws.
+    fn changed_options(varying: &[TargetOption]) -> Vec<usize> {
+        let mut options = Options::default();
+        options.extra.insert("pre-vote".into(), "any".into());
+
+        let rng = &mut Rng::new(1);
+        let draw = |_| {
+            let configuration = Configuration::draw(varying, &options, rng).unwrap();
+            let values = configuration.values_text(varying);
+            values.matches('=').count()
+        };
+        (0..1000).map(draw).collect()
+    }
+
+    #[test]
+    fn plain_and_exotic_configurations_are_both_common() {
+        let changed = changed_options(&[VARYING[0]; 10]);
+        assert!(changed.iter().filter(|count| **count == 0).count() > 150);
+        assert!(changed.iter().filter(|count| **count >= 5).count() > 150);
+    }
+
+    #[test]
+    fn a_single_option_is_drawn_uniformly() {
+        let changed: usize = changed_options(&VARYING[..1]).iter().sum();
+        assert!((450..550).contains(&changed), "{changed}");
     }
 
     #[test]

@@ -207,8 +207,8 @@ impl Extractor {
                     self.collect_own_relations(node);
                 }
 
-                let has_new_relations = self.report_node(node, state, sink);
-                is_changed = has_new_relations || has_new_scalars || is_global_changed;
+                self.report_node(node, state, sink);
+                is_changed = has_new_scalars || is_global_changed;
             }
             self.report_messages(node, is_changed, sink);
         }
@@ -266,13 +266,8 @@ impl Extractor {
             .collect(NODES, &self.relations, &mut self.own[node]);
     }
 
-    /// Reports a node's features. Returns whether its relations have changed.
-    fn report_node(
-        &mut self,
-        node: usize,
-        state: Option<ModelState<'_>>,
-        sink: &mut dyn Sink,
-    ) -> bool {
+    /// Reports a node's features, unless its relations are unchanged.
+    fn report_node(&mut self, node: usize, state: Option<ModelState<'_>>, sink: &mut dyn Sink) {
         let (global, nodes) = self.groups.split_last().expect("the global group exists");
         let evaluator = state.map(ModelState::evaluator);
         let group = &nodes[node];
@@ -284,7 +279,7 @@ impl Extractor {
         self.set.copy_from(&self.own[node]);
         self.node_table.extend(NODES, relations, &mut self.set);
         if self.set == self.holding[node] {
-            return false;
+            return;
         }
 
         std::mem::swap(&mut self.set, &mut self.holding[node]);
@@ -294,13 +289,11 @@ impl Extractor {
         }));
         self.node_table
             .report_pairs(&self.holding[node], self.round, sink);
-        true
     }
 
     /// Reports the features of the messages that are in flight to a node.
     fn report_messages(&mut self, node: usize, is_changed: bool, sink: &mut dyn Sink) {
         let global = &self.groups[self.holding.len()];
-        let receiver = (&self.node_table, &self.holding[node]);
 
         for (sender, link) in (0..).zip(&mut self.traffic.inboxes[node]) {
             let place = Place {
@@ -329,7 +322,6 @@ impl Extractor {
 
                 sink.set_place(Some(place));
                 table.report_pairs(&self.set, self.round, sink);
-                table.report_pairs_with_node(&self.set, receiver, self.round, sink);
             }
         }
     }

@@ -51,10 +51,8 @@ pub struct Table {
     numbers: Map<u64, usize>,
     /// The hash of each relation, combined with the kind of the table.
     hashes: Vec<u64>,
-    /// The partners of each relation in this table.
-    own: Vec<Partners>,
-    /// The partners of each relation in the table of nodes.
-    foreign: Vec<Partners>,
+    /// The partners of each relation.
+    partners: Vec<Partners>,
 }
 
 /// The partners to skip for one relation.
@@ -98,8 +96,7 @@ impl Table {
         let number = self.len();
         self.numbers.insert(relation, number);
         self.hashes.push(mix(kind, relation));
-        self.own.push(Partners::default());
-        self.foreign.push(Partners::default());
+        self.partners.push(Partners::default());
         number
     }
 
@@ -111,24 +108,8 @@ impl Table {
             let last_mask = u64::MAX >> (63 - number % 64);
 
             let hash = self.hashes[number];
-            self.own[number].report(earlier, last_mask, round, |partner| {
+            self.partners[number].report(earlier, last_mask, round, |partner| {
                 sink.add(feature(hash, self.hashes[partner]))
-            });
-        }
-    }
-
-    /// Reports every pair that combines a relation in `set` with one of a node's relations.
-    pub fn report_pairs_with_node(
-        &mut self,
-        set: &RelationSet,
-        (table, node): (&Table, &RelationSet),
-        round: Round,
-        sink: &mut dyn Sink,
-    ) {
-        for number in set.iter() {
-            let hash = self.hashes[number];
-            self.foreign[number].report(&node.0, u64::MAX, round, |partner| {
-                sink.add(feature(hash, table.hashes[partner]))
             });
         }
     }

@@ -1,6 +1,6 @@
 //! Filters disabled choices out of schedules.
 //!
-//! Most schedulers know the unused kinds of a target, but macros and the novelty scheduler draw all
+//! Most schedulers know the unused kinds of a target, but macros and random choices have all
 //! kinds, and no scheduler knows about variants.
 
 use modelfuzz_core::Disabled;

@@ -8,7 +8,6 @@ use modelfuzz_core::{Description, Disabled, Profile};
 use super::aimed::Aimed;
 use super::allowed::Allowed;
 use super::calls::Calls;
-use super::novelty::NoveltyScheduler;
 use super::outages::Outages;
 use super::recovery::{Recovery, end_with_repair};
 use super::rounds::Rounds;
@@ -29,8 +28,6 @@ pub enum Algorithm {
     Rounds,
     /// A few choices, and then a tick in which the whole cluster runs.
     Outages,
-    /// Choices that were rarely made in a similar situation.
-    Novelty,
     /// Faults timed to coincide with calls and rare log lines.
     Aimed,
 }
@@ -67,7 +64,6 @@ impl Factory {
             Algorithm::Swarm => Box::new(Swarm::new(nodes, kinds)),
             Algorithm::Rounds => Box::new(Rounds::new(nodes, kinds)),
             Algorithm::Outages => Box::new(Outages::new(kinds)),
-            Algorithm::Novelty => Box::new(NoveltyScheduler::new(kinds)),
             Algorithm::Aimed => Box::new(Aimed::new(nodes, kinds)),
         };
 
@@ -171,7 +167,6 @@ mod tests {
             Algorithm::Swarm,
             Algorithm::Rounds,
             Algorithm::Outages,
-            Algorithm::Novelty,
             Algorithm::Aimed,
         ] {
             let mut scheduler = factory.create(algorithm, 3);

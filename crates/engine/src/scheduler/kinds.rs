@@ -116,19 +116,6 @@ impl Kinds {
         self.push(rest, choice, rng);
         rest[start..].reverse();
     }
-
-    /// Draws a single choice of the same kind.
-    pub(super) fn another(&self, choice: Choice, rng: &mut Rng) -> Choice {
-        let other = Choice::random(choice.kind(), rng);
-        let Choice::Fault(fault) = other else {
-            return other;
-        };
-
-        let mut drawn = self.faults.draw(fault.kind, fault.node, rng).into_iter();
-        drawn
-            .rfind(|new| new.kind() == choice.kind())
-            .expect("the choices for a fault contain the fault")
-    }
 }
 
 impl std::ops::Deref for Kinds {

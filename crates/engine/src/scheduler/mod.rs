@@ -10,7 +10,6 @@ mod calls;
 mod factory;
 mod kinds;
 pub mod macros;
-mod novelty;
 mod outages;
 mod random;
 mod rare_lines;
@@ -20,7 +19,6 @@ mod sessions;
 mod swarm;
 #[cfg(test)]
 mod toy;
-mod words;
 
 pub use factory::{Algorithm, Factory};
 pub use kinds::Kinds;
@@ -28,7 +26,7 @@ pub use random::Random;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, Rng};
-use modelfuzz_core::system::{Applied, Movement, System};
+use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::Event;
 
 use crate::features::Place;
@@ -45,7 +43,7 @@ pub trait Scheduler {
     /// Reports an effect of the last choice.
     fn observe(&mut self, _: Effect<'_>) {}
 
-    /// Returns whether the scheduler needs [`Effect::Movement`] or [`Effect::Line`]. Both take time.
+    /// Returns whether the scheduler needs [`Effect::Line`], which takes time.
     fn watches_messages(&self) -> bool {
         false
     }
@@ -56,8 +54,6 @@ pub trait Scheduler {
 pub enum Effect<'a> {
     /// The choice had no effect. The next choice replaces it.
     Skipped,
-    /// A message was sent, copied, delivered or lost.
-    Movement(&'a Movement),
     /// The system reported an event.
     Event(&'a Event),
     /// A node printed a line.
@@ -99,7 +95,7 @@ mod tests {
 
     #[test]
     fn choices_with_no_effect_are_omitted() {
-        let mut scheduler = novelty::NoveltyScheduler::new(&Kinds::default());
+        let mut scheduler = Random::with_macros(10);
         let mut system = Relay::new(3);
         let mut trace = Trace::new();
 

@@ -74,7 +74,7 @@ impl Random {
     }
 
     /// Appends a choice or a macro. A fault may come with a few other choices.
-    pub(super) fn draw(&self, choices: &mut Vec<Choice>, rng: &mut Rng) {
+    fn draw(&self, choices: &mut Vec<Choice>, rng: &mut Rng) {
         let faults = self.kinds.additional_faults();
         if !faults.is_empty() && rng.percent(FAULT_PERCENT) {
             let kind = ChoiceKind::Fault(*rng.pick(faults).expect("the list is not empty"));
@@ -85,11 +85,6 @@ impl Random {
         } else {
             self.kinds.push(choices, random_choice(rng), rng);
         }
-    }
-
-    /// Draws a single choice of the same kind.
-    pub(super) fn another(&self, choice: Choice, rng: &mut Rng) -> Choice {
-        self.kinds.another(choice, rng)
     }
 }
 

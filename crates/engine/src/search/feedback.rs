@@ -4,7 +4,6 @@ use std::ops::Range;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, Configuration, Rng};
-use modelfuzz_core::system::Movement;
 use modelfuzz_core::trace::Event;
 
 use super::Recorder;
@@ -364,16 +363,12 @@ impl Run<'_> {
     }
 }
 
-/// An observer that passes events, movements and lines on to a scheduler.
+/// An observer that passes events and lines on to a scheduler.
 struct SchedulerObserver<'a>(&'a mut dyn Scheduler);
 
 impl Observer for SchedulerObserver<'_> {
     fn watches_messages(&self) -> bool {
         self.0.watches_messages()
-    }
-
-    fn movement(&mut self, movement: &Movement) {
-        self.0.observe(Effect::Movement(movement));
     }
 
     fn output(&mut self, node: NodeId, line: &str) {

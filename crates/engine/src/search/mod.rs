@@ -86,22 +86,17 @@ struct Mix {
 const MIX_WITH_ROUNDS: Mix = Mix {
     tails_per_prefix: 6,
     tail_lengths: [64, 96, 160, 160],
-    algorithms: &[Algorithm::Swarm, Algorithm::Rounds, Algorithm::Novelty],
-    tail_schedulers: &[20, 77, 3],
-    new_schedulers: &[17, 77, 6],
+    algorithms: &[Algorithm::Swarm, Algorithm::Rounds],
+    tail_schedulers: &[20, 80],
+    new_schedulers: &[20, 80],
 };
 
 const MIX_WITH_OUTAGES: Mix = Mix {
     tails_per_prefix: 4,
     tail_lengths: [20, 28, 40, 100],
-    algorithms: &[
-        Algorithm::Swarm,
-        Algorithm::Outages,
-        Algorithm::Novelty,
-        Algorithm::Aimed,
-    ],
-    tail_schedulers: &[30, 20, 10, 40],
-    new_schedulers: &[15, 25, 10, 50],
+    algorithms: &[Algorithm::Swarm, Algorithm::Outages, Algorithm::Aimed],
+    tail_schedulers: &[30, 25, 45],
+    new_schedulers: &[15, 30, 55],
 };
 
 /// A callback that receives each choice and its index before it is applied, so that the schedule is

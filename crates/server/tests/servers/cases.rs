@@ -5,6 +5,9 @@ use std::process::Command;
 
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_engine::execution::Execution;
+use modelfuzz_engine::features::CoverageSource;
+use modelfuzz_engine::search::Search;
 use modelfuzz_server::Server;
 use modelfuzz_testkit::{failure, skip};
 
@@ -34,6 +37,26 @@ fn a_subscriber_needs_keepalive_to_survive_a_power_failure() {
     let signature = replay("half_open", "cluster.toml");
     assert_eq!(signature.unwrap(), "liveness: a node does not serve get");
     assert_eq!(replay("half_open", "fixed.toml"), None);
+}
+
+#[test]
+fn random_ids_in_messages_add_no_inputs() {
+    let cluster = "/tests/cases/random_words/cluster.toml";
+    let mut setup = Setup::new();
+    setup.set_option("cluster", &[env!("CARGO_MANIFEST_DIR"), cluster].concat());
+
+    let options = &setup.options;
+    let mut execution = Execution::new(&Server, options).unwrap();
+    let mut search = Search::new(&Server, options, CoverageSource::default(), &mut execution);
+
+    let mut kept = 0;
+    for seed in 0..40 {
+        let mut plan = search.plan(&[], 40, seed);
+        let result = search.run(&mut execution, &mut plan, &mut |_, _| {});
+        result.unwrap();
+        kept += usize::from(!search.features().is_empty());
+    }
+    assert!(kept < 20, "{kept} of 40");
 }
 
 const REDIS: &str = "'redis-server', '--port', '{port}', '--bind', '127.0.0.1'";

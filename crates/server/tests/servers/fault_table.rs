@@ -287,7 +287,6 @@ fn drawn_in(schedules: usize, optional: &[&'static str]) -> Vec<Vec<Choice>> {
         Algorithm::Swarm,
         Algorithm::Outages,
         Algorithm::Rounds,
-        Algorithm::Novelty,
         Algorithm::Aimed,
     ] {
         let mut scheduler = factory.create(algorithm, NODES);
