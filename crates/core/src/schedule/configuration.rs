@@ -192,7 +192,7 @@ mod tests {
         let mut options = Options::default();
         options.extra.insert("pre-vote".into(), "any".into());
 
-        let rng = &mut Rng::new(1);
+        let rng = &mut super::Rng::new(1);
         let draw = |_| {
             let configuration = Configuration::draw(varying, &options, rng).unwrap();
             let values = configuration.values_text(varying);

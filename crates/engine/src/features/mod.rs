@@ -8,7 +8,7 @@
 //! ```
 //!
 //! Together they form one feature: a stale leader. A feature is any pair of relations about one
-//! node, or about a message in flight and its receiver. The spec needs no annotations:
+//! node, or about a message in flight compared with its receiver. The spec needs no annotations:
 //!
 //! 1. `state` and `traffic` split the state and the messages into scalars.
 //! 2. `relations` compares numbers that have the same [type](modelfuzz_tla::types) in the spec.
