@@ -96,14 +96,17 @@ class Fuzzer:
         return result
 
     def run_once(self, mutant: int, limits: Limits) -> Result:
-        with tempfile.TemporaryDirectory(prefix="modelfuzz-mutant-") as name:
-            corpus, log = Path(name, "corpus"), Path(name, "log")
+        with (
+            tempfile.TemporaryDirectory(prefix="modelfuzz-mutant-") as name,
+            tempfile.TemporaryFile("w+") as log,
+        ):
+            corpus = Path(name, "corpus")
             corpus.mkdir()
-            log.touch()
 
             flags = [f"-seed={self.seed}", f"-runs={limits.runs}", f"-artifact_prefix={name}/"]
             variables = {
-                "MODELFUZZ_MUTANT_LOG": str(log),
+                # modelfuzz rejects nodes that write to real files, but allows paths below /dev.
+                "MODELFUZZ_MUTANT_LOG": f"/dev/fd/{log.fileno()}",
                 # Makes the target exit when this process does.
                 "MODELFUZZ_PARENT": str(os.getpid()),
                 "RUST_BACKTRACE": "0",
@@ -112,16 +115,21 @@ class Fuzzer:
                 variables["MODELFUZZ_MUTANT"] = str(mutant)
 
             command = [self.binary, *FLAGS, *self.options, *flags, corpus]
-            result = execute(command, self.directory, variables, limits.cpu_seconds)
+            result = execute(command, self.directory, variables, limits.cpu_seconds, log.fileno())
 
-            entries = [line.split() for line in log.read_text().splitlines()]
+            entries = [line.split() for line in log]
             result.reached = sorted({int(number) for _, number in entries})
             result.changed = sorted({int(number) for word, number in entries if word == "changed"})
             return result
 
 
-def execute(command: list, directory: Path, variables: dict[str, str], cpu_seconds: int) -> Result:
-    """Runs one process. Unlike the functions of `cpu`, this works for parallel processes."""
+def execute(
+    command: list, directory: Path, variables: dict[str, str], cpu_seconds: int, log: int
+) -> Result:
+    """Runs one process, which inherits the descriptor `log`.
+
+    Unlike the functions of `cpu`, this works for parallel processes.
+    """
     cause, executions, has_started = None, 0, False
     last_lines = deque(maxlen=20)
 
@@ -129,6 +137,7 @@ def execute(command: list, directory: Path, variables: dict[str, str], cpu_secon
         command,
         cwd=directory,
         env=os.environ | variables,
+        pass_fds=[log],
         stdin=subprocess.DEVNULL,
         stdout=subprocess.DEVNULL,
         stderr=subprocess.PIPE,
