@@ -121,7 +121,7 @@ Results = dict[str, dict[str, dict[Contender, list[Trial]]]]
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
-    add("--trials", type=positive, default=4, metavar="N", help="trials per row [default: 4]")
+    add("--trials", type=positive, default=3, metavar="N", help="trials per row [default: 3]")
     add("--runs", type=positive, default=10_000, metavar="N", help="executions [default: 10000]")
     add("--jobs", type=positive, default=1, metavar="N", help="parallel trials [default: 1]")
     add("--plot", type=Path, metavar="FILE", help="draw the states over time, as SVG or PNG")
