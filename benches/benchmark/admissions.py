@@ -21,6 +21,9 @@ from .project import Error, print_table, read_toml
 RUST_TARGETS = ["chitchat", "micro_raft", "omnipaxos", "openraft", "raft_rs", "two_phase_commit"]
 MAX_PERCENT = 15
 
+# The exit code of a run that has continued after failures.
+FOUND_FAILURES = 77
+
 # libFuzzer prints such a line whenever it adds an input, or replaces one with a shorter input.
 ADMISSION = re.compile(r"^#(\d+)\s+(?:NEW|REDUCE) ", re.MULTILINE)
 
@@ -47,7 +50,8 @@ def run(args: argparse.Namespace) -> bool:
             command = [binary, *flags, f"-artifact_prefix={directory}/", corpus, *options]
 
             before = cpu.seconds_of_children()
-            output = project.run(command, stderr=subprocess.STDOUT)
+            codes = (0, FOUND_FAILURES) if "--keep-going" in options else (0,)
+            output = project.run(command, codes, stderr=subprocess.STDOUT)
             seconds = cpu.seconds_of_children() - before
             files = len(list(corpus.iterdir()))
 
@@ -67,6 +71,6 @@ def nightly_options(target: str) -> list[str]:
         raise Error(f"unknown target '{target}': expected one of {', '.join(libraries)}")
 
     options = entries[target].get("options", [])
-    for known in entries[target].get("known_failures", []):
-        options.append(f"--known-failure={known['signature']} -- {known['reason']}")
+    if entries[target].get("known_failures"):
+        options.append("--keep-going")
     return options
