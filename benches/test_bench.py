@@ -125,11 +125,18 @@ def test_find_selects_each_mutant(tmp_path, capsys):
 @pytest.mark.parametrize(("after", "percent", "code"), [(10, "10.0%", 0), (8, "20.0%", 1)])
 def test_only_admissions_after_the_warm_up_count(after, percent, code, tmp_path, capsys):
     lines = "#2\\tINITED ft: 1\\n#9\\tNEW    ft: 2\\n#12\\tREDUCE ft: 2\\n#16\\tpulse  ft: 2\\n"
-    write_script(tmp_path / "micro_raft", f"printf '{lines}' >&2")
+    write_script(tmp_path / "micro_raft", f"printf '{lines}Done {after + 10} runs' >&2")
 
     options = [f"--binaries={tmp_path}", f"--after={after}", "--runs=10"]
     assert main(["admissions", "micro_raft", *options]) == code
     assert f"| `micro_raft` | {percent} |" in capsys.readouterr().out
+
+
+def test_a_run_that_ends_early_has_no_admission_rate(tmp_path, capsys):
+    write_script(tmp_path / "chitchat", "exit 77")
+
+    assert main(["admissions", "chitchat", f"--binaries={tmp_path}"]) == 2
+    assert "ended before" in capsys.readouterr().err
 
 
 def test_the_experiment_compares_trials_at_the_cpu_time_of_the_shortest(capsys):

@@ -37,6 +37,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(args: argparse.Namespace) -> bool:
+    total = args.after + args.runs
+
     rows, percents = [], []
     for target in args.targets or RUST_TARGETS:
         options = nightly_options(target)
@@ -46,7 +48,7 @@ def run(args: argparse.Namespace) -> bool:
             corpus = Path(directory, "corpus")
             corpus.mkdir()
 
-            flags = ["-seed=1", "-reload=0", f"-runs={args.after + args.runs}"]
+            flags = ["-seed=1", "-reload=0", f"-runs={total}"]
             command = [binary, *flags, f"-artifact_prefix={directory}/", corpus, *options]
 
             before = cpu.seconds_of_children()
@@ -54,6 +56,10 @@ def run(args: argparse.Namespace) -> bool:
             output = project.run(command, codes, stderr=subprocess.STDOUT)
             seconds = cpu.seconds_of_children() - before
             files = len(list(corpus.iterdir()))
+
+        # A run that stops early would otherwise appear to admit nothing.
+        if f"Done {total} runs" not in output:
+            raise Error(f"{target} ended before {total} executions\n{output[-2000:]}")
 
         admitted = sum(int(number) > args.after for number in ADMISSION.findall(output))
         percents.append(100 * admitted / args.runs)
