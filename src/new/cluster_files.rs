@@ -46,7 +46,10 @@ fn is_cluster_file(path: &Path) -> bool {
     };
 
     let base = file.get("extends").and_then(Item::as_str);
-    let command = file.get("server").and_then(|server| server.get("command"));
+    let server = |key| file.get("server")?.get(key);
+    let has_image = server("image").is_some_and(Item::is_str) || server("node_images").is_some();
 
-    base.is_some_and(|base| base.ends_with(".toml")) || command.is_some_and(Item::is_array)
+    base.is_some_and(|base| base.ends_with(".toml"))
+        || server("command").is_some_and(Item::is_array)
+        || has_image
 }

@@ -1,5 +1,7 @@
 //! Decides whether `modelfuzz new` creates a target, a cluster file, an example or workflows.
 
+use std::path::PathBuf;
+
 use clap::Args;
 use modelfuzz_runner::Console;
 
@@ -24,6 +26,12 @@ pub struct NewCommand {
     /// server that speaks gRPC, `redis` or `sql`.
     #[arg(long, value_name = "API", requires = "name", conflicts_with_all = ["spec", "system", "modelfuzz"])]
     import: Option<String>,
+    /// Draft the cluster file NAME.toml from the services of a Compose file
+    ///
+    /// modelfuzz does not pull images. It tells you where to save them, and then runs them once.
+    #[arg(long, value_name = "FILE", requires = "name")]
+    #[arg(conflicts_with_all = ["spec", "system", "modelfuzz", "command"])]
+    compose: Option<PathBuf>,
     /// Server command line; modelfuzz runs it once and drafts the cluster file NAME.toml
     #[arg(last = true, requires = "name", conflicts_with_all = ["spec", "system", "modelfuzz"])]
     command: Vec<String>,
@@ -38,7 +46,7 @@ impl NewCommand {
             ci::run(console)
         } else {
             let target = self.target.expect("clap requires the name of a target");
-            if self.command.is_empty() && self.import.is_none() {
+            if self.command.is_empty() && self.import.is_none() && self.compose.is_none() {
                 return super::run(&target, console);
             }
 
@@ -51,6 +59,7 @@ impl NewCommand {
             return super::server::run(
                 &target.name,
                 &self.command,
+                self.compose.as_deref(),
                 self.import.as_deref(),
                 console,
             );

@@ -43,6 +43,15 @@ pub const ASSERTIONS: &str = "/dev/assertions";
 /// The path of the dynamic linker's library cache.
 pub const LIBRARY_CACHE: &str = "/etc/ld.so.cache";
 
+/// The start of the [`Report::Unsupported`] message for a write to a read-only path, which follows.
+pub const WRITE_OUTSIDE: &str = "writing outside the data directory: ";
+
+/// The contents of `/etc/passwd`. Servers run as the second user.
+pub const USERS: &str = "root:x:0:0::/root:/bin/sh\nserver:x:1000:1000::/node:/bin/sh\n";
+
+/// The contents of `/etc/group`.
+pub const GROUPS: &str = "root:x:0:\nserver:x:1000:\n";
+
 /// The frame header size, in bytes.
 pub const FRAME_HEADER: usize = 4;
 
@@ -70,8 +79,8 @@ pub const MAX_REPLY_BYTES: usize = 4 << 20;
 pub struct Launch {
     /// The index of this node in `hosts`.
     pub node: u8,
-    /// The host names of all nodes.
-    pub hosts: Vec<String>,
+    /// The names of all nodes. A node's first name is its host name.
+    pub hosts: Vec<Vec<String>>,
     pub program: String,
     /// The arguments, starting with the program name.
     pub arguments: Vec<String>,
@@ -79,8 +88,14 @@ pub struct Launch {
     pub environment: Vec<String>,
     /// Host files and directories, keyed by the path at which the server sees them.
     pub mounts: BTreeMap<String, String>,
-    /// The contents of [`LIBRARY_CACHE`].
-    pub library_cache: Vec<u8>,
+    /// The host directory that the server sees as `/`, or an empty string for the host's own root.
+    pub root: String,
+    /// The absolute path of the directory in which the server starts.
+    pub directory: String,
+    /// The directories to create, as paths relative to `/run`.
+    pub run_directories: Vec<String>,
+    /// The contents of read-only files, such as [`LIBRARY_CACHE`], by absolute path.
+    pub fixed_files: BTreeMap<String, Vec<u8>>,
     pub now: i64,
     /// The difference between the wall clock and `now`.
     pub wall_offset: i64,
@@ -474,7 +489,10 @@ encode_struct!(Launch {
     arguments,
     environment,
     mounts,
-    library_cache,
+    root,
+    directory,
+    run_directories,
+    fixed_files,
     now,
     wall_offset,
     first_connection,

@@ -1,4 +1,4 @@
-//! Runs a command once, and drafts a cluster file for it.
+//! Runs a command or a set of containers once, and drafts a cluster file for them.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -12,7 +12,8 @@ use crate::cluster::Cluster;
 use crate::cluster::setup_errors::{SetupErrors, describe_lost_control};
 use crate::config::schema::SCHEMA_FILE;
 use crate::config::time::Milliseconds;
-use crate::config::{ClusterFile, port};
+use crate::config::ClusterFile;
+use crate::config::volumes::directory_of;
 use crate::system::start::start;
 
 /// The node whose ports are examined.
@@ -30,15 +31,46 @@ const REQUEST: &[u8] = b"GET / HTTP/1.0\r\n\r\n";
 /// The example read for HTTP. Unless a 404 counts as a result, a lost key goes unnoticed.
 const HTTP_GET: &str = r#"{ request = "GET /{key}", expected_errors = "^404", result = "if $status == 404 then null else . end" }"#;
 
+/// The maximum number of volumes that a draft adds, each after a failed start.
+const MAX_NEW_VOLUMES: usize = 16;
+
 /// The step after an import.
 const CHOOSE_CHECKS: &str = "Uncomment the checks in `[check]` that your system should pass.";
 
-/// A starter cluster file for a command.
+/// The servers of a cluster file, as far as they are known before they have run.
+#[derive(Clone, Debug, Default)]
+pub struct Containers {
+    /// The number of nodes.
+    pub nodes: u8,
+    /// The lines of the `[server]` table, except for `volumes` and `port`.
+    pub keys: String,
+    /// The value of `server.volumes`.
+    pub volumes: Vec<String>,
+    /// The ports that are meant for clients, with the likeliest first.
+    pub ports: Vec<u16>,
+}
+
+impl Containers {
+    /// Returns the start of a cluster file.
+    pub fn text(&self) -> String {
+        let mut text = format!("nodes = {}\n\n[server]\n", self.nodes);
+        if let Some(port) = self.ports.first() {
+            text += &format!("port = {port}\n");
+        }
+        if !self.volumes.is_empty() {
+            text += &format!("volumes = {}\n", to_toml(&self.volumes));
+        }
+        text + &self.keys
+    }
+}
+
+/// A starter cluster file.
 #[derive(Debug)]
 pub struct Draft {
     /// The keys that start the servers.
     servers: String,
-    command: Vec<String>,
+    /// Whether the server's client port is `{port}`.
+    has_port: bool,
     directory: PathBuf,
     nodes: u8,
     listener: Option<Listener>,
@@ -101,11 +133,7 @@ impl Draft {
         let file = ClusterFile::from_text(&text, directory).map_err(DraftError::Command)?;
         file.node_count(nodes).map_err(DraftError::Command)?;
 
-        // A setup error is the likely cause of any other error, so it is reported first.
-        let setup_errors = SetupErrors::default();
-        let observation = observe(&file, nodes, &setup_errors);
-        let checked = setup_errors.check(observation.as_ref().err().map(String::as_str));
-        let observation = checked.and(observation).map_err(|error| {
+        let observation = observe(&file, nodes, &SetupErrors::default()).map_err(|error| {
             DraftError::Start(format!(
                 "{error}\n\
                  help: the server starts in an empty data directory, and `{{here}}` is the current \
@@ -123,28 +151,49 @@ impl Draft {
         }
 
         let servers = format!(
-            "nodes = {nodes}\n\
-             \n\
-             [server]\n\
-             command = {command}\n\
-             \n\
-             [bootstrap]\n\
-             settle_time = \"{settle}\"\n\
-             \n\
-             [time]\n\
-             per_tick = \"{tick}\"\n\
-             per_timeout = \"{timeout}\"\n",
-            command = to_toml(&command),
-            settle =
-                Milliseconds((observation.start_time + SETTLE / MILLISECOND) as u32 / 100 * 100),
-            timeout = file.time.per_timeout,
-            tick = file.time.per_tick,
+            "nodes = {nodes}\n\n[server]\ncommand = {}\n",
+            to_toml(&command)
         );
         Ok(Draft {
-            servers,
-            command,
+            servers: servers + &observation.durations(),
+            has_port: has_port_placeholder(&command),
             directory: directory.to_owned(),
             nodes,
+            listener: listener.copied(),
+            summary: observation.summary(),
+        })
+    }
+
+    /// Runs containers, and adds a volume for each directory that they write to.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message for the user if a server does not start or makes an unsupported call.
+    pub fn of_containers(containers: &mut Containers, directory: &Path) -> Result<Draft, String> {
+        let mut attempts = 0;
+        let observation = loop {
+            let text = containers.text() + "[bootstrap]\nsettle_time = '0s'";
+            let file = ClusterFile::from_text(&text, directory)?;
+            file.node_count(containers.nodes)?;
+
+            let setup_errors = SetupErrors::default();
+            let result = observe(&file, containers.nodes, &setup_errors);
+            match setup_errors.refused_write() {
+                Some(path) if attempts < MAX_NEW_VOLUMES && result.is_err() => {
+                    containers.volumes.push(directory_of(&path).to_owned());
+                    attempts += 1;
+                }
+                _ => break result?,
+            }
+        };
+
+        let listener = observation.listeners.first();
+        containers.ports = Vec::from_iter(listener.map(|listener| listener.port));
+        Ok(Draft {
+            servers: containers.text() + &observation.durations(),
+            has_port: true,
+            directory: directory.to_owned(),
+            nodes: containers.nodes,
             listener: listener.copied(),
             summary: observation.summary(),
         })
@@ -177,7 +226,7 @@ impl Draft {
             return Err("the server does not speak the Redis protocol".to_owned());
         }
 
-        let mut text = format!("server.command = {}\n", to_toml(&self.command));
+        let mut text = self.servers.clone();
         for (index, request) in requests.iter().enumerate() {
             text += &format!(
                 "[[bootstrap.requests]]\nsend = 'n1 {request}'\nsave_as = 'reply{index}'\n"
@@ -196,7 +245,7 @@ impl Draft {
         let mut steps = Vec::new();
         match self.listener {
         None => steps.push("If the server has clients, make it listen on `{port}`.".to_owned()),
-        Some(Listener { port, .. }) if !has_port_placeholder(&self.command) => steps.push(format!(
+        Some(Listener { port, .. }) if !self.has_port => steps.push(format!(
             "Make the server listen on `{{port}}` instead of {port}, either in `command` or in a \
              configuration file listed in `server.files`."
         )),
@@ -223,6 +272,22 @@ impl Draft {
 }
 
 impl Observation {
+    /// Returns the `[bootstrap]` and `[time]` tables.
+    fn durations(&self) -> String {
+        let settle = Milliseconds((self.start_time + SETTLE / MILLISECOND) as u32 / 100 * 100);
+        let time = ClusterFile::default().time;
+        format!(
+            "\n\
+             [bootstrap]\n\
+             settle_time = \"{settle}\"\n\
+             \n\
+             [time]\n\
+             per_tick = \"{}\"\n\
+             per_timeout = \"{}\"\n",
+            time.per_tick, time.per_timeout
+        )
+    }
+
     fn summary(&self) -> String {
         if self.listeners.is_empty() {
             let seconds = TIMEOUT / SECOND;
@@ -251,6 +316,17 @@ fn observe(
     nodes: u8,
     setup_errors: &SetupErrors,
 ) -> Result<Observation, String> {
+    // A setup error is the likely cause of any other error, so it is reported first.
+    let observation = run_servers(file, nodes, setup_errors);
+    setup_errors.check(observation.as_ref().err().map(String::as_str))?;
+    observation
+}
+
+fn run_servers(
+    file: &ClusterFile,
+    nodes: u8,
+    setup_errors: &SetupErrors,
+) -> Result<Observation, String> {
     let mut started = start(file, nodes, &[], setup_errors)?;
     let cluster = &mut started.formed;
 
@@ -274,7 +350,8 @@ fn observe(
             protocol: protocol_of(&reply.map_err(describe_lost_control)?),
         });
     }
-    listeners.sort_by_key(|listener| (listener.port != port(FIRST), listener.protocol.is_none()));
+    let port = file.values.port(FIRST);
+    listeners.sort_by_key(|listener| (listener.port != port, listener.protocol.is_none()));
     Ok(Observation {
         start_time,
         listeners,
@@ -352,7 +429,8 @@ fn workload(protocol: Option<&str>) -> String {
     )
 }
 
-fn to_toml(command: &[String]) -> String {
+/// Formats words as a TOML array.
+pub fn to_toml(command: &[String]) -> String {
     // A JSON string is also a valid TOML string.
     let words = command
         .iter()

@@ -31,7 +31,7 @@
 //!
 //! | Module | Content |
 //! | --- | --- |
-//! | `config` | reads cluster files |
+//! | `config` | reads cluster files, and opens their images |
 //! | `workload` | sends the requests of clients, and reads the replies |
 //! | `process` | starts, copies and ends the process of one server |
 //! | `cluster` | connects the processes with a simulated network, clocks and disks |
@@ -61,10 +61,12 @@ use modelfuzz_core::{
 };
 
 use config::changes::{self, Changes};
+pub use config::images::open as open_image;
+pub use config::template::escape_placeholders;
 pub use config::schema::{SCHEMA, SCHEMA_FILE};
 use config::settings::Setting;
 use config::{ClusterFile, disabled};
-pub use draft::{Draft, DraftError};
+pub use draft::{Containers, Draft, DraftError, to_toml};
 use system::{Servers, comparison};
 
 /// The `server` target.

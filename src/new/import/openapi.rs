@@ -5,8 +5,8 @@
 //! that it does not understand rather than reject the document.
 
 use serde_json::Value as Json;
-use yaml_rust2::{Yaml, YamlLoader};
 
+use crate::new::server::yaml;
 use super::schemas::{Place, Schemas, percent_encoded};
 use super::workload::{Imported, Operation, Workload};
 
@@ -86,34 +86,7 @@ fn parse(text: &str) -> Result<Json, String> {
         return serde_json::from_str(text).map_err(|error| format!("invalid JSON: {error}"));
     }
 
-    let documents =
-        YamlLoader::load_from_str(text).map_err(|error| format!("invalid YAML: {error}"))?;
-    Ok(documents.first().map_or(Json::Null, to_json))
-}
-
-fn to_json(yaml: &Yaml) -> Json {
-    match yaml {
-        Yaml::String(text) => text.as_str().into(),
-        Yaml::Integer(number) => (*number).into(),
-        Yaml::Real(_) => yaml.as_f64().into(),
-        Yaml::Boolean(truth) => (*truth).into(),
-        Yaml::Array(items) => items.iter().map(to_json).collect(),
-        Yaml::Hash(entries) => {
-            let mut object = serde_json::Map::new();
-            for (key, value) in entries {
-                match (to_json(key), to_json(value)) {
-                    (Json::String(key), Json::Object(mut merged)) if key == "<<" => {
-                        merged.append(&mut object);
-                        object = merged;
-                    }
-                    (Json::String(key), value) => _ = object.insert(key, value),
-                    (key, value) => _ = object.insert(key.to_string(), value),
-                }
-            }
-            object.into()
-        }
-        Yaml::Alias(_) | Yaml::Null | Yaml::BadValue => Json::Null,
-    }
+    yaml::parse(text)
 }
 
 fn endpoints_of<'a>(workload: &mut Workload, path: &'a str, item: &'a Json) -> Vec<Endpoint<'a>> {

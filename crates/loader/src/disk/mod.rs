@@ -30,6 +30,7 @@ mod tree;
 mod unsynced;
 
 use alloc::collections::BTreeMap;
+use alloc::string::String;
 use alloc::vec::Vec;
 
 pub use content::{Content, PAGE, Piece};
@@ -161,6 +162,51 @@ impl Disk {
         }
     }
 
+    /// Lists the writable files and directories outside the [`ROOTS`], by absolute path.
+    ///
+    /// A volume is an entry of `/node` whose name is its path. No system call can use a name with a
+    /// slash, but every disk fault reaches it.
+    pub fn volumes(&self) -> impl Iterator<Item = (&[u8], InodeId)> {
+        let entries = self.entries(HOME).into_iter().flatten();
+        entries
+            .filter(|(name, _)| Disk::is_volume(name))
+            .map(|(name, inode)| (&name[..], *inode))
+    }
+
+    /// Returns whether the name of a directory entry is the path of a [volume](Disk::volumes).
+    pub fn is_volume(name: &[u8]) -> bool {
+        name.starts_with(b"/")
+    }
+
+    /// Returns the directory at a path below `parent`, creating any missing directories with `mode`.
+    /// Returns `None` if a file is in the way.
+    pub fn create_directories<'a>(
+        &mut self,
+        mut parent: InodeId,
+        names: impl IntoIterator<Item = &'a str>,
+        mode: u32,
+    ) -> Option<InodeId> {
+        for text in names {
+            let name = Name {
+                directory: parent,
+                text: text.into(),
+            };
+            parent = match self.find(&name) {
+                Some(inode) => self.entries(inode).map(|_| inode)?,
+                None => self.create(Some(name), Kind::directory(parent), mode),
+            };
+        }
+        Some(parent)
+    }
+
+    /// Adds directories to the initial state of `/run`.
+    pub fn create_run_directories(&mut self, paths: &[String]) {
+        for path in paths {
+            self.create_directories(RUN, path.split('/'), 0o755);
+        }
+        self.memory.tree.forget_changes();
+    }
+
     /// Looks up a directory entry.
     pub fn find(&self, name: &Name) -> Option<InodeId> {
         self.entries(name.directory)?.get(&name.text).copied()
@@ -203,6 +249,10 @@ impl Disk {
                 _ => self.tree(id).ids().find_map(name_in)?,
             };
             parts.push(name);
+            if Disk::is_volume(name) {
+                parts.reverse();
+                return Some(parts.join(&b'/'));
+            }
             id = directory;
         }
     }

@@ -49,6 +49,20 @@ impl Node {
     pub(super) fn start(&mut self, launch: Launch) {
         self.open_standard_streams(launch.role);
 
+        let directory = self.find(AT_FDCWD, launch.directory.as_bytes(), true);
+        if directory
+            .and_then(|place| self.enter_directory(place))
+            .is_err()
+        {
+            let message = format!(
+                "the working directory `{}` does not exist\n\
+                 help: add it to `server.volumes`",
+                launch.directory
+            );
+            self.control.report(Report::CannotStart { message });
+            self.end(Ending::Exit { code: 127 });
+        }
+
         let to_bytes = |texts: Vec<String>| {
             texts
                 .into_iter()

@@ -91,7 +91,7 @@ impl From<Errno> for Stop {
 struct Node {
     /// The index of this node in `hosts`.
     index: u8,
-    hosts: Vec<String>,
+    hosts: Vec<Vec<String>>,
     control: Control,
     clock: Clock,
     random: Random,
@@ -162,10 +162,14 @@ impl Node {
         let clock = Clock::new(launch.node, launch.now, launch.wall_offset);
         let first = Process::first(pid, clock.monotonic());
 
+        let mut disk = control.transfer.disk().clone();
+        disk.create_run_directories(&launch.run_directories);
+
         Node {
             index: launch.node,
             hosts: launch.hosts.clone(),
-            disk: control.transfer.disk().clone(),
+            outside: Outside::new(launch, &disk),
+            disk,
             control,
             clock,
             random: Random::new(launch.seed),
@@ -181,7 +185,6 @@ impl Node {
             locks: Vec::new(),
             aio: Aio::default(),
             boot_id: None,
-            outside: Outside::new(launch.mounts.clone(), launch.library_cache.clone()),
             host_files: BTreeMap::new(),
             preloaded,
             files: OpenFiles::default(),

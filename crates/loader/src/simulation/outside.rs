@@ -1,7 +1,7 @@
 //! The files outside a node's disk, which are read-only to the server.
 //!
-//! Most of them are host files. Those that describe the machine or its user are
-//! [simulated](super::system_files) or absent.
+//! Most of them belong to the host or to a container image. Those that describe the machine or its
+//! user are [simulated](super::system_files) or absent.
 
 use alloc::collections::BTreeMap;
 use alloc::rc::Rc;
@@ -11,9 +11,10 @@ use alloc::vec::Vec;
 use super::linux::*;
 use super::machine::kernel::{self, Descriptor};
 use super::open_files::FileId;
-use super::paths::join;
+use super::paths::{Place, join};
 use super::{Node, Outcome, system_files};
-use crate::protocol::{LIBRARY_CACHE, SECOND, START};
+use crate::disk::Disk;
+use crate::protocol::{Launch, SECOND, START};
 
 /// The maximum number of host files that a process keeps open.
 const MAX_OPEN: usize = 200;
@@ -84,6 +85,10 @@ pub(super) enum Device {
 /// The host files that the node has seen.
 #[derive(Debug)]
 pub(super) struct Outside {
+    /// The host directory that the server sees as `/`. It is empty for the host's own root.
+    root: Vec<u8>,
+    /// The paths of the [volumes](Disk::volumes).
+    volumes: Vec<Vec<u8>>,
     /// Host paths, keyed by the path that the server sees.
     mounts: BTreeMap<Vec<u8>, Vec<u8>>,
     /// A lookup cache that avoids real system calls.
@@ -99,24 +104,43 @@ fn below<'a>(path: &'a [u8], directory: &[u8]) -> Option<&'a [u8]> {
 }
 
 impl Outside {
-    pub(super) fn new(mounts: BTreeMap<String, String>, library_cache: Vec<u8>) -> Outside {
-        let cache = Entry {
-            path: LIBRARY_CACHE.into(),
-            number: 1 << 33,
-            mode: S_IFREG | 0o644,
-            size: library_cache.len() as u64,
-            modified: START,
-            source: Source::Text(library_cache),
-        };
+    pub(super) fn new(launch: &Launch, disk: &Disk) -> Outside {
+        let mut entries = BTreeMap::new();
+        for (number, (path, bytes)) in (1 << 33..).zip(&launch.fixed_files) {
+            let entry = Entry {
+                path: path.clone().into(),
+                number,
+                mode: S_IFREG | 0o644,
+                size: bytes.len() as u64,
+                modified: START,
+                source: Source::Text(bytes.clone()),
+            };
+            entries.insert(path.clone().into(), Some(Rc::new(entry)));
+        }
 
-        let mounts = mounts
-            .into_iter()
-            .map(|(path, real)| (path.into(), real.into()));
+        let mounts = launch.mounts.clone().into_iter();
         Outside {
-            mounts: mounts.collect(),
-            entries: BTreeMap::from([(LIBRARY_CACHE.into(), Some(Rc::new(cache)))]),
+            root: launch.root.clone().into(),
+            volumes: disk.volumes().map(|(path, _)| path.to_vec()).collect(),
+            mounts: mounts
+                .map(|(path, real)| (path.into(), real.into()))
+                .collect(),
+            entries,
             numbers: BTreeMap::new(),
         }
+    }
+
+    pub(super) fn has_volume(&self, path: &[u8]) -> bool {
+        self.volumes.iter().any(|volume| volume == path)
+    }
+
+    /// Lists the entries of a directory that are volumes or lead to one.
+    fn names_of_volumes(&self, directory: &[u8]) -> Vec<Vec<u8>> {
+        let prefix = join(directory, b"");
+        let rests = self.volumes.iter();
+        let rests = rests.filter_map(|volume| volume.strip_prefix(&prefix[..]));
+        let names = rests.filter_map(|rest| rest.split(|&byte| byte == b'/').next());
+        names.map(Vec::from).collect()
     }
 
     pub(super) fn has_mount(&self, path: &[u8]) -> bool {
@@ -130,10 +154,12 @@ impl Outside {
         entry
     }
 
-    /// Returns an empty directory if the path leads to a mount point, but the host lacks it.
+    /// Returns an empty directory if the path leads to a mount point or a simulated file, but does
+    /// not exist. A minimal image lacks even `/etc`.
     fn parent_of_mount(&self, path: &[u8]) -> Option<Entry> {
-        let mut mounts = self.mounts.keys();
-        let is_parent = mounts.any(|mount| below(mount, path).is_some_and(|rest| !rest.is_empty()));
+        let mut mounts = self.mounts.keys().chain(&self.volumes);
+        let is_parent = mounts.any(|mount| below(mount, path).is_some_and(|rest| !rest.is_empty()))
+            || !system_files::names_in(&String::from_utf8_lossy(path)).is_empty();
 
         is_parent.then(|| Entry {
             path: path.to_vec(),
@@ -149,7 +175,7 @@ impl Outside {
         let mut mounts = self.mounts.iter();
         let mounted = mounts.find_map(|(mount, real)| Some([real, below(path, mount)?].concat()));
         let is_mounted = mounted.is_some();
-        let real = mounted.unwrap_or_else(|| path.to_vec());
+        let real = mounted.unwrap_or_else(|| [&self.root, path].concat());
 
         let mut status = kernel::status(&real, false).ok()?;
         let mut source = None;
@@ -171,8 +197,9 @@ impl Outside {
         }
 
         // The JVM and Python validate their caches against the timestamps of installed files. The
-        // timestamps of the user's files depend on the checkout.
-        let modified = if is_mounted {
+        // timestamps of the user's files depend on the checkout, and those of an image's links on
+        // when it was unpacked.
+        let modified = if is_mounted || kind == S_IFLNK && !self.root.is_empty() {
             START
         } else {
             status.modified * SECOND
@@ -244,7 +271,7 @@ impl Node {
     }
 
     /// Returns a directory's entries, sorted by name.
-    pub(super) fn list_outside(&mut self, directory: &Entry) -> Outcome<Vec<(Vec<u8>, Rc<Entry>)>> {
+    pub(super) fn list_outside(&mut self, directory: &Entry) -> Outcome<Vec<(Vec<u8>, Place)>> {
         let path = String::from_utf8_lossy(&directory.path);
         let mut names = match &directory.source {
             Source::Real(path) => {
@@ -260,15 +287,20 @@ impl Node {
         };
 
         names.extend(system_files::names_in(&path).into_iter().map(Vec::from));
+        names.extend(self.outside.names_of_volumes(&directory.path));
         names.retain(|name| name != b"." && name != b"..");
         names.sort_unstable();
         names.dedup();
 
         let mut entries = Vec::new();
         for name in names {
-            if let Some(entry) = self.outside_entry(&join(&directory.path, &name))? {
-                entries.push((name, entry));
-            }
+            let path = join(&directory.path, &name);
+            let place = if self.outside.has_volume(&path) {
+                self.place_at(&path)?
+            } else {
+                self.outside_entry(&path)?.map(Place::Outside)
+            };
+            entries.extend(place.map(|place| (name, place)));
         }
         Ok(entries)
     }

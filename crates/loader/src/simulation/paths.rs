@@ -1,7 +1,7 @@
 //! Path resolution.
 //!
-//! `/node` and `/tmp` are on the node's disk, and `/run` and `/dev/shm` are in its memory. All
-//! other paths are [outside](super::outside).
+//! `/node`, `/tmp` and the volumes are on the node's disk, and `/run` and `/dev/shm` are in its
+//! memory. All other paths are [outside](super::outside).
 
 use alloc::rc::Rc;
 use alloc::vec::Vec;
@@ -11,6 +11,7 @@ use super::open_files::Object;
 use super::outside::{Entry, Source};
 use super::{Node, Outcome, Stop, require};
 use crate::disk::{HOME, InodeId, Kind, Name, ROOTS, RUN, SHARED_MEMORY, TEMPORARY};
+use crate::protocol::WRITE_OUTSIDE;
 
 /// The maximum number of symbolic links in one path.
 const MAX_LINKS: u32 = 40;
@@ -52,6 +53,11 @@ pub(super) fn join(directory: &[u8], name: &[u8]) -> Vec<u8> {
         name,
     ]
     .concat()
+}
+
+fn parent_path(path: &[u8]) -> &[u8] {
+    let slash = path.iter().rposition(|&byte| byte == b'/');
+    &path[..slash.unwrap_or(0).max(1)]
 }
 
 impl Node {
@@ -146,7 +152,13 @@ impl Node {
             (_, b".") => Ok(Some(directory.clone())),
             (Place::Disk(HOME | TEMPORARY | RUN), b"..") => Ok(Some(self.root())),
             (Place::Disk(SHARED_MEMORY), b"..") => self.place_at(b"/dev"),
-            (Place::Disk(inode), b"..") => Ok(Some(Place::Disk(self.parent(*inode)))),
+            (Place::Disk(inode), b"..") => {
+                let volume = self.disk.volumes().find(|(_, root)| root == inode);
+                match volume.map(|(path, _)| path.to_vec()) {
+                    Some(path) => self.place_at(parent_path(&path)),
+                    None => Ok(Some(Place::Disk(self.parent(*inode)))),
+                }
+            }
             (Place::Disk(TEMPORARY), _) if self.outside.has_mount(&join(b"/tmp", name)) => {
                 self.place_at(&join(b"/tmp", name))
             }
@@ -157,16 +169,21 @@ impl Node {
                 };
                 Ok(self.look_up(&name).map(Place::Disk))
             }
-            (Place::Outside(entry), b"..") => {
-                let slash = entry.path.iter().rposition(|&byte| byte == b'/');
-                self.place_at(&entry.path[..slash.unwrap_or(0).max(1)])
-            }
+            (Place::Outside(entry), b"..") => self.place_at(parent_path(&entry.path)),
             (Place::Outside(entry), _) => self.place_at(&join(&entry.path, name)),
         }
     }
 
     /// Looks up a path that contains no symbolic links and does not descend into the disk.
-    fn place_at(&mut self, path: &[u8]) -> Outcome<Option<Place>> {
+    pub(super) fn place_at(&mut self, path: &[u8]) -> Outcome<Option<Place>> {
+        if self.outside.has_volume(path) {
+            let name = Name {
+                directory: HOME,
+                text: path.to_vec(),
+            };
+            return Ok(self.look_up(&name).map(Place::Disk));
+        }
+
         match ROOTS.iter().find(|(root, _)| *root == path) {
             Some((_, inode)) => Ok(Some(Place::Disk(*inode))),
             None => Ok(self.outside_entry(path)?.map(Place::Outside)),
@@ -255,9 +272,6 @@ impl Node {
         }
 
         let path = alloc::string::String::from_utf8_lossy(path);
-        self.unsupported(
-            alloc::format!("writing outside the data directory: {path}"),
-            EACCES,
-        )
+        self.unsupported(alloc::format!("{WRITE_OUTSIDE}{path}"), EACCES)
     }
 }

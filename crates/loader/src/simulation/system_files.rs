@@ -11,7 +11,7 @@ use core::fmt::Write;
 
 use super::outside::{Device, Source};
 use super::{Node, Outcome};
-use crate::protocol::{ASSERTIONS, SECOND, address_of};
+use crate::protocol::{ASSERTIONS, GROUPS, SECOND, USERS, address_of};
 
 // The device numbers that `stat` returns. The lowest byte is the minor number.
 pub(super) const ROOT_DEVICE: u64 = 254 << 8;
@@ -100,7 +100,7 @@ const FILES: &[(&str, Content)] = &[
     ("/dev/zero", Special(Device::Zero)),
 
     ("/etc/fstab", Computed(|_| mount_table())),
-    ("/etc/group", Text("root:x:0:\nserver:x:1000:\n")),
+    ("/etc/group", Text(GROUPS)),
     ("/etc/host.conf", Text("")),
     ("/etc/hostname", Computed(|node| format!("{}\n", node.host_name()))),
     ("/etc/hosts", Computed(|node| node.hosts_file())),
@@ -109,7 +109,7 @@ const FILES: &[(&str, Content)] = &[
     ("/etc/machine-id", Computed(|node| format!("{:032x}\n", node.index + 1))),
     ("/etc/mtab", Link("/proc/self/mounts")),
     ("/etc/nsswitch.conf", Text("passwd: files\ngroup: files\nhosts: files\n")),
-    ("/etc/passwd", Text("root:x:0:0::/root:/bin/sh\nserver:x:1000:1000::/node:/bin/sh\n")),
+    ("/etc/passwd", Text(USERS)),
     ("/etc/resolv.conf", Text("")),
     ("/etc/timezone", Text("UTC\n")),
 
@@ -220,13 +220,13 @@ impl Node {
     }
 
     pub(super) fn host_name(&self) -> &str {
-        &self.hosts[usize::from(self.index)]
+        &self.hosts[usize::from(self.index)][0]
     }
 
     fn hosts_file(&self) -> String {
         let mut text = "127.0.0.1 localhost\n::1 ip6-localhost ip6-loopback\n".to_owned();
-        for (index, host) in (0..).zip(&self.hosts) {
-            let _ = writeln!(text, "{} {host}", address_of(index));
+        for (index, names) in (0..).zip(&self.hosts) {
+            let _ = writeln!(text, "{} {}", address_of(index), names.join(" "));
         }
         text
     }

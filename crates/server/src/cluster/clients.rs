@@ -6,7 +6,6 @@ use modelfuzz_core::trace::Trace;
 use modelfuzz_loader::protocol::SECOND;
 
 use super::Cluster;
-use crate::config::port;
 use crate::workload::client::ClientFault;
 
 /// The time within which the client program must read a call.
@@ -19,7 +18,7 @@ impl Cluster {
     /// Updates the address at which clients reach a node.
     pub(super) fn update_client_address(&mut self, id: NodeId) {
         let mut addresses = self.listeners(id).into_iter();
-        let address = addresses.find(|address| address.port() == port(id));
+        let address = addresses.find(|address| address.port() == self.clients.saved.port(id));
         self.clients.set_address(id, address);
     }
 

@@ -4,6 +4,9 @@ use std::cell::RefCell;
 use std::io;
 use std::rc::Rc;
 
+use modelfuzz_loader::protocol::WRITE_OUTSIDE;
+
+use crate::config::volumes::directory_of;
 use crate::process::host;
 use crate::process::used_files::UsedFiles;
 
@@ -44,6 +47,13 @@ impl SetupErrors {
         self.lists.borrow_mut().first_error.get_or_insert(message);
     }
 
+    /// Returns the first read-only path that a server has tried to change.
+    pub(crate) fn refused_write(&self) -> Option<String> {
+        let lists = self.lists.borrow();
+        let mut limits = lists.limits.iter();
+        limits.find_map(|limit| Some(limit.what.strip_prefix(WRITE_OUTSIDE)?.to_owned()))
+    }
+
     /// Returns whether an error was recorded.
     pub(crate) fn has_error(&self) -> bool {
         self.lists.borrow().first_error.is_some()
@@ -66,6 +76,15 @@ impl SetupErrors {
         };
         let texts = lists.limits.iter().map(|limit| format!("{:?}", limit.what));
         let texts = texts.collect::<Vec<_>>().join(", ");
+
+        if let Some(path) = lists.limits[0].what.strip_prefix(WRITE_OUTSIDE) {
+            return Err(format!(
+                "{node} did something that modelfuzz does not control: {texts}{details}\n\
+                 help: if the server needs to write there, add `volumes = [{:?}]` to `[server]` in \
+                 the cluster file. Otherwise, add `allow_unsupported = [{texts}]`",
+                directory_of(path)
+            ));
+        }
 
         // The server has continued as it would with `allow_unsupported`.
         let advice = match failure.or(lists.first_error.as_deref()) {

@@ -1,13 +1,14 @@
-//! The first files of a node, which `server.files` names.
+//! The first files of a node: its volumes, and the copies that `server.files` names.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use modelfuzz_core::node::NodeId;
-use modelfuzz_loader::disk::{Change, Disk, HOME, InodeId, Kind, Name};
+use modelfuzz_loader::disk::{Change, Disk, Kind, Name};
 
 use crate::config::ClusterFile;
+use crate::config::volumes::Volumes;
 
 /// The maximum depth of a copied directory. A link to a parent directory would never end.
 const MAX_DEPTH: usize = 32;
@@ -86,6 +87,9 @@ fn read_entry(
 /// Returns a disk with the first files of a node.
 pub(crate) fn first_disk(file: &ClusterFile, node: NodeId, nodes: u8) -> Result<Disk, String> {
     let mut disk = Disk::default();
+    let volumes = Volumes::of(file, node, nodes)?;
+    volumes.create(&mut disk)?;
+
     for entry in read(file, node)? {
         let conflict = || {
             format!(
@@ -93,15 +97,12 @@ pub(crate) fn first_disk(file: &ClusterFile, node: NodeId, nodes: u8) -> Result<
                 entry.path
             )
         };
-        let mut parts: Vec<&str> = entry
-            .path
-            .split('/')
-            .filter(|part| !["", "."].contains(part))
-            .collect();
+        let (root, parts) = volumes.locate(&entry.path);
+        let mut parts = Vec::from_iter(parts.iter().map(String::as_str));
 
         let bytes = match entry.content {
             Content::Directory => {
-                create_directories(&mut disk, &parts).ok_or_else(conflict)?;
+                disk.create_directories(root, parts, 0o700).ok_or_else(conflict)?;
                 continue;
             }
             Content::Text(ref text) => {
@@ -116,7 +117,7 @@ pub(crate) fn first_disk(file: &ClusterFile, node: NodeId, nodes: u8) -> Result<
 
         let text = parts.pop().ok_or_else(conflict)?.into();
         let name = Name {
-            directory: create_directories(&mut disk, &parts).ok_or_else(conflict)?,
+            directory: disk.create_directories(root, parts, 0o700).ok_or_else(conflict)?,
             text,
         };
 
@@ -139,21 +140,4 @@ pub(crate) fn first_disk(file: &ClusterFile, node: NodeId, nodes: u8) -> Result<
 
     disk.finish_setup();
     Ok(disk)
-}
-
-/// Returns the directory with this path, and creates it if necessary. Returns `None` if a part of the
-/// path is a file.
-fn create_directories(disk: &mut Disk, parts: &[&str]) -> Option<InodeId> {
-    let mut directory = HOME;
-    for part in parts {
-        let name = Name {
-            directory,
-            text: part.as_bytes().to_vec(),
-        };
-        directory = match disk.find(&name) {
-            Some(inode) => disk.entries(inode).map(|_| inode)?,
-            None => disk.create(Some(name), Kind::directory(directory), 0o700),
-        };
-    }
-    Some(directory)
 }

@@ -2,6 +2,7 @@
 
 pub(crate) mod changes;
 pub(crate) mod disabled;
+pub(crate) mod images;
 pub(crate) mod initial_files;
 pub(crate) mod known_failures;
 mod node_placeholders;
@@ -16,6 +17,7 @@ pub(crate) mod template;
 mod tests;
 pub(crate) mod time;
 mod validation;
+pub(crate) mod volumes;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -30,6 +32,7 @@ use modelfuzz_grpc::Services;
 use modelfuzz_loader::protocol::START;
 use modelfuzz_validate::LogFormat;
 
+use crate::process::launch::{self, Stage};
 use crate::process::path_search;
 use crate::system::fault_table;
 use crate::workload::Plans;
@@ -40,9 +43,6 @@ use known_failures::Suppressions;
 pub(crate) use source::Source;
 use source::Surroundings;
 pub(crate) use tables::{ClusterFile, Restart};
-
-/// The port of the first node. The other nodes have the following ports.
-const FIRST_PORT: u16 = 7001;
 
 /// The keys of the checks that need no spec.
 pub(crate) const REPLICAS: &str = "check.replicas";
@@ -92,17 +92,19 @@ impl ClusterFile {
     ///
     /// A server starts in its data directory, which only has the programs of `files` and `init_command`.
     fn resolve_programs(&mut self) {
-        let commands = [
-            &mut self.server.command,
-            &mut self.server.upgrade_command,
-            &mut self.bootstrap.init_command,
-            &mut self.client.command,
-        ];
+        // In an image, a relative path starts at its working directory.
+        let has_images = self.server.image.is_some() || !self.server.node_images.is_empty();
+        let mut commands = vec![&mut self.client.command];
+        if !has_images {
+            commands.extend([
+                &mut self.server.command,
+                &mut self.server.upgrade_command,
+                &mut self.bootstrap.init_command,
+            ]);
+            commands.extend(self.server.node_commands.values_mut());
+        }
 
-        for command in commands
-            .into_iter()
-            .chain(self.server.node_commands.values_mut())
-        {
+        for command in commands {
             let Some(program) = command.first_mut() else {
                 continue;
             };
@@ -126,6 +128,8 @@ impl ClusterFile {
     fn complete(self, changes: &Changes) -> Result<ClusterFile, String> {
         let mut file = self;
         file.validate()?;
+        file.open_images()?;
+        file.values.port = file.server.port;
 
         let tests = TestDirectory::read(&file);
         file.tests = tests.map_err(|error| file.source.error("client.test_directory", error))?;
@@ -323,7 +327,10 @@ impl ClusterFile {
     pub(crate) fn services(&self) -> Result<Services, String> {
         let path = match &self.client.descriptors {
             Some(path) => self.host_path(path, NodeId(0)),
-            None => self.host_program(&self.command(NodeId(0))[0])?,
+            None => match self.image(NodeId(0), Stage::Normal) {
+                Some(image) => launch::program_in_image(self, image)?,
+                None => self.host_program(&self.command(NodeId(0))[0])?,
+            },
         };
 
         let bytes = fs::read(&path)
@@ -355,6 +362,10 @@ impl ClusterFile {
             .start_date
             .and_then(time::midnight)
             .unwrap_or(START)
+    }
+
+    pub(crate) fn has_upgrade(&self) -> bool {
+        !self.server.upgrade_command.is_empty() || self.server.upgrade_image.is_some()
     }
 
     /// Returns the command of a node with its placeholders.
@@ -399,9 +410,4 @@ pub(crate) fn here(levels: usize) -> String {
     } else {
         format!("/here.{levels}")
     }
-}
-
-/// Returns the port of a node.
-pub(crate) fn port(node: NodeId) -> u16 {
-    FIRST_PORT + u16::from(node.0)
 }

@@ -10,7 +10,7 @@ use crate::workload::BUILT_IN;
 
 impl ClusterFile {
     /// Fails if a string from the cluster file has a placeholder that `fill` cannot expand.
-    pub(super) fn check_placeholders(text: &str, nodes: u8) -> Result<(), String> {
+    pub(crate) fn check_placeholders(text: &str, nodes: u8) -> Result<(), String> {
         for placeholder in Template::parse(text).placeholders() {
             check(placeholder, nodes)?;
         }

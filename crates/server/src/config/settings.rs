@@ -15,11 +15,12 @@ use modelfuzz_core::{Options, TargetOption};
 use super::{ClusterFile, changes};
 
 /// The keys, or starts of keys, whose placeholders are expanded for each configuration.
-const KEYS: [&str; 8] = [
+const KEYS: [&str; 9] = [
     "server.command",
     "server.node_commands.",
     "server.upgrade_command",
     "server.environment.",
+    "server.node_environment.",
     "bootstrap.init_command",
     "bootstrap.requests",
     "bootstrap.async_requests",

@@ -110,6 +110,7 @@ impl Source {
             .message()
             .replace("expected u8", "expected an integer from 0 to 255")
             .replace("expected u32", "expected an integer from 0 to 4294967295")
+            .replace("expected a nonzero u16", "expected a port from 1 to 65535")
             .replace("expected i64", "expected an integer")
             .replace("expected a nonzero usize", "expected a positive integer");
 

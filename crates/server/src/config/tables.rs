@@ -8,11 +8,12 @@
 //! ```
 
 use std::collections::BTreeMap;
-use std::num::NonZeroUsize;
+use std::num::{NonZeroU16, NonZeroUsize};
 use std::path::PathBuf;
 use std::rc::Rc;
 
 use modelfuzz_core::Disabled;
+use modelfuzz_image::Image;
 use serde::Deserialize;
 use toml::value::Datetime;
 
@@ -27,7 +28,7 @@ use crate::workload::test_directory::TestDirectory;
 use crate::workload::{Entries, Entry, Plans, Saved};
 
 /// A cluster file describes the servers to test, the requests that clients send and the properties
-/// to check. Only `server.command` is required.
+/// to check. Only `server.command` or `server.image` is required.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields, expecting = "a table")]
@@ -127,6 +128,9 @@ pub(crate) struct ClusterFile {
     /// The values of the variables in the current configuration.
     #[serde(skip)]
     pub values: Saved,
+    /// The unpacked images, by the value of their keys.
+    #[serde(skip)]
+    pub images: BTreeMap<String, Rc<Image>>,
     /// The directory that contains the file.
     #[serde(skip)]
     pub directory: PathBuf,
@@ -139,7 +143,8 @@ pub(crate) struct ClusterFile {
 #[serde(default, deny_unknown_fields, expecting = "a table")]
 pub(crate) struct Server {
     /// The server's program and arguments. It starts in its data directory, and must accept
-    /// clients on `{port}`.
+    /// clients on `{port}`. With an image, these words follow its entry point, and replace its
+    /// command.
     ///
     /// Example: `command = ["redis-server", "--port", "{port}"]`
     pub command: Vec<String>,
@@ -154,15 +159,59 @@ pub(crate) struct Server {
     /// Example: `upgrade_command = ["{here}/v2/server", "--port={port}"]`
     pub upgrade_command: Vec<String>,
 
+    /// The container image to run instead of the host's programs: an OCI image layout, a
+    /// `docker save` archive or an unpacked root directory. The path is relative to the cluster
+    /// file. `PATH:TAG` selects one of several images.
+    ///
+    /// Example: `image = "images/etcd.tar"`
+    pub image: Option<String>,
+
+    /// Images that replace `image` on individual nodes.
+    ///
+    /// Example: `node_images.n3 = "images/sentinel.tar"`
+    pub node_images: BTreeMap<String, String>,
+
+    /// The image that a node switches to when the `upgrade` fault restarts it.
+    ///
+    /// Example: `upgrade_image = "images/etcd-next.tar"`
+    pub upgrade_image: Option<String>,
+
+    /// The words that replace the images' entry points.
+    ///
+    /// Example: `entrypoint = ["/bin/sh", "-c"]`
+    pub entrypoint: Option<Vec<String>>,
+
+    /// Further directories that servers may write to. They are on the node's simulated disk, like
+    /// the volumes that an image declares, and start with the image's files.
+    ///
+    /// Example: `volumes = ["/var/lib/etcd"]`
+    pub volumes: Vec<String>,
+
+    /// The value of `{port}` on all nodes. If omitted, n1 has port 7001, n2 has 7002, and so on.
+    ///
+    /// Example: `port = 2379`
+    pub port: Option<NonZeroU16>,
+
+    /// Further names under which the nodes find each other. A node's first name replaces n1, n2
+    /// and so on as its own host name.
+    ///
+    /// Example: `host_names.n1 = ["primary"]`
+    pub host_names: BTreeMap<String, Vec<String>>,
+
     /// Environment variables for the servers and the client program. Neither inherits your own
     /// environment.
     ///
     /// Example: `environment.GOMAXPROCS = "2"`
     pub environment: BTreeMap<String, String>,
 
-    /// Files and directories to copy into every data directory. Each key is a destination, and its
-    /// value is a source path relative to the cluster file. Node placeholders are expanded in text
-    /// files.
+    /// Environment variables that add to `environment` on individual nodes.
+    ///
+    /// Example: `node_environment.n1 = { ROLE = "primary" }`
+    pub node_environment: BTreeMap<String, BTreeMap<String, String>>,
+
+    /// Files and directories to copy to every node. Each key is a destination, either absolute or
+    /// in the data directory, and its value is a source path relative to the cluster file. Node
+    /// placeholders are expanded in text files.
     ///
     /// Example: `files."server.conf" = "template.conf"`
     pub files: BTreeMap<String, String>,

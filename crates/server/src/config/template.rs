@@ -77,6 +77,18 @@ impl Template {
     }
 }
 
+/// Escapes the braces in a text, so that a cluster file reads it literally.
+pub fn escape_placeholders(text: &str) -> String {
+    let mut escaped = String::new();
+    for part in Template::parse(text).parts {
+        match part {
+            Part::Text(text) => escaped += &text,
+            _ => escaped += &format!("{{{}}}", part.source()),
+        }
+    }
+    escaped
+}
+
 impl Part {
     /// Parses the placeholder or escaped placeholder at the start of a string.
     pub(crate) fn parse(text: &str) -> Option<Part> {

@@ -23,8 +23,12 @@ impl ClusterFile {
     fn validate_server(&self) -> Result<(), String> {
         const EXPECTED: &str = "expected a program and its arguments";
 
-        if self.server.command.is_empty() {
+        let has_images = self.server.image.is_some() || !self.server.node_images.is_empty();
+        if self.server.command.is_empty() && !has_images {
             return self.invalid("server.command", EXPECTED);
+        }
+        if self.server.entrypoint.is_some() && !has_images {
+            return self.invalid("server.entrypoint", "has no effect without `server.image`");
         }
         for (node, command) in &self.server.node_commands {
             if command.is_empty() {
@@ -33,9 +37,25 @@ impl ClusterFile {
         }
 
         for path in self.server.files.keys() {
-            if path.starts_with('/') || path.split('/').any(|part| part == "..") {
-                let message = "the destination must be inside the data directory";
+            if path.split('/').any(|part| part == "..") {
+                let message = "the destination must not contain `..`";
                 return self.invalid(&format!("server.files.{path}"), message);
+            }
+        }
+        if let Some(path) = self.server.volumes.iter().find(|it| !it.starts_with('/')) {
+            let message = format!("invalid value {path:?}: expected an absolute path");
+            return self.invalid("server.volumes", &message);
+        }
+
+        let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
+        for (node, names) in &self.server.host_names {
+            let is_valid =
+                |name: &&String| (1..=64).contains(&name.len()) && name.chars().all(is_plain);
+            if let Some(name) = names.iter().find(|name| !is_valid(name)) {
+                let message = format!(
+                    "invalid host name {name:?}: expected up to 64 letters, digits and any of `-_.`"
+                );
+                return self.invalid(&format!("server.host_names.{node}"), &message);
             }
         }
         Ok(())
@@ -56,7 +76,7 @@ impl ClusterFile {
                     "faults.max_corrupted_nodes"
                 }
                 "join" if self.bootstrap.spare_nodes.is_empty() => "bootstrap.spare_nodes",
-                "upgrade" if self.server.upgrade_command.is_empty() => "server.upgrade_command",
+                "upgrade" if !self.has_upgrade() => "server.upgrade_command` or `server.upgrade_image",
                 _ => continue,
             };
             return self.invalid("faults.enable", &format!("`{name}` requires `{missing}`"));
@@ -154,6 +174,27 @@ impl ClusterFile {
             parse_node(node, nodes).map_err(|error| self.source.error(&key, error))?;
             check(&key, command)?;
         }
+        check(
+            "server.entrypoint",
+            self.server.entrypoint.as_deref().unwrap_or_default(),
+        )?;
+
+        let check_node = |table: &str, node: &str| {
+            let key = format!("server.{table}.{node}");
+            parse_node(node, nodes).map_err(|error| self.source.error(&key, error))
+        };
+        for node in self.server.node_images.keys() {
+            check_node("node_images", node)?;
+        }
+        for node in self.server.host_names.keys() {
+            check_node("host_names", node)?;
+        }
+        for (node, variables) in &self.server.node_environment {
+            check_node("node_environment", node)?;
+            let values = Vec::from_iter(variables.values().cloned());
+            check(&format!("server.node_environment.{node}"), &values)?;
+        }
+
         for (table, entries) in [
             ("environment", &self.server.environment),
             ("files", &self.server.files),

@@ -60,6 +60,7 @@ impl Dependencies {
             }
         }
         list.sort();
+        list.extend(cluster.image_digests());
 
         others.sort_unstable();
         others.dedup();

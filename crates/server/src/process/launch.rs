@@ -2,14 +2,17 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use modelfuzz_core::node::NodeId;
+use modelfuzz_core::node::{MAX_NODES, NodeId};
+use modelfuzz_image::Image;
 use modelfuzz_loader::protocol::{LIBRARY_CACHE, Launch, Role, START};
 
 use crate::cluster::time::STEP;
-use crate::config::{ClusterFile, here};
+use crate::config::volumes::Volumes;
+use crate::config::{ClusterFile, HOME, here};
+use crate::process::container::Container;
 use crate::process::{environment, path_search};
 
 /// The dynamic linker's cache as of the start of the run, since installing any package changes the
@@ -20,8 +23,19 @@ static FIRST_LIBRARY_CACHE: LazyLock<Vec<u8>> = LazyLock::new(|| {
     bytes
 });
 
-/// Describes how to launch a command on a node. The node after the last server is the client
-/// program.
+/// Which of a node's programs starts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Stage {
+    /// `bootstrap.init_command`.
+    Setup,
+    Normal,
+    /// The server after the `upgrade` fault.
+    Upgraded,
+    /// The client program, on the node after the last server.
+    Client,
+}
+
+/// Describes how to launch a program on a node.
 ///
 /// # Errors
 ///
@@ -30,54 +44,113 @@ pub(crate) fn describe(
     file: &ClusterFile,
     nodes: u8,
     id: NodeId,
-    command: &[String],
+    stage: Stage,
 ) -> Result<Launch, String> {
-    let mut hosts: Vec<String> = (0..nodes).map(|node| NodeId(node).to_string()).collect();
-    if !file.client_command().is_empty() {
-        hosts.push("client".to_owned());
-    }
-
-    let mut arguments: Vec<String> = command.iter().map(|word| file.fill(word, id)).collect();
-    arguments[0] = find_program(file, id, &command[0]).map_err(|error| {
-        format!(
-            "could not start `{}`: {error}",
-            file.fill_for_host(&command[0], id)
-        )
-    })?;
-
-    let mut variables: BTreeMap<String, String> = BTreeMap::new();
-    for (name, value) in &file.server.environment {
-        variables.insert(name.clone(), file.fill(value, id));
-    }
-
-    let environment = environment::with_defaults(variables);
-    let mut mounts = mounts(&file.directory, arguments.iter().chain(&environment));
-    if let Some(tests) = file.tests.as_ref().filter(|_| id.0 == nodes) {
-        mounts.extend([tests.mount()]);
-    }
-
-    Ok(Launch {
+    let mut launch = Launch {
         node: id.0,
-        hosts,
-        program: arguments[0].clone(),
-        mounts,
-        arguments,
-        environment,
-        library_cache: FIRST_LIBRARY_CACHE.clone(),
+        hosts: host_names(file, nodes),
+        program: String::new(),
+        arguments: Vec::new(),
+        environment: Vec::new(),
+        mounts: BTreeMap::new(),
+        root: String::new(),
+        directory: HOME.to_owned(),
+        run_directories: Volumes::of(file, id, nodes)?.run_directories(),
+        fixed_files: BTreeMap::new(),
         now: START + STEP * i64::from(id.0),
         wall_offset: file.start_date() - START,
         first_connection: 1,
-        role: if id.0 == nodes {
-            Role::Client
-        } else {
-            Role::Server
+        role: match stage {
+            Stage::Setup => Role::Setup,
+            Stage::Normal | Stage::Upgraded => Role::Server,
+            Stage::Client => Role::Client,
         },
         traces: file.server.trace_syscalls,
         allowed: file.server.allow_unsupported.clone(),
         seed: id.0.into(),
         pause_before: None,
         breakpoints: Vec::new(),
-    })
+    };
+
+    let command = match stage {
+        Stage::Setup => file.bootstrap.init_command.clone(),
+        Stage::Upgraded if !file.server.upgrade_command.is_empty() => {
+            file.server.upgrade_command.clone()
+        }
+        Stage::Normal | Stage::Upgraded => file.command(id).to_vec(),
+        Stage::Client => file.client_command(),
+    };
+
+    let mut variables = BTreeMap::new();
+    let own = file.server.node_environment.get(&id.to_string());
+    for (name, value) in file.server.environment.iter().chain(own.into_iter().flatten()) {
+        variables.insert(name.clone(), file.fill(value, id));
+    }
+
+    match file.image(id, stage) {
+        Some(image) => {
+            let container = Container { file, id, image };
+            container.complete(&mut launch, &command, variables, stage)?;
+        }
+        None => complete_for_host(file, id, &mut launch, &command, variables)?,
+    }
+
+    if let Some(tests) = file.tests.as_ref().filter(|_| stage == Stage::Client) {
+        launch.mounts.extend([tests.mount()]);
+    }
+    Ok(launch)
+}
+
+/// Returns the host path of the first node's program, which is in an image.
+pub(crate) fn program_in_image(file: &ClusterFile, image: &Image) -> Result<PathBuf, String> {
+    let nodes = file.nodes.and_then(|nodes| nodes.try_into().ok());
+    for word in file.command(NodeId(0)) {
+        ClusterFile::check_placeholders(word, nodes.unwrap_or(MAX_NODES))?;
+    }
+
+    let program = describe(file, 1, NodeId(0), Stage::Normal)?.program;
+    let path = image.host_path(Path::new(&program));
+    path.ok_or_else(|| format!("the image has no file {program:?}"))
+}
+
+fn host_names(file: &ClusterFile, nodes: u8) -> Vec<Vec<String>> {
+    let mut hosts = Vec::new();
+    for node in (0..nodes).map(|node| NodeId(node).to_string()) {
+        let names = file.server.host_names.get(&node);
+        hosts.push([names.cloned().unwrap_or_default(), vec![node]].concat());
+    }
+
+    if !file.client_command().is_empty() {
+        hosts.push(vec!["client".to_owned()]);
+    }
+    hosts
+}
+
+/// Adds a command that runs one of the host's programs.
+fn complete_for_host(
+    file: &ClusterFile,
+    id: NodeId,
+    launch: &mut Launch,
+    command: &[String],
+    variables: BTreeMap<String, String>,
+) -> Result<(), String> {
+    let Some(program) = command.first() else {
+        let message = format!("{id} has neither a command nor an image");
+        return Err(file.source.error("server.command", message));
+    };
+    launch.program = find_program(file, id, program).map_err(|error| {
+        let program = file.fill_for_host(program, id);
+        format!("could not start `{program}`: {error}")
+    })?;
+
+    launch.arguments = command.iter().map(|word| file.fill(word, id)).collect();
+    launch.arguments[0].clone_from(&launch.program);
+    launch.environment = environment::with_defaults(variables);
+
+    let texts = launch.arguments.iter().chain(&launch.environment);
+    launch.mounts = mounts(&file.directory, texts);
+    launch.fixed_files = BTreeMap::from([(LIBRARY_CACHE.to_owned(), FIRST_LIBRARY_CACHE.clone())]);
+    Ok(())
 }
 
 /// Returns the path of a program as the server sees it.

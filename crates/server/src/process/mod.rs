@@ -1,6 +1,7 @@
 //! The loader's host processes. Each runs until its server blocks, then waits for commands.
 
 pub(crate) mod affinity;
+mod container;
 pub(crate) mod dependencies;
 mod environment;
 pub(crate) mod host;

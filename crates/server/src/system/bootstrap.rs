@@ -8,7 +8,7 @@ use modelfuzz_loader::protocol::{MILLISECOND, SECOND};
 
 use crate::cluster::Cluster;
 use crate::cluster::setup_errors::SetupErrors;
-use crate::config::{ClusterFile, port};
+use crate::config::{ClusterFile};
 use crate::system::test_commands;
 use crate::workload::FormStep;
 use crate::workload::client::Outcome;
@@ -60,7 +60,7 @@ fn await_listener(cluster: &mut Cluster, id: NodeId, trace: &mut Trace) -> Resul
         "{id} did not accept requests within {} seconds\n\
          help: the server must listen on `{{port}}`, which is {} for {id}{}",
         TIMEOUT / SECOND,
-        port(id),
+        cluster.clients.saved.port(id),
         cluster.output.last_lines(id)
     ))
 }

@@ -274,7 +274,7 @@ impl Servers {
     }
 
     fn upgrade(&mut self, fault: Fault, trace: &mut Trace) -> Option<Fault> {
-        if self.file.server.upgrade_command.is_empty() {
+        if !self.file.has_upgrade() {
             return None;
         }
 

@@ -8,7 +8,7 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::trace::Trace;
 use modelfuzz_loader::disk::Disk;
 use modelfuzz_loader::protocol::{
-    Breakpoints, Command, Ending, Launch, Report, Role, SECOND, START,
+    Breakpoints, Command, Ending, Launch, Report, SECOND, START,
 };
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::loader::Memory;
@@ -23,7 +23,7 @@ use crate::config::initial_files;
 use crate::debug::Stack;
 use crate::process::Loader;
 use crate::process::host;
-use crate::process::launch;
+use crate::process::launch::{self, Stage};
 use crate::process::restart::Restarts;
 use crate::system::bootstrap::form;
 use crate::workload::client::{Clients, Statuses};
@@ -62,12 +62,12 @@ pub(crate) fn start(
     for id in (0..nodes).map(NodeId) {
         launches.insert(
             (id, false),
-            launch::describe(file, nodes, id, file.command(id))?,
+            launch::describe(file, nodes, id, Stage::Normal)?,
         );
-        if !file.server.upgrade_command.is_empty() {
+        if file.has_upgrade() {
             launches.insert(
                 (id, true),
-                launch::describe(file, nodes, id, &file.server.upgrade_command)?,
+                launch::describe(file, nodes, id, Stage::Upgraded)?,
             );
         }
     }
@@ -80,19 +80,15 @@ pub(crate) fn start(
     for id in (0..nodes).map(NodeId) {
         let mut disk = initial_files::first_disk(file, id, nodes)?;
         if !file.bootstrap.init_command.is_empty() {
-            let setup = Launch {
-                role: Role::Setup,
-                ..launch::describe(file, nodes, id, &file.bootstrap.init_command)?
-            };
+            let setup = launch::describe(file, nodes, id, Stage::Setup)?;
             disk = run_setup(&loader, setup, &disk, setup_errors)?;
         }
         first.push((launches[&(id, false)].clone(), disk));
     }
-    let client = file.client_command();
-    if !client.is_empty() {
+    if !file.client_command().is_empty() {
         let id = NodeId(nodes);
         first.push((
-            launch::describe(file, nodes, id, &client)?,
+            launch::describe(file, nodes, id, Stage::Client)?,
             initial_files::first_disk(file, id, nodes)?,
         ));
     }
@@ -137,7 +133,7 @@ pub(crate) fn start(
 
     // Record the upgrade's files now, so that later changes to them are detected.
     let mut restarts = Restarts::new(loader, launches, disks);
-    if !file.server.upgrade_command.is_empty() {
+    if file.has_upgrade() {
         let disk = formed.disk(NodeId(0)).map_err(describe_lost_control)?;
         restarts
             .copy(NodeId(0), true, file.server.cold_restart, 0, &disk)

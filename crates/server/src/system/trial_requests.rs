@@ -13,7 +13,7 @@ use modelfuzz_loader::protocol::SECOND;
 
 use crate::cluster::Cluster;
 use crate::cluster::setup_errors::describe_lost_control;
-use crate::config::{ClusterFile, port};
+use crate::config::{ClusterFile};
 use crate::workload::client::{Record, describe_unclassified};
 use crate::workload::protocol::Reply;
 use crate::workload::{Plan, Plans};
@@ -118,7 +118,7 @@ fn check_ports(cluster: &mut Cluster) -> Result<Vec<String>, String> {
         warnings.push(format!(
             "{id} did not accept requests\n\
              help: the server must listen on `{{port}}`, which is {} for {id}",
-            port(id)
+            cluster.clients.saved.port(id)
         ));
     }
 

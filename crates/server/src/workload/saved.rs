@@ -1,12 +1,16 @@
 //! Per-node values: the port, the name, and anything the bootstrap saved from replies.
 
 use std::collections::BTreeMap;
+use std::num::NonZeroU16;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::trace::Value;
 
-use crate::config::{HOME, here, port};
+use crate::config::{HOME, here};
 use crate::workload::values;
+
+/// The default port of the first node. The other nodes have the following ports.
+const FIRST_PORT: u16 = 7001;
 
 /// The names of the values that each node has from the start.
 pub(crate) const BUILT_IN: [&str; 5] = ["port", "node", "number", "data_dir", "here"];
@@ -18,9 +22,17 @@ pub(crate) struct Saved {
     replies: BTreeMap<String, BTreeMap<NodeId, Value>>,
     /// The cluster file's variables.
     pub variables: BTreeMap<String, String>,
+    /// The port of all nodes, if they have the same one.
+    pub port: Option<NonZeroU16>,
 }
 
 impl Saved {
+    /// Returns the port on which a node accepts clients.
+    pub(crate) fn port(&self, node: NodeId) -> u16 {
+        self.port
+            .map_or(FIRST_PORT + u16::from(node.0), NonZeroU16::get)
+    }
+
     pub(crate) fn insert(&mut self, name: &str, node: NodeId, value: Value) {
         self.replies
             .entry(name.to_owned())
@@ -31,7 +43,7 @@ impl Saved {
     /// Returns a value of a node, or a message for the user.
     pub(crate) fn get(&self, name: &str, node: NodeId) -> Result<Value, String> {
         Ok(match name {
-            "port" => port(node).into(),
+            "port" => self.port(node).into(),
             "node" => node.into(),
             "number" => (node.index() + 1).into(),
             "data_dir" => HOME.into(),

@@ -93,14 +93,12 @@ impl Node {
                 require(self.disk.inode(*inode).links > 0, ENOENT)?;
                 places[1].1 = Place::Disk(self.parent(*inode));
                 for (name, child) in self.disk.entries(*inode).into_iter().flatten() {
-                    places.push((name.clone(), Place::Disk(*child)));
+                    if !Disk::is_volume(name) {
+                        places.push((name.clone(), Place::Disk(*child)));
+                    }
                 }
             }
-            Place::Outside(entry) => {
-                for (name, child) in self.list_outside(entry)? {
-                    places.push((name, Place::Outside(child)));
-                }
-            }
+            Place::Outside(entry) => places.extend(self.list_outside(entry)?),
         }
 
         let describe = |(name, place): (Vec<u8>, Place)| Listed {
@@ -128,7 +126,7 @@ impl Node {
         self.enter_directory(place)
     }
 
-    fn enter_directory(&mut self, place: Place) -> Outcome {
+    pub(in crate::simulation) fn enter_directory(&mut self, place: Place) -> Outcome {
         require(self.is_directory(&place), ENOTDIR)?;
         self.process_mut().directory = place;
         Ok(0)

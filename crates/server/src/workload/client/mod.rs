@@ -24,7 +24,6 @@ use modelfuzz_core::trace::{Fields, Text, Trace, Value};
 use modelfuzz_loader::protocol::{Command, Connection, STANDARD_INPUT, STANDARD_OUTPUT};
 
 use crate::cluster::setup_errors::SetupErrors;
-use crate::config::port;
 use crate::config::template::{Scope, Template};
 use crate::workload::protocol::{Envelope, Protocol, Reader};
 use crate::workload::{Plan, Plans, Saved};
@@ -338,7 +337,8 @@ impl Clients {
     ) {
         self.program.calls.push((task, false));
         self.program.recent_bytes = 0;
-        let line = program::call(self.program.calls.len() as u64, operation, arguments, node);
+        let number = self.program.calls.len() as u64;
+        let line = program::call(number, operation, arguments, node, self.saved.port(node));
 
         let deliver = Command::Deliver {
             connection: STANDARD_INPUT,
@@ -386,7 +386,7 @@ impl Clients {
         // A token from an earlier reply may be valid on only one node, and only until it restarts.
         let has_values = matches!(task.purpose, Purpose::Call(_));
         let envelope = Envelope {
-            port: port(node),
+            port: self.saved.port(node),
             headers: self.recent_values.headers(&self.plans, has_values),
             services: &self.plans.services,
             is_stream: task.plan.stream.is_some(),

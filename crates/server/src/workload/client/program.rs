@@ -10,7 +10,6 @@ use modelfuzz_core::trace::{Text, Value};
 use serde::de::IgnoredAny;
 use serde_json::{Value as Json, json};
 
-use crate::config::port;
 use crate::workload::values;
 
 /// The help text for an invalid line.
@@ -42,13 +41,13 @@ pub(super) enum Content {
 }
 
 /// Returns the line that asks the program to make a call.
-pub(super) fn call(id: u64, operation: &str, arguments: &[(Text, Value)], node: NodeId) -> String {
+pub(super) fn call(id: u64, operation: &str, arguments: &[(Text, Value)], node: NodeId, port: u16) -> String {
     let line = json!({
         "id": id,
         "operation": operation,
         "arguments": values::to_json(&Value::Record(arguments.to_vec())),
         "node": node.to_string(),
-        "port": port(node),
+        "port": port,
     });
     format!("{line}\n")
 }
@@ -169,7 +168,7 @@ mod tests {
     fn the_arguments_of_a_request_have_names() {
         let (operation, arguments) = split_request("put key=a value=7").unwrap();
         assert_eq!(
-            call(1, operation, &arguments, NodeId(1)),
+            call(1, operation, &arguments, NodeId(1), 7002),
             "{\"arguments\":{\"key\":\"a\",\"value\":7},\"id\":1,\"node\":\"n2\",\
              \"operation\":\"put\",\"port\":7002}\n"
         );

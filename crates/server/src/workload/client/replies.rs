@@ -12,7 +12,6 @@ use regex_lite::Regex;
 use super::connections::Incoming;
 use super::program::{self, Content, Line};
 use super::{Answer, Clients, Purpose, TaskId};
-use crate::config::port;
 use crate::workload::Plan;
 use crate::workload::protocol::{self, Redirect, Reply};
 use crate::workload::values;
@@ -304,7 +303,10 @@ impl Clients {
     /// Sends the request of a task to another server, or ends the task.
     fn redirect(&mut self, id: TaskId, redirect: &Redirect, error: &str, trace: &mut Trace) {
         let mut nodes = (0..self.servers()).map(NodeId);
-        let node = nodes.find(|node| port(*node) == redirect.port);
+        let node = nodes.find(|node| self.saved.port(*node) == redirect.port);
+
+        // A port that all nodes have does not say where to go.
+        let node = node.filter(|_| self.saved.port.is_none());
 
         // A later step belongs to the same server as the first step. Bootstrap and status requests are
         // meant for one server.

@@ -1,7 +1,13 @@
-//! `modelfuzz new NAME -- COMMAND`: drafts a cluster file for a server, and imports its API.
+//! `modelfuzz new NAME -- COMMAND`: drafts a cluster file for a server or a Compose file, and
+//! imports its API.
+
+mod compose;
+mod interpolation;
+pub mod yaml;
 
 use std::path::Path;
 
+use modelfuzz_report::printable;
 use modelfuzz_runner::{Activity, CommandError, Console, Exit};
 use modelfuzz_server::{Draft, SCHEMA, SCHEMA_FILE};
 
@@ -14,7 +20,7 @@ use crate::project::current_directory;
 const MAX_PRINTED: usize = 4;
 
 /// Runs the server command once, if there is one, and writes `NAME.toml` to the current directory.
-pub fn run(name: &str, command: &[String], api: Option<&str>, console: &mut Console<'_>) -> Ended {
+pub fn run(name: &str, command: &[String], compose_file: Option<&Path>, api: Option<&str>, console: &mut Console<'_>) -> Ended {
     let directory = paths::real(&current_directory()?);
     let name = format!("{name}.toml");
     let path = directory.join(&name);
@@ -23,10 +29,18 @@ pub fn run(name: &str, command: &[String], api: Option<&str>, console: &mut Cons
     }
 
     let _activity = Activity::start("probing the server");
-    let draft = (!command.is_empty()).then(|| Draft::new(command, &directory, &name));
-    let draft = draft
-        .transpose()
-        .map_err(|error| CommandError::usage(error.to_string()))?;
+    let mut untranslated = Vec::new();
+    let draft = if let Some(file) = compose_file {
+        let mut translation = compose::read(file, &directory).map_err(CommandError::usage)?;
+        let draft = draft_containers(&mut translation, &path, console)?;
+        untranslated = translation.untranslated;
+        Some(draft)
+    } else if command.is_empty() {
+        None
+    } else {
+        let draft = Draft::new(command, &directory, &name);
+        Some(draft.map_err(|error| CommandError::usage(error.to_string()))?)
+    };
     let imported = api.map(|api| import::import(api, draft.as_ref()));
     let imported = imported.transpose().map_err(CommandError::usage)?;
 
@@ -35,7 +49,7 @@ pub fn run(name: &str, command: &[String], api: Option<&str>, console: &mut Cons
         Some(draft) => draft.text(&name, workload),
         None => workload_only(&name, workload.expect("there is a command or an API")),
     };
-    write::create(&path, &text, &mut Vec::new())?;
+    write::create(&path, &(text + &as_comment(&untranslated)), &mut Vec::new())?;
 
     // The cluster files in a directory share one schema.
     let schema = directory.join(SCHEMA_FILE);
@@ -55,6 +69,45 @@ pub fn run(name: &str, command: &[String], api: Option<&str>, console: &mut Cons
     )?;
     writeln!(console.out, "  {next_step}")?;
     Ok(Exit::Success.into())
+}
+
+/// Runs the services of a Compose file. If they do not start, their translation is still written to
+/// `path`, so that the user can correct it.
+fn draft_containers(
+    translation: &mut compose::Translation,
+    path: &Path,
+    console: &mut Console<'_>,
+) -> Result<Draft, CommandError> {
+    for line in &translation.untranslated {
+        writeln!(console.out, "Not translated: {}", printable(line))?;
+    }
+
+    let directory = modelfuzz_runner::directory(path);
+    let error = match Draft::of_containers(&mut translation.containers, &directory) {
+        Ok(draft) => return Ok(draft),
+        Err(error) => error,
+    };
+
+    let text = translation.containers.text() + &as_comment(&translation.untranslated);
+    write::create(path, &text, &mut Vec::new())?;
+    let name = modelfuzz_runner::name(path);
+    Err(CommandError::usage(format!(
+        "{error}\n\
+         help: the services did not start. Correct their translation in {name}, and try it with \
+         `modelfuzz check-target server --cluster={name}`"
+    )))
+}
+
+/// Lists the untranslated parts of a Compose file, for the end of the cluster file.
+fn as_comment(untranslated: &[String]) -> String {
+    let mut text = String::new();
+    if !untranslated.is_empty() {
+        text += "\n# These parts of the Compose file were not translated:\n";
+    }
+    for line in untranslated {
+        text += &format!("# - {}\n", line.replace(char::is_control, " "));
+    }
+    text
 }
 
 /// Returns a file that another cluster file extends, and the next step.

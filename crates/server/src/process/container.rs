@@ -1,0 +1,147 @@
+//! Launches a server from a container image, the way `docker run --user=1000` would.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+use modelfuzz_core::node::NodeId;
+use modelfuzz_image::Image;
+use modelfuzz_loader::protocol::{GROUPS, Launch, USERS};
+
+use crate::config::{ClusterFile, here};
+use crate::process::environment::{self, PATH};
+use crate::process::launch::Stage;
+
+/// The maximum size of an image's `/etc/passwd` or `/etc/group`, in bytes.
+const MAX_ACCOUNTS_SIZE: u64 = 1 << 16;
+
+/// A node that runs from an image.
+pub(super) struct Container<'a> {
+    pub file: &'a ClusterFile,
+    pub id: NodeId,
+    pub image: &'a Image,
+}
+
+impl Container<'_> {
+    /// Adds the image to a launch. `command` and `variables` come from the cluster file.
+    pub(super) fn complete(
+        &self,
+        launch: &mut Launch,
+        command: &[String],
+        variables: BTreeMap<String, String>,
+        stage: Stage,
+    ) -> Result<(), String> {
+        let config = &self.image.config;
+        let command = self.fill(command);
+        let entrypoint = self.file.server.entrypoint.as_deref();
+        let entrypoint = entrypoint.map(|words| self.fill(words));
+
+        let own_texts = command.iter().chain(entrypoint.iter().flatten());
+        launch.mounts = self.mounts(&Vec::from_iter(own_texts.chain(variables.values())));
+
+        // As in Docker, another entry point also discards the image's command.
+        launch.arguments = match entrypoint {
+            _ if stage == Stage::Setup => command,
+            Some(entrypoint) => [entrypoint, command].concat(),
+            None if command.is_empty() => [&config.entrypoint[..], &config.command].concat(),
+            None => [config.entrypoint.clone(), command].concat(),
+        };
+
+        let mut all_variables = config.environment.clone();
+        if let Some(directory) = &config.working_directory {
+            launch.directory.clone_from(directory);
+            all_variables.insert("PWD".to_owned(), directory.clone());
+        }
+        all_variables.extend(variables);
+
+        let search_path = all_variables.get("PATH").map_or(PATH, String::as_str);
+        launch.program = self.find_program(&launch.arguments, search_path)?;
+        launch.environment = environment::with_defaults(all_variables);
+
+        let root = self.image.root.to_str();
+        let root = root.ok_or_else(|| format!("{:?} is not valid UTF-8", self.image.root))?;
+        root.clone_into(&mut launch.root);
+
+        if let Some(run) = self.image.host_path(Path::new("/run")) {
+            list_directories(&run, "", &mut launch.run_directories);
+        }
+        for (path, own) in [("/etc/passwd", USERS), ("/etc/group", GROUPS)] {
+            let text = self.accounts(path, own);
+            launch.fixed_files.insert(path.to_owned(), text.into());
+        }
+        Ok(())
+    }
+
+    fn fill(&self, words: &[String]) -> Vec<String> {
+        let words = words.iter();
+        words.map(|word| self.file.fill(word, self.id)).collect()
+    }
+
+    /// Lists the host directories that the cluster file refers to. The image sees no others.
+    fn mounts(&self, texts: &[&String]) -> BTreeMap<String, String> {
+        let mut mounts = BTreeMap::new();
+        for (levels, ancestor) in self.file.directory.ancestors().enumerate() {
+            let path = here(levels);
+            let is_named = |text: &&String| text.ends_with(&path) || text.contains(&format!("{path}/"));
+            if texts.iter().any(is_named) {
+                mounts.insert(path, ancestor.display().to_string());
+            }
+        }
+        mounts
+    }
+
+    /// Returns the path of the first argument, as the server sees it.
+    fn find_program(&self, arguments: &[String], search_path: &str) -> Result<String, String> {
+        let Some(name) = arguments.first() else {
+            let message = format!("{}'s image has no command of its own", self.id);
+            return Err(self.file.source.error("server.command", message));
+        };
+
+        // Without a working directory, the server starts in `/node`, but the image expects `/`.
+        if name.contains('/') {
+            let directory = self.image.config.working_directory.as_deref();
+            let path = Path::new(directory.unwrap_or("/")).join(name);
+            return Ok(path.display().to_string());
+        }
+
+        for directory in search_path.split(':') {
+            let path = format!("{directory}/{name}");
+            let real = self.image.host_path(Path::new(&path));
+            let metadata = real.and_then(|real| real.metadata().ok());
+            if metadata.is_some_and(|file| file.is_file() && file.mode() & 0o100 != 0) {
+                return Ok(path);
+            }
+        }
+        Err(format!(
+            "could not start {name:?}: the program is not on the image's PATH, {search_path:?}"
+        ))
+    }
+
+    /// Appends the image's users or groups to the simulated ones, because scripts name them.
+    fn accounts(&self, path: &str, own: &str) -> String {
+        let is_small = |file: fs::Metadata| file.is_file() && file.len() <= MAX_ACCOUNTS_SIZE;
+        let real = self.image.host_path(Path::new(path));
+        let real = real.filter(|real| real.metadata().is_ok_and(is_small));
+
+        // Lookups return the first match, so the simulated entries win.
+        let theirs = real.and_then(|real| fs::read_to_string(real).ok());
+        format!("{own}{}", theirs.unwrap_or_default())
+    }
+}
+
+/// Appends the relative paths of all directories below a host directory, in a fixed order.
+fn list_directories(directory: &Path, prefix: &str, paths: &mut Vec<String>) {
+    let mut names = Vec::new();
+    for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
+        if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+            names.extend(entry.file_name().into_string());
+        }
+    }
+
+    names.sort();
+    for name in names {
+        paths.push(format!("{prefix}{name}"));
+        list_directories(&directory.join(&name), &format!("{prefix}{name}/"), paths);
+    }
+}

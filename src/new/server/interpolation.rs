@@ -1,0 +1,142 @@
+//! Expands variables such as `${TAG:-latest}` in a Compose file (Compose Specification,
+//! "Interpolation").
+//!
+//! Values come from the `.env` file only. The user's environment could leak a secret into the
+//! cluster file.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value as Json;
+
+/// The variables of a Compose file.
+#[derive(Debug, Default)]
+pub(super) struct Variables {
+    pub values: BTreeMap<String, String>,
+    /// The variables that were used, but have neither a value nor a default.
+    pub missing: BTreeSet<String>,
+}
+
+impl Variables {
+    /// Expands all strings in a document.
+    pub(super) fn expand_all(&mut self, json: &mut Json) {
+        match json {
+            Json::String(text) => *text = self.expand(text),
+            Json::Array(items) => {
+                for item in items {
+                    self.expand_all(item);
+                }
+            }
+            Json::Object(entries) => {
+                for value in entries.values_mut() {
+                    self.expand_all(value);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn expand(&mut self, mut text: &str) -> String {
+        let mut expanded = String::new();
+        while let Some((before, rest)) = text.split_once('$') {
+            expanded += before;
+
+            let (name, after_name) = split_name(rest);
+            text = if let Some((expression, rest)) = split_braces(rest) {
+                expanded += &self.evaluate(expression);
+                rest
+            } else if name.is_empty() {
+                expanded.push('$');
+                rest.strip_prefix('$').unwrap_or(rest)
+            } else {
+                expanded += &self.evaluate(name);
+                after_name
+            };
+        }
+        expanded + text
+    }
+
+    /// Evaluates the text between `${` and `}`.
+    fn evaluate(&mut self, expression: &str) -> String {
+        let (name, mut rest) = split_name(expression);
+        let mut value = self.values.get(name).cloned();
+
+        // With a colon, an empty value counts as missing.
+        if let Some(after_colon) = rest.strip_prefix(':') {
+            value = value.filter(|value| !value.is_empty());
+            rest = after_colon;
+        }
+
+        match (value, rest.split_at_checked(1)) {
+            (Some(_), Some(("+", other))) | (None, Some(("-", other))) => self.expand(other),
+            (None, Some(("+", _))) => String::new(),
+            (Some(value), _) => value,
+            (None, _) => {
+                self.missing.insert(name.to_owned());
+                String::new()
+            }
+        }
+    }
+}
+
+fn split_name(text: &str) -> (&str, &str) {
+    if text.starts_with(|c: char| c.is_ascii_digit()) {
+        return ("", text);
+    }
+    let end = text.find(|c: char| !c.is_ascii_alphanumeric() && c != '_');
+    text.split_at(end.unwrap_or(text.len()))
+}
+
+/// Splits `{INSIDE}REST` at the matching brace.
+fn split_braces(text: &str) -> Option<(&str, &str)> {
+    let text = text.strip_prefix('{')?;
+
+    let mut depth = 0;
+    for (index, c) in text.char_indices() {
+        match c {
+            '{' => depth += 1,
+            '}' if depth == 0 => return Some((&text[..index], &text[index + 1..])),
+            '}' => depth -= 1,
+            _ => {}
+        }
+    }
+    None
+}
+
+/// Parses the `NAME=VALUE` lines of an environment file.
+pub(super) fn parse_env_file(text: &str) -> BTreeMap<String, String> {
+    let mut variables = BTreeMap::new();
+    for line in text.lines().map(str::trim) {
+        if let Some((name, value)) = line.split_once('=')
+            && !name.starts_with('#')
+        {
+            let value = value.trim();
+            let unquoted = |quote| value.strip_prefix(quote)?.strip_suffix(quote);
+            let value = unquoted('"').or(unquoted('\'')).unwrap_or(value);
+            variables.insert(name.trim().to_owned(), value.to_owned());
+        }
+    }
+    variables
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn variables_are_expanded_as_in_compose() {
+        let mut variables = Variables {
+            values: parse_env_file("# A=comment\nA='a'\nEMPTY="),
+            ..Variables::default()
+        };
+
+        for (text, expected) in [
+            ("$A.${A}", "a.a"),
+            ("$$A $${A} $1 $", "$A ${A} $1 $"),
+            ("${B:-${A}}|${EMPTY-x}|${EMPTY:-x}", "a||x"),
+            ("${A:+x}|${B+x}|${C:?needed}", "x||"),
+        ] {
+            assert_eq!(variables.expand(text), expected);
+        }
+        assert_eq!(Vec::from_iter(variables.missing), ["C"]);
+    }
+}

@@ -1,0 +1,275 @@
+//! Runs servers from container images, which the tests assemble from the host's programs.
+
+#![cfg(test)]
+#![cfg(all(feature = "built-in-targets", target_os = "linux"))]
+#![cfg(all(target_arch = "x86_64", target_env = "gnu"))]
+
+use std::fs;
+use std::os::unix::fs::{PermissionsExt, symlink};
+use std::path::PathBuf;
+use std::process::Command;
+
+use serde_json::json;
+use tempfile::TempDir;
+
+/// A directory with the root file system `root`, which has a shell and a few tools.
+struct Project(TempDir);
+
+impl Project {
+    fn new() -> Project {
+        let project = Project(tempfile::tempdir().unwrap());
+        project.shell(
+            r#"mkdir -p root/bin
+            for name in sh cat ls sleep sync id; do cp "$(which $name)" root/bin; done
+            ldd root/bin/* | grep -o '[[:space:]]/[^ ]*' | sort -u | xargs cp --parents -t root"#,
+        );
+        project
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.0.path().join(name)
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        let path = self.path(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(&path, text).unwrap();
+        fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
+    }
+
+    fn shell(&self, script: &str) -> String {
+        let mut command = Command::new("sh");
+        let output = command.args(["-ec", script]).current_dir(self.path("")).output();
+        let output = output.unwrap();
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    }
+
+    /// Packs `root` as `docker save` would, and returns the image's digest.
+    fn save(&self, name: &str, config: &serde_json::Value) -> String {
+        let digest = |name: &str| {
+            let line = self.shell(&format!("sha256sum {name}"));
+            format!("sha256:{}", &line[..64])
+        };
+
+        self.shell("tar -cf layer.tar -C root .");
+        let config = json!({
+            "os": "linux",
+            "architecture": "amd64",
+            "config": config,
+            "rootfs": { "diff_ids": [digest("layer.tar")] },
+        });
+        self.write("config.json", &config.to_string());
+        let manifest = r#"[{ "Config": "config.json", "Layers": ["layer.tar"] }]"#;
+        self.write("manifest.json", manifest);
+
+        self.shell(&format!(
+            "tar -cf {name} manifest.json config.json layer.tar"
+        ));
+        digest("config.json")
+    }
+
+    #[track_caller]
+    fn run(&self, line: &str, code: i32) -> String {
+        let output = Command::new(env!("CARGO_BIN_EXE_modelfuzz"))
+            .args(line.split(' '))
+            .current_dir(self.path(""))
+            .env("XDG_CACHE_HOME", self.path("cache"))
+            .output()
+            .unwrap();
+
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert_eq!(output.status.code(), Some(code), "{text}");
+        text
+    }
+
+    /// Replays a schedule on a cluster, and returns the servers' output, as in `n1 | a; n1 | b`.
+    #[track_caller]
+    fn output(&self, cluster: &str, schedule: &str) -> String {
+        self.write("cluster.toml", cluster);
+        self.write("schedule", schedule);
+        let text = self.run(&format!("{REPLAY} --format=verbose"), 0);
+
+        let lines = text.lines().map(str::trim);
+        Vec::from_iter(lines.filter(|line| line.contains(" | "))).join("; ")
+    }
+
+    /// Adds a register that answers on the port in its argument, and keeps its data in its working
+    /// directory.
+    fn add_register(&self) {
+        let source = concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/tests/servers/careless_register.c"
+        );
+        self.shell(&format!("cc '{source}' -o root/bin/register"));
+    }
+}
+
+const REPLAY: &str = "replay server schedule --cluster=cluster.toml";
+
+/// Returns a one-node cluster that runs a script in `root`.
+fn script(text: &str, keys: &str) -> String {
+    format!(
+        "nodes = 1\n[server]\nimage = 'root'\ncommand = ['sh', '-c', '''{text}; exec sleep 9999''']\n{keys}"
+    )
+}
+
+#[track_caller]
+fn assert_contains(text: &str, part: &str) {
+    assert!(text.contains(part), "`{part}` is not in:\n{text}");
+}
+
+#[test]
+fn the_entry_point_environment_and_working_directory_apply() {
+    let project = Project::new();
+    let start = "#!/bin/sh\necho \"$* $A $B $(pwd -P) $(id -u app) $(id -un)\"\nexec sleep 9999";
+    project.write("root/app/start", start);
+    project.write("root/etc/passwd", "app:x:99:99::/:/bin/sh\n");
+    let config = json!({
+        "Entrypoint": ["./start", "fixed"],
+        "Cmd": ["default"],
+        "Env": ["A=image", "B=image"],
+        "WorkingDir": "/app",
+    });
+    project.save("image.tar", &config);
+
+    for (keys, expected) in [
+        ("", "fixed default image image"),
+        ("command = ['own']", "fixed own image image"),
+        ("entrypoint = ['/app/start', 'x']", "x image image"),
+        ("environment.B = 'own'", "fixed default image own"),
+        ("node_environment.n1.A = '{node}'", "fixed default n1 image"),
+    ] {
+        let cluster = format!("nodes = 1\n[server]\nimage = 'image.tar'\n{keys}");
+        let output = project.output(&cluster, "heal");
+        assert_eq!(output, format!("n1 | {expected} /app 99 server"));
+    }
+}
+
+#[test]
+fn an_image_reads_no_host_file() {
+    let project = Project::new();
+    project.write("secret", "leaked");
+    let secret = project.path("secret").display().to_string();
+
+    fs::create_dir(project.path("root/data")).unwrap();
+    for link in ["root/absolute", "root/data/absolute", "root/etc"] {
+        symlink(&secret, project.path(link)).unwrap();
+    }
+    symlink("../secret", project.path("root/relative")).unwrap();
+
+    let read = "cat /absolute /data/absolute /etc /relative /../secret /usr/bin/env \
+                /her?/secret /her?.?/* 2>/dev/null; echo done";
+    let cluster = script(read, "volumes = ['/data']");
+    assert_eq!(project.output(&cluster, "heal"), "n1 | done");
+
+    let cluster = script("cat {here}/secret; echo", "");
+    assert_eq!(project.output(&cluster, "heal"), "n1 | leaked");
+}
+
+#[test]
+fn a_volume_is_on_the_simulated_disk() {
+    let project = Project::new();
+    project.write("root/srv/data/seed", "image");
+    project.write("root/run/store/keep", "");
+    project.write("store.conf", "{node}");
+
+    let text = "cd /srv/data; echo $(pwd -P) $(cat seed lost /etc/store.conf) $(ls .. /node /run); \
+                echo synced >seed; sync; echo unsynced >lost";
+    let keys = "volumes = ['/srv/data', '/srv/new']\nfiles.'/etc/store.conf' = 'store.conf'";
+    let output = project.output(&script(text, keys), "crash n1 lose\nrestart n1\ntick n1");
+
+    let listing = "..: data new /node: /run: lock store";
+    assert_contains(&output, &format!("/srv/data imagen1 {listing};"));
+    assert!(output.ends_with(&format!("/srv/data synced n1 {listing}")));
+    assert_eq!(project.shell("cat root/srv/data/*"), "image");
+
+    project.run(&format!("{REPLAY} --format=dump --out=dump"), 0);
+    assert_eq!(project.shell("cat dump/n1.volumes/srv/data/seed"), "synced\n");
+}
+
+#[test]
+fn mistakes_get_clear_errors() {
+    let project = Project::new();
+    project.write("schedule", "heal");
+    project.write("root/var/log/old", "");
+    project.write("broken.tar", "no archive");
+
+    for (cluster, part) in [
+        (script("echo >/var/log/a", ""), "volumes = [\"/var/log\"]"),
+        (script(":", "volumes = ['data']"), "an absolute path"),
+        (script(":", "volumes = ['/']"), "cannot be a volume"),
+        (script(":", "volumes = ['/bin/sh']"), "is a file"),
+        (script(":", "files.'/run/a' = 'schedule'"), "every crash"),
+        (script(":", "host_names.n2 = ['a']"), "unknown node `n2`"),
+        (script(":", "host_names.n1 = ['a b']"), "invalid host name"),
+        (script(":", "entrypoint = ['env']"), "the image's PATH"),
+        (script(":", "upgrade_image = 'etcd:3'"), "does not pull"),
+        (script(":", "upgrade_image = 'broken.tar'"), "tar archive"),
+        ("server.image = 'root'".to_owned(), "has no command"),
+    ] {
+        project.write("cluster.toml", &cluster);
+        assert_contains(&project.run(REPLAY, 2), part);
+    }
+}
+
+#[test]
+fn an_upgrade_switches_the_image_and_keeps_the_volumes() {
+    let project = Project::new();
+    for version in ["old", "new"] {
+        let start = format!("echo {version} >>/data/log; echo $(cat /data/log); exec sleep 9999");
+        let config = json!({ "Cmd": ["sh", "-c", start], "Volumes": { "/data": {} } });
+        project.save(&format!("{version}.tar"), &config);
+    }
+
+    let cluster = "nodes = 1\nserver = { image = 'old.tar', upgrade_image = 'new.tar' }";
+    let output = project.output(cluster, "crash n1 keep\nupgrade n1\ntick n1");
+    assert_eq!(output, "n1 | old; n1 | old new");
+}
+
+#[test]
+fn a_compose_file_leads_to_a_failure_that_records_its_image() {
+    let project = Project::new();
+    project.add_register();
+    project.write(
+        "root/start",
+        "#!/bin/sh\ncat /etc/hostname\ncd /srv && exec register 4000",
+    );
+    project.write("root/srv/README", "");
+    project.write(
+        "compose.yaml",
+        "services: { store: { image: 'store:1', ports: ['80:4000'], restart: always } }",
+    );
+
+    let new = "new store --compose=compose.yaml";
+    assert_contains(&project.run(new, 2), "--output=images/store_1.tar store:1");
+
+    project.shell("mkdir images");
+    let config = json!({ "Entrypoint": ["/start"] });
+    let digest = project.save("images/store_1.tar", &config);
+    assert_contains(&project.run(new, 0), "Not translated: `restart` of store");
+    assert_contains(
+        &project.shell("cat store.toml"),
+        "port = 4000\nvolumes = [\"/srv\"]\n",
+    );
+
+    project.write(
+        "cluster.toml",
+        "extends = 'store.toml'
+        client.protocol = 'lines'
+        check.api = 'Register'
+        faults.enable = ['disk']
+        operations.write = 'W {value}'
+        operations.read = { request = 'R', result = 'fromjson' }",
+    );
+    let run = "run server --cluster=cluster.toml --seed=1 --runs=200 -exact_artifact_path=schedule";
+    assert_contains(&project.run(run, 77), "failure: linearizability");
+    let recorded = project.shell("cat schedule.txt");
+    assert_contains(&recorded, &format!("# uses image = {digest}\n"));
+
+    project.write("root/other", "");
+    project.save("images/store_1.tar", &config);
+    let replayed = project.run(&format!("{REPLAY} --format=verbose"), 1);
+    assert_contains(&replayed, "recorded with a different image");
+    assert_contains(&replayed, "n1 | store");
+}
