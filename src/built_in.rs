@@ -8,13 +8,10 @@ use std::env;
 use std::process::Command;
 
 use modelfuzz_core::Target;
-use modelfuzz_runner::CommandError;
+use modelfuzz_runner::{BUILT_IN_VARIABLE, CommandError};
 
 /// The names of the built-in targets, including those that this build omits.
 pub const NAMES: [&str; 2] = ["server", "shared_library"];
-
-/// The environment variable that makes the CLI act as a built-in target's binary.
-const VARIABLE: &str = "MODELFUZZ_BUILT_IN_TARGET";
 
 #[cfg(all(feature = "built-in-targets", target_os = "linux"))]
 modelfuzz_libfuzzer::define_callbacks!();
@@ -41,7 +38,7 @@ pub fn target(name: &str) -> Option<&'static dyn Target> {
     reason = "the selection must reach libFuzzer's child processes"
 )]
 pub fn run_selected() -> Option<std::process::ExitCode> {
-    target(&env::var(VARIABLE).ok()?).map(modelfuzz_libfuzzer::run)
+    target(&env::var(BUILT_IN_VARIABLE).ok()?).map(modelfuzz_libfuzzer::run)
 }
 
 /// Returns a command that runs the CLI as a built-in target's binary.
@@ -58,7 +55,7 @@ pub fn command(name: &str) -> Result<Command, CommandError> {
         CommandError::Internal(format!("could not find the current executable: {error}"))
     })?;
     let mut command = Command::new(program);
-    command.env(VARIABLE, name);
+    command.env(BUILT_IN_VARIABLE, name);
     Ok(command)
 }
 

@@ -97,7 +97,13 @@ fn run(
         return Ok(exit.into());
     };
 
-    if definition.get_name() == "run" {
+    // A target's binary fuzzes unless it gets a subcommand.
+    let name = definition.get_name();
+    if name != "run" {
+        binary.command.arg(name);
+    }
+
+    if matches!(name, "run" | "campaign") {
         let mut option = OsString::from("--project=");
         if binary.root.as_os_str().is_empty() {
             option.push(".");
@@ -105,8 +111,6 @@ fn run(
             option.push(&binary.root);
         }
         binary.command.arg(option);
-    } else {
-        binary.command.arg(definition.get_name());
     }
     replace_process(binary.command.args(arguments))
 }

@@ -39,7 +39,10 @@ impl Project {
 
     fn shell(&self, script: &str) -> String {
         let mut command = Command::new("sh");
-        let output = command.args(["-ec", script]).current_dir(self.path("")).output();
+        let output = command
+            .args(["-ec", script])
+            .current_dir(self.path(""))
+            .output();
         let output = output.unwrap();
         assert!(output.status.success(), "{output:?}");
         String::from_utf8(output.stdout).unwrap()
@@ -185,7 +188,10 @@ fn a_volume_is_on_the_simulated_disk() {
     assert_eq!(project.shell("cat root/srv/data/*"), "image");
 
     project.run(&format!("{REPLAY} --format=dump --out=dump"), 0);
-    assert_eq!(project.shell("cat dump/n1.volumes/srv/data/seed"), "synced\n");
+    assert_eq!(
+        project.shell("cat dump/n1.volumes/srv/data/seed"),
+        "synced\n"
+    );
 }
 
 #[test]

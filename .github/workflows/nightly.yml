@@ -1,5 +1,5 @@
-# Fuzzes the targets in .ci/fuzz-targets.toml every night. The corpus is pruned and cached. The
-# coverage report and the failures are artifacts. The containers use Debian 12's server packages.
+# Fuzzes the targets in .ci/fuzz-targets.toml every night. Each campaign is cached, and its report
+# and failures are artifacts. The containers use Debian 12's server packages.
 name: Nightly fuzzing
 on:
   schedule:
@@ -58,14 +58,13 @@ jobs:
       - uses: actions/checkout@v4
       - id: list
         shell: bash
-        run: .ci/fuzz --list | jq -Rnr '"names=\([inputs])"' >>"$GITHUB_OUTPUT"
+        run: .ci/campaign --list | jq -Rnr '"names=\([inputs])"' >>"$GITHUB_OUTPUT"
   fuzz:
     needs: targets
     runs-on: ubuntu-latest
     container:
       image: rust:1-bookworm
       options: --init --security-opt seccomp=unconfined --security-opt apparmor=unconfined
-    # The pruning and the report each run the whole corpus again.
     timeout-minutes: 350
     strategy:
       fail-fast: false
@@ -84,20 +83,20 @@ jobs:
       - uses: actions/cache/restore@v4
         id: restore
         with:
-          path: nightly/corpus
-          key: corpus-${{ matrix.target }}-${{ github.run_id }}-${{ github.run_attempt }}
-          restore-keys: corpus-${{ matrix.target }}-
-      - run: .ci/fuzz ${{ matrix.target }} nightly 7200
+          path: nightly
+          key: campaign-${{ matrix.target }}-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: campaign-${{ matrix.target }}-
+      - run: .ci/campaign ${{ matrix.target }} nightly 7200
       - if: always() && steps.restore.outcome == 'success'
         uses: actions/cache/save@v4
         with:
-          path: nightly/corpus
-          key: corpus-${{ matrix.target }}-${{ github.run_id }}-${{ github.run_attempt }}
+          path: nightly
+          key: campaign-${{ matrix.target }}-${{ github.run_id }}-${{ github.run_attempt }}
       - if: always()
         uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.target }}-${{ github.run_attempt }}
           path: |
-            nightly/report.html
+            nightly/report
             nightly/failures
           if-no-files-found: ignore

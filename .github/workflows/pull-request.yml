@@ -22,5 +22,7 @@ jobs:
         uses: actions/upload-artifact@v4
         with:
           name: failures
-          path: fuzz/artifacts/pull-request/*/failures
+          path: |
+            fuzz/artifacts/pull-request/*/failures
+            fuzz/artifacts/pull-request/*/report
           if-no-files-found: ignore

@@ -2,12 +2,15 @@
 
   bench.py signatures
   bench.py signatures etcd
+  bench.py signatures --normal-forms
 
-Every schedule must still fail with the signature on its `# finding` line.
+Every schedule must still fail with the signature on its `# finding` line. With `--normal-forms`, no
+two bugs of one version may have the same normal form, because a report would merge them.
 """
 
 import argparse
 import subprocess
+import tempfile
 from collections import defaultdict
 from pathlib import Path
 
@@ -37,6 +40,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="TARGET",
         help="directories in `targets/servers` [default: all]",
     )
+    add("--normal-forms", action="store_true", help="compare normal forms instead")
     add("--binaries", type=Path, metavar="DIRECTORY", help="use prebuilt binaries")
 
 
@@ -47,6 +51,10 @@ def run(args: argparse.Namespace) -> bool:
             raise Error(f"unknown target '{target}': expected one of {', '.join(table)}")
 
     binary = binary_of("server", None, args.binaries)
+    if args.normal_forms:
+        verdicts = [compare_normal_forms(binary, it, table[it]) for it in args.targets or table]
+        return all(verdicts)
+
     rows, verdicts = [], []
     for target in args.targets or table:
         failures = []
@@ -75,6 +83,35 @@ def replay(binary: Path, schedule: str, cluster: str, version: str) -> str:
 
     failures = map(FAILURE.match, output.splitlines())
     return next((failure[1].strip() for failure in failures if failure), "no failure")
+
+
+def compare_normal_forms(binary: Path, target: str, entries: dict) -> bool:
+    """Returns whether the bugs of each version have different normal forms."""
+    bugs_of_version, bugs_of_form = defaultdict(set), defaultdict(set)
+    for name, entry in entries.items():
+        bugs_of_version[entry["version"]].add(entry.get("bug", name))
+
+    for name, entry in entries.items():
+        if len(bugs_of_version[entry["version"]]) > 1:
+            schedule = f"targets/servers/{target}/findings/{name}.txt"
+            cluster = f"targets/servers/{target}/{entry['cluster']}"
+            form = normal_form(binary, schedule, cluster, entry["version"])
+
+            bugs_of_form[entry["version"], form].add(entry.get("bug", name))
+            print(f"{schedule}: {entry['version']}: {form}", flush=True)
+
+    merged = [sorted(bugs) for bugs in bugs_of_form.values() if len(bugs) > 1]
+    print(f"{target}: {len(bugs_of_form)} normal forms; merged bugs: {merged or 'none'}")
+    return not merged
+
+
+def normal_form(binary: Path, schedule: str, cluster: str, version: str) -> str:
+    # The stored schedules are minimised already, so one execution of the minimiser is enough.
+    with tempfile.TemporaryDirectory() as directory:
+        options = ["--runs=1", "--print-cause", f"--out={directory}/out.txt"]
+        options += [f"--cluster={cluster}", *install(cluster, version)]
+        output = project.run([binary, "minimize", schedule, *options], stderr=subprocess.STDOUT)
+    return output.rpartition("normal form: ")[2].strip()
 
 
 def count(failures: list[tuple[str, str]]) -> list[int]:

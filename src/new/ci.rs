@@ -228,8 +228,8 @@ fn print_next_steps(
     if let Some(workflow) = server_workflow {
         writeln!(
             console.out,
-            "\n{} fuzzes each cluster file for an hour every night.\n\
-             Before you commit it, fill in its `Install the servers` step.",
+            "\n{} fuzzes each cluster file on four machines for an hour every night.\n\
+             Before you commit it, fill in its INSTALL_SERVERS variable.",
             SERVERS.0
         )?;
         if workflow.contains(SOURCE_VARIABLE) {

@@ -277,9 +277,7 @@ fn select<T>(
     match (images.len(), tag) {
         (1, _) => Ok(images.remove(0)),
         (0, None) => Err("there is no image for linux/amd64".to_owned()),
-        (0, Some(tag)) => Err(format!(
-            "unknown tag {tag:?}: expected one of {all_tags:?}"
-        )),
+        (0, Some(tag)) => Err(format!("unknown tag {tag:?}: expected one of {all_tags:?}")),
         (count, _) => Err(format!(
             "there are {count} images\nhelp: select one as in `PATH:TAG`, from {all_tags:?}"
         )),

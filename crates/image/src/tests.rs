@@ -106,7 +106,9 @@ impl Host {
     /// Writes and opens an image. `OUTSIDE` stands for the absolute path of that directory.
     fn unpack(&self, layers: &[&str]) -> Result<Image, String> {
         let outside = self.path("outside").display().to_string();
-        let layers = layers.iter().map(|lines| lines.replace("OUTSIDE", &outside));
+        let layers = layers
+            .iter()
+            .map(|lines| lines.replace("OUTSIDE", &outside));
         let layers = Vec::from_iter(layers.map(|lines| archive(&lines)));
 
         self.write_index(&[self.manifest(&config(&layers), &layers)]);
@@ -161,7 +163,10 @@ fn later_layers_replace_and_delete_files() {
         (["file a 1; link b a", "file a 2"], "a=2 b=1"),
         (["file a 1", "file b 2; file .wh.b; file .wh.c"], "a=1 b=2"),
         (
-            ["file d/a 1; file d/e/a 1", "file d/e/b 2; file d/.wh..wh..opq"],
+            [
+                "file d/a 1; file d/e/a 1",
+                "file d/e/b 2; file d/.wh..wh..opq",
+            ],
             "d/(e/(b=2))",
         ),
         (

@@ -13,14 +13,17 @@ use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_engine::failure::{CRASH, Failure};
 use modelfuzz_engine::features::{COUNTERS, Feature};
+use modelfuzz_engine::model::Model;
 use modelfuzz_engine::regression::Recorder;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::search::{Plan, Search};
 use modelfuzz_report::{ExecutionLog, ReproFile};
 use modelfuzz_runner::fuzz::artifacts::Directories;
 use modelfuzz_runner::fuzz::flags::CommandLine;
+use modelfuzz_runner::fuzz::journal::Journal;
 use modelfuzz_runner::fuzz::keep_going::{self, FailureGroups};
 use modelfuzz_runner::fuzz::status::Status;
+use modelfuzz_runner::fuzz::verdict::Evidence;
 use modelfuzz_runner::fuzz::{jobs, shutdown, verdict};
 use modelfuzz_runner::log::Log;
 use modelfuzz_runner::{Activity, CommandError, Exit, dictionary, print_message};
@@ -60,6 +63,7 @@ pub(crate) struct Driver {
     /// The signature to preserve while libFuzzer minimises an input.
     original_signature: Option<OriginalSignature>,
     log: Option<Log>,
+    journal: Option<Journal>,
     /// This job's log, if the process is a job. The parent reads the files next to it.
     job_log: Option<PathBuf>,
     /// Whether the verdict is "unknown" if the run has checked too little.
@@ -124,6 +128,7 @@ impl Driver {
             choices: settings.options.max_choices,
             original_signature: OriginalSignature::find(),
             log,
+            journal: line.journal.as_deref().map(Journal::create).transpose()?,
             job_log: line.job_directory.as_ref().and(line.log.clone()),
             needs_verdict: line.needs_verdict,
             status: Status::new(!line.is_quiet()),
@@ -204,6 +209,15 @@ impl Driver {
         }
 
         let features = self.search.features();
+
+        // A loaded schedule without new features is on record too, so that the merge can prune it.
+        if let Some(journal) = &mut self.journal
+            && (is_loaded || !features.is_empty())
+            && !input.bytes().is_empty()
+        {
+            journal.add(self.start.elapsed(), input.bytes(), features)?;
+        }
+
         if !features.is_empty() {
             COUNTERS.set(features);
         } else if is_loaded {
@@ -364,6 +378,9 @@ impl Driver {
             self.status.clear();
             check_directories();
 
+            // A campaign counts this even if the worker is killed later.
+            self.send_evidence();
+
             // Warn early if no calls succeed, rather than after hours of fuzzing.
             if self.next_directory_check == DIRECTORY_CHECK_INTERVAL {
                 print_message(self.warnings());
@@ -414,10 +431,8 @@ impl Driver {
         }
         print_message(verdict::missing_text(reached));
 
-        if let Some(log) = &self.job_log {
-            if let Err(error) = verdict::send(log, reached) {
-                print_message(format_args!("modelfuzz: {error}\n"));
-            }
+        if self.job_log.is_some() {
+            self.send_evidence();
             return None;
         }
 
@@ -426,6 +441,19 @@ impl Driver {
             return None;
         }
         reached.unknown()
+    }
+
+    /// Tells the parent process what this job has checked so far.
+    fn send_evidence(&self) {
+        let Some(log) = &self.job_log else {
+            return;
+        };
+
+        let model = self.runner.execution().model();
+        let properties = model.map(Model::properties).unwrap_or_default();
+        if let Err(error) = Evidence::new(&self.file, self.search.totals(), properties).send(log) {
+            print_message(format_args!("modelfuzz: {error}\n"));
+        }
     }
 
     /// Logs and prints the final statistics.

@@ -15,7 +15,7 @@ use modelfuzz_report::{ExecutionLog, ReproFile};
 use modelfuzz_runner::fuzz::artifacts::Artifacts;
 use modelfuzz_runner::fuzz::flags::CommandLine;
 use modelfuzz_runner::fuzz::{follow_up, shutdown};
-use modelfuzz_runner::{KnownBugs, next_commands, print_message, write_text_beside};
+use modelfuzz_runner::{KnownBugs, Needs, next_commands, print_message, write_text_beside};
 
 use crate::{input_recorder, signals, signature};
 
@@ -97,10 +97,10 @@ pub(crate) fn fail(
     print_message(format_args!("\n{report}"));
 
     let choices = failure.choices_of(&file.schedule);
-    let names = context.file.text_format.faults_and_operations(choices);
+    let needs = Needs::of(choices, &context.file.text_format);
     for note in context
         .known_bugs
-        .notes(&failure.signature.to_string(), &names)
+        .notes(&failure.signature.to_string(), &needs)
     {
         print_message(format_args!("  {note}\n"));
     }

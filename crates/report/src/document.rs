@@ -15,8 +15,25 @@ pub enum Block {
     Links(Vec<(String, String)>),
     /// A table's header and rows. The first column contains names.
     Table(Vec<String>, Vec<Vec<String>>),
+    /// A table whose cells are sentences, and wrap.
+    TextTable(Vec<String>, Vec<TextRow>),
+    /// Lines of code or output.
+    Code(String),
+    /// A relative URL and its text.
+    Link(String, String),
     /// An HTML figure and its caption. Omitted from Markdown output.
     Figure(String, String),
+}
+
+/// A row of a [`Block::TextTable`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct TextRow {
+    /// The cells. The first holds a short label, such as a verdict.
+    pub cells: Vec<String>,
+    /// The relative URL to which the second cell links.
+    pub link: Option<String>,
+    /// Whether the row needs the reader's attention.
+    pub is_marked: bool,
 }
 
 /// A document.
@@ -67,6 +84,12 @@ impl Document {
                     }
                 }
                 Block::Table(head, rows) => text += &markdown_table(head, rows),
+                Block::TextTable(head, rows) => {
+                    let rows = Vec::from_iter(rows.iter().map(|row| row.cells.clone()));
+                    text += &markdown_table(head, &rows);
+                }
+                Block::Code(code) => text += &format!("\n```text\n{code}\n```\n"),
+                Block::Link(url, label) => text += &format!("\n[{label}]({url})\n"),
                 Block::Figure(..) => {}
             }
         }
@@ -113,6 +136,12 @@ impl Document {
                     page += "</ul>\n";
                 }
                 Block::Table(head, rows) => page += &html_table(head, rows),
+                Block::TextTable(head, rows) => page += &html_text_table(head, rows),
+                Block::Code(code) => {
+                    let lines = Vec::from_iter(code.lines().map(escape));
+                    page += &format!("<pre>{}</pre>\n", lines.join("\n"));
+                }
+                Block::Link(url, label) => page += &format!("<p>{}</p>\n", link(url, label)),
                 Block::Figure(figure, caption) => {
                     page += &format!("<figure>\n<figcaption>{}</figcaption>\n", escape(caption));
                     page += figure;
@@ -163,6 +192,32 @@ fn html_table(head: &[String], rows: &[Vec<String>]) -> String {
         table += &format!("<tr>{}</tr>\n", html_cells(row, "td"));
     }
     table + "</tbody>\n</table></div>\n"
+}
+
+fn html_text_table(head: &[String], rows: &[TextRow]) -> String {
+    let head = html_cells(head, "th");
+    let mut table = format!("<table class=\"text\">\n<thead><tr>{head}</tr></thead>\n<tbody>\n");
+
+    for row in rows {
+        table += if row.is_marked {
+            "<tr class=\"marked\">"
+        } else {
+            "<tr>"
+        };
+        for (index, cell) in row.cells.iter().enumerate() {
+            table += &match (index, &row.link) {
+                (0, _) => format!("<td class=\"narrow\">{}</td>", escape(cell)),
+                (1, Some(url)) => format!("<td>{}</td>", link(url, cell)),
+                _ => format!("<td>{}</td>", escape(cell)),
+            };
+        }
+        table += "</tr>\n";
+    }
+    table + "</tbody>\n</table>\n"
+}
+
+fn link(url: &str, label: &str) -> String {
+    format!("<a href=\"./{}\">{}</a>", escape(url), escape(label))
 }
 
 fn html_cells(cells: &[String], tag: &str) -> String {

@@ -26,7 +26,7 @@ mod script_text;
 mod text;
 mod trace_spec;
 
-pub use document::{Block, Document, escape};
+pub use document::{Block, Document, TextRow, escape};
 pub use execution_log::{ExecutionLog, LoggedStep};
 pub use explanation::{Explanation, Subject};
 pub use history::history_html;

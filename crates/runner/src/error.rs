@@ -29,6 +29,8 @@ pub enum Exit {
     Internal = 4,
     /// The verdict is unknown: a search reached its limit, or a run has checked too little.
     Unknown = 5,
+    /// A signal ended the command before it had a verdict. libFuzzer uses the same code.
+    Interrupted = 72,
     /// The output was closed before the command had a result. Shells report the same code for
     /// SIGPIPE.
     OutputClosed = 141,

@@ -8,6 +8,7 @@ use modelfuzz_core::{Description, Target};
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::minimize::default_limit;
 
+use crate::causality::default_branches;
 use crate::child_process::default_timeout;
 use crate::{FuzzArgs, with_own_options};
 
@@ -63,6 +64,7 @@ fn default_of(command: &str, option: &str, target: &Description) -> Option<Strin
         (_, "max-matching-states") => target.defaults.frontier.to_string(),
         (_, "coverage") => CoverageSource::default().to_string(),
         ("minimize", "runs") => default_limit(target.runtime).to_string(),
+        ("causality", "runs") => default_branches(target.runtime).to_string(),
         ("minimize", "timeout") => default_timeout(target.runtime).to_string(),
         _ => return None,
     })

@@ -14,7 +14,6 @@
 //! A known bug only adds a note to a failure. It changes no exit code, because a new bug can have
 //! the same signature.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use modelfuzz_core::schedule::text::TextFormat;
@@ -22,6 +21,7 @@ use modelfuzz_core::{Options, Profile, Target};
 use modelfuzz_report::printable;
 use modelfuzz_tla::shorten;
 
+use crate::Needs;
 use crate::schedule_files::read_repro_file;
 
 /// The name of the directory with the stored failures.
@@ -38,7 +38,7 @@ struct KnownBug {
     name: String,
     signature: String,
     note: Option<String>,
-    faults_and_operations: BTreeSet<String>,
+    needs: Needs,
 }
 
 impl KnownBugs {
@@ -69,31 +69,32 @@ impl KnownBugs {
         }
     }
 
-    /// Returns whether some known bug has this signature and uses only faults and operations in
-    /// `names`.
-    pub fn explain(&self, signature: &str, names: &BTreeSet<String>) -> bool {
-        self.with_signature(signature)
-            .any(|bug| bug.faults_and_operations.is_subset(names))
+    /// Returns the name of a known bug that explains a minimised schedule.
+    pub fn explanation(&self, signature: &str, needs: &Needs) -> Option<&str> {
+        let mut bugs = self.with_signature(signature);
+        let bug = bugs.find(|bug| needs.is_explained_by(&bug.needs))?;
+        Some(&bug.name)
     }
 
-    /// Returns notes comparing a failure with the target's known bugs, if it has any. `names` holds
-    /// the failure's faults and operations.
-    pub fn notes(&self, signature: &str, names: &BTreeSet<String>) -> Vec<String> {
+    /// Returns notes comparing a failure with the target's known bugs, if it has any.
+    pub fn notes(&self, signature: &str, needs: &Needs) -> Vec<String> {
         let (mut equal, mut similar) = (Vec::new(), Vec::new());
         for bug in self.with_signature(signature) {
-            let missing = bug.faults_and_operations.difference(names);
-            let missing = Vec::from_iter(missing.map(String::as_str)).join(", ");
+            let missing = bug.needs.beyond(needs).join(", ");
+            let additional = needs.faults_beyond(&bug.needs).join(", ");
 
             let mut line = format!("the known bug {} has the same signature", bug.name);
             if !missing.is_empty() {
                 line += &format!(", but its schedule also has {missing}");
+            } else if !additional.is_empty() {
+                line += &format!(", but does not need {additional}");
             }
             if let Some(note) = &bug.note {
                 line += &format!(": {note}");
             }
 
             let line = format!("note: {}", printable(&shorten(&line)));
-            if missing.is_empty() {
+            if needs.is_explained_by(&bug.needs) {
                 equal.push(line);
             } else {
                 similar.push(line);
@@ -129,7 +130,7 @@ impl KnownBug {
             name: path.file_stem()?.to_string_lossy().into_owned(),
             signature: file.failure?,
             note: file.note,
-            faults_and_operations: text_format.faults_and_operations(&file.schedule.0),
+            needs: Needs::of(&file.schedule.0, text_format),
         })
     }
 }
@@ -167,8 +168,8 @@ mod tests {
     fn notes(known: &KnownBugs, signature: &str, schedule: &str) -> String {
         let format = TextFormat::from(operations());
         let schedule = format.parse(schedule).unwrap();
-        let names = format.faults_and_operations(&schedule.0);
-        known.notes(signature, &names).join("\n")
+        let needs = Needs::of(&schedule.0, &format);
+        known.notes(signature, &needs).join("\n")
     }
 
     #[test]
@@ -198,6 +199,16 @@ mod tests {
     }
 
     #[test]
+    fn a_bug_without_faults_does_not_explain_a_failure_that_needs_one() {
+        let known = read(&[("stale.txt", "# finding check: lost\ncall n1 write")]);
+
+        assert_eq!(
+            notes(&known, "check: lost", "call n1 write\ncrash n1 lose"),
+            "note: the known bug stale has the same signature, but does not need crash"
+        );
+    }
+
+    #[test]
     fn only_the_whole_signature_is_known() {
         let known = read(&[("lost.txt", "# finding check: lost")]);
 
@@ -206,9 +217,12 @@ mod tests {
                 notes(&known, signature, ""),
                 "note: no known bug has this signature"
             );
-            assert!(!known.explain(signature, &BTreeSet::new()));
+            assert_eq!(known.explanation(signature, &Needs::default()), None);
         }
-        assert!(known.explain("check: lost", &BTreeSet::new()));
+        assert_eq!(
+            known.explanation("check: lost", &Needs::default()),
+            Some("lost")
+        );
     }
 
     #[test]

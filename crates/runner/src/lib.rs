@@ -32,6 +32,9 @@ macro_rules! push_line {
 
 mod arguments;
 mod bug;
+#[cfg(target_os = "linux")]
+mod campaign;
+mod causality;
 mod check_target;
 mod child_process;
 mod console;
@@ -47,7 +50,9 @@ mod known_bugs;
 pub mod log;
 mod merge;
 mod minimize;
+mod needs;
 mod options;
+mod plot;
 mod progress;
 mod random;
 mod replay;
@@ -70,11 +75,15 @@ pub use error::{CommandError, Exit, Outcome};
 pub use files::{creatable, directory, is_descriptor, name, not_there, regular, writable};
 pub use known_bugs::KnownBugs;
 pub use modelfuzz_report::{ExecutionLog, LoggedStep, ReproFile};
+pub use needs::Needs;
 pub use options::{add_own_options, parse_options, with_own_options};
 pub use progress::{Activity, Progress};
 pub use schedule_files::{write_schedule, write_text_beside};
 pub use settings::Settings;
 pub use terminal::{Stream, detect_colour, print_message};
+
+/// The environment variable that makes the CLI act as a built-in target's binary.
+pub const BUILT_IN_VARIABLE: &str = "MODELFUZZ_BUILT_IN_TARGET";
 
 /// Runs the subcommand named by the first argument, or returns `None` if there is no such
 /// subcommand. `arguments` excludes the program name.
@@ -135,6 +144,11 @@ fn parse_and_execute(
     match command {
         TargetCommand::Replay(args) => replay::run(target, &args, console),
         TargetCommand::Minimize(args) => minimize::run(target, &args, console),
+        TargetCommand::Causality(args) => causality::run(target, &args, console),
+        #[cfg(target_os = "linux")]
+        TargetCommand::Campaign(args) => campaign::run(target, &args, console),
+        #[cfg(not(target_os = "linux"))]
+        TargetCommand::Campaign(_) => Err(CommandError::usage("campaigns need Linux")),
         TargetCommand::Coverage(args) => coverage::run(target, &args, console),
         TargetCommand::Merge(args) => merge::run(target, &args, console),
         TargetCommand::CheckTarget(args) => check_target::run(target, &args, console),

@@ -1,5 +1,5 @@
-//! `minimize`: shrinks a failing schedule. Given a directory, it groups the failures by signature
-//! and minimises one from each group.
+//! `minimize`: shrinks a failing schedule. Given a directory, it minimises one failure for each
+//! signature, and groups the results by bug.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -16,14 +16,17 @@ use super::Runner;
 use super::child_process::{ChildOutcome, ChildRunner};
 use super::schedule_files::{self as files, Input};
 use crate::error::sanitize;
+use crate::needs::Cause;
 use crate::{
     Activity, CommandError, Console, Exit, MinimizeArgs, MinimizeLimits, Outcome, ReproFile,
     is_descriptor, stored_failure,
 };
-use crate::{KnownBugs, Settings};
+use crate::{KnownBugs, Needs, Settings};
 
-pub(crate) const INCOMPLETE_NOTE: &str =
-    "note: stopped at the --runs or --seconds limit; minimise the result again to continue";
+pub(crate) const INCOMPLETE_NOTE: &str = "note: stopped by a signal or at the --runs or --seconds limit; minimise the result again to continue";
+
+/// Precedes the JSON that `--print-cause` prints.
+const CAUSE_LABEL: &str = "normal form: ";
 
 /// Runs the command.
 pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Console<'_>) -> Outcome {
@@ -116,7 +119,34 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
             &input.settings.replay_args(target)
         )
     )?;
+
+    if args.print_cause
+        && let Some(cause) = minimizer.cause(&minimized, in_child)?
+    {
+        let json = serde_json::to_string(&cause).expect("a cause has only strings");
+        writeln!(console.out, "{CAUSE_LABEL}{json}")?;
+    }
     Ok(Exit::Success)
+}
+
+/// Finds the result of `--print-cause` in this command's output.
+#[cfg(target_os = "linux")]
+pub(crate) fn printed_cause(output: &str) -> Option<Cause> {
+    let (_, rest) = output.rsplit_once(CAUSE_LABEL)?;
+    serde_json::from_str(rest.lines().next()?).ok()
+}
+
+/// Makes Ctrl-C and `kill` end the search, rather than discard its progress.
+fn defer_signals() {
+    #[cfg(all(target_os = "linux", not(test)))]
+    crate::fuzz::shutdown::defer_once();
+}
+
+fn is_interrupted() -> bool {
+    #[cfg(target_os = "linux")]
+    return crate::fuzz::shutdown::is_requested();
+    #[cfg(not(target_os = "linux"))]
+    false
 }
 
 /// Finds the line `minimised from 60 to 5 choices in ...` in this command's output.
@@ -210,8 +240,20 @@ fn minimize_directory(
         )?;
     }
 
+    let mut bugs: BTreeMap<Cause, Vec<&Signature>> = BTreeMap::new();
     for (signature, group) in &groups {
-        minimizer.minimize_group(signature, group, out.as_deref(), console)?;
+        if let Some(cause) = minimizer.minimize_group(signature, group, out.as_deref(), console)? {
+            bugs.entry(cause).or_default().push(signature);
+        }
+    }
+
+    for (cause, signatures) in bugs.iter().filter(|(_, signatures)| signatures.len() > 1) {
+        let needs = crate::needs::list(&cause.needs);
+        writeln!(console.out, "probably one bug, which needs {needs}:")?;
+        for signature in signatures {
+            writeln!(console.out, "  {signature}")?;
+        }
+        writeln!(console.out)?;
     }
     writeln!(
         console.out,
@@ -261,26 +303,20 @@ impl Minimizer<'_> {
     }
 
     /// Minimises a schedule. Returns the result and elapsed time, or `None` if it does not fail.
-    #[expect(clippy::disallowed_methods, reason = "the command prints the time")]
     fn minimize(
         &mut self,
         schedule: &Schedule,
         in_child: bool,
     ) -> Result<Option<(Minimized, Duration)>, CommandError> {
-        let start = Instant::now();
         let default = minimize::default_limit(self.target.description().runtime);
         let max_executions = self.limits.runs.unwrap_or(default);
         let format = self.runner.execution().text_format().clone();
-        let mut search = Search {
-            minimizer: self,
-            in_child,
-            start,
-            executions: 0,
-            is_out_of_time: false,
-            activity: Activity::counting(move |done| {
-                format!("minimising: {done} of at most {max_executions} executions")
-            }),
-        };
+
+        let activity = Activity::counting(move |done| {
+            format!("minimising: {done} of at most {max_executions} executions")
+        });
+        let mut search = Search::new(self, in_child, activity);
+        defer_signals();
 
         let mut minimized = minimize::minimize(&mut search, schedule, &format, max_executions)?;
         if let Some(minimized) = &mut minimized
@@ -289,7 +325,25 @@ impl Minimizer<'_> {
             minimized.complete = false;
             minimized.executions = search.executions;
         }
-        Ok(minimized.map(|minimized| (minimized, start.elapsed())))
+        Ok(minimized.map(|minimized| (minimized, search.start.elapsed())))
+    }
+
+    /// Returns the normal form of a minimised schedule, unless time runs out.
+    fn cause(
+        &mut self,
+        minimized: &Minimized,
+        in_child: bool,
+    ) -> Result<Option<Cause>, CommandError> {
+        let format = self.runner.execution().text_format().clone();
+        let mut search = Search::new(self, in_child, Activity::start("normalising"));
+
+        let Minimized {
+            schedule,
+            signature,
+            ..
+        } = minimized;
+        let form = minimize::normalize(&mut search, schedule, signature, &format)?;
+        Ok((!search.is_out_of_time).then(|| form.into()))
     }
 
     /// Describes a minimised schedule. The events are known only if the schedule can run in this
@@ -311,14 +365,14 @@ impl Minimizer<'_> {
     }
 
     /// Minimises a group's shortest schedule, prints the result, and writes it to the `out`
-    /// directory.
+    /// directory. Returns its normal form.
     fn minimize_group(
         &mut self,
         signature: &Signature,
         group: &[FailingFile],
         out: Option<&Path>,
         console: &mut Console<'_>,
-    ) -> Result<(), CommandError> {
+    ) -> Result<Option<Cause>, CommandError> {
         let shortest = group
             .iter()
             .min_by_key(|file| file.schedule.0.len())
@@ -351,12 +405,8 @@ impl Minimizer<'_> {
         }
 
         let known = KnownBugs::read(self.target, self.runner.execution().profile());
-        let names = self
-            .runner
-            .execution()
-            .text_format()
-            .faults_and_operations(choices);
-        for note in known.notes(&signature.to_string(), &names) {
+        let needs = Needs::of(choices, self.runner.execution().text_format());
+        for note in known.notes(&signature.to_string(), &needs) {
             writeln!(console.out, "  {note}")?;
         }
 
@@ -366,7 +416,7 @@ impl Minimizer<'_> {
             writeln!(console.out, "  wrote {}", written.display())?;
         }
         writeln!(console.out)?;
-        Ok(())
+        self.cause(&minimized, shortest.died)
     }
 }
 
@@ -380,15 +430,27 @@ struct Search<'a, 'b> {
     activity: Activity,
 }
 
-impl Search<'_, '_> {
+impl<'a, 'b> Search<'a, 'b> {
+    #[expect(clippy::disallowed_methods, reason = "the user limits the time")]
+    fn new(minimizer: &'a mut Minimizer<'b>, in_child: bool, activity: Activity) -> Self {
+        Search {
+            minimizer,
+            in_child,
+            start: Instant::now(),
+            executions: 0,
+            is_out_of_time: false,
+            activity,
+        }
+    }
+
     /// Counts an execution, or returns false once time is up. All remaining candidates are then
     /// rejected without running, which leaves the minimiser with its best schedule so far.
     fn begin_execution(&mut self) -> bool {
+        let limit = self.minimizer.limits.seconds;
+        let is_late = limit.is_some_and(|seconds| self.start.elapsed().as_secs() >= seconds);
+
         // The first execution establishes that the schedule fails at all.
-        if let Some(seconds) = self.minimizer.limits.seconds
-            && self.executions > 0
-            && self.start.elapsed().as_secs() >= seconds
-        {
+        if self.executions > 0 && (is_late || is_interrupted()) {
             self.is_out_of_time = true;
             return false;
         }

@@ -248,7 +248,7 @@ fn subject(input: &Input, runner: &Runner<'_>) -> Subject {
     }
 }
 
-fn explain(input: &Input, runner: &mut Runner<'_>) -> Result<Explanation, CommandError> {
+pub(crate) fn explain(input: &Input, runner: &mut Runner<'_>) -> Result<Explanation, CommandError> {
     let mut recording = Recording::new(input.schedule.0.len(), &input.text_format);
     let failure = runner.run(&input.schedule, &mut recording)?;
 

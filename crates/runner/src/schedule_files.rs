@@ -18,7 +18,7 @@ use super::options::add_recorded_options;
 use crate::Settings;
 use crate::files;
 use crate::settings::dependencies;
-use crate::{CommandError, Console, ExecutionArgs, KnownBugs, ReproFile, print_message};
+use crate::{CommandError, Console, ExecutionArgs, KnownBugs, Needs, ReproFile, print_message};
 
 /// The maximum size of a schedule file.
 const MAX_BYTES: u64 = 16 << 20;
@@ -142,8 +142,8 @@ impl Input {
             return text;
         };
 
-        let names = self.text_format.faults_and_operations(&schedule.0);
-        for note in self.known_bugs.notes(&signature.to_string(), &names) {
+        let needs = Needs::of(&schedule.0, &self.text_format);
+        for note in self.known_bugs.notes(&signature.to_string(), &needs) {
             push_line!(text, "{note}");
         }
         if let Some(entry) = self.ignored.entry(signature) {

@@ -10,9 +10,9 @@ use regex_lite::Regex;
 
 use crate::cluster::Cluster;
 use crate::cluster::setup_errors::{SetupErrors, describe_lost_control};
+use crate::config::ClusterFile;
 use crate::config::schema::SCHEMA_FILE;
 use crate::config::time::Milliseconds;
-use crate::config::ClusterFile;
 use crate::config::volumes::directory_of;
 use crate::system::start::start;
 

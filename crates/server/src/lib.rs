@@ -62,9 +62,9 @@ use modelfuzz_core::{
 
 use config::changes::{self, Changes};
 pub use config::images::open as open_image;
-pub use config::template::escape_placeholders;
 pub use config::schema::{SCHEMA, SCHEMA_FILE};
 use config::settings::Setting;
+pub use config::template::escape_placeholders;
 use config::{ClusterFile, disabled};
 pub use draft::{Containers, Draft, DraftError, to_toml};
 use system::{Servers, comparison};

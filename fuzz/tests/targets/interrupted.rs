@@ -213,7 +213,7 @@ impl Drop for Process {
 }
 
 #[track_caller]
-fn wait_until(mut condition: impl FnMut() -> bool) {
+pub fn wait_until(mut condition: impl FnMut() -> bool) {
     for _ in 0..1200 {
         if condition() {
             return;
@@ -223,7 +223,7 @@ fn wait_until(mut condition: impl FnMut() -> bool) {
     panic!("the condition was not met within a minute");
 }
 
-fn send(signal: &str, process: u32) {
+pub fn send(signal: &str, process: u32) {
     let status = Command::new("kill")
         .args([&format!("-{signal}"), &process.to_string()])
         .status();

@@ -8,6 +8,7 @@
     reason = "a test panics when it fails"
 )]
 
+mod campaign;
 mod cargo_fuzz;
 mod commands;
 mod corpus;

@@ -14,7 +14,6 @@ pub const FAILURE: i32 = 1;
 pub const USAGE: i32 = 2;
 pub const DIFFERS: i32 = 3;
 pub const INTERNAL: i32 = 4;
-#[cfg(feature = "shared_library")]
 pub const UNKNOWN: i32 = 5;
 pub const OUTPUT_CLOSED: i32 = 141;
 

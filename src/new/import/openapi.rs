@@ -6,9 +6,9 @@
 
 use serde_json::Value as Json;
 
-use crate::new::server::yaml;
 use super::schemas::{Place, Schemas, percent_encoded};
 use super::workload::{Imported, Operation, Workload};
+use crate::new::server::yaml;
 
 /// The methods that the built-in client can send.
 const METHODS: [&str; 5] = ["get", "post", "put", "delete", "patch"];

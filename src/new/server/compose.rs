@@ -266,7 +266,10 @@ fn find_images(services: &[Service], directory: &Path) -> Result<Vec<String>, St
         } else if directory.join(&archive).is_file() {
             paths.push(archive);
         } else {
-            commands.insert(format!("\n  docker save --output={archive} {}", quoted(image)));
+            commands.insert(format!(
+                "\n  docker save --output={archive} {}",
+                quoted(image)
+            ));
         }
     }
 

@@ -20,7 +20,13 @@ use crate::project::current_directory;
 const MAX_PRINTED: usize = 4;
 
 /// Runs the server command once, if there is one, and writes `NAME.toml` to the current directory.
-pub fn run(name: &str, command: &[String], compose_file: Option<&Path>, api: Option<&str>, console: &mut Console<'_>) -> Ended {
+pub fn run(
+    name: &str,
+    command: &[String],
+    compose_file: Option<&Path>,
+    api: Option<&str>,
+    console: &mut Console<'_>,
+) -> Ended {
     let directory = paths::real(&current_directory()?);
     let name = format!("{name}.toml");
     let path = directory.join(&name);

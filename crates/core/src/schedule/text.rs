@@ -105,7 +105,7 @@ impl TextFormat {
     }
 
     /// Returns the name of a fault or an operation, and `None` for other choices.
-    fn name(&self, choice: Choice) -> Option<&str> {
+    pub fn name(&self, choice: Choice) -> Option<&str> {
         match choice {
             Choice::Call { call, .. } => {
                 Some(&self.operations[self.operations.position_of(call)?].name)

@@ -15,7 +15,7 @@ pub(crate) use modelfuzz_bridge::{one_line, place};
 
 pub use known::KnownFailures;
 
-/// A failure signature. Failures with equal signatures are assumed to be the same bug.
+/// A failure signature. Failures with equal signatures are usually the same bug.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Signature {
     /// The oracle name.
@@ -28,6 +28,17 @@ impl Signature {
     /// Returns whether the spec allowed the step, but an invariant or a safety property is false.
     pub fn is_violation(&self) -> bool {
         [INVARIANT, PROPERTY].contains(&self.oracle)
+    }
+
+    /// Returns whether the system showed wrong data or a wrong state, rather than crashing,
+    /// asserting or stalling.
+    pub fn is_wrong_answer(&self) -> bool {
+        ![ASSERTION, CHECK, CRASH, LIVENESS, SPEC].contains(&self.oracle)
+    }
+
+    /// Returns whether the API spec rejected the client history.
+    pub fn is_about_history(&self) -> bool {
+        [OracleKind::Linearizability.name(), SEQUENTIAL, ISOLATION].contains(&self.oracle)
     }
 
     /// Returns whether the stable phase is part of the check, rather than a cause of the failure.

@@ -36,7 +36,8 @@ impl Feature {
         Feature(VIEW_BIT | (hash % (VIEW_SIZE as u64 * VALUES)))
     }
 
-    pub(crate) fn hash(self) -> u64 {
+    /// Returns a number that identifies the feature in every process.
+    pub fn hash(self) -> u64 {
         self.0
     }
 

@@ -15,9 +15,11 @@
 
 mod applied_choices;
 mod causality;
+mod normal_form;
 mod simpler;
 
 pub use applied_choices::AppliedChoices;
+pub use normal_form::{NormalForm, normalize};
 
 use crate::failure::Signature;
 use modelfuzz_core::Runtime;

@@ -139,6 +139,8 @@ pub struct Plan {
     strategy: Strategy,
     /// The index of the scheduler that makes the other choices.
     scheduler: usize,
+    /// Whether the stable phase must run, even if the search would skip it to save time.
+    needs_stable_phase: bool,
     rng: Rng,
 }
 
@@ -151,6 +153,7 @@ impl Plan {
             schedule: Schedule(choices),
             strategy,
             scheduler: 0,
+            needs_stable_phase: false,
             rng,
         }
     }
@@ -400,6 +403,29 @@ impl Search {
             decided,
             strategy: self.strategy,
             scheduler,
+            needs_stable_phase: false,
+            rng,
+        }
+    }
+
+    /// Plans `length` random choices after a prefix, and a stable phase. Consecutive branches from
+    /// one prefix share its checkpoint.
+    pub fn branch(&mut self, prefix: &[Choice], length: usize, seed: u64) -> Plan {
+        let mut rng = Rng::new(seed);
+        let scheduler = rng.weighted(self.mix.tail_schedulers.iter().copied());
+        let scheduler = scheduler.expect("the weights are positive");
+
+        let mut choices = prefix.to_vec();
+        let length = length.div_ceil(self.costs[scheduler]);
+        choices.resize(prefix.len() + length, Choice::Heal);
+
+        Plan {
+            schedule: Schedule(choices),
+            repeated: prefix.len(),
+            decided: prefix.len(),
+            strategy: Strategy::Input,
+            scheduler,
+            needs_stable_phase: true,
             rng,
         }
     }
@@ -463,7 +489,8 @@ impl Search {
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
         self.begin(execution, false);
-        self.feedback.needs_stable_phase = matches!(self.prefix_check, PrefixCheck::Running { .. });
+        self.feedback.needs_stable_phase =
+            plan.needs_stable_phase || matches!(self.prefix_check, PrefixCheck::Running { .. });
         self.totals
             .begin(execution, plan.repeated..plan.schedule.0.len());
         if plan.strategy == Strategy::Archive {

@@ -170,6 +170,7 @@ fn noticed_reads(target: &Sum, is_from_corpus: bool) -> Vec<usize> {
                 schedule,
                 strategy: Strategy::New,
                 scheduler: 0,
+                needs_stable_phase: false,
                 rng: Rng::new(1),
             };
             search.run(&mut execution, &mut plan, &mut |_, _| {})
@@ -232,6 +233,7 @@ fn run_tail(search: &mut Search, execution: &mut Execution, tail: &[&str]) -> Op
         decided: 1,
         strategy: Strategy::Archive,
         scheduler: 0,
+        needs_stable_phase: false,
         rng: Rng::new(1),
     };
     search.run(execution, &mut plan, &mut |_, _| {}).unwrap();

@@ -58,6 +58,19 @@ struct Counts {
     errors: BTreeMap<String, (u64, String)>,
 }
 
+/// How the calls of one operation went.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OperationTotals {
+    /// The operation's name.
+    pub name: String,
+    /// The number of calls, excluding those in the stable phase.
+    pub called: u64,
+    /// The number of these calls that returned a result.
+    pub succeeded: u64,
+    /// The most frequent error, followed by its count in parentheses.
+    pub error: Option<String>,
+}
+
 impl CallCounts {
     pub fn new(execution: &Execution, options: &Options) -> CallCounts {
         let profile = execution.profile();
@@ -89,6 +102,23 @@ impl CallCounts {
     /// Returns whether no operation is declared and no call was made.
     pub fn is_empty(&self) -> bool {
         self.operations.is_empty()
+    }
+
+    pub fn operations(&self) -> Vec<OperationTotals> {
+        let used = self.operations.iter();
+        let used = used.filter(|counts| counts.is_drawn || counts.called > 0);
+        used.map(|counts| OperationTotals {
+            name: counts.name.clone(),
+            called: counts.called,
+            succeeded: counts.succeeded,
+            error: counts.most_frequent_error(),
+        })
+        .collect()
+    }
+
+    pub fn complete_checks(&self) -> impl Iterator<Item = (&str, u64)> {
+        let checks = self.checks.iter();
+        checks.map(|(name, (all, incomplete))| (name.as_str(), all - incomplete))
     }
 
     /// Starts an execution.

@@ -22,6 +22,7 @@ use crate::model::{AFTER_HEALING, Model};
 use crate::observer::{Observer, Visit};
 use calls::CallCounts;
 
+pub use calls::OperationTotals;
 pub use reached::Reached;
 pub(crate) use reached::check_required;
 
@@ -188,6 +189,16 @@ impl Totals {
     /// Returns everything that happened at least once, including in stable phases.
     pub fn reached(&self) -> &Reached {
         &self.reached
+    }
+
+    /// Returns the calls of each operation that schedulers draw or that was called.
+    pub fn operations(&self) -> Vec<OperationTotals> {
+        self.calls.operations()
+    }
+
+    /// Lists the checks of the stable phase, each with the number of times that it was complete.
+    pub fn complete_checks(&self) -> impl Iterator<Item = (&str, u64)> {
+        self.calls.complete_checks()
     }
 
     #[inline]

@@ -170,6 +170,13 @@ impl Reached {
         (!names.is_empty()).then(|| format!("assertions that never held: {}", quoted(&names)))
     }
 
+    /// Returns whether a step other than a fault was taken. Faults happen even if the nodes report
+    /// nothing.
+    pub fn has_step(&self) -> bool {
+        let mut names = self.taken.iter();
+        names.any(|name| FaultAction::from_name(name).is_none())
+    }
+
     /// Explains why a run without failures has the verdict "unknown". Returns `None` if the run
     /// passes.
     pub fn unknown(&self) -> Option<String> {
@@ -197,12 +204,7 @@ impl Reached {
             );
         }
 
-        // Faults happen even if the nodes report nothing.
-        let has_step = self
-            .taken
-            .iter()
-            .any(|name| FaultAction::from_name(name).is_none());
-        if self.needs_steps && self.explored > 0 && !has_step {
+        if self.needs_steps && self.explored > 0 && !self.has_step() {
             text += &format!(
                 "unknown: the spec took no step in {executions}, apart from any faults\n\
                  help: check that the nodes report their state or emit events, or pass --no-model\n"

@@ -1,21 +1,27 @@
 //! The subcommands that every target binary provides.
 
+mod campaign;
 mod execution;
 
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
 
+pub use campaign::{CampaignArgs, Engine};
 pub use execution::{ExecutionArgs, InvalidNumber, MAX_CHOICES, SearchArgs, positive};
 
 /// A subcommand that operates on a target.
 #[derive(Subcommand, Clone, Debug)]
 pub enum TargetCommand {
+    /// Fuzz with many workers, on one machine or a cluster, and write one report
+    Campaign(CampaignArgs),
     /// Replay a schedule and show what happens
     Replay(ReplayArgs),
     /// Shrink a failing schedule, or triage a directory of failures
     #[command(visible_alias = "minimise")]
     Minimize(MinimizeArgs),
+    /// Show the choice after which a failure became likely
+    Causality(CausalityArgs),
     /// Report which spec actions, branches and states a corpus reaches
     Coverage(CoverageArgs),
     /// Merge or prune corpora
@@ -54,7 +60,7 @@ pub struct FuzzArgs {
     /// Show libFuzzer's output and counter statistics
     #[arg(long)]
     pub verbose: bool,
-    /// Number of parallel workers, which share the corpus
+    /// Number of parallel workers, which search independently
     #[arg(long, value_name = "N", default_value_t = 1)]
     #[arg(value_parser = clap::value_parser!(u16).range(1..=256))]
     pub jobs: u16,
@@ -64,6 +70,9 @@ pub struct FuzzArgs {
     /// Directory through which this job reports failures to its parent
     #[arg(long, value_name = "DIR", hide = true)]
     pub job_directory: Option<PathBuf>,
+    /// File to which this job appends the schedules that reach new features
+    #[arg(long, value_name = "FILE", hide = true)]
+    pub journal: Option<PathBuf>,
     /// Append coverage statistics to this file as JSON lines
     #[arg(long, value_name = "FILE")]
     pub log: Option<PathBuf>,
@@ -135,12 +144,15 @@ pub struct MinimizeLimits {
 /// Arguments of `minimize`.
 #[derive(Args, Clone, Debug)]
 pub struct MinimizeArgs {
-    /// A failing schedule, or a directory of schedules to group by failure signature
+    /// A failing schedule, or a directory of schedules to group by bug
     #[arg(value_name = "FILE|DIR")]
     pub path: String,
     /// Output file (text if it ends in .txt), or directory when triaging [default: FILE.min]
     #[arg(long, value_name = "PATH")]
     pub out: Option<String>,
+    /// Also print the failure's normal form, for a parent process
+    #[arg(long, hide = true)]
+    pub print_cause: bool,
     #[expect(missing_docs, reason = "clap would show the comment as help")]
     #[command(flatten)]
     pub limits: MinimizeLimits,
@@ -149,7 +161,29 @@ pub struct MinimizeArgs {
     pub execution: ExecutionArgs,
 }
 
-/// An output format of `coverage`.
+/// Arguments of `causality`.
+#[derive(Args, Clone, Debug)]
+pub struct CausalityArgs {
+    /// A failing schedule, preferably minimised
+    pub file: String,
+    /// Number of random branches from each prefix
+    #[arg(long, value_name = "N", value_parser = positive)]
+    pub runs: Option<u64>,
+    /// Random seed
+    #[arg(long, value_name = "N", default_value_t = 1)]
+    pub seed: u64,
+    /// Output format
+    #[arg(long, value_enum, default_value_t)]
+    pub format: ReportFormat,
+    /// Write to this new file instead of standard output
+    #[arg(long, value_name = "FILE")]
+    pub out: Option<String>,
+    #[expect(missing_docs, reason = "clap would show the comment as help")]
+    #[command(flatten)]
+    pub execution: ExecutionArgs,
+}
+
+/// An output format of `coverage` and `causality`.
 #[derive(ValueEnum, Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ReportFormat {
     /// Human-readable text
@@ -235,6 +269,8 @@ impl TargetCommand {
     /// Returns the execution options.
     pub fn execution_mut(&mut self) -> &mut ExecutionArgs {
         match self {
+            TargetCommand::Campaign(args) => &mut args.search.execution,
+            TargetCommand::Causality(args) => &mut args.execution,
             TargetCommand::Replay(args) => &mut args.execution,
             TargetCommand::Minimize(args) => &mut args.execution,
             TargetCommand::Coverage(args) => &mut args.search.execution,

@@ -1,11 +1,10 @@
 //! `coverage`: reports which properties hold, and which parts of the spec a corpus reaches.
 
 mod functions;
-mod plot;
 mod report;
 mod source;
 mod statistics;
-mod verdicts;
+pub(crate) mod verdicts;
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::Path;

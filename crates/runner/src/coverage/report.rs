@@ -9,11 +9,11 @@ use modelfuzz_report::{Block, Document};
 use serde::Serialize;
 
 use super::functions::Functions;
-use super::plot::{Curve, Plot};
 use super::source::SourceCoverage;
 use super::statistics::{Counts, Estimate, Variable};
 use super::{Inputs, Measurements, verdicts};
 use crate::log::Sample;
+use crate::plot::{Curve, Plot};
 
 /// A coverage report. The field names are also the JSON keys.
 #[derive(Debug, Serialize)]
@@ -90,7 +90,7 @@ impl Report {
             options: inputs.settings.to_args(target),
             random: inputs.files.is_empty(),
             executions: inputs.count,
-            properties: verdicts.rows(model.map(|_| branches.total)),
+            properties: verdicts.rows(model.map(|_| (branches.total, "step"))),
             spec: model.map(|model| SourceCoverage::new(&branches, model.spec().sources())),
             functions: Functions::default(),
             gaps: Gaps::new(target, inputs, &counts),
@@ -346,6 +346,7 @@ fn add_plot(caption: &str, points: &[[u64; 2]], document: &mut Document) {
     let plot = Plot {
         x: "executions".to_owned(),
         y: "seen".to_owned(),
+        is_logarithmic: true,
         curves,
     };
     document

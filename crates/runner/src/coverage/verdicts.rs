@@ -10,13 +10,13 @@ use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::failure::{SPEC, Signature};
 use modelfuzz_engine::model::{Property, PropertyKind, PropertyStatus, failures};
 use modelfuzz_engine::totals::Reached;
-use modelfuzz_report::Document;
+use modelfuzz_report::{Block, Document, TextRow, counted};
 use serde::Serialize;
 
 /// The result of checking a property. The variants are in order of urgency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
-enum Verdict {
+pub(crate) enum Verdict {
     Violated,
     /// A `sometimes` assertion was never true.
     NeverHeld,
@@ -27,11 +27,11 @@ enum Verdict {
 /// A property or an assertion with its verdict.
 #[derive(Debug, Serialize)]
 pub(crate) struct Row {
-    name: String,
+    pub name: String,
     kind: String,
-    verdict: Verdict,
+    pub verdict: Verdict,
     /// What the verdict is based on.
-    evidence: String,
+    pub evidence: String,
 }
 
 /// The executions, by number, in which an assertion was true and false.
@@ -43,7 +43,7 @@ struct Outcomes {
 
 /// Collects what the verdicts are based on.
 #[derive(Debug, Default)]
-pub(super) struct Verdicts {
+pub(crate) struct Verdicts {
     /// Failure counts by signature.
     pub failures: BTreeMap<Signature, u64>,
     executions: u64,
@@ -83,6 +83,20 @@ impl Verdicts {
         verdicts
     }
 
+    /// Starts with the totals of executions that other processes have run.
+    #[cfg(target_os = "linux")]
+    pub(crate) fn of_run(
+        options: &Options,
+        executions: u64,
+        properties: Vec<Property>,
+    ) -> Verdicts {
+        Verdicts {
+            executions,
+            properties,
+            ..Verdicts::new(options, &Reached::default())
+        }
+    }
+
     /// Adds one execution's evaluations, given the model's totals before and after it. Those totals
     /// restart whenever the system panics.
     pub(super) fn add_evaluations(&mut self, before: &[Property], mut after: Vec<Property>) {
@@ -106,13 +120,14 @@ impl Verdicts {
         }
     }
 
-    /// Returns the verdicts, most urgent first. `steps` counts the accepted steps, if there is a spec.
-    pub(super) fn rows(&self, steps: Option<u64>) -> Vec<Row> {
+    /// Returns the verdicts, most urgent first. If there is a spec, `accepted` is the number of
+    /// things that it has accepted, with their unit.
+    pub(crate) fn rows(&self, accepted: Option<(u64, &str)>) -> Vec<Row> {
         let mut rows = Vec::new();
-        if let Some(steps) = steps {
+        if let Some((count, unit)) = accepted {
             let oracle = OracleKind::Conformance.name();
             let violations = self.count(|signature| signature.oracle == oracle);
-            let verdict = self.judge(violations, steps, "step");
+            let verdict = self.judge(violations, count, unit);
             rows.push(Row::new("the spec allows every step", oracle, verdict));
         }
 
@@ -186,10 +201,20 @@ impl Verdicts {
             );
         }
 
-        match checks {
-            0 => (Verdict::Unknown, format!("no {unit}s")),
-            1 => (Verdict::Passed, format!("1 {unit}")),
-            _ => (Verdict::Passed, format!("{checks} {unit}s")),
+        self.judge_check(|_| false, checks, unit)
+    }
+
+    /// Judges a check that has run `checks` times, and whose failures have matching signatures.
+    pub(crate) fn judge_check(
+        &self,
+        matches: impl Fn(&Signature) -> bool,
+        checks: u64,
+        unit: &str,
+    ) -> (Verdict, String) {
+        match (self.count(matches), checks) {
+            (0, 0) => (Verdict::Unknown, format!("no {unit}s")),
+            (0, _) => (Verdict::Passed, counted(checks as usize, unit)),
+            (violations, _) => (Verdict::Violated, self.share(violations)),
         }
     }
 
@@ -228,7 +253,7 @@ impl Verdicts {
 }
 
 impl Row {
-    fn new(name: &str, kind: &str, (verdict, evidence): (Verdict, String)) -> Row {
+    pub(crate) fn new(name: &str, kind: &str, (verdict, evidence): (Verdict, String)) -> Row {
         Row {
             name: name.replace(char::is_control, " "),
             kind: kind.to_owned(),
@@ -239,7 +264,7 @@ impl Row {
 }
 
 /// Adds the table of verdicts, unless it would be empty.
-pub(super) fn add_table(rows: &[Row], document: &mut Document) {
+pub(crate) fn add_table(rows: &[Row], document: &mut Document) {
     if rows.is_empty() {
         return;
     }
@@ -252,13 +277,14 @@ pub(super) fn add_table(rows: &[Row], document: &mut Document) {
             Verdict::Unknown => "UNKNOWN",
             Verdict::Passed => "passed",
         };
-        cells.push(
-            [verdict, &row.name, &row.kind, &row.evidence]
-                .map(str::to_owned)
-                .to_vec(),
-        );
+        cells.push(TextRow {
+            cells: Vec::from([verdict, &row.name, &row.kind, &row.evidence].map(str::to_owned)),
+            link: None,
+            is_marked: row.verdict != Verdict::Passed,
+        });
     }
 
     document.heading("Properties");
-    document.table(&["verdict", "property", "kind", "evidence"], cells);
+    let head = ["verdict", "property", "kind", "evidence"].map(str::to_owned);
+    document.blocks.push(Block::TextTable(head.into(), cells));
 }

@@ -40,6 +40,8 @@ pub struct CommandLine {
     pub settings: Settings,
     /// The coverage log file.
     pub log: Option<PathBuf>,
+    /// The file for the schedules that reach new features, if this is a campaign's worker.
+    pub journal: Option<PathBuf>,
     /// The number of processes.
     pub jobs: u16,
     /// Whether the run continues after a failure.
@@ -122,8 +124,8 @@ impl CommandLine {
             flags.splice(..0, project_dictionary(root, target.name()));
         }
         // libFuzzer reloads recent files after a second and counts them as runs, which would make
-        // the stopping point depend on timing. Jobs still need reloading to share their results.
-        if is_flag_on(&flags, "seed") && is_flag_on(&flags, "runs") && args.job_directory.is_none()
+        // the stopping point depend on timing. Jobs would repeat each other's executions.
+        if is_flag_on(&flags, "seed") && is_flag_on(&flags, "runs") || args.job_directory.is_some()
         {
             flags.insert(0, "-reload=0".into());
         }
@@ -154,6 +156,7 @@ impl CommandLine {
             arguments: to_c(&[program, defaults, flags].concat())?,
             settings,
             log: args.log,
+            journal: args.journal,
             jobs: args.jobs,
             keep_going: args.keep_going,
             job_directory: args.job_directory,
@@ -384,7 +387,7 @@ fn project_files(
 }
 
 /// Returns the `-dict` flag if the project has a dictionary for this target.
-fn project_dictionary(root: &Path, target: &str) -> Option<OsString> {
+pub(crate) fn project_dictionary(root: &Path, target: &str) -> Option<OsString> {
     let path = root.join("dictionaries").join(format!("{target}.dict"));
 
     let mut flag = OsString::from("-dict=");
@@ -528,11 +531,11 @@ mod tests {
     }
 
     #[test]
-    fn reproducible_runs_disable_reloading_except_in_jobs() {
+    fn reproducible_runs_and_jobs_disable_reloading() {
         let reload = |line| parse(line, "").unwrap().number::<u8>("reload");
 
         assert_eq!(reload("canary -seed=1 -runs=9"), Some(0));
-        assert_eq!(reload("canary -seed=1 -runs=9 --job-directory=jobs"), None);
+        assert_eq!(reload("canary --job-directory=jobs"), Some(0));
         assert_eq!(reload("canary -runs=9"), None);
     }
 

@@ -74,21 +74,20 @@ pub fn run(target: &dyn Target, arguments: &[String]) -> Result<ExitCode, Comman
     ));
 
     // Writing the report replays the schedule. The short one is only recommended if it fails there.
-    let (schedule, report) = if let Some(short) = minimize(target, original, options)
-        && let Some(report) = write_report(&short, options, &shutdown::is_requested)
-    {
-        (short, Some(report))
-    } else {
-        (
-            original.clone(),
-            write_report(original, options, &shutdown::is_requested),
-        )
+    let short = minimize(target, original, options);
+    let report_of = |schedule| write_report(schedule, options, &shutdown::is_requested);
+    let (schedule, report) = match &short {
+        Some(short) => match report_of(short) {
+            None if !shutdown::is_requested() => (original, report_of(original)),
+            report => (short, report),
+        },
+        None => (original, report_of(original)),
     };
 
     if let Some(report) = report {
         print_message(format_args!("  report: {}\n", printable(&report)));
     }
-    let replay = shell_command(&["replay", target.name(), &schedule], options);
+    let replay = shell_command(&["replay", target.name(), schedule], options);
     print_message(format_args!("  replay: {replay}\n"));
     Ok(ExitCode::from(exit_code as u8))
 }

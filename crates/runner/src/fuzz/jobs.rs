@@ -1,8 +1,8 @@
-//! `--jobs=N`: parallel processes with a shared corpus and a combined progress display.
+//! `--jobs=N`: parallel processes that search independently, with a combined progress display.
 //!
-//! libFuzzer reloads the corpus every second, so each job builds on the others' results. Its own
-//! `-jobs` offers no combined view, and `-fork` spends most of its time starting and merging: in 20
-//! seconds on two cores, it managed a third as many executions as two jobs.
+//! Jobs add to the same corpus, but never read each other's schedules: each would have to run them
+//! all again. libFuzzer's own `-jobs` offers no combined view, and `-fork` spends most of its time
+//! starting and merging. A campaign's workers run the same [`Job`].
 
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
@@ -22,6 +22,7 @@ use crate::fuzz::job_warnings::Output;
 use crate::fuzz::keep_going::{self, FailureGroups};
 use crate::fuzz::recorded_input::recover;
 use crate::fuzz::status::Status;
+use crate::fuzz::verdict::Evidence;
 use crate::fuzz::{shutdown, verdict};
 use crate::{CommandError, Console, Exit, log};
 
@@ -97,7 +98,8 @@ pub fn run(
         console,
     )?;
 
-    let reached = verdict::receive(jobs.iter().map(|job| &*job.log));
+    let evidence = Evidence::receive(jobs.iter().map(|job| &*job.log));
+    let reached = evidence.map(|evidence| evidence.reached);
     if let Some(reached) = &reached {
         write!(console.err, "{}", verdict::missing_text(reached))?;
     }
@@ -220,8 +222,16 @@ pub fn totals_path(log: &Path) -> PathBuf {
     log.with_extension("totals")
 }
 
+pub(crate) fn log_path(directory: &Path, number: u16) -> PathBuf {
+    directory.join(format!("{number}.log"))
+}
+
+pub(crate) fn output_path(directory: &Path, number: u16) -> PathBuf {
+    directory.join(format!("{number}.txt"))
+}
+
 /// A fuzzing process.
-struct Job {
+pub(crate) struct Job {
     number: u16,
     child: Child,
     log: PathBuf,
@@ -233,14 +243,14 @@ struct Job {
 }
 
 impl Job {
-    fn start(
+    pub(crate) fn start(
         binary: &Path,
         arguments: &[OsString],
         number: u16,
         directory: &Path,
     ) -> Result<Job, CommandError> {
-        let log = directory.join(format!("{number}.log"));
-        let output = directory.join(format!("{number}.txt"));
+        let log = log_path(directory, number);
+        let output = output_path(directory, number);
         let file =
             File::create_new(&output).map_err(|error| CommandError::unwritable(&output, error))?;
         let copy = file
@@ -276,18 +286,18 @@ impl Job {
     }
 
     /// Asks a running job to stop. Only the first call has an effect.
-    fn stop(&mut self) {
+    pub(crate) fn stop(&mut self) {
         if !std::mem::replace(&mut self.is_stopped, true) {
             shutdown::stop_job(self.child.id());
         }
     }
 
-    /// Checks whether the job has exited.
-    fn poll(&mut self) -> Result<(), CommandError> {
+    /// Returns the exit status if the job has exited.
+    pub(crate) fn poll(&mut self) -> Result<Option<ExitStatus>, CommandError> {
         self.ended = self.child.try_wait().map_err(|error| {
             CommandError::Internal(format!("could not wait for job {}: {error}", self.number))
         })?;
-        Ok(())
+        Ok(self.ended)
     }
 
     /// Returns this job's warnings that have not already been shown for any job.
@@ -297,7 +307,7 @@ impl Job {
     }
 
     /// Returns the exit status if the job failed without being asked to stop.
-    fn failure(&self) -> Option<ExitStatus> {
+    pub(crate) fn failure(&self) -> Option<ExitStatus> {
         let status = self.ended?;
         let is_interrupted = status.code() == Some(shutdown::EXIT_CODE)
             || matches!(status.signal(), Some(libc::SIGINT | libc::SIGTERM));
@@ -380,7 +390,7 @@ fn statistics(jobs: &[Job]) -> Statistics {
         total.planned += sample.planned;
         total.selected += sample.selected;
 
-        // The jobs share their corpus, so they have nearly the same features.
+        // Jobs have most of their features in common, so a sum would be far too high.
         total.features = total.features.max(sample.features as usize);
         total.counters = total.counters.max(sample.counters as usize);
     }

@@ -12,11 +12,12 @@ use std::sync::atomic::{AtomicI32, AtomicU32, Ordering};
 
 use modelfuzz_core::Runtime;
 
+use crate::Exit;
 use crate::fuzz::keep_going;
 use crate::fuzz::signals::{check, current_action, write};
 
 /// libFuzzer's exit code after an interruption.
-pub const EXIT_CODE: libc::c_int = 72;
+pub const EXIT_CODE: libc::c_int = Exit::Interrupted as libc::c_int;
 
 const SIGNALS: [libc::c_int; 3] = [libc::SIGINT, libc::SIGTERM, libc::SIGHUP];
 
@@ -66,6 +67,20 @@ pub fn is_requested() -> bool {
 pub fn defer() {
     extern "C" fn remember(signal: libc::c_int) {
         RECEIVED.store(signal, Ordering::Relaxed);
+    }
+
+    for signal in [libc::SIGINT, libc::SIGTERM] {
+        set(signal, remember as *const () as libc::sighandler_t)
+            .expect("these signals can be handled");
+    }
+}
+
+/// Like [`defer`], but a repeated signal terminates the process.
+pub fn defer_once() {
+    extern "C" fn remember(signal: libc::c_int) {
+        RECEIVED.store(signal, Ordering::Relaxed);
+        // If this call fails, SIGKILL still works.
+        let _ = set(signal, libc::SIG_DFL);
     }
 
     for signal in [libc::SIGINT, libc::SIGTERM] {

@@ -6,24 +6,28 @@ use std::time::Duration;
 
 use crate::Exit;
 use crate::fuzz::jobs::PARENT_VARIABLE;
+use crate::fuzz::shutdown;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
+/// How many polls a stopped child gets for finishing its execution and writing its result.
+const GRACE_POLLS: u32 = 500;
+
 /// A subcommand that has exited or was killed.
-pub(super) struct Finished {
+pub(crate) struct Finished {
     code: Option<i32>,
     /// Standard output and standard error, interleaved.
     pub output: String,
 }
 
 impl Finished {
-    pub(super) fn exited_with(&self, exit: Exit) -> bool {
+    pub(crate) fn exited_with(&self, exit: Exit) -> bool {
         self.code == Some(exit as i32)
     }
 }
 
-/// Runs this binary on a schedule file, and kills it as soon as `must_stop` returns true.
-pub(super) fn run(
+/// Runs this binary on a schedule file, and stops it as soon as `must_stop` returns true.
+pub(crate) fn run(
     arguments: &[&str],
     options: &[String],
     schedule: &str,
@@ -41,12 +45,18 @@ pub(super) fn run(
         .stderr(output.try_clone()?)
         .spawn()?;
 
+    let mut polls_since_stop = 0;
     let code = loop {
         if let Some(status) = child.try_wait()? {
             break status.code();
         }
         if must_stop() {
-            child.kill()?;
+            match polls_since_stop {
+                0 => shutdown::stop_job(child.id()),
+                GRACE_POLLS => child.kill()?,
+                _ => {}
+            }
+            polls_since_stop += 1;
         }
         std::thread::sleep(POLL_INTERVAL);
     };

@@ -1,25 +1,69 @@
-//! Reports what a fuzz run never reached, and decides whether its verdict is "unknown".
+//! What a job has checked, and whether the verdict of a run is "unknown".
 //!
-//! Jobs do not reach a verdict themselves. Each writes what it reached to a file, and the parent
-//! combines them.
+//! Jobs do not reach a verdict themselves. Each writes its evidence to a file, and the parent or
+//! the campaign's merge combines them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
-use modelfuzz_engine::totals::Reached;
+use modelfuzz_core::interned::permanent;
+use modelfuzz_engine::model::{Property, PropertyKind, PropertyStatus};
+use modelfuzz_engine::totals::{Reached, Totals};
+use modelfuzz_report::{ReproFile, file_name};
 use serde::{Deserialize, Serialize};
 
 use crate::CommandError;
 
-/// The contents of a job's file.
+/// The extension of a job's file.
+const EXTENSION: &str = "evidence";
+
+/// What one or more jobs have checked.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Evidence {
+    /// A hash of the options, the spec and the programs under test.
+    pub(crate) setup: String,
+    #[serde(with = "ReachedFields")]
+    pub(crate) reached: Reached,
+    pub(crate) operations: BTreeMap<String, Calls>,
+    /// How often each check of the stable phase was complete.
+    pub(crate) checks: BTreeMap<String, u64>,
+    properties: Vec<Evaluations>,
+}
+
+/// The calls of one operation.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Calls {
+    pub called: u64,
+    pub succeeded: u64,
+    /// One job's most frequent error.
+    pub error: Option<String>,
+}
+
+/// Mirrors [`Property`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Evaluations {
+    name: String,
+    #[serde(with = "Kind")]
+    kind: PropertyKind,
+    /// The number of evaluations, or the reason why there are none.
+    count: Result<u64, String>,
+}
+
 #[derive(Serialize, Deserialize)]
-struct JobFile(#[serde(with = "Fields")] Reached);
+#[serde(remote = "PropertyKind")]
+enum Kind {
+    Invariant,
+    Initial,
+    Always,
+    Action,
+    Liveness,
+}
 
 /// Mirrors [`Reached`]. The engine avoids depending on serde so that tests compile faster.
 #[derive(Serialize, Deserialize)]
 #[serde(remote = "Reached")]
-struct Fields {
+struct ReachedFields {
     executions: u64,
     suppressed: u64,
     explored: u64,
@@ -42,31 +86,104 @@ pub fn missing_text(reached: &Reached) -> String {
     lines.map(|line| format!("modelfuzz: {line}\n")).collect()
 }
 
-/// Writes what a job reached to a file next to its log.
-///
-/// # Errors
-///
-/// Returns an error if the file cannot be written.
-pub fn send(log: &Path, reached: &Reached) -> Result<(), CommandError> {
-    let path = log.with_extension("reached");
-    let text = serde_json::to_string(&JobFile(reached.clone())).expect("all keys are strings");
-    fs::write(&path, text).map_err(|error| CommandError::unwritable(&path, error))
-}
+impl Evidence {
+    /// Collects a job's evidence. `file` describes the run.
+    pub fn new(file: &ReproFile, totals: &Totals, properties: Vec<Property>) -> Evidence {
+        let mut operations = BTreeMap::new();
+        for operation in totals.operations() {
+            let calls = Calls {
+                called: operation.called,
+                succeeded: operation.succeeded,
+                error: operation.error,
+            };
+            operations.insert(operation.name, calls);
+        }
 
-/// Combines what the jobs with these logs reached. Returns `None` if none of them reported.
-pub(super) fn receive<'a>(logs: impl Iterator<Item = &'a Path>) -> Option<Reached> {
-    let mut all: Option<Reached> = None;
-    for log in logs {
-        // A job that failed or was killed has no complete file.
-        let text = fs::read_to_string(log.with_extension("reached")).unwrap_or_default();
-        let Ok(JobFile(reached)) = serde_json::from_str(&text) else {
-            continue;
-        };
+        let properties = properties.into_iter().map(|property| Evaluations {
+            name: property.name,
+            kind: property.kind,
+            count: match property.status {
+                PropertyStatus::Evaluated(count) => Ok(count),
+                PropertyStatus::Unchecked(reason) => Err(reason.to_owned()),
+            },
+        });
 
-        match &mut all {
-            Some(all) => all.merge(reached),
-            None => all = Some(reached),
+        // The workers of one campaign may have different processors.
+        let text = file.text();
+        let lines = text
+            .lines()
+            .filter(|it| !it.starts_with("# uses processor"));
+        let checks = totals.complete_checks();
+        Evidence {
+            setup: file_name(String::from_iter(lines).as_bytes()),
+            reached: totals.reached().clone(),
+            operations,
+            checks: checks.map(|(name, count)| (name.into(), count)).collect(),
+            properties: properties.collect(),
         }
     }
-    all
+
+    /// Writes the evidence to a file next to the job's log, replacing any earlier version.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the file cannot be written.
+    pub fn send(&self, log: &Path) -> Result<(), CommandError> {
+        let (draft, path) = (log.with_extension("draft"), log.with_extension(EXTENSION));
+        let text = serde_json::to_string(self).expect("all keys are strings");
+
+        let written = fs::write(&draft, text).and_then(|()| fs::rename(&draft, &path));
+        written.map_err(|error| CommandError::unwritable(&path, error))
+    }
+
+    /// Combines the evidence of the jobs with these logs. Returns `None` if none of them reported.
+    pub(crate) fn receive<'a>(logs: impl Iterator<Item = &'a Path>) -> Option<Evidence> {
+        let mut all: Option<Evidence> = None;
+        for log in logs {
+            // A job that failed or was killed early has no file.
+            let text = fs::read_to_string(log.with_extension(EXTENSION)).unwrap_or_default();
+            let Ok(evidence) = serde_json::from_str(&text) else {
+                continue;
+            };
+
+            match &mut all {
+                Some(all) => all.merge(evidence),
+                None => all = Some(evidence),
+            }
+        }
+        all
+    }
+
+    /// Adds the evidence of other jobs with the same setup.
+    pub(crate) fn merge(&mut self, other: Evidence) {
+        self.reached.merge(other.reached);
+
+        for (name, calls) in other.operations {
+            let all = self.operations.entry(name).or_default();
+            all.called += calls.called;
+            all.succeeded += calls.succeeded;
+            all.error = all.error.take().or(calls.error);
+        }
+        for (name, count) in other.checks {
+            *self.checks.entry(name).or_default() += count;
+        }
+        for (own, other) in self.properties.iter_mut().zip(other.properties) {
+            if let (Ok(total), Ok(count)) = (&mut own.count, other.count) {
+                *total += count;
+            }
+        }
+    }
+
+    /// Returns the spec's invariants and properties.
+    pub(crate) fn properties(&self) -> Vec<Property> {
+        let properties = self.properties.iter().map(|property| Property {
+            name: property.name.clone(),
+            kind: property.kind,
+            status: match &property.count {
+                Ok(count) => PropertyStatus::Evaluated(*count),
+                Err(reason) => PropertyStatus::Unchecked(permanent(reason)),
+            },
+        });
+        properties.collect()
+    }
 }

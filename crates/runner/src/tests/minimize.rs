@@ -143,6 +143,7 @@ fn an_output_file_named_txt_contains_text() {
 fn a_time_limit_keeps_the_best_schedule_so_far() {
     let directory = Directory::new();
     let args = MinimizeArgs {
+        print_cause: false,
         path: directory.file("found", &writes(7)),
         out: None,
         limits: MinimizeLimits {

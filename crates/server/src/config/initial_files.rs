@@ -102,7 +102,8 @@ pub(crate) fn first_disk(file: &ClusterFile, node: NodeId, nodes: u8) -> Result<
 
         let bytes = match entry.content {
             Content::Directory => {
-                disk.create_directories(root, parts, 0o700).ok_or_else(conflict)?;
+                disk.create_directories(root, parts, 0o700)
+                    .ok_or_else(conflict)?;
                 continue;
             }
             Content::Text(ref text) => {
@@ -117,7 +118,9 @@ pub(crate) fn first_disk(file: &ClusterFile, node: NodeId, nodes: u8) -> Result<
 
         let text = parts.pop().ok_or_else(conflict)?.into();
         let name = Name {
-            directory: disk.create_directories(root, parts, 0o700).ok_or_else(conflict)?,
+            directory: disk
+                .create_directories(root, parts, 0o700)
+                .ok_or_else(conflict)?,
             text,
         };
 

@@ -76,7 +76,9 @@ impl ClusterFile {
                     "faults.max_corrupted_nodes"
                 }
                 "join" if self.bootstrap.spare_nodes.is_empty() => "bootstrap.spare_nodes",
-                "upgrade" if !self.has_upgrade() => "server.upgrade_command` or `server.upgrade_image",
+                "upgrade" if !self.has_upgrade() => {
+                    "server.upgrade_command` or `server.upgrade_image"
+                }
                 _ => continue,
             };
             return self.invalid("faults.enable", &format!("`{name}` requires `{missing}`"));

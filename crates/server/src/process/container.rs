@@ -83,7 +83,8 @@ impl Container<'_> {
         let mut mounts = BTreeMap::new();
         for (levels, ancestor) in self.file.directory.ancestors().enumerate() {
             let path = here(levels);
-            let is_named = |text: &&String| text.ends_with(&path) || text.contains(&format!("{path}/"));
+            let is_named =
+                |text: &&String| text.ends_with(&path) || text.contains(&format!("{path}/"));
             if texts.iter().any(is_named) {
                 mounts.insert(path, ancestor.display().to_string());
             }

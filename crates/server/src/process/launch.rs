@@ -83,7 +83,12 @@ pub(crate) fn describe(
 
     let mut variables = BTreeMap::new();
     let own = file.server.node_environment.get(&id.to_string());
-    for (name, value) in file.server.environment.iter().chain(own.into_iter().flatten()) {
+    for (name, value) in file
+        .server
+        .environment
+        .iter()
+        .chain(own.into_iter().flatten())
+    {
         variables.insert(name.clone(), file.fill(value, id));
     }
 

@@ -8,7 +8,7 @@ use modelfuzz_loader::protocol::{MILLISECOND, SECOND};
 
 use crate::cluster::Cluster;
 use crate::cluster::setup_errors::SetupErrors;
-use crate::config::{ClusterFile};
+use crate::config::ClusterFile;
 use crate::system::test_commands;
 use crate::workload::FormStep;
 use crate::workload::client::Outcome;

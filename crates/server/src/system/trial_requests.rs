@@ -13,7 +13,7 @@ use modelfuzz_loader::protocol::SECOND;
 
 use crate::cluster::Cluster;
 use crate::cluster::setup_errors::describe_lost_control;
-use crate::config::{ClusterFile};
+use crate::config::ClusterFile;
 use crate::workload::client::{Record, describe_unclassified};
 use crate::workload::protocol::Reply;
 use crate::workload::{Plan, Plans};

@@ -1,5 +1,5 @@
-# Fuzzes every cluster file nightly, keeping the corpus in the GitHub Actions cache. Failures are uploaded
-# as artifacts; reproduce one with `modelfuzz replay server --cluster=CLUSTER FILE`.
+# Runs one round of a campaign for every cluster file each night. The campaign is kept in the GitHub
+# Actions cache, and its report and failures are uploaded as artifacts.
 name: Nightly server fuzzing
 on:
   schedule:
@@ -7,8 +7,14 @@ on:
   workflow_dispatch:
 permissions:
   contents: read
+# Each round continues the previous one.
+concurrency: modelfuzz-servers
+env:
+  INSTALL_SERVERS: |
+    echo "Replace this with the commands that build or install your servers."
+  INSTALL_MODELFUZZ: cargo install --locked @source@ modelfuzz-cli
 jobs:
-  fuzz:
+  worker:
     runs-on: ubuntu-latest
     timeout-minutes: 180
     strategy:
@@ -16,40 +22,66 @@ jobs:
       matrix:
         cluster:
 @clusters@
+        worker: [0, 1, 2, 3]
+    env:
+      CLUSTER: ${{ matrix.cluster }}
     steps:
       - uses: actions/checkout@v4
-      - name: Install the servers
-        run: echo "Replace this with the commands that build or install your servers."
-      - name: Install modelfuzz
-        run: cargo install --locked @source@ modelfuzz-cli
+      - run: bash -ec "$INSTALL_SERVERS"
+      - run: bash -ec "$INSTALL_MODELFUZZ"
+      - run: echo "NAME=$(sha256sum <<<"$CLUSTER" | cut -c -16)" >>"$GITHUB_ENV"
       - uses: actions/cache/restore@v4
         with:
-          path: modelfuzz-corpus
-          key: modelfuzz-${{ matrix.cluster }}-${{ github.run_id }}
-          restore-keys: modelfuzz-${{ matrix.cluster }}-
-      - name: Fuzz for one hour
-        run: |
-          mkdir -p modelfuzz-corpus modelfuzz-found
-          modelfuzz run server --cluster="$CLUSTER" --keep-going --seconds=3600 \
-            -artifact_prefix=modelfuzz-found/ modelfuzz-corpus
-        env:
-          CLUSTER: ${{ matrix.cluster }}
-      # The next run loads the whole corpus before it searches.
-      - name: Prune the corpus
+          path: modelfuzz-campaign
+          key: modelfuzz-${{ env.NAME }}-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: modelfuzz-${{ env.NAME }}-
+      - run: modelfuzz campaign server modelfuzz-campaign --cluster="$CLUSTER" --seconds=3600 --worker=${{ matrix.worker }}
+      # The machines share no directory, so each worker's results travel as an artifact.
+      - uses: actions/upload-artifact@v4
         if: ${{ !cancelled() }}
-        run: |
-          modelfuzz merge server --cluster="$CLUSTER" --max-schedules=500 modelfuzz-merged modelfuzz-corpus
-          rm -r modelfuzz-corpus
-          mv modelfuzz-merged modelfuzz-corpus
-        env:
-          CLUSTER: ${{ matrix.cluster }}
+        with:
+          name: worker-${{ env.NAME }}-${{ github.run_attempt }}-${{ matrix.worker }}
+          retention-days: 1
+          path: |
+            modelfuzz-campaign/CAMPAIGN.txt
+            modelfuzz-campaign/workers
+  merge:
+    needs: worker
+    if: ${{ !cancelled() }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        cluster:
+@clusters@
+    env:
+      CLUSTER: ${{ matrix.cluster }}
+    steps:
+      - uses: actions/checkout@v4
+      - run: bash -ec "$INSTALL_SERVERS"
+      - run: bash -ec "$INSTALL_MODELFUZZ"
+      - run: echo "NAME=$(sha256sum <<<"$CLUSTER" | cut -c -16)" >>"$GITHUB_ENV"
+      - uses: actions/cache/restore@v4
+        with:
+          path: modelfuzz-campaign
+          key: modelfuzz-${{ env.NAME }}-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: modelfuzz-${{ env.NAME }}-
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: worker-${{ env.NAME }}-${{ github.run_attempt }}-*
+          merge-multiple: true
+          path: modelfuzz-campaign
+      - run: modelfuzz campaign server modelfuzz-campaign --cluster="$CLUSTER" --seconds=1800 --workers=4 --merge
       - uses: actions/cache/save@v4
         if: ${{ !cancelled() }}
         with:
-          path: modelfuzz-corpus
-          key: modelfuzz-${{ matrix.cluster }}-${{ github.run_id }}
+          path: modelfuzz-campaign
+          key: modelfuzz-${{ env.NAME }}-${{ github.run_id }}-${{ github.run_attempt }}
       - uses: actions/upload-artifact@v4
-        if: failure()
+        if: ${{ !cancelled() }}
         with:
-          name: failures-${{ strategy.job-index }}
-          path: modelfuzz-found
+          name: report-${{ strategy.job-index }}-${{ github.run_attempt }}
+          path: |
+            modelfuzz-campaign/failures
+            modelfuzz-campaign/report

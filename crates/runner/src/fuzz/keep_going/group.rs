@@ -3,15 +3,16 @@
 //! Several bugs can share a signature. A schedule may reveal a different bug if every kept schedule
 //! uses some fault or operation that it does not. That test works best on minimised schedules, so
 //! candidates wait in memory until the kept ones have been minimised.
-
-use std::collections::BTreeSet;
+//!
+//! A bug may also need a fault on top of those of a kept schedule. Only minimising can tell, so a
+//! few such schedules are sampled.
 
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::schedule::{Choice, Schedule};
 use serde::{Deserialize, Serialize};
 
 use super::minimizer::Progress;
-use crate::KnownBugs;
+use crate::{KnownBugs, Needs};
 
 /// The maximum number of listed schedules for one signature.
 const MAX_LISTED: usize = 5;
@@ -19,32 +20,37 @@ const MAX_LISTED: usize = 5;
 /// The maximum number of stored schedules for one signature, including duplicates.
 const MAX_STORED: usize = 20;
 
+/// The number of failures after which sampling begins.
+const FIRST_SAMPLE: u64 = 8;
+
 /// A schedule that fails.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Failing {
+pub(crate) struct Failing {
     /// The schedule's bytes.
     pub bytes: Vec<u8>,
     /// The faults and operations before the failure.
-    pub faults_and_operations: BTreeSet<String>,
+    pub needs: Needs,
+    /// Whether the schedule was kept although it includes another one.
+    is_sample: bool,
 }
 
 impl Failing {
     /// Describes a schedule, given the choices that actually ran.
-    pub(super) fn new(schedule: &Schedule, executed: &[Choice], format: &TextFormat) -> Failing {
+    pub(crate) fn new(schedule: &Schedule, executed: &[Choice], format: &TextFormat) -> Failing {
         Failing {
             bytes: schedule.to_bytes(),
-            faults_and_operations: format.faults_and_operations(executed),
+            needs: Needs::of(executed, format),
+            is_sample: false,
         }
     }
 
-    pub(super) fn schedule(&self) -> Schedule {
+    pub(crate) fn schedule(&self) -> Schedule {
         Schedule::from_bytes(&self.bytes, usize::MAX)
     }
 
     /// Returns whether this schedule uses every fault and operation that `other` does.
     fn includes(&self, other: &Failing) -> bool {
-        self.faults_and_operations
-            .is_superset(&other.faults_and_operations)
+        self.needs.includes(&other.needs)
     }
 }
 
@@ -87,7 +93,9 @@ impl Stored {
         // A duplicate relies on calls added by the stable phase, so its own choices are weaker
         // evidence.
         if self.is_duplicate {
-            other.faults_and_operations == self.failing.faults_and_operations
+            other.needs == self.failing.needs
+        } else if other.is_sample {
+            other.needs.is_explained_by(&self.failing.needs)
         } else {
             other.includes(&self.failing)
         }
@@ -95,9 +103,9 @@ impl Stored {
 
     /// Compares the smallest schedule so far with the known bugs.
     pub(super) fn compare(&mut self, signature: &str, known_bugs: &KnownBugs) {
-        let names = &self.failing.faults_and_operations;
-        self.notes = known_bugs.notes(signature, names);
-        self.is_known = known_bugs.explain(signature, names);
+        let needs = &self.failing.needs;
+        self.notes = known_bugs.notes(signature, needs);
+        self.is_known = known_bugs.explanation(signature, needs).is_some();
     }
 
     /// Returns the output path for the next turn. Every turn writes a new file, because the user
@@ -113,12 +121,7 @@ impl Stored {
     pub(super) fn title(&self) -> String {
         let mut title = format!("a schedule of length {}", self.failing.schedule().0.len());
 
-        let names = Vec::from_iter(
-            self.failing
-                .faults_and_operations
-                .iter()
-                .map(String::as_str),
-        );
+        let names = self.failing.needs.names();
         if !names.is_empty() {
             title += &format!(" with {}", names.join(", "));
         }
@@ -138,6 +141,8 @@ pub(super) struct FailureGroup {
     pub stored: Vec<Stored>,
     /// Additional schedules, none of which includes another.
     waiting: Vec<Failing>,
+    /// The number of schedules that were offered.
+    offered: u64,
 }
 
 impl FailureGroup {
@@ -163,8 +168,9 @@ impl FailureGroup {
     /// minimiser adds such calls to the schedule.
     pub(super) fn set_minimized(&mut self, index: usize, path: String, minimized: Failing) {
         let mut earlier = self.stored[..index].iter();
-        let is_duplicate =
-            earlier.any(|other| !other.is_duplicate && minimized.includes(&other.failing));
+        let is_duplicate = earlier.any(|other| {
+            !other.is_duplicate && minimized.needs.is_explained_by(&other.failing.needs)
+        });
 
         // A duplicate keeps its old faults and operations, so that no similar schedule is stored.
         let stored = &mut self.stored[index];
@@ -179,12 +185,36 @@ impl FailureGroup {
     pub(super) fn offer(&mut self, failing: &Failing) -> bool {
         let is_stored = self.stored.iter().any(|stored| stored.covers(failing));
         let is_waiting = self.waiting.iter().any(|other| failing.includes(other));
-        if self.is_full() || is_stored || is_waiting {
+        if self.is_full() {
             return false;
         }
 
-        self.waiting.retain(|other| !other.includes(failing));
+        self.offered += 1;
+        if is_stored || is_waiting {
+            return self.sample(failing);
+        }
+
+        self.waiting
+            .retain(|other| other.is_sample || !other.includes(failing));
         self.waiting.push(failing.clone());
+        true
+    }
+
+    /// Keeps the 8th, 16th, 32nd and so on of the offered schedules, if it has other faults than
+    /// all kept ones.
+    fn sample(&mut self, failing: &Failing) -> bool {
+        let stored = self.stored.iter().map(|stored| &stored.failing);
+        let mut kept = stored.chain(&self.waiting);
+
+        let is_due = self.offered >= FIRST_SAMPLE && self.offered.is_power_of_two();
+        if !is_due || kept.any(|other| other.needs.has_same_faults(&failing.needs)) {
+            return false;
+        }
+
+        self.waiting.push(Failing {
+            is_sample: true,
+            ..failing.clone()
+        });
         true
     }
 
@@ -206,7 +236,7 @@ impl FailureGroup {
             self.waiting.retain(|waiting| !stored.covers(waiting));
         }
 
-        let size = |index: &usize| self.waiting[*index].faults_and_operations.len();
+        let size = |index: &usize| self.waiting[*index].needs.names().len();
         let smallest = (0..self.waiting.len()).min_by_key(size)?;
         Some(self.waiting.remove(smallest))
     }
@@ -273,6 +303,21 @@ mod tests {
         assert_eq!(paths, ["", "third"]);
         assert!(!group.offer(&failing("call n3 write; partition {n2}")));
         assert!(group.offer(&failing("call n3 write; partition {n2}; crash n1 lose")));
+    }
+
+    #[test]
+    fn a_bug_without_faults_does_not_hide_one_that_needs_a_crash() {
+        let mut group = FailureGroup::new("lost");
+        group.stored = vec![stored("call n1 write")];
+
+        let with_crash = failing("call n1 write; crash n1 lose");
+        let kept = (0..FIRST_SAMPLE).filter(|_| group.offer(&with_crash));
+        assert_eq!(kept.count(), 1);
+
+        let sample = group.take_waiting().unwrap();
+        group.stored.push(Stored::new(String::new(), sample));
+        group.set_minimized(1, "second".to_owned(), with_crash);
+        assert_eq!(group.listed().count(), 2);
     }
 
     #[test]

@@ -8,7 +8,7 @@ use std::io;
 use std::time::{Duration, Instant};
 
 use crate::fuzz::{shutdown, subcommand};
-use crate::minimize::printed_executions;
+use crate::minimize::{INCOMPLETE_NOTE, printed_executions};
 use crate::{Activity, Exit, print_message};
 
 /// The number of search executions that earn the minimiser one execution.
@@ -128,7 +128,7 @@ impl Minimizer {
         // The system may have closed the output.
         let executions = printed_executions(&child.output).unwrap_or(limit);
         self.used += executions;
-        if executions < limit {
+        if executions < limit && !child.output.contains(INCOMPLETE_NOTE) {
             Ok(TurnResult::Complete)
         } else {
             Ok(TurnResult::Incomplete)

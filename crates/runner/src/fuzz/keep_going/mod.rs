@@ -5,7 +5,7 @@
 
 mod group;
 mod minimizer;
-mod shared;
+pub(crate) mod shared;
 
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
@@ -22,7 +22,8 @@ use crate::fuzz::artifacts::Artifacts;
 use crate::fuzz::flags::CommandLine;
 use crate::fuzz::{follow_up, signals};
 use crate::{CommandError, KnownBugs, print_message, write_schedule, write_text_beside};
-use group::{Failing, FailureGroup, Stored};
+pub(crate) use group::Failing;
+use group::{FailureGroup, Stored};
 use minimizer::{Minimizer, Progress, TurnResult};
 use shared::Message;
 

@@ -5,7 +5,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
@@ -18,7 +18,7 @@ const EXTENSION: &str = "failures";
 
 /// Failures with the same signature that a job has found since its last message.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Message {
+pub(crate) struct Message {
     pub signature: String,
     pub failures: u64,
     /// A schedule that differs from the job's earlier ones.
@@ -38,7 +38,7 @@ pub(super) fn claim(directory: &Path, signature: &str) -> Result<bool, CommandEr
 }
 
 /// Writes a message. `number` must be unique within the job.
-pub(super) fn send(directory: &Path, number: u64, message: &Message) -> Result<(), CommandError> {
+pub(crate) fn send(directory: &Path, number: u64, message: &Message) -> Result<(), CommandError> {
     let text = serde_json::to_string(message).expect("a message contains only strings and numbers");
 
     // The parent process must not read an incomplete file.
@@ -50,23 +50,31 @@ pub(super) fn send(directory: &Path, number: u64, message: &Message) -> Result<(
 
 /// Returns the messages that jobs have sent since the last call.
 pub(super) fn receive(directory: &Path) -> Result<Vec<Message>, CommandError> {
-    let failed = |error| unusable(directory, &error);
-
     let mut messages = Vec::new();
-    for entry in fs::read_dir(directory).map_err(failed)? {
-        let file = entry.map_err(failed)?.path();
-        if file
-            .extension()
-            .is_none_or(|extension| extension != EXTENSION)
-        {
-            continue;
-        }
-
-        let text = fs::read_to_string(&file).map_err(failed)?;
-        messages.push(serde_json::from_str(&text).expect("a job wrote the file"));
-        fs::remove_file(&file).map_err(failed)?;
+    for file in message_files(directory)? {
+        messages.push(read(&file).expect("a job wrote the file"));
+        fs::remove_file(&file).map_err(|error| unusable(directory, &error))?;
     }
     Ok(messages)
+}
+
+/// Lists the files with messages, in a fixed order.
+pub(crate) fn message_files(directory: &Path) -> Result<Vec<PathBuf>, CommandError> {
+    let mut files = Vec::new();
+    for entry in fs::read_dir(directory).map_err(|error| unusable(directory, &error))? {
+        let file = entry.map_err(|error| unusable(directory, &error))?.path();
+        if file.extension().is_some_and(|it| it == EXTENSION) {
+            files.push(file);
+        }
+    }
+
+    files.sort();
+    Ok(files)
+}
+
+/// Returns `None` if the file is damaged, as after its machine has lost power.
+pub(crate) fn read(file: &Path) -> Option<Message> {
+    serde_json::from_slice(&fs::read(file).ok()?).ok()
 }
 
 fn unusable(directory: &Path, error: &io::Error) -> CommandError {

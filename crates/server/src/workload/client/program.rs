@@ -41,7 +41,13 @@ pub(super) enum Content {
 }
 
 /// Returns the line that asks the program to make a call.
-pub(super) fn call(id: u64, operation: &str, arguments: &[(Text, Value)], node: NodeId, port: u16) -> String {
+pub(super) fn call(
+    id: u64,
+    operation: &str,
+    arguments: &[(Text, Value)],
+    node: NodeId,
+    port: u16,
+) -> String {
     let line = json!({
         "id": id,
         "operation": operation,

@@ -20,13 +20,15 @@ pub struct Curve {
     pub points: Vec<(f64, f64)>,
 }
 
-/// A line chart with a logarithmic x axis.
+/// A line chart.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Plot {
     /// The x-axis title.
     pub x: String,
     /// The y-axis title.
     pub y: String,
+    /// Whether the x axis is logarithmic.
+    pub is_logarithmic: bool,
     /// The curves.
     pub curves: Vec<Curve>,
 }
@@ -36,7 +38,11 @@ impl Plot {
     pub fn svg(&self) -> String {
         let [left, right, top, bottom] = MARGINS;
         let points = || self.curves.iter().flat_map(|curve| &curve.points);
-        let x = Axis::new(true, points().map(|point| point.0), (left, WIDTH - right));
+        let x = Axis::new(
+            self.is_logarithmic,
+            points().map(|point| point.0),
+            (left, WIDTH - right),
+        );
         // In SVG, y grows downwards, so this axis starts at the larger position.
         let y = Axis::new(false, points().map(|point| point.1), (HEIGHT - bottom, top));
 
@@ -259,6 +265,7 @@ mod tests {
         let figure = Plot {
             x: "runs".to_owned(),
             y: "states".to_owned(),
+            is_logarithmic: true,
             curves,
         }
         .svg();

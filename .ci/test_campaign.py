@@ -1,5 +1,6 @@
-"""Runs .ci/fuzz in a small repository, with a shell script in place of modelfuzz."""
+"""Runs .ci/campaign in a small repository, with a shell script in place of modelfuzz."""
 
+import json
 import os
 import shutil
 import subprocess
@@ -7,13 +8,11 @@ from pathlib import Path
 
 import pytest
 
-# `run` prints $OUTPUT and adds two schedules. `merge` keeps the first one.
 FAKE = """#!/bin/bash
-echo "$PWD $*" >>"$(dirname "$0")/calls"
-case $1 in
-run) touch "${*: -1}"/{a,b}; echo "$OUTPUT" >&2; exit "$RUN" ;;
-merge) mkdir "${*: -2:1}"; [ "$MERGE" = crash ] && exit 1; touch "${*: -2:1}/a"; exit "$MERGE" ;;
-esac
+echo "$PWD $*" >"$(dirname "$0")/call"
+mkdir -p "${*: -1}/report"
+[ -z "$REPORT" ] || echo "$REPORT" >"${*: -1}/report/report.json"
+exit "$CODE"
 """
 
 FILES = {
@@ -49,7 +48,7 @@ def write(root: Path, files: dict[str, str]) -> None:
 @pytest.fixture
 def root(tmp_path):
     (tmp_path / ".ci").mkdir()
-    for name in ("fuzz", "environment"):
+    for name in ("campaign", "environment"):
         shutil.copy(Path(__file__).with_name(name), tmp_path / ".ci")
     write(tmp_path, FILES)
     return tmp_path
@@ -57,13 +56,15 @@ def root(tmp_path):
 
 def fuzz(root: Path, *arguments: str, **variables: str) -> subprocess.CompletedProcess:
     path = f"{root}/bin:{os.environ['PATH']}"
-    environment = {**os.environ, "PATH": path, "RUN": "0", "MERGE": "0", **variables}
-    command = [root / ".ci/fuzz", *arguments]
+    environment = {**os.environ, "PATH": path, "CODE": "0", "REPORT": report({}), **variables}
+    command = [root / ".ci/campaign", *arguments]
     return subprocess.run(command, cwd=root, env=environment, capture_output=True, text=True)
 
 
-def corpus(root: Path) -> list[str]:
-    return sorted(path.name for path in (root / "night/corpus").iterdir())
+def report(statuses: dict[str, str], **fields: list) -> str:
+    failures = [{"signature": name, "status": status} for name, status in statuses.items()]
+    empty = {"rounds": [{}], "doubts": [], "lost_workers": []}
+    return json.dumps({"bugs": [{"failures": failures}], **empty, **fields})
 
 
 @pytest.mark.parametrize(
@@ -95,33 +96,24 @@ def test_a_change_selects_its_targets(root, path, names):
 
 
 @pytest.mark.parametrize(
-    ("output", "run", "code"),
+    ("text", "own_code", "code"),
     [
-        ("", "0", 0),
-        ("failure: an old bug", "77", 0),
-        ("failure: an old bug\nfailure: a new bug", "77", 1),
-        ("failure: an old bug\nSUMMARY: libFuzzer: timeout", "77", 1),
-        ("failure: an old bug", "4", 2),
-        ("", "77", 2),
+        (report({}), "0", 0),
+        (report({"an old bug": "new", "a fixed bug": "no_longer_seen"}), "1", 0),
+        (report({"an old bug": "new", "a new bug": "known"}), "1", 1),
+        (report({"an old bug": "new"}, doubts=["no call succeeded"]), "1", 2),
+        (report({}, lost_workers=[{"round": 1}]), "0", 2),
+        (report({}), "5", 2),
+        ("", "1", 2),
     ],
 )
-def test_only_known_failures_pass(root, output, run, code):
-    assert fuzz(root, "library", "night", OUTPUT=output, RUN=run).returncode == code
-
-
-@pytest.mark.parametrize(
-    ("merge", "code", "kept"),
-    [("0", 0, ["a"]), ("1", 0, ["a"]), ("2", 2, ["a", "b"]), ("crash", 2, ["a", "b"])],
-)
-def test_only_a_complete_merge_replaces_the_corpus(root, merge, code, kept):
-    assert fuzz(root, "library", "night", MERGE=merge).returncode == code
-    assert corpus(root) == kept
+def test_only_known_failures_pass(root, text, own_code, code):
+    assert fuzz(root, "library", "night", REPORT=text, CODE=own_code).returncode == code
 
 
 def test_a_server_runs_in_its_version_outside_of_the_checkout(root):
-    assert fuzz(root, "store", "night").returncode == 0
+    assert fuzz(root, "store", "night", "3600").returncode == 0
 
-    calls = [line.split() for line in (root / "bin/calls").read_text().splitlines()]
-    assert [call[1] for call in calls] == ["run", "merge", "coverage"]
-    for directory, *arguments in calls:
-        assert not Path(directory).is_relative_to(root) and "--set=program=store-2.0" in arguments
+    directory, *arguments = (root / "bin/call").read_text().split()
+    assert not Path(directory).is_relative_to(root)
+    assert {"--set=program=store-2.0", "--rounds=2", "--seconds=1800"} <= set(arguments)

@@ -1,0 +1,236 @@
+//! Reduces a minimised schedule to what its bug needs, whatever the symptom.
+//!
+//! Once a bug has corrupted a system's state, almost any operation can expose it, and each gives
+//! another signature. Normalisation removes choices and substitutes common operations for rare
+//! ones, as long as the system still gives a wrong answer. Failures with the same normal form are
+//! probably the same bug (Groce, Holmes and Kellar, "One Test to Rule Them All", ISSTA 2017).
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use modelfuzz_core::operation::Operations;
+use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_core::schedule::{Call, Choice, Schedule};
+
+use super::Runner;
+use crate::failure::Signature;
+
+/// The maximum number of substitutes that are tried for one operation.
+const MAX_SUBSTITUTES: usize = 16;
+
+/// What remains of a failure after normalisation.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NormalForm {
+    /// The simplest symptom.
+    pub signature: Signature,
+    /// The faults and operations that the symptom needs.
+    pub needs: BTreeSet<String>,
+}
+
+/// Normalises a minimised schedule that fails with `signature`.
+///
+/// # Errors
+///
+/// Fails if the runner fails.
+pub fn normalize<R: Runner>(
+    runner: &mut R,
+    schedule: &Schedule,
+    signature: &Signature,
+    format: &TextFormat,
+) -> Result<NormalForm, R::Error> {
+    let mut normalizer = Normalizer {
+        runner,
+        format,
+        choices: schedule.0.clone(),
+        signature: signature.clone(),
+    };
+
+    // Substitution can make a call redundant.
+    normalizer.remove_needs()?;
+    normalizer.substitute_operations()?;
+    normalizer.remove_needs()?;
+
+    Ok(NormalForm {
+        needs: format.faults_and_operations(&normalizer.choices),
+        signature: normalizer.signature,
+    })
+}
+
+struct Normalizer<'a, R> {
+    runner: &'a mut R,
+    format: &'a TextFormat,
+    choices: Vec<Choice>,
+    signature: Signature,
+}
+
+impl<R: Runner> Normalizer<'_, R> {
+    /// Keeps a candidate if it fails in a way that the same bug could explain.
+    fn attempt(&mut self, candidate: Vec<Choice>) -> Result<bool, R::Error> {
+        let schedule = Schedule(candidate);
+        let Some(failed) = self.runner.run(&schedule)? else {
+            return Ok(false);
+        };
+
+        // A crash or an assertion names a place in the code, so another place is another bug.
+        let is_related = failed.signature == self.signature
+            || failed.signature.is_wrong_answer() && self.signature.is_wrong_answer();
+        if is_related {
+            self.choices = schedule.0;
+            self.signature = failed.signature;
+        }
+        Ok(is_related)
+    }
+
+    /// Tries to do without each fault and each operation.
+    fn remove_needs(&mut self) -> Result<(), R::Error> {
+        for name in self.format.faults_and_operations(&self.choices) {
+            let mut candidate = self.choices.clone();
+            candidate.retain(|choice| self.format.name(*choice) != Some(&name));
+            self.attempt(candidate)?;
+        }
+        Ok(())
+    }
+
+    /// Replaces each operation with the most common one that has the same effect.
+    fn substitute_operations(&mut self) -> Result<(), R::Error> {
+        let operations = &self.format.operations;
+        let mut by_frequency = Vec::from_iter(0..operations.len());
+        by_frequency.sort_by_key(|&position| Reverse(operations[position].weight));
+
+        for (rank, &old) in by_frequency.iter().enumerate().rev() {
+            if !self.choices.iter().any(|it| calls(*it, old, operations)) {
+                continue;
+            }
+
+            let mut substitutes = by_frequency[..rank].to_vec();
+            substitutes.retain(|&new| can_substitute(new, old, operations));
+
+            for &new in substitutes.iter().take(MAX_SUBSTITUTES) {
+                if self.attempt(substitute(&self.choices, new, old, operations))? {
+                    break;
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+fn calls(choice: Choice, operation: usize, operations: &Operations) -> bool {
+    matches!(choice, Choice::Call { call, .. } if operations.position_of(call) == Some(operation))
+}
+
+/// Returns whether a call to `old` has all the arguments that `new` needs.
+fn can_substitute(new: usize, old: usize, operations: &Operations) -> bool {
+    let (new, old) = (&operations[new], &operations[old]);
+    let is_given = |name| old.arguments.iter().any(|(other, _)| other == name);
+
+    // The bytes of one grammar's request mean nothing in another.
+    new.weight > 0
+        && new.grammar().is_none()
+        && new.chosen_arguments().all(|(_, name, _)| is_given(name))
+}
+
+/// Turns every call to `old` into a call to `new`, with the arguments of the same names.
+fn substitute(choices: &[Choice], new: usize, old: usize, operations: &Operations) -> Vec<Choice> {
+    let mut choices = choices.to_vec();
+    for choice in choices.iter_mut().filter(|it| calls(**it, old, operations)) {
+        let Choice::Call { call, .. } = choice else {
+            unreachable!("only calls have an operation");
+        };
+
+        let mut replacement = Call {
+            number: call.number,
+            count: call.count,
+            ..Call::of(new)
+        };
+        for (to, name, _) in operations[new].chosen_arguments() {
+            let mut given = operations[old].chosen_arguments();
+            if let Some((from, ..)) =
+                given.find(|(from, other, _)| *other == name && from.len() == to.len())
+            {
+                replacement.set_argument(&to, call.argument(&from));
+            }
+        }
+        *call = replacement;
+    }
+    choices
+}
+
+#[cfg(test)]
+mod tests {
+    use std::convert::Infallible;
+
+    use modelfuzz_core::operation::Operation;
+
+    use super::*;
+    use crate::minimize::FailedRun;
+
+    /// A system whose `merge` corrupts the data, after which every read fails in its own way. With
+    /// a crash, `scan` panics instead. With a partition, `get` is stale.
+    struct Store(TextFormat);
+
+    impl Runner for Store {
+        type Error = Infallible;
+
+        fn run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, Infallible> {
+            let names = self.0.faults_and_operations(&schedule.0);
+            let has = |wanted: &[&str]| wanted.iter().all(|name| names.contains(*name));
+
+            let text = if has(&["crash", "scan"]) {
+                "crash: a panic"
+            } else if has(&["merge", "scan", "drop"]) {
+                "linearizability: scan after a retry"
+            } else if has(&["merge", "scan"]) {
+                "linearizability: scan"
+            } else if has(&["merge", "get"]) || has(&["partition", "get"]) {
+                "linearizability: get"
+            } else {
+                return Ok(None);
+            };
+            Ok(Some(FailedRun {
+                signature: Signature::parse(text).unwrap(),
+                done: schedule.0.clone(),
+            }))
+        }
+    }
+
+    fn normal_form(text: &str) -> String {
+        let operations = [("merge", 1), ("get", 9), ("scan", 5)];
+        let operations = operations.map(|(name, weight)| Operation::new(name).with_weight(weight));
+        let format = TextFormat::from(Operations::new(operations).unwrap());
+        let schedule = format.parse(&text.replace("; ", "\n")).unwrap();
+
+        let mut store = Store(format.clone());
+        let signature = store.run(&schedule).unwrap().unwrap().signature;
+        let form = normalize(&mut store, &schedule, &signature, &format).unwrap();
+        format!("{} {:?}", form.signature, form.needs)
+    }
+
+    #[test]
+    fn the_symptoms_of_one_bug_have_one_normal_form() {
+        for text in [
+            "call n1 merge; call n1 get",
+            "call n1 merge; call n1 scan",
+            "call n1 merge; drop n1->n2; call n1 scan",
+        ] {
+            assert_eq!(
+                normal_form(text),
+                r#"linearizability: get {"get", "merge"}"#
+            );
+        }
+    }
+
+    #[test]
+    fn other_bugs_keep_their_own_normal_forms() {
+        assert_eq!(
+            normal_form("partition {n1}; call n1 get"),
+            r#"linearizability: get {"get", "partition"}"#
+        );
+
+        // Without the crash, this schedule would show the other bug.
+        assert_eq!(
+            normal_form("call n1 merge; crash n1 lose; call n1 scan"),
+            r#"crash: a panic {"crash", "scan"}"#
+        );
+    }
+}

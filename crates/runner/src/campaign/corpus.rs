@@ -1,0 +1,220 @@
+//! Merges the workers' journals into the campaign's corpus, without running any schedule.
+//!
+//! A journal lists only the features that were new to its worker. That is enough, because the
+//! worker met every other feature in an earlier schedule of the same journal.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::ErrorKind;
+
+use modelfuzz_report::file_name;
+use modelfuzz_tla::hash::{Map, Set};
+
+use super::directory::{CORPUS, Directory};
+use super::worker::WorkerDirectory;
+use crate::CommandError;
+use crate::fuzz::journal::{self, Record, decode_features, encode_features};
+
+/// The file with all features that the corpus reaches.
+const FEATURES: &str = "features";
+
+/// The number of samples of coverage growth in a round.
+const SAMPLES: u64 = 20;
+
+/// A merge in progress.
+pub(super) struct CorpusMerge {
+    /// The names of the files in the corpus.
+    present: BTreeSet<String>,
+    /// The features of the corpus before the round.
+    known: Set<u64>,
+    /// The schedules that the corpus may keep, by name.
+    candidates: BTreeMap<String, Record>,
+    /// When a worker first reached each new feature, in milliseconds.
+    discoveries: Map<u64, u32>,
+    /// The time that workers spent between loading two schedules, and the number of these intervals.
+    load_millis: u64,
+    loads: u64,
+}
+
+/// The corpus after a merge.
+pub(super) struct Merged {
+    pub features: usize,
+    pub schedules: usize,
+    /// The files that the others make redundant. They can go once the new files are durable.
+    pub redundant: Vec<String>,
+}
+
+impl CorpusMerge {
+    pub(super) fn new(directory: &Directory) -> Result<CorpusMerge, CommandError> {
+        let present = BTreeSet::from_iter(directory.list(CORPUS)?);
+
+        // The user may have emptied the corpus in order to start afresh.
+        let known = directory.read(FEATURES)?.filter(|_| !present.is_empty());
+        Ok(CorpusMerge {
+            present,
+            known: decode_features(&known.unwrap_or_default())
+                .into_iter()
+                .collect(),
+            candidates: BTreeMap::new(),
+            discoveries: Map::default(),
+            load_millis: 0,
+            loads: 0,
+        })
+    }
+
+    pub(super) fn add_worker(&mut self, worker: &WorkerDirectory) -> Result<(), CommandError> {
+        for log in worker.logs() {
+            let path = log.with_extension("journal");
+            match journal::read(&path) {
+                Ok(records) => self.add_journal(records),
+                Err(error) if error.kind() == ErrorKind::NotFound => {}
+                Err(error) => return Err(CommandError::unreadable(&path, error)),
+            }
+        }
+        Ok(())
+    }
+
+    fn add_journal(&mut self, records: Vec<Record>) {
+        let mut last_millis = None;
+        for mut record in records {
+            let name = file_name(&record.schedule);
+            let is_loaded = self.present.contains(&name);
+
+            if is_loaded && let Some(last) = last_millis {
+                self.load_millis += u64::from(record.millis.saturating_sub(last));
+                self.loads += 1;
+            }
+            last_millis = is_loaded.then_some(record.millis);
+
+            // A new schedule must add something, whereas an old one must not lose anything.
+            if !is_loaded {
+                record.features.retain(|it| !self.known.contains(it));
+            }
+            for feature in record.features.iter().filter(|it| !self.known.contains(it)) {
+                let first = self.discoveries.entry(*feature).or_insert(record.millis);
+                *first = record.millis.min(*first);
+            }
+
+            if let Some(candidate) = self.candidates.get_mut(&name) {
+                candidate.features.extend(record.features);
+                candidate.features.sort_unstable();
+                candidate.features.dedup();
+            } else if is_loaded || !record.features.is_empty() {
+                self.candidates.insert(name, record);
+            }
+        }
+    }
+
+    /// Returns the time for loading one schedule in microseconds, if workers have loaded any.
+    pub(super) fn load_micros(&self) -> Option<u64> {
+        (1000 * self.load_millis).checked_div(self.loads)
+    }
+
+    /// Returns `[milliseconds, features]` samples for a round of this length.
+    pub(super) fn growth(&self, millis: u64) -> Vec<[u64; 2]> {
+        let mut times = Vec::from_iter(self.discoveries.values().copied());
+        times.sort_unstable();
+
+        let mut samples = Vec::new();
+        for sample in 0..=SAMPLES {
+            let time = millis * sample / SAMPLES;
+            let count = times.partition_point(|&first| u64::from(first) < time);
+            samples.push([time, (self.known.len() + count) as u64]);
+        }
+        samples
+    }
+
+    /// Adds the selected schedules to the corpus.
+    pub(super) fn write(self, directory: &Directory) -> Result<Merged, CommandError> {
+        let mut candidates = Vec::from_iter(&self.candidates);
+        candidates.sort_by_key(|(_, it)| (Reverse(it.features.len()), it.schedule.len()));
+
+        let mut features = Set::default();
+        let mut schedules = self.present.len();
+        let mut redundant = Vec::new();
+        for (name, record) in candidates {
+            let before = features.len();
+            features.extend(record.features.iter().copied());
+
+            let path = format!("{CORPUS}/{name}");
+            match (features.len() > before, self.present.contains(name)) {
+                (true, false) => {
+                    directory.write(&path, &record.schedule)?;
+                    schedules += 1;
+                }
+                (false, true) => redundant.push(path),
+                _ => {}
+            }
+        }
+
+        features.extend(self.known);
+
+        // No feature may be on record before a schedule that reaches it.
+        directory.sync()?;
+        let features = Vec::from_iter(features);
+        directory.write_durably(FEATURES, &encode_features(&features))?;
+
+        Ok(Merged {
+            features: features.len(),
+            schedules: schedules - redundant.len(),
+            redundant,
+        })
+    }
+
+    /// Forgets the known features, because the code has changed and the corpus may no longer reach
+    /// them.
+    pub(super) fn forget_features(&mut self) {
+        self.known.clear();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Merges journals of schedules with their features. Returns the schedules in the corpus.
+    fn merge(directory: &Directory, journals: &[&[(&str, &[u64])]]) -> Vec<String> {
+        let mut merge = CorpusMerge::new(directory).unwrap();
+        for journal in journals {
+            let records = journal.iter().map(|(schedule, features)| Record {
+                millis: 0,
+                schedule: schedule.as_bytes().to_vec(),
+                features: features.to_vec(),
+            });
+            merge.add_journal(records.collect());
+        }
+        for name in merge.write(directory).unwrap().redundant {
+            directory.remove(&name).unwrap();
+        }
+
+        let mut schedules = Vec::new();
+        for name in directory.list(CORPUS).unwrap() {
+            let bytes = directory.read(&format!("{CORPUS}/{name}")).unwrap();
+            schedules.push(String::from_utf8(bytes.unwrap()).unwrap());
+        }
+        schedules.sort();
+        schedules
+    }
+
+    #[test]
+    fn the_corpus_keeps_every_feature_and_no_redundant_schedule() {
+        let temporary = tempfile::tempdir().unwrap();
+        let directory = &Directory::open(temporary.path()).unwrap();
+
+        let first: &[(&str, &[u64])] = &[("a", &[1, 2]), ("b", &[3])];
+        let second: &[(&str, &[u64])] = &[("c", &[1]), ("d", &[4])];
+        assert_eq!(merge(directory, &[first, second]), ["a", "b", "d"]);
+
+        // Only the worker's sample lacks the feature of `e`.
+        assert_eq!(merge(directory, &[&[("e", &[4])]]), ["a", "b", "d"]);
+
+        // Each worker found one of two equivalent schedules redundant. No worker loaded `d`.
+        let first: &[(&str, &[u64])] = &[("a", &[1, 2, 3]), ("b", &[])];
+        let second: &[(&str, &[u64])] = &[("b", &[1, 2, 3]), ("a", &[])];
+        let kept = merge(directory, &[first, second]);
+        assert!(kept == ["a", "d"] || kept == ["b", "d"], "{kept:?}");
+
+        directory.write("corpus/mine", b"user").unwrap();
+        assert!(merge(directory, &[&[("user", &[])]]).contains(&"user".to_owned()));
+    }
+}

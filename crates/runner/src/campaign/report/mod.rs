@@ -1,0 +1,225 @@
+//! A campaign's report: the verdict, the properties, the bugs, and what was left unchecked.
+
+mod bugs;
+mod junit;
+mod pages;
+mod properties;
+
+use modelfuzz_report::{counted, printable};
+use modelfuzz_tla::shorten;
+use serde::Serialize;
+
+use super::Campaign;
+use super::directory::REPORT;
+use super::state::{LostWorker, Round, State};
+use crate::coverage::verdicts::Row;
+use crate::{CommandError, Console, Exit, Outcome};
+use bugs::{Bug, Status};
+
+/// The verdict on a whole campaign.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+enum Verdict {
+    Failed,
+    Unknown,
+    Passed,
+}
+
+/// The report. The field names are also the JSON keys.
+#[derive(Debug, Serialize)]
+struct Report {
+    target: String,
+    options: Vec<String>,
+    verdict: Verdict,
+    /// The lines that say why too little was checked, even if a bug was found.
+    doubts: Vec<String>,
+    properties: Vec<Row>,
+    bugs: Vec<Bug>,
+    /// The number of failing schedules that may show further bugs once they are minimised.
+    unexamined_schedules: usize,
+    /// Coverage growth, as `[milliseconds, features]` samples.
+    growth: Vec<[u64; 2]>,
+    rounds: Vec<Round>,
+    operations_without_success: Vec<Operation>,
+    actions_never_taken: Vec<String>,
+    lost_workers: Vec<LostWorker>,
+}
+
+#[derive(Debug, Serialize)]
+struct Operation {
+    name: String,
+    called: u64,
+    /// One worker's most frequent error.
+    error: Option<String>,
+}
+
+impl Report {
+    fn new(campaign: &Campaign<'_>, state: &State) -> Report {
+        let bugs = bugs::group(campaign, state);
+        let doubts = doubts(state);
+        let verdict = if bugs.iter().any(|bug| bug.status != Status::NoLongerSeen) {
+            Verdict::Failed
+        } else if doubts.is_empty() {
+            Verdict::Passed
+        } else {
+            Verdict::Unknown
+        };
+
+        let mut operations = Vec::new();
+        let mut actions = Vec::new();
+        if let Some(evidence) = &state.evidence {
+            for (name, calls) in evidence.operations.iter().filter(|it| it.1.succeeded == 0) {
+                operations.push(Operation {
+                    name: name.clone(),
+                    called: calls.called,
+                    error: calls.error.clone(),
+                });
+            }
+            if !evidence.reached.hides_actions {
+                actions = evidence.reached.missing_actions();
+            }
+        }
+
+        Report {
+            target: campaign.target.name().to_owned(),
+            options: campaign.settings.to_args(campaign.target),
+            verdict,
+            doubts,
+            properties: properties::rows(campaign, state),
+            bugs,
+            unexamined_schedules: state.signatures.values().map(|it| it.waiting.len()).sum(),
+            growth: state.growth.clone(),
+            rounds: state.rounds.clone(),
+            operations_without_success: operations,
+            actions_never_taken: actions.into_iter().map(str::to_owned).collect(),
+            lost_workers: state.lost_workers.clone(),
+        }
+    }
+
+    fn count(&self, status: Status) -> usize {
+        self.bugs.iter().filter(|bug| bug.status == status).count()
+    }
+
+    /// Returns a line such as `failed: 1 new bug, 0 known and 0 no longer seen, in ...`.
+    fn summary(&self) -> String {
+        let verdict = match self.verdict {
+            Verdict::Failed => "failed",
+            Verdict::Unknown => "unknown",
+            Verdict::Passed => "passed",
+        };
+        let executions: u64 = self.rounds.iter().map(|round| round.executions).sum();
+
+        format!(
+            "{verdict}: {}, {} known and {} no longer seen, after {} in {}",
+            counted(self.count(Status::New), "new bug"),
+            self.count(Status::Known),
+            self.count(Status::NoLongerSeen),
+            counted(executions as usize, "execution"),
+            counted(self.rounds.len(), "round")
+        )
+    }
+}
+
+/// Lists the reasons why a campaign without failures does not pass.
+fn doubts(state: &State) -> Vec<String> {
+    // Earlier rounds may have tested other code, so they cannot make up for the last one.
+    let last = state.rounds.last();
+    let Some(evidence) = last
+        .filter(|it| it.has_evidence)
+        .and(state.evidence.as_ref())
+    else {
+        return vec![
+            "unknown: no worker of the last round reported what it had checked".to_owned(),
+        ];
+    };
+
+    let text = evidence.reached.unknown().unwrap_or_default();
+    let mut lines = Vec::from_iter(text.lines().map(str::to_owned));
+    if last.is_some_and(|round| round.new_executions == 0) {
+        lines.push("unknown: the last round tried no new schedule".to_owned());
+    }
+    lines
+}
+
+/// Writes all files of the report.
+pub(super) fn write(campaign: &Campaign<'_>, state: &State) -> Result<(), CommandError> {
+    let report = Report::new(campaign, state);
+    let json = serde_json::to_string_pretty(&report).expect("all keys are strings") + "\n";
+
+    let mut files = Vec::new();
+    for bug in &report.bugs {
+        files.push((bug.page.clone(), pages::bug(bug).html()));
+    }
+    files.extend([
+        ("report.json".to_owned(), json),
+        ("junit.xml".to_owned(), junit::xml(&report)),
+        ("index.html".to_owned(), pages::index(&report).html()),
+    ]);
+
+    let directory = &campaign.directory;
+    for (name, text) in &files {
+        directory.write(&format!("{REPORT}/{name}"), text.as_bytes())?;
+    }
+
+    // Minimising can show that two bugs are one.
+    for name in directory.list(REPORT)? {
+        if name.starts_with("bug-") && files.iter().all(|(own, _)| *own != name) {
+            directory.remove(&format!("{REPORT}/{name}"))?;
+        }
+    }
+    Ok(())
+}
+
+/// Prints the result of the merged rounds, and returns the exit code.
+pub(super) fn conclude(campaign: &Campaign<'_>, console: &mut Console<'_>) -> Outcome {
+    let report = Report::new(campaign, &State::read(&campaign.directory)?);
+
+    let mut text = String::new();
+    for bug in &report.bugs {
+        push_line!(text, "{}: {}", bug.status.label(), shorten(&bug.title));
+        push_line!(text, "  {}; {}", bug.needs_text(), bug.count_text());
+        push_line!(text, "  replay: {}", bug.failures[0].replay);
+    }
+
+    for worker in report
+        .lost_workers
+        .iter()
+        .filter(|it| it.round == report.rounds.len())
+    {
+        let reason = worker.reason.trim_end();
+        push_line!(text, "warning: worker {} was lost: {reason}", worker.index);
+    }
+    for line in report.doubts.iter().chain(&report.unfinished_text()) {
+        push_line!(text, "{line}");
+    }
+
+    push_line!(text, "{}", report.summary());
+    let index = campaign.directory.argument(REPORT);
+    writeln!(
+        console.out,
+        "{}report: {index}/index.html",
+        printable(&text)
+    )?;
+
+    Ok(match report.verdict {
+        Verdict::Failed => Exit::Failure,
+        Verdict::Unknown => Exit::Unknown,
+        Verdict::Passed => Exit::Success,
+    })
+}
+
+impl Report {
+    /// Says how much the minimiser has left to do, if anything.
+    fn unfinished_text(&self) -> Option<String> {
+        let failures = self.bugs.iter().flat_map(|bug| &bug.failures);
+        let stored = failures.filter(|failure| failure.reproduces && !failure.is_minimized);
+
+        let count = stored.count() + self.unexamined_schedules;
+        (count > 0).then(|| {
+            format!(
+                "note: {} not been minimised, so the list of bugs may change; continue with `--merge`",
+                if count == 1 { "1 schedule has".to_owned() } else { format!("{count} schedules have") }
+            )
+        })
+    }
+}

@@ -1,0 +1,136 @@
+//! Everything that a campaign remembers between rounds, apart from its schedules.
+//!
+//! Only the merge changes the state. Replacing its file commits a round.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::directory::{Directory, FAILURES};
+use crate::fuzz::keep_going::Failing;
+use crate::fuzz::verdict::Evidence;
+use crate::needs::Cause;
+use crate::{CommandError, Needs};
+
+const FILE: &str = "state.json";
+
+/// The merged results of all rounds.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct State {
+    pub rounds: Vec<Round>,
+    /// The directories of the last round's workers, which may not have been removed yet.
+    pub merged_workers: Vec<String>,
+    /// A hash of the target's binary and setup in the last round.
+    pub version: String,
+    /// What the rounds with this version have checked.
+    pub evidence: Option<Evidence>,
+    /// Coverage growth, as `[milliseconds, features]` samples.
+    pub growth: Vec<[u64; 2]>,
+    /// The time that a worker needs to load one schedule, in microseconds.
+    pub load_micros: u64,
+    pub signatures: BTreeMap<String, Sightings>,
+    pub failures: Vec<StoredFailure>,
+    /// The ID of the newest stored failure.
+    pub last_id: u32,
+    pub lost_workers: Vec<LostWorker>,
+}
+
+/// The totals of one round. The field names are also the keys in the JSON report.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Round {
+    pub workers: usize,
+    /// The time of the longest worker.
+    pub millis: u64,
+    pub executions: u64,
+    /// The executions that did not just load the corpus.
+    pub new_executions: u64,
+    /// The number of features that the corpus reaches.
+    pub features: usize,
+    /// The number of schedules in the corpus.
+    pub corpus: usize,
+    /// Whether any worker reported what it has checked.
+    pub has_evidence: bool,
+}
+
+/// The failures with one signature.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Sightings {
+    /// The number of executions in all rounds.
+    pub count: u64,
+    /// The number of executions with the current version.
+    pub recent_count: u64,
+    pub last_round: usize,
+    /// Schedules that may show another bug with this signature, and wait to be minimised.
+    pub waiting: Vec<Failing>,
+}
+
+/// A schedule in the `failures` directory.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct StoredFailure {
+    pub id: u32,
+    pub signature: String,
+    pub needs: Needs,
+    pub first_round: usize,
+    /// The number of times that the minimiser has started on it.
+    pub turns: u32,
+    /// The normal form, once minimising has finished.
+    pub cause: Option<Cause>,
+    /// Whether the schedule failed with its signature when it last ran.
+    pub reproduces: bool,
+}
+
+/// A worker that did not finish its round. The field names are also the keys in the JSON report.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct LostWorker {
+    pub round: usize,
+    pub index: u32,
+    pub reason: String,
+}
+
+impl State {
+    pub(super) fn read(directory: &Directory) -> Result<State, CommandError> {
+        directory.read_json(FILE)
+    }
+
+    /// Commits the state, after everything that it refers to.
+    pub(super) fn write(&self, directory: &Directory) -> Result<(), CommandError> {
+        directory.sync()?;
+        directory.write_json(FILE, self)?;
+        directory.sync()
+    }
+
+    /// Returns the number of the round that has not been merged yet, counting from 1.
+    pub(super) fn next_round(&self) -> usize {
+        self.rounds.len() + 1
+    }
+
+    /// Returns whether a failure is still there: its schedule reproduces it, or it has just occurred
+    /// and no other schedule with its signature can explain that.
+    pub(super) fn is_present(&self, failure: &StoredFailure) -> bool {
+        let last_round = self
+            .signatures
+            .get(&failure.signature)
+            .map(|it| it.last_round);
+        let is_explained = self
+            .with_signature(&failure.signature)
+            .any(|it| it.reproduces);
+        failure.reproduces || last_round == Some(self.rounds.len()) && !is_explained
+    }
+
+    pub(super) fn with_signature(&self, signature: &str) -> impl Iterator<Item = &StoredFailure> {
+        let failures = self.failures.iter();
+        failures.filter(move |failure| failure.signature == signature)
+    }
+}
+
+impl StoredFailure {
+    /// Returns the path of the schedule in the campaign's directory.
+    pub(super) fn file(&self) -> String {
+        format!("{FAILURES}/{}.txt", self.id)
+    }
+
+    /// Returns the path of the execution's HTML report in the report directory.
+    pub(super) fn replay_page(&self) -> String {
+        format!("replay-{}.html", self.id)
+    }
+}

@@ -1,0 +1,413 @@
+//! Stores the workers' failures, and minimises them within a time limit.
+//!
+//! The first schedule with a signature is stored at once. A few more wait in the state, and are
+//! stored only if minimising shows that they need something else. Every result is committed as it
+//! arrives, so the next merge continues where this one stops.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::num::NonZeroUsize;
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
+
+use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_report::{ReproFile, printable};
+
+use super::Campaign;
+use super::directory::{DRAFTS, Directory, REPORT};
+use super::state::{State, StoredFailure};
+use super::worker::WorkerDirectory;
+use crate::child_process::ChildRunner;
+use crate::fuzz::keep_going::{Failing, shared};
+use crate::fuzz::{shutdown, subcommand};
+use crate::minimize::printed_cause;
+use crate::needs::Cause;
+use crate::schedule_files::read_repro_file;
+use crate::{Activity, CommandError, Exit, Needs, print_message};
+
+/// The number of schedules with one signature that may wait for the minimiser.
+const MAX_WAITING: usize = 4;
+
+/// Counts the workers' failures, and stores a schedule for each new signature.
+pub(super) fn add_failures(
+    campaign: &Campaign<'_>,
+    state: &mut State,
+    workers: &[WorkerDirectory],
+) -> Result<(), CommandError> {
+    let round = state.next_round();
+    let mut schedules: BTreeMap<String, Vec<Failing>> = BTreeMap::new();
+
+    for worker in workers {
+        let files = shared::message_files(&worker.path)?;
+        for message in files.iter().filter_map(|file| shared::read(file)) {
+            let sightings = state
+                .signatures
+                .entry(message.signature.clone())
+                .or_default();
+            sightings.count += message.failures;
+            sightings.recent_count += message.failures;
+            sightings.last_round = round;
+            schedules
+                .entry(message.signature)
+                .or_default()
+                .extend(message.failing);
+        }
+    }
+
+    let template = template(campaign);
+    for (signature, mut schedules) in schedules {
+        // A schedule that lacks something that each stored one needs must fail in another way.
+        let stored = Vec::from_iter(state.with_signature(&signature).cloned());
+        schedules.sort_by_cached_key(|failing| {
+            let is_covered = stored.iter().any(|it| failing.needs.includes(&it.needs));
+            (is_covered, failing.needs.names().len(), failing.bytes.len())
+        });
+        schedules.dedup_by(|one, other| one.needs == other.needs);
+
+        if !stored.iter().any(|failure| failure.reproduces) && !schedules.is_empty() {
+            let first = schedules.remove(0);
+            let file = template.clone().with_schedule(first.schedule());
+            let file = file.with_signature(&signature);
+            store(&campaign.directory, state, round, &file, first.needs)?;
+        }
+
+        let waiting = &mut state
+            .signatures
+            .get_mut(&signature)
+            .expect("it was counted")
+            .waiting;
+        waiting.extend(spread(schedules));
+        waiting.drain(..waiting.len().saturating_sub(MAX_WAITING));
+    }
+    Ok(())
+}
+
+/// Picks a few schedules from all over the list. Those at its end have the most faults, so they are
+/// the likeliest to show a bug that needs more than a stored one.
+fn spread(schedules: Vec<Failing>) -> Vec<Failing> {
+    let step = schedules.len().div_ceil(MAX_WAITING).max(1);
+    schedules.into_iter().step_by(step).collect()
+}
+
+/// Returns a text file without choices.
+fn template(campaign: &Campaign<'_>) -> ReproFile {
+    let Campaign {
+        target, settings, ..
+    } = campaign;
+    let mut file = ReproFile::new(*target, &settings.options, &Schedule::default());
+    file.options = settings.file_args(*target);
+    file
+}
+
+/// Writes a new failure's file, and adds it to the state.
+fn store<'a>(
+    directory: &Directory,
+    state: &'a mut State,
+    round: usize,
+    file: &ReproFile,
+    needs: Needs,
+) -> Result<&'a mut StoredFailure, CommandError> {
+    state.last_id += 1;
+    let failure = StoredFailure {
+        id: state.last_id,
+        signature: file.failure.clone().expect("the file has a signature"),
+        needs,
+        first_round: round,
+        turns: 0,
+        cause: None,
+        reproduces: true,
+    };
+
+    directory.write(&failure.file(), file.text().as_bytes())?;
+
+    // A flaky failure would otherwise get another entry in every round.
+    state
+        .failures
+        .retain(|old| old.signature != failure.signature || old.reproduces || old.cause.is_some());
+    state.failures.push(failure);
+    Ok(state.failures.last_mut().expect("it was just added"))
+}
+
+/// Replays the stored failures, and minimises with all cores until `limit` has passed.
+#[expect(clippy::disallowed_methods, reason = "the user limits the time")]
+pub(super) fn run(
+    campaign: &Campaign<'_>,
+    state: &mut State,
+    limit: Duration,
+) -> Result<(), CommandError> {
+    if state.failures.is_empty() || shutdown::is_requested() {
+        return Ok(());
+    }
+
+    let _activity = Activity::start("minimising failures");
+    let template = template(campaign);
+    replay_all(campaign, state, &template.text_format)?;
+
+    let triage = Triage {
+        directory: &campaign.directory,
+        options: campaign.settings.replay_args(campaign.target),
+        template,
+        deadline: Instant::now() + limit,
+    };
+
+    // The other schedules of a signature can only be compared with a minimised one.
+    triage.in_parallel(state, stored_tasks(state))?;
+    triage.in_parallel(state, waiting_tasks(state))
+}
+
+/// Finds out which stored schedules still fail.
+fn replay_all(
+    campaign: &Campaign<'_>,
+    state: &mut State,
+    format: &TextFormat,
+) -> Result<(), CommandError> {
+    let mut schedules = Vec::new();
+    let mut readable = Vec::new();
+    for failure in &mut state.failures {
+        // The user may have removed an operation that the schedule calls.
+        failure.reproduces = false;
+        if let Some(file) = read_repro_file(&campaign.directory.path(failure.file()), format) {
+            schedules.push(file.schedule);
+            readable.push(failure);
+        }
+    }
+
+    let runner = ChildRunner::new(campaign.target, &campaign.settings, None);
+    let outcomes = runner.run_all(&schedules);
+    let outcomes = outcomes?.expect("a target's binary can run schedules");
+    for (failure, outcome) in readable.into_iter().zip(outcomes) {
+        let signature = outcome.failure.map(|failed| failed.signature.to_string());
+        failure.reproduces = signature.as_ref() == Some(&failure.signature);
+    }
+    state.write(&campaign.directory)
+}
+
+/// A schedule to minimise.
+enum Task {
+    Stored(StoredFailure),
+    /// A schedule that waits under this signature.
+    Waiting(String, Failing),
+}
+
+fn stored_tasks(state: &State) -> Vec<Task> {
+    let mut failures = state.failures.clone();
+    failures.retain(|failure| failure.reproduces && failure.cause.is_none());
+    failures.sort_by_key(|failure| failure.turns);
+    failures.into_iter().map(Task::Stored).collect()
+}
+
+/// Lists the first waiting schedule of every signature, then the second, and so on.
+fn waiting_tasks(state: &State) -> Vec<Task> {
+    let mut tasks = Vec::new();
+    for position in 0..MAX_WAITING {
+        for (signature, sightings) in &state.signatures {
+            let failing = sightings.waiting.get(position).cloned();
+            tasks.extend(failing.map(|failing| Task::Waiting(signature.clone(), failing)));
+        }
+    }
+    tasks
+}
+
+/// The result of `minimize`.
+struct Minimized {
+    file: ReproFile,
+    /// The normal form, unless time ran out.
+    cause: Option<Cause>,
+}
+
+struct Triage<'a> {
+    directory: &'a Directory,
+    options: Vec<String>,
+    template: ReproFile,
+    deadline: Instant,
+}
+
+impl Triage<'_> {
+    #[expect(clippy::disallowed_methods, reason = "the user limits the time")]
+    fn must_stop(&self) -> bool {
+        Instant::now() >= self.deadline || shutdown::is_requested()
+    }
+
+    fn in_parallel(&self, state: &mut State, tasks: Vec<Task>) -> Result<(), CommandError> {
+        let tasks = Mutex::new(tasks.into_iter().enumerate());
+        let state = Mutex::new(state);
+
+        let work = || {
+            while !self.must_stop() {
+                let Some((number, task)) = tasks.lock().expect("no thread panics").next() else {
+                    break;
+                };
+                // A `CommandError` cannot leave its thread.
+                self.perform(number, &task, &state)
+                    .map_err(|error| (error.exit(), error.to_string()))?;
+            }
+            Ok(())
+        };
+
+        let cores = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
+        let result = std::thread::scope(|scope| {
+            let threads = Vec::from_iter((0..cores).map(|_| scope.spawn(work)));
+            let mut threads = threads.into_iter();
+            threads.try_for_each(|thread| thread.join().expect("no thread panics"))
+        });
+        result.map_err(|(exit, message)| match exit {
+            Exit::Usage => CommandError::Usage(message),
+            _ => CommandError::Internal(message),
+        })
+    }
+
+    fn perform(
+        &self,
+        number: usize,
+        task: &Task,
+        state: &Mutex<&mut State>,
+    ) -> Result<(), CommandError> {
+        let draft = format!("{DRAFTS}/{number}");
+        let input = match task {
+            Task::Stored(failure) => failure.file(),
+            Task::Waiting(signature, failing) => {
+                let file = self.template.clone().with_schedule(failing.schedule());
+                let text = file.with_signature(signature).text();
+                self.directory.write(&draft, text.as_bytes())?;
+                draft.clone()
+            }
+        };
+        let minimized = self.minimize(&input, &format!("{draft}.txt"))?;
+
+        let changed = {
+            let mut state = state.lock().expect("no thread panics");
+            let changed = self.record(&mut state, task, minimized)?;
+            state.write(self.directory)?;
+            changed
+        };
+        match changed {
+            Some(failure) => self.write_replay_page(&failure, &format!("{draft}.html")),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns `None` if the schedule does not fail, or if the minimiser was stopped early.
+    fn minimize(&self, input: &str, out: &str) -> Result<Option<Minimized>, CommandError> {
+        let option = format!("--out={}", self.directory.argument(out));
+        let arguments = ["minimize", "--print-cause", &option];
+        let child = self.run_child(&arguments, input, &|| self.must_stop())?;
+
+        let file = read_repro_file(&self.directory.path(out), &self.template.text_format);
+        self.directory.remove(out)?;
+
+        let file = file.filter(|file| child.exited_with(Exit::Success) && file.failure.is_some());
+        if file.is_none() && !self.must_stop() {
+            let output = printable(child.output.trim_end());
+            print_message(format_args!(
+                "warning: could not minimise a failure\n{output}\n"
+            ));
+        }
+        Ok(file.map(|file| Minimized {
+            file,
+            cause: printed_cause(&child.output),
+        }))
+    }
+
+    fn run_child(
+        &self,
+        arguments: &[&str],
+        input: &str,
+        must_stop: &dyn Fn() -> bool,
+    ) -> Result<subcommand::Finished, CommandError> {
+        let input = self.directory.argument(input);
+        let failed = |reason| {
+            CommandError::Internal(format!("`{}` of {input} failed: {reason}", arguments[0]))
+        };
+
+        match subcommand::run(arguments, &self.options, &input, must_stop) {
+            Ok(child) if child.exited_with(Exit::Internal) => Err(failed(child.output)),
+            Ok(child) => Ok(child),
+            Err(error) => Err(failed(error.to_string())),
+        }
+    }
+
+    /// Applies a task's result to the state. Returns the stored failure if its schedule is new.
+    fn record(
+        &self,
+        state: &mut State,
+        task: &Task,
+        minimized: Option<Minimized>,
+    ) -> Result<Option<StoredFailure>, CommandError> {
+        let (signature, failing) = match task {
+            Task::Stored(failure) => return self.replace(state, failure.id, minimized),
+            Task::Waiting(signature, failing) => (signature, failing),
+        };
+        if minimized.is_none() && self.must_stop() {
+            return Ok(None);
+        }
+
+        let waiting = &mut state
+            .signatures
+            .get_mut(signature)
+            .expect("it was counted")
+            .waiting;
+        waiting.retain(|other| other.bytes != failing.bytes);
+
+        // With changed code, the schedule may pass or fail in another way.
+        let is_same = |it: &Minimized| it.file.failure.as_ref() == Some(signature);
+        let Some(Minimized { file, cause }) = minimized.filter(is_same) else {
+            return Ok(None);
+        };
+        let failing = Failing::new(&file.schedule, &file.schedule.0, &file.text_format);
+        if cause.is_none() {
+            waiting.insert(0, failing);
+            return Ok(None);
+        }
+
+        let is_duplicate = state.with_signature(signature).any(|stored| {
+            stored.reproduces
+                && (stored.cause == cause || failing.needs.is_explained_by(&stored.needs))
+        });
+        if is_duplicate {
+            return Ok(None);
+        }
+
+        let round = state.rounds.len();
+        let failure = store(self.directory, state, round, &file, failing.needs)?;
+        failure.cause = cause;
+        Ok(Some(failure.clone()))
+    }
+
+    /// Replaces a stored schedule with a smaller one.
+    fn replace(
+        &self,
+        state: &mut State,
+        id: u32,
+        minimized: Option<Minimized>,
+    ) -> Result<Option<StoredFailure>, CommandError> {
+        let failure = state.failures.iter_mut().find(|failure| failure.id == id);
+        let failure = failure.expect("a failure that reproduces is never removed");
+        failure.turns += 1;
+
+        let is_same = |it: &Minimized| it.file.failure.as_ref() == Some(&failure.signature);
+        let Some(Minimized { file, cause }) = minimized.filter(is_same) else {
+            return Ok(None);
+        };
+
+        self.directory
+            .write_durably(&failure.file(), file.text().as_bytes())?;
+        failure.needs = Needs::of(&file.schedule.0, &file.text_format);
+        failure.cause = cause;
+        Ok(Some(failure.clone()))
+    }
+
+    /// Writes the HTML report of a failure's execution. A schedule that kills the process has none.
+    fn write_replay_page(&self, failure: &StoredFailure, draft: &str) -> Result<(), CommandError> {
+        let option = format!("--out={}", self.directory.argument(draft));
+        let arguments = ["replay", "--format=html", &option];
+        self.run_child(&arguments, &failure.file(), &shutdown::is_requested)?;
+
+        let page = self.directory.path(REPORT).join(failure.replay_page());
+        let draft = self.directory.path(draft);
+        if draft.exists() {
+            fs::rename(draft, &page).map_err(|error| CommandError::unwritable(&page, error))?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,273 @@
+//! Campaigns: workers, the merge and the report.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::process::{Command, Stdio};
+use std::thread::sleep;
+use std::time::Duration;
+
+use serde_json::Value;
+
+use crate::interrupted::{send, wait_until};
+use crate::runner::{
+    Directory, FAILING_SCHEDULE, FAILURE, INTERRUPTED, Output, SUCCESS, UNKNOWN, USAGE, binary,
+    bytes,
+};
+
+const CAMPAIGN: &str = "campaign night --max-choices=60";
+
+fn campaign(directory: &Directory, options: &str, code: i32) -> Output {
+    directory.canary(&format!("{CAMPAIGN} {options}"), code)
+}
+
+fn report(directory: &Directory) -> Value {
+    serde_json::from_str(&directory.text("night/report/report.json")).unwrap()
+}
+
+/// Returns one field of each item in a list of the report.
+fn column(directory: &Directory, list: &str, field: &str) -> Vec<Value> {
+    let report = report(directory);
+    let items = report[list].as_array().unwrap().iter();
+    items.map(|item| item[field].clone()).collect()
+}
+
+/// Returns a campaign's directory whose corpus has a schedule that triggers the fatal bugs.
+fn with_failing_seed() -> Directory {
+    let directory = Directory::new();
+    campaign(&directory, "--merge", UNKNOWN);
+    directory.write("night/corpus/seed", bytes(FAILING_SCHEDULE));
+    directory
+}
+
+#[test]
+fn later_rounds_start_from_the_merged_corpus() {
+    let directory = Directory::new();
+    let options = "--workers=2 --seconds=1 --coverage=view";
+    campaign(&directory, &format!("{options} --rounds=2"), SUCCESS).prints("passed: 0 new bugs");
+
+    let [first, second] = &report(&directory)["rounds"].as_array().unwrap().clone()[..] else {
+        panic!("expected two rounds");
+    };
+    let loaded = |round: &Value| {
+        round["executions"].as_u64().unwrap() - round["new_executions"].as_u64().unwrap()
+    };
+    assert!(loaded(second) > loaded(first), "{first} {second}");
+    assert!(second["features"].as_u64() > first["features"].as_u64());
+    assert_eq!(second["corpus"], directory.files("night/corpus").len());
+
+    assert!(directory.files("night/workers").is_empty());
+    assert!(column(&directory, "properties", "verdict").iter().all(|it| it == "passed"));
+
+    campaign(&directory, options, SUCCESS).prints("in 3 rounds");
+}
+
+#[test]
+fn workers_search_with_different_seeds() {
+    let directory = Directory::new();
+    for index in [0, 1, 1] {
+        campaign(&directory, &format!("--worker={index} --seconds=1"), SUCCESS);
+    }
+
+    // A record starts with twelve bytes of numbers.
+    let workers = directory.files("night/workers");
+    let mut schedules = Vec::from_iter(workers.iter().map(|name| {
+        let path = directory.path().join(format!("night/workers/{name}/1.journal"));
+        fs::read(path).unwrap()[12..200].to_vec()
+    }));
+    schedules.sort();
+    schedules.dedup();
+    assert_eq!(schedules.len(), 3);
+}
+
+#[test]
+fn a_bug_is_new_then_known_and_then_no_longer_seen() {
+    let directory = with_failing_seed();
+    let output = campaign(&directory, "--workers=1 --seconds=1 --inject=panic", FAILURE);
+    output.prints("new: crash: panic at injected_bugs.rs");
+    output.prints("needs crash;");
+
+    let bug = &report(&directory)["bugs"][0];
+    let failure = &bug["failures"][0];
+    assert_eq!(failure["schedule"].as_array().unwrap().len(), 6);
+    for page in [&bug["page"], &failure["replay_page"]] {
+        let text = directory.text(&format!("night/report/{}", page.as_str().unwrap()));
+        assert!(text.contains("an injected panic"), "{text}");
+    }
+    assert_eq!(column(&directory, "properties", "verdict")[0], "violated");
+
+    let replay = failure["replay"].as_str().unwrap();
+    directory.canary(&replay.replace("modelfuzz replay canary", "replay"), FAILURE);
+
+    directory.create("findings");
+    let stored = directory.text(failure["file"].as_str().unwrap());
+    directory.write("findings/panic.txt", &stored);
+    campaign(&directory, "--merge --inject=panic", FAILURE).prints("known: crash: panic");
+    assert!(directory.text("night/report/junit.xml").contains("<failure message=\"known bug"));
+
+    // A bug with this signature that needs no crash is another bug.
+    directory.write("findings/panic.txt", stored.replace("\ncrash ", "\n# crash "));
+    campaign(&directory, "--merge --inject=panic", FAILURE).prints("new: crash: panic");
+
+    campaign(&directory, "--workers=1 --seconds=1", SUCCESS).prints("no longer seen: crash: panic");
+    assert!(!directory.text("night/report/junit.xml").contains("<failure"));
+}
+
+#[test]
+fn a_worker_continues_after_a_library_has_ended_the_process() {
+    let directory = with_failing_seed();
+    campaign(&directory, "--worker=0 --seconds=2 --inject=segfault", SUCCESS);
+
+    let worker = &directory.files("night/workers")[0];
+    assert!(directory.has(&format!("night/workers/{worker}/2.log")));
+    campaign(&directory, "--merge --seconds=1 --inject=segfault", FAILURE).prints("SIGSEGV");
+}
+
+#[test]
+fn a_campaign_that_checked_nothing_is_unknown() {
+    let directory = Directory::new();
+    campaign(&directory, "--workers=1 --seconds=1", SUCCESS);
+
+    // An earlier round does not make up for one without workers.
+    let output = campaign(&directory, "--merge --workers=2", UNKNOWN);
+    output.prints("worker 1 was lost: it never started");
+    assert_eq!(report(&directory)["verdict"], "unknown");
+    assert!(directory.text("night/report/junit.xml").contains("<error message=\"unknown"));
+}
+
+#[test]
+fn a_running_worker_is_left_alone_and_a_killed_one_is_merged() {
+    let directory = Directory::new();
+    let mut command = directory.command("canary", &format!("{CAMPAIGN} --worker=0"));
+    let mut worker = command.spawn().unwrap();
+
+    let journal = || {
+        let mut workers = fs::read_dir(directory.path().join("night/workers")).ok()?;
+        Some(workers.next()?.ok()?.path().join("1.journal").metadata().ok()?.len())
+    };
+    wait_until(|| journal() > Some(0));
+    campaign(&directory, "--merge --workers=1", UNKNOWN).reports("leaving 1 running worker");
+
+    worker.kill().unwrap();
+    worker.wait().unwrap();
+    let output = Output::of(&mut directory.command("canary", &format!("{CAMPAIGN} --merge")));
+    output.prints("worker 0 was lost: it was killed");
+    assert!(!directory.files("night/corpus").is_empty());
+}
+
+#[test]
+fn an_interrupted_campaign_resumes() {
+    let directory = Directory::new();
+    let options = "--workers=1 --rounds=2";
+    let mut command = directory.command("canary", &format!("{CAMPAIGN} {options}"));
+    let mut child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+
+    wait_until(|| directory.has("night/workers") && !directory.files("night/workers").is_empty());
+    campaign(&directory, options, USAGE).reports("another command is running");
+    send("INT", child.id());
+    assert_eq!(child.wait().unwrap().code(), Some(INTERRUPTED));
+
+    let output = campaign(&directory, &format!("{options} --seconds=1"), SUCCESS);
+    output.reports("resuming with round 2 of 2");
+    output.prints("in 2 rounds");
+}
+
+/// Returns the corpus and each signature's count after a complete merge.
+fn merged(directory: &Directory) -> (Vec<String>, BTreeMap<String, u64>) {
+    campaign(directory, "--merge --seconds=1 --inject=panic --coverage=view", FAILURE);
+
+    let titles = column(directory, "bugs", "title").into_iter();
+    let counts = titles.zip(column(directory, "bugs", "count"));
+    let counts = counts.map(|(title, count)| (title.to_string(), count.as_u64().unwrap()));
+    (directory.files("night/corpus"), counts.collect())
+}
+
+#[test]
+fn a_merge_that_is_killed_or_cannot_write_loses_nothing() {
+    let original = with_failing_seed();
+    let options = "--inject=panic --coverage=view";
+    campaign(&original, &format!("{options} --worker=0 --seconds=1"), SUCCESS);
+
+    let copy = || {
+        let directory = Directory::new();
+        let mut cp = Command::new("cp");
+        cp.arg("-r").arg(original.path().join("night")).arg(directory.path());
+        assert!(cp.status().unwrap().success());
+        directory
+    };
+    let expected = merged(&copy());
+    assert!(expected.0.len() > 1 && expected.1.len() == 1, "{expected:?}");
+
+    for millis in [20, 60, 200] {
+        let directory = copy();
+        let mut command = directory.command("canary", &format!("{CAMPAIGN} {options} --merge"));
+        let mut merge = command.stdout(Stdio::null()).spawn().unwrap();
+        sleep(Duration::from_millis(millis));
+        merge.kill().unwrap();
+        merge.wait().unwrap();
+        assert_eq!(merged(&directory), expected, "killed after {millis} ms");
+    }
+
+    // Each limit stops the merge at a later file, as a full disk would.
+    for blocks in [0, 1, 4] {
+        let directory = copy();
+        let script = format!("trap '' XFSZ; ulimit -f {blocks}; exec \"$0\" {CAMPAIGN} {options} --merge");
+        let mut shell = Command::new("sh");
+        shell.args(["-c", &script]).arg(binary("canary"));
+
+        let output = Output::of(shell.current_dir(directory.path())).with_code(USAGE);
+        output.reports("could not write");
+        assert_eq!(merged(&directory), expected, "limited to {blocks} blocks");
+    }
+}
+
+#[test]
+fn a_campaign_uses_only_its_own_directory() {
+    let directory = Directory::new();
+    directory.create("night");
+    directory.write("night/notes", "mine");
+
+    campaign(&directory, "--merge", USAGE).reports("is not a campaign's directory");
+    assert_eq!(directory.files("night"), ["notes"]);
+}
+
+#[test]
+fn a_signature_cannot_inject_code_into_the_report() {
+    let directory = with_failing_seed();
+    campaign(&directory, "--workers=1 --seconds=1 --inject=panic", FAILURE);
+
+    let state = directory.text("night/state.json");
+    directory.write("night/state.json", state.replace("an injected panic", "<script>\\u001b"));
+    let output = campaign(&directory, "--merge --seconds=1 --inject=panic", FAILURE);
+
+    assert!(!output.stdout.contains('\x1b'));
+    for name in ["index.html", "bug-1.html", "junit.xml"] {
+        let text = directory.text(&format!("night/report/{name}"));
+        assert!(text.contains("&lt;script&gt;") && !text.contains("<script"), "{text}");
+    }
+}
+
+#[test]
+fn a_stopped_minimiser_keeps_its_progress() {
+    let directory = Directory::new();
+    let padding = "timeout n2\nheal\n".repeat(100);
+    directory.write("input", bytes(&format!("{padding}{FAILING_SCHEDULE}")));
+
+    // Every failing execution takes a second, so the search lasts much longer than the test waits.
+    let line = "minimize input --inject=hang --timeout=1 --out=small.txt";
+    let mut command = directory.command("canary", line);
+    let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+
+    let status = format!("/proc/{}/status", child.id());
+    let catches_sigterm = || {
+        let text = fs::read_to_string(&status).unwrap();
+        let mask = text.lines().find_map(|line| line.strip_prefix("SigCgt:\t"));
+        u64::from_str_radix(mask.unwrap(), 16).unwrap() & 1 << 14 != 0
+    };
+    wait_until(catches_sigterm);
+    sleep(Duration::from_secs(4));
+    send("TERM", child.id());
+
+    let output = child.wait_with_output().unwrap();
+    assert!(String::from_utf8_lossy(&output.stderr).contains("stopped by a signal"));
+    assert!(directory.text("small.txt").lines().count() < 200, "{output:?}");
+}

@@ -1,0 +1,102 @@
+//! `modelfuzz causality` finds the choices that trigger five planted bugs.
+
+#![cfg(test)]
+#![cfg(all(feature = "built-in-targets", target_os = "linux"))]
+#![cfg(all(target_arch = "x86_64", target_env = "gnu"))]
+
+use std::fs;
+use std::process::Command;
+
+use serde_json::Value;
+use tempfile::TempDir;
+
+const SERVERS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/servers");
+
+/// Each bug with a failing schedule, in which a star marks the responsible choice.
+const BUGS: [(&str, &str); 5] = [
+    (
+        "no_sync",
+        "call n1 read; call n1 write; tick n1; *crash n1 lose; tick n1; restart n1; tick n1; \
+         call n1 compact; call n1 read",
+    ),
+    (
+        "bad_compaction",
+        "call n1 read; call n1 write; tick n1; *call n1 compact; call n1 read; tick n1; \
+         crash n1 keep; restart n1; call n1 read",
+    ),
+    (
+        "ignored_error",
+        "call n1 write; tick n1; call n1 read; disk n1 full; *call n1 write; call n1 read; tick n1; \
+         crash n1 keep; restart n1; call n1 read",
+    ),
+    (
+        "wall_clock",
+        "call n1 read; call n1 write; tick n1; *clock-jump n1 -8; tick n1; tick n1; \
+         call n1 compact; tick n1; call n1 read",
+    ),
+    (
+        "leak",
+        "call n1 write; call n1 read; tick n1; *call n1 compact; tick n1; call n1 read; \
+         call n1 write; call n1 read; call n1 write; tick n1; call n1 write",
+    ),
+];
+
+/// Returns a directory with the server and its cluster file.
+fn prepare() -> TempDir {
+    let directory = tempfile::tempdir().unwrap();
+    let cluster = directory.path().join("cluster.toml");
+    fs::copy(format!("{SERVERS}/late_symptoms.toml"), cluster).unwrap();
+
+    let mut cc = Command::new("cc");
+    cc.args([&format!("{SERVERS}/late_symptoms.c"), "-o", "late_symptoms"]);
+    assert!(cc.current_dir(&directory).status().unwrap().success());
+    directory
+}
+
+fn causality(directory: &TempDir, bug: &str, schedule: &str, options: &str, code: i32) -> String {
+    let choices = schedule.replace("; ", "\n").replace('*', "");
+    fs::write(directory.path().join("schedule"), choices).unwrap();
+
+    let line = format!("causality server schedule --cluster=cluster.toml --set=bug={bug} {options}");
+    let output = Command::new(env!("CARGO_BIN_EXE_modelfuzz"))
+        .args(line.split_whitespace())
+        .current_dir(directory)
+        .output()
+        .unwrap();
+
+    assert_eq!(output.status.code(), Some(code), "{output:?}");
+    String::from_utf8(if code == 0 { output.stdout } else { output.stderr }).unwrap()
+}
+
+#[test]
+fn the_rate_rises_at_the_responsible_choice() {
+    let directory = prepare();
+
+    for (bug, schedule) in BUGS {
+        let text = causality(&directory, bug, schedule, "--format=json --runs=60", 0);
+        let analysis: Value = serde_json::from_str(&text).unwrap();
+
+        let index = schedule.split("; ").position(|it| it.starts_with('*'));
+        assert_eq!(analysis["responsible_choice"], index.unwrap() + 1, "{bug}: {text}");
+    }
+}
+
+#[test]
+fn the_result_shows_what_the_server_printed_at_that_moment() {
+    let (bug, schedule) = BUGS[4];
+    let directory = prepare();
+
+    let text = causality(&directory, bug, schedule, "", 0);
+    let expected = "likely with choice 4: call n1 compact\n  n1 | compacting\n";
+    assert!(text.ends_with(expected), "{text}");
+
+    let page = causality(&directory, bug, schedule, "--format=html", 0);
+    let expected = "<details open><summary>4. call n1 compact</summary><pre>n1 | compacting</pre>";
+    assert!(page.contains(expected) && page.contains("<svg"), "{page}");
+}
+
+#[test]
+fn a_passing_schedule_is_an_error() {
+    let error = causality(&prepare(), "none", BUGS[0].1, "", 2);
+    assert!(error.contains("does not fail"), "{error}");
+}
