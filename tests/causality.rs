@@ -26,7 +26,7 @@ const BUGS: [(&str, &str); 5] = [
     ),
     (
         "ignored_error",
-        "call n1 write; tick n1; call n1 read; disk n1 full; *call n1 write; call n1 read; tick n1; \
+        "call n1 write; tick n1; call n1 read; *disk n1 fails; call n1 write; call n1 read; tick n1; \
          crash n1 keep; restart n1; call n1 read",
     ),
     (
@@ -57,7 +57,8 @@ fn causality(directory: &TempDir, bug: &str, schedule: &str, options: &str, code
     let choices = schedule.replace("; ", "\n").replace('*', "");
     fs::write(directory.path().join("schedule"), choices).unwrap();
 
-    let line = format!("causality server schedule --cluster=cluster.toml --set=bug={bug} {options}");
+    let line =
+        format!("causality server schedule --cluster=cluster.toml --set=bug={bug} {options}");
     let output = Command::new(env!("CARGO_BIN_EXE_modelfuzz"))
         .args(line.split_whitespace())
         .current_dir(directory)
@@ -65,7 +66,12 @@ fn causality(directory: &TempDir, bug: &str, schedule: &str, options: &str, code
         .unwrap();
 
     assert_eq!(output.status.code(), Some(code), "{output:?}");
-    String::from_utf8(if code == 0 { output.stdout } else { output.stderr }).unwrap()
+    String::from_utf8(if code == 0 {
+        output.stdout
+    } else {
+        output.stderr
+    })
+    .unwrap()
 }
 
 #[test]
@@ -76,8 +82,14 @@ fn the_rate_rises_at_the_responsible_choice() {
         let text = causality(&directory, bug, schedule, "--format=json --runs=60", 0);
         let analysis: Value = serde_json::from_str(&text).unwrap();
 
+        // The step that exposes the damage may count as well.
         let index = schedule.split("; ").position(|it| it.starts_with('*'));
-        assert_eq!(analysis["responsible_choice"], index.unwrap() + 1, "{bug}: {text}");
+        let found = analysis["responsible_choices"].as_array().unwrap();
+        assert!(
+            found.contains(&(index.unwrap() + 1).into()),
+            "{bug}: {text}"
+        );
+        assert!(found.len() <= 3, "{bug}: {text}");
     }
 }
 
@@ -87,8 +99,8 @@ fn the_result_shows_what_the_server_printed_at_that_moment() {
     let directory = prepare();
 
     let text = causality(&directory, bug, schedule, "", 0);
-    let expected = "likely with choice 4: call n1 compact\n  n1 | compacting\n";
-    assert!(text.ends_with(expected), "{text}");
+    let expected = "\n  4. call n1 compact\n       n1 | compacting\n";
+    assert!(text.contains(expected), "{text}");
 
     let page = causality(&directory, bug, schedule, "--format=html", 0);
     let expected = "<details open><summary>4. call n1 compact</summary><pre>n1 | compacting</pre>";

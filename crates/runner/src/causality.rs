@@ -26,7 +26,7 @@ const MIN_BRANCH_LENGTH: usize = 20;
 /// The z-score from which a rise is unlikely to be chance, even among dozens of prefixes.
 const MIN_SCORE: f64 = 3.0;
 
-/// The number of output lines that the text format shows for the responsible choice.
+/// The number of output lines that the text format shows for a responsible choice.
 const MAX_TEXT_LINES: usize = 20;
 
 /// The result of the analysis. The field names are also the JSON keys.
@@ -35,8 +35,8 @@ struct Analysis {
     signature: String,
     /// The number of branches from each prefix.
     branches: u64,
-    /// The number of the choice at which the rate rises, counting from 1.
-    responsible_choice: Option<usize>,
+    /// The numbers of the choices at which the rate rises, counting from 1.
+    responsible_choices: Vec<usize>,
     /// The number of the choice that fails, unless the failure is in the stable phase.
     failing_choice: Option<usize>,
     prefixes: Vec<Prefix>,
@@ -124,11 +124,15 @@ fn analyze(
     let all = Vec::from_iter(open.iter().map(Prefix::failures));
 
     // A bug that corrupts state may rarely repeat this very signature.
-    let rise = steepest_rise(&same, branches).or_else(|| steepest_rise(&all, branches));
+    let mut indices = rises(&same, branches);
+    if indices.is_empty() {
+        indices = rises(&all, branches);
+    }
+
     Ok(Analysis {
         signature: failure.signature.to_string(),
         branches,
-        responsible_choice: rise.map(|index| open[index].length),
+        responsible_choices: indices.iter().map(|&index| open[index].length).collect(),
         failing_choice: is_last_failing.then_some(choices.len()),
         prefixes,
     })
@@ -171,6 +175,20 @@ impl Branching<'_> {
         }
         Ok(())
     }
+}
+
+/// Returns the indices at which the counts rise, by binary segmentation. A bug often needs several
+/// choices, such as one that damages a file and a restart that reads it.
+fn rises(failures: &[u64], branches: u64) -> Vec<usize> {
+    let Some(index) = steepest_rise(failures, branches) else {
+        return Vec::new();
+    };
+
+    let (before, after) = failures.split_at(index);
+    let mut indices = rises(before, branches);
+    indices.push(index);
+    indices.extend(rises(after, branches).iter().map(|later| index + later));
+    indices
 }
 
 /// Returns the index that best splits the counts into a low part and a high part, by the z-test for
@@ -223,22 +241,23 @@ impl Analysis {
         (100 * failures + self.branches / 2) / self.branches
     }
 
-    fn responsible(&self) -> Option<&Prefix> {
-        let length = self.responsible_choice?;
-        self.prefixes.iter().find(|prefix| prefix.length == length)
+    fn is_responsible(&self, prefix: &Prefix) -> bool {
+        self.responsible_choices.contains(&prefix.length)
     }
 
     fn conclusion(&self) -> String {
-        match (self.responsible(), self.failing_choice) {
-            (Some(prefix), _) => format!(
-                "The failure becomes likely with choice {}: {}",
-                prefix.length, prefix.last_choice
-            ),
-            (None, Some(number)) => format!(
+        let numbers = Vec::from_iter(self.responsible_choices.iter().map(usize::to_string));
+        match (&numbers[..], self.failing_choice) {
+            ([], Some(number)) => format!(
                 "The rate does not rise before the failing choice, {number}. Either that choice is \
                  the cause, or few branches expose the damage; try more --runs."
             ),
-            (None, None) => "The rate does not rise at any choice; try more --runs.".to_owned(),
+            ([], None) => "The rate does not rise at any choice; try more --runs.".to_owned(),
+            ([number], _) => format!("The failure becomes more likely at choice {number}."),
+            ([first @ .., last], _) => format!(
+                "The failure becomes more likely at choices {} and {last}.",
+                first.join(", ")
+            ),
         }
     }
 
@@ -262,9 +281,11 @@ impl Analysis {
         }
 
         push_line!(text, "\n{}", self.conclusion());
-        let output = self.responsible().map_or(&[][..], |prefix| &prefix.output);
-        for line in output.iter().take(MAX_TEXT_LINES) {
-            push_line!(text, "  {}", shorten(line));
+        for prefix in self.prefixes.iter().filter(|it| self.is_responsible(it)) {
+            push_line!(text, "{:3}. {}", prefix.length, prefix.last_choice);
+            for line in prefix.output.iter().take(MAX_TEXT_LINES) {
+                push_line!(text, "       {}", shorten(line));
+            }
         }
         text
     }
@@ -311,8 +332,7 @@ impl Analysis {
                 .to_owned();
 
         for prefix in &self.prefixes {
-            let is_responsible = self.responsible_choice == Some(prefix.length);
-            let (class, open) = if is_responsible {
+            let (class, open) = if self.is_responsible(prefix) {
                 (" class=\"marked\"", " open")
             } else {
                 ("", "")
@@ -345,10 +365,11 @@ mod tests {
 
     #[test]
     fn only_a_clear_rise_counts() {
-        assert_eq!(steepest_rise(&[2, 1, 3, 15, 14, 17], 20), Some(3));
+        assert_eq!(rises(&[2, 1, 3, 15, 14, 17], 20), [3]);
+        assert_eq!(rises(&[0, 1, 9, 8, 20, 19], 20), [2, 4]);
 
         for failures in [&[2, 4, 3, 5][..], &[15, 14, 1, 2], &[0, 0], &[20, 20], &[]] {
-            assert_eq!(steepest_rise(failures, 20), None, "{failures:?}");
+            assert!(rises(failures, 20).is_empty(), "{failures:?}");
         }
     }
 }

@@ -56,7 +56,11 @@ fn later_rounds_start_from_the_merged_corpus() {
     assert_eq!(second["corpus"], directory.files("night/corpus").len());
 
     assert!(directory.files("night/workers").is_empty());
-    assert!(column(&directory, "properties", "verdict").iter().all(|it| it == "passed"));
+    assert!(
+        column(&directory, "properties", "verdict")
+            .iter()
+            .all(|it| it == "passed")
+    );
 
     campaign(&directory, options, SUCCESS).prints("in 3 rounds");
 }
@@ -65,13 +69,19 @@ fn later_rounds_start_from_the_merged_corpus() {
 fn workers_search_with_different_seeds() {
     let directory = Directory::new();
     for index in [0, 1, 1] {
-        campaign(&directory, &format!("--worker={index} --seconds=1"), SUCCESS);
+        campaign(
+            &directory,
+            &format!("--worker={index} --seconds=1"),
+            SUCCESS,
+        );
     }
 
     // A record starts with twelve bytes of numbers.
     let workers = directory.files("night/workers");
     let mut schedules = Vec::from_iter(workers.iter().map(|name| {
-        let path = directory.path().join(format!("night/workers/{name}/1.journal"));
+        let path = directory
+            .path()
+            .join(format!("night/workers/{name}/1.journal"));
         fs::read(path).unwrap()[12..200].to_vec()
     }));
     schedules.sort();
@@ -82,7 +92,11 @@ fn workers_search_with_different_seeds() {
 #[test]
 fn a_bug_is_new_then_known_and_then_no_longer_seen() {
     let directory = with_failing_seed();
-    let output = campaign(&directory, "--workers=1 --seconds=1 --inject=panic", FAILURE);
+    let output = campaign(
+        &directory,
+        "--workers=1 --seconds=1 --inject=panic",
+        FAILURE,
+    );
     output.prints("new: crash: panic at injected_bugs.rs");
     output.prints("needs crash;");
 
@@ -96,26 +110,44 @@ fn a_bug_is_new_then_known_and_then_no_longer_seen() {
     assert_eq!(column(&directory, "properties", "verdict")[0], "violated");
 
     let replay = failure["replay"].as_str().unwrap();
-    directory.canary(&replay.replace("modelfuzz replay canary", "replay"), FAILURE);
+    directory.canary(
+        &replay.replace("modelfuzz replay canary", "replay"),
+        FAILURE,
+    );
 
     directory.create("findings");
     let stored = directory.text(failure["file"].as_str().unwrap());
     directory.write("findings/panic.txt", &stored);
     campaign(&directory, "--merge --inject=panic", FAILURE).prints("known: crash: panic");
-    assert!(directory.text("night/report/junit.xml").contains("<failure message=\"known bug"));
+    assert!(
+        directory
+            .text("night/report/junit.xml")
+            .contains("<failure message=\"known bug")
+    );
 
     // A bug with this signature that needs no crash is another bug.
-    directory.write("findings/panic.txt", stored.replace("\ncrash ", "\n# crash "));
+    directory.write(
+        "findings/panic.txt",
+        stored.replace("\ncrash ", "\n# crash "),
+    );
     campaign(&directory, "--merge --inject=panic", FAILURE).prints("new: crash: panic");
 
     campaign(&directory, "--workers=1 --seconds=1", SUCCESS).prints("no longer seen: crash: panic");
-    assert!(!directory.text("night/report/junit.xml").contains("<failure"));
+    assert!(
+        !directory
+            .text("night/report/junit.xml")
+            .contains("<failure")
+    );
 }
 
 #[test]
 fn a_worker_continues_after_a_library_has_ended_the_process() {
     let directory = with_failing_seed();
-    campaign(&directory, "--worker=0 --seconds=2 --inject=segfault", SUCCESS);
+    campaign(
+        &directory,
+        "--worker=0 --seconds=2 --inject=segfault",
+        SUCCESS,
+    );
 
     let worker = &directory.files("night/workers")[0];
     assert!(directory.has(&format!("night/workers/{worker}/2.log")));
@@ -131,7 +163,11 @@ fn a_campaign_that_checked_nothing_is_unknown() {
     let output = campaign(&directory, "--merge --workers=2", UNKNOWN);
     output.prints("worker 1 was lost: it never started");
     assert_eq!(report(&directory)["verdict"], "unknown");
-    assert!(directory.text("night/report/junit.xml").contains("<error message=\"unknown"));
+    assert!(
+        directory
+            .text("night/report/junit.xml")
+            .contains("<error message=\"unknown")
+    );
 }
 
 #[test]
@@ -142,7 +178,16 @@ fn a_running_worker_is_left_alone_and_a_killed_one_is_merged() {
 
     let journal = || {
         let mut workers = fs::read_dir(directory.path().join("night/workers")).ok()?;
-        Some(workers.next()?.ok()?.path().join("1.journal").metadata().ok()?.len())
+        Some(
+            workers
+                .next()?
+                .ok()?
+                .path()
+                .join("1.journal")
+                .metadata()
+                .ok()?
+                .len(),
+        )
     };
     wait_until(|| journal() > Some(0));
     campaign(&directory, "--merge --workers=1", UNKNOWN).reports("leaving 1 running worker");
@@ -159,7 +204,11 @@ fn an_interrupted_campaign_resumes() {
     let directory = Directory::new();
     let options = "--workers=1 --rounds=2";
     let mut command = directory.command("canary", &format!("{CAMPAIGN} {options}"));
-    let mut child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+    let mut child = command
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .spawn()
+        .unwrap();
 
     wait_until(|| directory.has("night/workers") && !directory.files("night/workers").is_empty());
     campaign(&directory, options, USAGE).reports("another command is running");
@@ -173,7 +222,11 @@ fn an_interrupted_campaign_resumes() {
 
 /// Returns the corpus and each signature's count after a complete merge.
 fn merged(directory: &Directory) -> (Vec<String>, BTreeMap<String, u64>) {
-    campaign(directory, "--merge --seconds=1 --inject=panic --coverage=view", FAILURE);
+    campaign(
+        directory,
+        "--merge --seconds=1 --inject=panic --coverage=view",
+        FAILURE,
+    );
 
     let titles = column(directory, "bugs", "title").into_iter();
     let counts = titles.zip(column(directory, "bugs", "count"));
@@ -185,17 +238,26 @@ fn merged(directory: &Directory) -> (Vec<String>, BTreeMap<String, u64>) {
 fn a_merge_that_is_killed_or_cannot_write_loses_nothing() {
     let original = with_failing_seed();
     let options = "--inject=panic --coverage=view";
-    campaign(&original, &format!("{options} --worker=0 --seconds=1"), SUCCESS);
+    campaign(
+        &original,
+        &format!("{options} --worker=0 --seconds=1"),
+        SUCCESS,
+    );
 
     let copy = || {
         let directory = Directory::new();
         let mut cp = Command::new("cp");
-        cp.arg("-r").arg(original.path().join("night")).arg(directory.path());
+        cp.arg("-r")
+            .arg(original.path().join("night"))
+            .arg(directory.path());
         assert!(cp.status().unwrap().success());
         directory
     };
     let expected = merged(&copy());
-    assert!(expected.0.len() > 1 && expected.1.len() == 1, "{expected:?}");
+    assert!(
+        expected.0.len() > 1 && expected.1.len() == 1,
+        "{expected:?}"
+    );
 
     for millis in [20, 60, 200] {
         let directory = copy();
@@ -210,7 +272,8 @@ fn a_merge_that_is_killed_or_cannot_write_loses_nothing() {
     // Each limit stops the merge at a later file, as a full disk would.
     for blocks in [0, 1, 4] {
         let directory = copy();
-        let script = format!("trap '' XFSZ; ulimit -f {blocks}; exec \"$0\" {CAMPAIGN} {options} --merge");
+        let script =
+            format!("trap '' XFSZ; ulimit -f {blocks}; exec \"$0\" {CAMPAIGN} {options} --merge");
         let mut shell = Command::new("sh");
         shell.args(["-c", &script]).arg(binary("canary"));
 
@@ -233,16 +296,26 @@ fn a_campaign_uses_only_its_own_directory() {
 #[test]
 fn a_signature_cannot_inject_code_into_the_report() {
     let directory = with_failing_seed();
-    campaign(&directory, "--workers=1 --seconds=1 --inject=panic", FAILURE);
+    campaign(
+        &directory,
+        "--workers=1 --seconds=1 --inject=panic",
+        FAILURE,
+    );
 
     let state = directory.text("night/state.json");
-    directory.write("night/state.json", state.replace("an injected panic", "<script>\\u001b"));
+    directory.write(
+        "night/state.json",
+        state.replace("an injected panic", "<script>\\u001b"),
+    );
     let output = campaign(&directory, "--merge --seconds=1 --inject=panic", FAILURE);
 
     assert!(!output.stdout.contains('\x1b'));
     for name in ["index.html", "bug-1.html", "junit.xml"] {
         let text = directory.text(&format!("night/report/{name}"));
-        assert!(text.contains("&lt;script&gt;") && !text.contains("<script"), "{text}");
+        assert!(
+            text.contains("&lt;script&gt;") && !text.contains("<script"),
+            "{text}"
+        );
     }
 }
 
@@ -255,7 +328,11 @@ fn a_stopped_minimiser_keeps_its_progress() {
     // Every failing execution takes a second, so the search lasts much longer than the test waits.
     let line = "minimize input --inject=hang --timeout=1 --out=small.txt";
     let mut command = directory.command("canary", line);
-    let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let child = command
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
 
     let status = format!("/proc/{}/status", child.id());
     let catches_sigterm = || {
@@ -269,5 +346,8 @@ fn a_stopped_minimiser_keeps_its_progress() {
 
     let output = child.wait_with_output().unwrap();
     assert!(String::from_utf8_lossy(&output.stderr).contains("stopped by a signal"));
-    assert!(directory.text("small.txt").lines().count() < 200, "{output:?}");
+    assert!(
+        directory.text("small.txt").lines().count() < 200,
+        "{output:?}"
+    );
 }

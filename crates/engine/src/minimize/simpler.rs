@@ -1,6 +1,8 @@
 //! Decides which choices are simpler than others.
 
-use modelfuzz_core::operation::Operations;
+use std::ops::Range;
+
+use modelfuzz_core::operation::{Grammar, Operations};
 use modelfuzz_core::schedule::fault::{Fault, FaultTable, Number, Role};
 use modelfuzz_core::schedule::{Call, Choice, NodeRef, Unsynced};
 
@@ -34,9 +36,7 @@ pub(super) fn simpler(choice: Choice, faults: FaultTable, operations: &Operation
             choices.extend(configuration.simpler().into_iter().map(Choice::Configure));
         }
         Choice::Call { node, call } => {
-            let grammar = operations
-                .position_of(call)
-                .and_then(|at| operations[at].grammar());
+            let grammar = grammar_of(call, operations);
             let end = grammar.map_or(Call::ARGUMENT_BYTES, |(bytes, _)| bytes.start);
 
             for index in 0..end {
@@ -59,11 +59,15 @@ pub(super) fn simpler(choice: Choice, faults: FaultTable, operations: &Operation
     choices
 }
 
+/// Returns the argument bytes and the grammar of a call's request, if it has one.
+fn grammar_of(call: Call, operations: &Operations) -> Option<(Range<usize>, &dyn Grammar)> {
+    operations[operations.position_of(call)?].grammar()
+}
+
 /// Returns the length of a call's request in bytes, or 0 unless it comes from a grammar.
 pub(super) fn request_length(choice: Choice, operations: &Operations) -> usize {
     if let Choice::Call { call, .. } = choice
-        && let Some(position) = operations.position_of(call)
-        && let Some((bytes, grammar)) = operations[position].grammar()
+        && let Some((bytes, grammar)) = grammar_of(call, operations)
     {
         return grammar.show(call.argument(&bytes)).len();
     }
@@ -74,8 +78,7 @@ pub(super) fn request_length(choice: Choice, operations: &Operations) -> usize {
 pub(super) fn simpler_requests(choice: Choice, operations: &Operations) -> Vec<Choice> {
     let mut choices = Vec::new();
     if let Choice::Call { node, mut call } = choice
-        && let Some(position) = operations.position_of(call)
-        && let Some((bytes, grammar)) = operations[position].grammar()
+        && let Some((bytes, grammar)) = grammar_of(call, operations)
     {
         for request in grammar.simpler(call.argument(&bytes)) {
             call.set_argument(&bytes, request);

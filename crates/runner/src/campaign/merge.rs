@@ -58,7 +58,8 @@ pub(super) fn run(
     report::write(campaign, &state)?;
     let result = triage::run(campaign, &mut state, limit);
     report::write(campaign, &state)?;
-    result
+    result?;
+    clean_up(campaign, &state)
 }
 
 /// Removes what the last merge has committed or abandoned.
