@@ -23,6 +23,9 @@ use crate::manifest::Digest;
 const GZIP_MAGIC: &[u8] = &[0x1f, 0x8b];
 const ZSTD_MAGIC: &[u8] = &[0x28, 0xb5, 0x2f, 0xfd];
 
+/// The unit of a tar archive, in bytes.
+const BLOCK_SIZE: u64 = 512;
+
 /// The prefix of a file that deletes another file from the lower layers.
 const WHITEOUT: &[u8] = b".wh.";
 
@@ -43,7 +46,9 @@ pub(crate) fn unpack(reader: impl Read, expected: &Digest, root: &Path) -> Resul
         added: BTreeSet::new(),
     };
 
-    let mut archive = Archive::new(&mut reader);
+    // umoci does not pad the last file to a whole block. The digest still detects truncation.
+    let padding = io::repeat(0).take(2 * BLOCK_SIZE);
+    let mut archive = Archive::new((&mut reader).chain(padding));
     for entry in archive.entries().map_err(damaged)? {
         let mut entry = entry.map_err(damaged)?;
         let name = entry.path().map_err(damaged)?.into_owned();

@@ -236,13 +236,13 @@ fn links_to_the_host_are_never_followed() {
 
 #[test]
 fn damaged_layers_are_rejected() {
-    let layer = archive("file a 1234; file b 1");
+    let layer = archive(&format!("file a {}; file b 1", "x".repeat(2000)));
     let compressed = gzip(&layer);
 
     for (blob, part) in [
         (&layer[..100], "the archive is damaged"),
         (&layer[..514], "the archive is truncated"),
-        (&layer[..1024], "wrong digest"),
+        (&layer[..2560], "wrong digest"),
         (&archive("file a other"), "wrong digest"),
         (&compressed[..compressed.len() - 4], "damaged"),
         (&[0x28, 0xb5, 0x2f, 0xfd], "zstd"),
@@ -252,6 +252,15 @@ fn damaged_layers_are_rejected() {
         host.write_index(&[host.manifest(&config, &[blob.to_vec()])]);
         host.assert_error("image", part);
     }
+}
+
+#[test]
+fn the_last_file_needs_no_padding() {
+    let host = Host::new();
+    let layers = [archive("file a 12")[..514].to_vec()];
+
+    host.write_index(&[host.manifest(&config(&layers), &layers)]);
+    assert_eq!(list(&host.open("image").unwrap().root), "a=12");
 }
 
 #[test]

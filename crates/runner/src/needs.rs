@@ -69,15 +69,15 @@ impl Needs {
 /// A failure's normal form. Failures with the same cause are reported as one bug.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Cause {
-    /// The signature of the simplest symptom.
-    pub symptom: String,
+    /// The signature of the simplest symptom, or `None` for any wrong answer.
+    pub symptom: Option<String>,
     pub needs: BTreeSet<String>,
 }
 
 impl From<NormalForm> for Cause {
     fn from(form: NormalForm) -> Cause {
         Cause {
-            symptom: form.signature.to_string(),
+            symptom: form.signature.map(|signature| signature.to_string()),
             needs: form.needs,
         }
     }

@@ -4,6 +4,9 @@
 //! another signature. Normalisation removes choices and substitutes common operations for rare
 //! ones, as long as the system still gives a wrong answer. Failures with the same normal form are
 //! probably the same bug (Groce, Holmes and Kellar, "One Test to Rule Them All", ISSTA 2017).
+//!
+//! If a wrong answer needs no fault, but does need a rare operation, that operation is the normal
+//! form. With faults, the operations say too little: many bugs need just a write and a crash.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -18,11 +21,14 @@ use crate::failure::Signature;
 /// The maximum number of substitutes that are tried for one operation.
 const MAX_SUBSTITUTES: usize = 16;
 
+/// An operation is rare if it makes up at most this percentage of the calls.
+const RARE_PERCENT: u64 = 5;
+
 /// What remains of a failure after normalisation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NormalForm {
-    /// The simplest symptom.
-    pub signature: Signature,
+    /// The simplest symptom, or `None` for any wrong answer.
+    pub signature: Option<Signature>,
     /// The faults and operations that the symptom needs.
     pub needs: BTreeSet<String>,
 }
@@ -50,10 +56,23 @@ pub fn normalize<R: Runner>(
     normalizer.substitute_operations()?;
     normalizer.remove_needs()?;
 
+    if let Some(name) = normalizer.rare_trigger() {
+        return Ok(NormalForm {
+            signature: None,
+            needs: BTreeSet::from([name]),
+        });
+    }
     Ok(NormalForm {
         needs: format.faults_and_operations(&normalizer.choices),
-        signature: normalizer.signature,
+        signature: Some(normalizer.signature),
     })
+}
+
+/// Lists the positions of the operations, starting with the most common one.
+fn by_frequency(operations: &Operations) -> Vec<usize> {
+    let mut positions = Vec::from_iter(0..operations.len());
+    positions.sort_by_key(|&position| Reverse(operations[position].weight));
+    positions
 }
 
 struct Normalizer<'a, R> {
@@ -81,6 +100,28 @@ impl<R: Runner> Normalizer<'_, R> {
         Ok(is_related)
     }
 
+    /// Returns the rarest operation, if it is rare and gives a wrong answer without any fault.
+    fn rare_trigger(&self) -> Option<String> {
+        let operations = &self.format.operations;
+        let is_fault = |choice: &Choice| {
+            !matches!(choice, Choice::Call { .. }) && self.format.name(*choice).is_some()
+        };
+        if !self.signature.is_wrong_answer() || self.choices.iter().any(is_fault) {
+            return None;
+        }
+
+        let is_called = |position: &usize| {
+            self.choices
+                .iter()
+                .any(|it| calls(*it, *position, operations))
+        };
+        let rarest = &operations[by_frequency(operations).into_iter().rfind(is_called)?];
+
+        let total: u64 = operations.iter().map(|it| u64::from(it.weight)).sum();
+        let is_rare = 100 * u64::from(rarest.weight) <= RARE_PERCENT * total;
+        is_rare.then(|| rarest.name.to_string())
+    }
+
     /// Tries to do without each fault and each operation.
     fn remove_needs(&mut self) -> Result<(), R::Error> {
         for name in self.format.faults_and_operations(&self.choices) {
@@ -94,8 +135,7 @@ impl<R: Runner> Normalizer<'_, R> {
     /// Replaces each operation with the most common one that has the same effect.
     fn substitute_operations(&mut self) -> Result<(), R::Error> {
         let operations = &self.format.operations;
-        let mut by_frequency = Vec::from_iter(0..operations.len());
-        by_frequency.sort_by_key(|&position| Reverse(operations[position].weight));
+        let by_frequency = by_frequency(operations);
 
         for (rank, &old) in by_frequency.iter().enumerate().rev() {
             if !self.choices.iter().any(|it| calls(*it, old, operations)) {
@@ -166,7 +206,8 @@ mod tests {
     use crate::minimize::FailedRun;
 
     /// A system whose `merge` corrupts the data, after which every read fails in its own way. With
-    /// a crash, `scan` panics instead. With a partition, `get` is stale.
+    /// a crash, `scan` panics instead. With a partition, `get` is stale. The rare
+    /// `import` has a bug whose symptoms cannot be turned into each other.
     struct Store(TextFormat);
 
     impl Runner for Store {
@@ -178,6 +219,10 @@ mod tests {
 
             let text = if has(&["crash", "scan"]) {
                 "crash: a panic"
+            } else if has(&["import", "scan"]) {
+                "linearizability: scan"
+            } else if has(&["import", "merge"]) {
+                "conformance: Merge"
             } else if has(&["merge", "scan", "drop"]) {
                 "linearizability: scan after a retry"
             } else if has(&["merge", "scan"]) {
@@ -195,7 +240,7 @@ mod tests {
     }
 
     fn normal_form(text: &str) -> String {
-        let operations = [("merge", 1), ("get", 9), ("scan", 5)];
+        let operations = [("merge", 10), ("get", 90), ("scan", 50), ("import", 1)];
         let operations = operations.map(|(name, weight)| Operation::new(name).with_weight(weight));
         let format = TextFormat::from(Operations::new(operations).unwrap());
         let schedule = format.parse(&text.replace("; ", "\n")).unwrap();
@@ -203,7 +248,8 @@ mod tests {
         let mut store = Store(format.clone());
         let signature = store.run(&schedule).unwrap().unwrap().signature;
         let form = normalize(&mut store, &schedule, &signature, &format).unwrap();
-        format!("{} {:?}", form.signature, form.needs)
+        let symptom = form.signature.map_or("any".to_owned(), |it| it.to_string());
+        format!("{symptom} {:?}", form.needs)
     }
 
     #[test]
@@ -217,6 +263,16 @@ mod tests {
                 normal_form(text),
                 r#"linearizability: get {"get", "merge"}"#
             );
+        }
+    }
+
+    #[test]
+    fn a_rare_operation_without_faults_is_its_own_normal_form() {
+        for text in [
+            "call n1 import; call n1 scan",
+            "call n1 import; call n1 merge",
+        ] {
+            assert_eq!(normal_form(text), r#"any {"import"}"#);
         }
     }
 

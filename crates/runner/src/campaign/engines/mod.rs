@@ -215,7 +215,7 @@ impl Status {
         self.line.update(&format!(
             "round {round} of {}: {} of {} started, {}, {} merged",
             plan.last_round,
-            workers.len(),
+            workers.len().min(plan.workers as usize),
             counted(plan.workers as usize, "worker"),
             counted(executions as usize, "execution"),
             counted(state.signatures.len(), "failure signature"),

@@ -175,8 +175,8 @@ pub(super) fn bug(bug: &Bug) -> Document {
     };
     if bug.failures.len() > 1 {
         document.line(
-            "These failures are probably one bug, because simplifying their schedules leads to the \
-             same symptom with the same faults and operations.",
+            "These failures are probably one bug, because their schedules can be simplified to the \
+             same trigger.",
         );
     }
 
