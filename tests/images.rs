@@ -20,7 +20,7 @@ impl Project {
         let project = Project(tempfile::tempdir().unwrap());
         project.shell(
             r#"mkdir -p root/bin
-            for name in sh cat ls sleep sync id; do cp "$(which $name)" root/bin; done
+            for name in sh cat ls mkdir sleep sync id; do cp "$(which $name)" root/bin; done
             ldd root/bin/* | grep -o '[[:space:]]/[^ ]*' | sort -u | xargs cp --parents -t root"#,
         );
         project
@@ -163,7 +163,8 @@ fn an_image_reads_no_host_file() {
 
     let read = "cat /absolute /data/absolute /etc /relative /../secret /usr/bin/env \
                 /her?/secret /her?.?/* 2>/dev/null; echo done";
-    let cluster = script(read, "volumes = ['/data']");
+    let keys = "volumes = ['/data']\nenvironment = { A = 'http://a/here', B = '/here.1/' }";
+    let cluster = script(read, keys);
     assert_eq!(project.output(&cluster, "heal"), "n1 | done");
 
     let cluster = script("cat {here}/secret; echo", "");
@@ -195,6 +196,24 @@ fn a_volume_is_on_the_simulated_disk() {
 }
 
 #[test]
+fn the_usual_files_of_a_container_stay_in_place() {
+    let project = Project::new();
+    project.write("root/etc/own", "own\n");
+    project.write("root/conf.d/default", "");
+    project.write("root/var/run/store/keep", "");
+    project.write("conf.d/script", "port=7; echo ${port} {node}");
+    project.save("image.tar", &json!({}));
+
+    let text = "echo >/etc/new; echo $(pwd) $HOSTNAME $(cat /etc/own /etc/hostname) $(id -un) \
+                $(ls conf.d /var/run/) $(sh /conf.d/script)";
+    let keys = "volumes = ['/etc', '/var']\nfiles.'/conf.d' = 'conf.d'\nhost_names.n1 = ['db']";
+    let cluster = script(text, keys).replace("'root'", "'image.tar'");
+
+    let expected = "n1 | / db own db server /var/run/: lock store conf.d: script 7 n1";
+    assert_eq!(project.output(&cluster, "heal"), expected);
+}
+
+#[test]
 fn mistakes_get_clear_errors() {
     let project = Project::new();
     project.write("schedule", "heal");
@@ -203,6 +222,8 @@ fn mistakes_get_clear_errors() {
 
     for (cluster, part) in [
         (script("echo >/var/log/a", ""), "volumes = [\"/var/log\"]"),
+        (script("echo >/log", ""), "files.\"/log\" ="),
+        (script("mkdir /var/db", ""), "volumes = [\"/var/db\"]"),
         (script(":", "volumes = ['data']"), "an absolute path"),
         (script(":", "volumes = ['/']"), "cannot be a volume"),
         (script(":", "volumes = ['/bin/sh']"), "is a file"),

@@ -4,6 +4,7 @@
 //! The `tar` crate only parses the layer. Its own extraction knows no whiteouts, and rejects a path
 //! that leads through an absolute symbolic link, which is legal in an image.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::fs::{self, File, Permissions};
@@ -26,6 +27,12 @@ const ZSTD_MAGIC: &[u8] = &[0x28, 0xb5, 0x2f, 0xfd];
 /// The unit of a tar archive, in bytes.
 const BLOCK_SIZE: u64 = 512;
 
+/// The maximum length of a name or a link's target, as on Linux.
+const MAX_PATH: usize = 4095;
+
+/// The maximum size of an entry's headers, in bytes. The `tar` crate reads them into memory.
+const MAX_HEADER_SIZE: u64 = 4 << 20;
+
 /// The prefix of a file that deletes another file from the lower layers.
 const WHITEOUT: &[u8] = b".wh.";
 
@@ -37,7 +44,9 @@ const PERMISSIONS: u32 = 0o755;
 
 /// Unpacks a layer whose uncompressed bytes must have the digest `expected`.
 pub(crate) fn unpack(reader: impl Read, expected: &Digest, root: &Path) -> Result<(), String> {
+    let allowance = Cell::new(MAX_HEADER_SIZE);
     let mut reader = Hashing {
+        allowance: &allowance,
         inner: decompress(BufReader::new(reader))?,
         hasher: Sha256::new(),
     };
@@ -51,6 +60,13 @@ pub(crate) fn unpack(reader: impl Read, expected: &Digest, root: &Path) -> Resul
     let mut archive = Archive::new((&mut reader).chain(padding));
     for entry in archive.entries().map_err(damaged)? {
         let mut entry = entry.map_err(damaged)?;
+        allowance.set(entry.size().saturating_add(MAX_HEADER_SIZE));
+
+        let target_length = entry.link_name_bytes().map_or(0, |target| target.len());
+        if entry.path_bytes().len().max(target_length) > MAX_PATH {
+            return Err(format!("a path is longer than {MAX_PATH} bytes"));
+        }
+
         let name = entry.path().map_err(damaged)?.into_owned();
         layer
             .apply(&name, &mut entry)
@@ -58,6 +74,7 @@ pub(crate) fn unpack(reader: impl Read, expected: &Digest, root: &Path) -> Resul
     }
 
     // The digest includes the padding after the last entry.
+    allowance.set(u64::MAX);
     io::copy(&mut reader, &mut io::sink()).map_err(damaged)?;
     Digest::from_hasher(reader.hasher).verify(expected)
 }
@@ -82,14 +99,20 @@ fn decompress<'a>(mut reader: impl BufRead + 'a) -> Result<Box<dyn Read + 'a>, S
 }
 
 /// A reader that hashes the bytes that pass through it.
-struct Hashing<R> {
+struct Hashing<'a, R> {
+    /// The number of bytes that may still be read.
+    allowance: &'a Cell<u64>,
     inner: R,
     hasher: Sha256,
 }
 
-impl<R: Read> Read for Hashing<R> {
+impl<R: Read> Read for Hashing<'_, R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.inner.read(buffer)?;
+        let remaining = self.allowance.get().checked_sub(count as u64);
+        self.allowance
+            .set(remaining.ok_or_else(|| io::Error::other("a header is too large"))?);
+
         self.hasher.update(&buffer[..count]);
         Ok(count)
     }

@@ -28,10 +28,28 @@ pub struct Config {
     pub command: Vec<String>,
     /// The environment variables by name.
     pub environment: BTreeMap<String, String>,
-    /// The working directory, unless it is the root.
+    /// The absolute working directory. Only a root directory has none.
     pub working_directory: Option<String>,
     /// The directories for the server's data.
     pub volumes: Vec<String>,
+}
+
+impl Config {
+    /// Rejects NUL bytes, at which the kernel would cut a path short.
+    fn check(&self) -> Result<(), String> {
+        let words = self.entrypoint.iter().chain(&self.command);
+        let paths = self.working_directory.iter().chain(&self.volumes);
+        let variables = self.environment.keys().chain(self.environment.values());
+
+        match words
+            .chain(paths)
+            .chain(variables)
+            .find(|it| it.contains('\0'))
+        {
+            Some(text) => Err(format!("the configuration has a NUL byte in {text:?}")),
+            None => Ok(()),
+        }
+    }
 }
 
 /// A SHA-256 digest. It is safe to use as a file name.
@@ -169,7 +187,10 @@ impl From<RunConfig> for Config {
             entrypoint: run.entrypoint.unwrap_or_default(),
             command: run.cmd.unwrap_or_default(),
             environment,
-            working_directory: run.working_dir.filter(|path| !matches!(&**path, "" | "/")),
+            working_directory: Some(format!(
+                "/{}",
+                run.working_dir.unwrap_or_default().trim_start_matches('/')
+            )),
             volumes: run.volumes.unwrap_or_default().into_keys().collect(),
         }
     }
@@ -207,9 +228,12 @@ impl Manifest {
                 digests.len()
             ));
         }
+
+        let config = Config::from(file.config.unwrap_or_default());
+        config.check()?;
         Ok(Manifest {
             digest: Digest::of(&bytes),
-            config: file.config.unwrap_or_default().into(),
+            config,
             layers: names.into_iter().zip(digests).collect(),
         })
     }

@@ -32,7 +32,7 @@ fn archive(lines: &str) -> Vec<u8> {
 
 fn append(builder: &mut Builder<Vec<u8>>, kind: EntryType, name: &str, text: &[u8]) {
     // The setters would reject the hostile names.
-    let mut header = Header::new_old();
+    let mut header = Header::new_ustar();
     header.as_old_mut().name[..name.len()].copy_from_slice(name.as_bytes());
     let content = if kind.is_file() {
         text
@@ -255,6 +255,26 @@ fn damaged_layers_are_rejected() {
 }
 
 #[test]
+fn huge_names_are_rejected_at_once() {
+    for (repetitions, part) in [
+        (3000, "a path is longer"),
+        (3 << 20, "a header is too large"),
+    ] {
+        let mut builder = Builder::new(Vec::new());
+        let name = "a/".repeat(repetitions);
+        builder
+            .append_pax_extensions([("path", name.as_bytes())])
+            .unwrap();
+        append(&mut builder, EntryType::Regular, "a", b"");
+
+        let host = Host::new();
+        let layers = [builder.into_inner().unwrap()];
+        host.write_index(&[host.manifest(&config(&layers), &layers)]);
+        host.assert_error("image", part);
+    }
+}
+
+#[test]
 fn the_last_file_needs_no_padding() {
     let host = Host::new();
     let layers = [archive("file a 12")[..514].to_vec()];
@@ -274,6 +294,12 @@ fn damaged_manifests_are_rejected() {
     host.write_index(&[host.manifest(&config, &[archive("file a")])]);
     host.assert_error("image", "has 1 layers, but the configuration has 0");
 
+    let mut hostile = config.clone();
+    hostile["config"]["WorkingDir"] = "/..\0".into();
+    host.write_index(&[host.manifest(&hostile, &[])]);
+    host.assert_error("image", "a NUL byte");
+
+    host.write_index(&[host.manifest(&config, &[])]);
     let path = host.blob_path(config.to_string().as_bytes());
     fs::write(&path, "{}").unwrap();
     host.assert_error("image", "wrong digest");

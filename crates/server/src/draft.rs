@@ -178,9 +178,13 @@ impl Draft {
 
             let setup_errors = SetupErrors::default();
             let result = observe(&file, containers.nodes, &setup_errors);
-            match setup_errors.refused_write() {
-                Some(path) if attempts < MAX_NEW_VOLUMES && result.is_err() => {
-                    containers.volumes.push(directory_of(&path).to_owned());
+            let path = setup_errors.refused_write().unwrap_or_default();
+
+            match directory_of(&path).map(str::to_owned) {
+                Some(volume)
+                    if attempts < MAX_NEW_VOLUMES && !containers.volumes.contains(&volume) =>
+                {
+                    containers.volumes.push(volume);
                     attempts += 1;
                 }
                 _ => break result?,

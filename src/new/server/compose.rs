@@ -10,7 +10,7 @@ use modelfuzz_server::{Containers, escape_placeholders, open_image, to_toml};
 use serde_json::Value as Json;
 use toml_edit::{Key, Value};
 
-use super::interpolation::{Variables, parse_env_file};
+use super::interpolation::Variables;
 use super::yaml;
 use crate::new::paths;
 
@@ -33,6 +33,7 @@ struct Service {
     image: String,
     entrypoint: Option<Vec<String>>,
     command: Vec<String>,
+    working_directory: Option<String>,
     environment: BTreeMap<String, String>,
     host_names: Vec<String>,
     ports: Vec<u16>,
@@ -53,15 +54,16 @@ pub(super) fn read(path: &Path, directory: &Path) -> Result<Translation, String>
     let mut document = yaml::parse(&text).map_err(in_file)?;
 
     let base = paths::real(&modelfuzz_runner::directory(path));
-    let mut variables = Variables {
-        values: parse_env_file(&fs::read_to_string(base.join(".env")).unwrap_or_default()),
-        ..Variables::default()
-    };
+    let mut variables = Variables::default();
+    let dotenv = fs::read_to_string(base.join(".env")).unwrap_or_default();
+    variables.values = variables.parse_env_file(&dotenv);
     variables.expand_all(&mut document);
 
-    let mut services = read_services(&document, &base).map_err(in_file)?;
+    let mut services = read_services(&document, &base, &mut variables).map_err(in_file)?;
     let images = find_images(&services, directory)?;
-    let keys = image_keys(&images) + &command_keys(&mut services, &images, directory)?;
+    let keys = image_keys(&images)
+        + &command_keys(&mut services, &images, directory)?
+        + &working_directory_key(&mut services);
 
     let mut translation = Translation {
         containers: Containers {
@@ -82,7 +84,11 @@ pub(super) fn read(path: &Path, directory: &Path) -> Result<Translation, String>
     Ok(translation)
 }
 
-fn read_services(document: &Json, base: &Path) -> Result<Vec<Service>, String> {
+fn read_services(
+    document: &Json,
+    base: &Path,
+    variables: &mut Variables,
+) -> Result<Vec<Service>, String> {
     let entries = document["services"].as_object();
     let entries = entries.ok_or("expected a mapping with the key `services`")?;
     if !(1..=MAX_NODES.into()).contains(&entries.len()) {
@@ -106,7 +112,7 @@ fn read_services(document: &Json, base: &Path) -> Result<Vec<Service>, String> {
         let keys = keys.as_object();
         for (key, value) in keys.ok_or_else(|| format!("`services.{name}`: expected a mapping"))? {
             service
-                .set(key, value, base)
+                .set(key, value, base, variables)
                 .map_err(|error| format!("`services.{name}.{key}`: {error}"))?;
         }
         services.push(service);
@@ -115,15 +121,23 @@ fn read_services(document: &Json, base: &Path) -> Result<Vec<Service>, String> {
 }
 
 impl Service {
-    fn set(&mut self, key: &str, value: &Json, base: &Path) -> Result<(), String> {
+    fn set(
+        &mut self,
+        key: &str,
+        value: &Json,
+        base: &Path,
+        variables: &mut Variables,
+    ) -> Result<(), String> {
         match key {
+            _ if value.is_null() => {}
+            "working_dir" => self.working_directory = Some(scalar(value)?),
             "image" => self.image = scalar(value)?,
             "entrypoint" => self.entrypoint = Some(words(value)?),
             "command" => self.command = words(value)?,
             "hostname" => self.host_names.insert(0, scalar(value)?),
             "container_name" => self.host_names.push(scalar(value)?),
-            "environment" => self.add_environment(value)?,
-            "env_file" => self.add_env_files(value, base)?,
+            "environment" => self.add_environment(value, variables)?,
+            "env_file" => self.add_env_files(value, base, variables)?,
             "networks" => self.add_networks(value)?,
             "ports" | "expose" => self.ports.extend(items(value).iter().filter_map(port)),
             "volumes" | "tmpfs" => {
@@ -138,7 +152,7 @@ impl Service {
         Ok(())
     }
 
-    fn add_environment(&mut self, value: &Json) -> Result<(), String> {
+    fn add_environment(&mut self, value: &Json, dotenv: &Variables) -> Result<(), String> {
         let mut variables = Vec::new();
         if let Some(entries) = value.as_object() {
             for (name, value) in entries {
@@ -155,7 +169,7 @@ impl Service {
         }
 
         for (name, value) in variables {
-            match value {
+            match value.or_else(|| dotenv.values.get(&name).cloned()) {
                 Some(value) => _ = self.environment.insert(name, value),
                 None => _ = self.untranslated.insert(format!("environment.{name}")),
             }
@@ -164,11 +178,22 @@ impl Service {
     }
 
     /// Adds the variables of files. The `environment` key sorts later, and overrides them.
-    fn add_env_files(&mut self, value: &Json, base: &Path) -> Result<(), String> {
+    fn add_env_files(
+        &mut self,
+        value: &Json,
+        base: &Path,
+        variables: &mut Variables,
+    ) -> Result<(), String> {
         for file in items(value) {
             let path = base.join(scalar(file.get("path").unwrap_or(file))?);
+            if !path.starts_with(base) {
+                self.untranslated
+                    .insert(format!("env_file.{}", path.display()));
+                continue;
+            }
+
             match fs::read_to_string(&path) {
-                Ok(text) => self.environment.extend(parse_env_file(&text)),
+                Ok(text) => self.environment.extend(variables.parse_env_file(&text)),
                 Err(_) if file["required"] == false => {}
                 Err(error) => return Err(format!("could not read {}: {error}", path.display())),
             }
@@ -209,9 +234,14 @@ impl Service {
 
         // Docker creates a missing source as an empty directory.
         let path = base.join(&source);
-        if source.starts_with(['/', '~']) {
+        let is_bind = value["type"] == "bind" || source.starts_with(['.', '/']);
+        let is_in_memory = ["/run", "/var/run"]
+            .iter()
+            .any(|it| Path::new(&target).starts_with(it));
+
+        if source.starts_with('~') || !path.starts_with(base) || is_bind && is_in_memory {
             self.untranslated.insert(format!("volumes.{source}"));
-        } else if source.starts_with('.') && path.exists() {
+        } else if is_bind && path.exists() {
             self.mounts.insert(target, paths::real(&path));
         } else {
             self.volumes.push(target);
@@ -247,8 +277,13 @@ fn words(value: &Json) -> Result<Vec<String>, String> {
 /// Returns the container's TCP port from `2379`, `127.0.0.1:12379:2379/tcp` or a mapping.
 fn port(value: &Json) -> Option<u16> {
     let text = scalar(value.get("target").unwrap_or(value)).ok()?;
-    let port = text.trim_end_matches("/tcp").rsplit(':').next()?;
-    port.parse().ok().filter(|port| *port != 0)
+    let range = text.trim_end_matches("/tcp").rsplit(':').next()?;
+    range
+        .split('-')
+        .next()?
+        .parse()
+        .ok()
+        .filter(|port| *port != 0)
 }
 
 /// Returns the path of each service's image, relative to the cluster file.
@@ -266,10 +301,13 @@ fn find_images(services: &[Service], directory: &Path) -> Result<Vec<String>, St
         } else if directory.join(&archive).is_file() {
             paths.push(archive);
         } else {
-            commands.insert(format!(
-                "\n  docker save --output={archive} {}",
-                quoted(image)
-            ));
+            // Without a tag, Docker would save all versions.
+            let has_tag = image
+                .rsplit('/')
+                .next()
+                .is_some_and(|name| name.contains(':'));
+            let name = quoted(&format!("{image}{}", if has_tag { "" } else { ":latest" }));
+            commands.insert(format!("\n  docker save --output={archive} {name}"));
         }
     }
 
@@ -329,6 +367,23 @@ fn command_keys(
         }
     }
     Ok(text)
+}
+
+fn working_directory_key(services: &mut [Service]) -> String {
+    let first = services[0].working_directory.clone();
+    if services.iter().all(|it| it.working_directory == first) {
+        return first.map_or(String::new(), |it| {
+            format!("working_directory = {}\n", Value::from(it))
+        });
+    }
+
+    for service in services
+        .iter_mut()
+        .filter(|it| it.working_directory.is_some())
+    {
+        service.untranslated.insert("working_dir".to_owned());
+    }
+    String::new()
 }
 
 fn host_name_keys(services: &[Service]) -> String {
@@ -450,7 +505,9 @@ fn reason(key: &str) -> &'static str {
         "profiles" => "every service is a node",
         "networks" => "the nodes have the addresses 127.0.1.1, 127.0.1.2 and so on",
         "environment" => "it has no value",
-        "volumes" => "modelfuzz does not copy from absolute paths; see `server.files`",
+        "env_file" => "the path is outside the project",
+        "volumes" => "the source is outside the project, or the destination is in `/run`",
+        "working_dir" => "all nodes would need the same one",
         "tmpfs" => "the directory is a volume, so it survives a crash",
         "extends" | "include" => "flatten the file with `docker compose config`",
         _ => "cluster files have no equivalent",
@@ -486,6 +543,8 @@ x-store: &store
   image: store:${TAG:-1.0}
   env_file: common.env
   restart: always
+  entrypoint: null
+  working_dir: /app
 services:
   a:
     <<: *store
@@ -499,7 +558,7 @@ services:
     hostname: second
     environment: { NAME: $UNSET, MODE: fast }
     networks: { back: { aliases: [b, proxy], ipv4_address: 10.0.0.2 } }
-    volumes: [./a2.conf:/etc/a.conf, ./common.env:/etc/b.conf, ./missing:/logs]
+    volumes: [{ type: bind, source: a2.conf, target: /etc/a.conf }, ./common.env:/etc/b.conf, ./missing:/logs]
 "#,
         )
         .unwrap();
@@ -512,6 +571,7 @@ volumes = ["/data", "/logs"]
 node_images.n1 = "images/store_1.0"
 node_images.n2 = "images/example.com_proxy"
 node_commands.n1 = ["sh", "-c", "serve ${{NAME}}"]
+working_directory = "/app"
 host_names.n1 = ["a"]
 host_names.n2 = ["second", "b", "proxy"]
 files."/etc/a.conf" = "a{number}.conf"
@@ -566,7 +626,10 @@ NAME = ""
                 "services: { a: { image: 'quay.io/etcd:3' } }",
                 "docker save --output=images/quay.io_etcd_3.tar quay.io/etcd:3",
             ),
-            ("{ name: shop, services: { a: { build: . } } }", " shop-a"),
+            (
+                "{ name: shop, services: { a: { build: . } } }",
+                " shop-a:latest",
+            ),
         ] {
             let error = translate(text).unwrap_err();
             assert!(error.contains(part), "{error}");

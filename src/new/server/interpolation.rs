@@ -102,20 +102,41 @@ fn split_braces(text: &str) -> Option<(&str, &str)> {
     None
 }
 
-/// Parses the `NAME=VALUE` lines of an environment file.
-pub(super) fn parse_env_file(text: &str) -> BTreeMap<String, String> {
-    let mut variables = BTreeMap::new();
-    for line in text.lines().map(str::trim) {
-        if let Some((name, value)) = line.split_once('=')
-            && !name.starts_with('#')
+impl Variables {
+    /// Parses the `NAME=VALUE` lines of an environment file, whose values can use earlier variables.
+    pub(super) fn parse_env_file(&mut self, text: &str) -> BTreeMap<String, String> {
+        let outer = self.values.clone();
+        let mut variables = BTreeMap::new();
+
+        for line in text
+            .lines()
+            .map(str::trim)
+            .filter(|it| !it.starts_with('#'))
         {
-            let value = value.trim();
-            let unquoted = |quote| value.strip_prefix(quote)?.strip_suffix(quote);
-            let value = unquoted('"').or(unquoted('\'')).unwrap_or(value);
-            variables.insert(name.trim().to_owned(), value.to_owned());
+            let line = line.strip_prefix("export ").unwrap_or(line);
+            if let Some((name, value)) = line.split_once('=') {
+                let value = self.parse_value(value.trim_start());
+                self.values.insert(name.trim().to_owned(), value.clone());
+                variables.insert(name.trim().to_owned(), value);
+            }
+        }
+
+        self.values = outer;
+        variables
+    }
+
+    fn parse_value(&mut self, text: &str) -> String {
+        let between = |quote| Some(text.strip_prefix(quote)?.rsplit_once(quote)?.0);
+
+        if let Some(literal) = between('\'') {
+            literal.to_owned()
+        } else if let Some(text) = between('"') {
+            self.expand(&text.replace("\\n", "\n").replace("\\\"", "\""))
+        } else {
+            let (value, _comment) = text.split_once(" #").unwrap_or((text, ""));
+            self.expand(value.trim_end())
         }
     }
-    variables
 }
 
 #[cfg(test)]
@@ -124,13 +145,13 @@ mod tests {
 
     #[test]
     fn variables_are_expanded_as_in_compose() {
-        let mut variables = Variables {
-            values: parse_env_file("# A=comment\nA='a'\nEMPTY="),
-            ..Variables::default()
-        };
+        let mut variables = Variables::default();
+        let file = "# A=b\nexport A='a'\nEMPTY=\nN=8 # pinned\nQ=\"${N}\\n\"\nL='$N'";
+        variables.values = variables.parse_env_file(file);
 
         for (text, expected) in [
             ("$A.${A}", "a.a"),
+            ("$N|$Q|$L", "8|8\n|$N"),
             ("$$A $${A} $1 $", "$A ${A} $1 $"),
             ("${B:-${A}}|${EMPTY-x}|${EMPTY:-x}", "a||x"),
             ("${A:+x}|${B+x}|${C:?needed}", "x||"),

@@ -167,8 +167,10 @@ impl Disk {
     /// A volume is an entry of `/node` whose name is its path. No system call can use a name with a
     /// slash, but every disk fault reaches it.
     pub fn volumes(&self) -> impl Iterator<Item = (&[u8], InodeId)> {
+        // Names that start with a slash sort before almost all others.
         let entries = self.entries(HOME).into_iter().flatten();
         entries
+            .take_while(|(name, _)| name.first() <= Some(&b'/'))
             .filter(|(name, _)| Disk::is_volume(name))
             .map(|(name, inode)| (&name[..], *inode))
     }

@@ -4,12 +4,13 @@
 //! memory. All other paths are [outside](super::outside).
 
 use alloc::rc::Rc;
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::linux::*;
 use super::open_files::Object;
 use super::outside::{Entry, Source};
-use super::{Node, Outcome, Stop, require};
+use super::{Node, Outcome, Stop, require, system_files};
 use crate::disk::{HOME, InodeId, Kind, Name, ROOTS, RUN, SHARED_MEMORY, TEMPORARY};
 use crate::protocol::WRITE_OUTSIDE;
 
@@ -152,17 +153,23 @@ impl Node {
             (_, b".") => Ok(Some(directory.clone())),
             (Place::Disk(HOME | TEMPORARY | RUN), b"..") => Ok(Some(self.root())),
             (Place::Disk(SHARED_MEMORY), b"..") => self.place_at(b"/dev"),
-            (Place::Disk(inode), b"..") => {
-                let volume = self.disk.volumes().find(|(_, root)| root == inode);
-                match volume.map(|(path, _)| path.to_vec()) {
-                    Some(path) => self.place_at(parent_path(&path)),
-                    None => Ok(Some(Place::Disk(self.parent(*inode)))),
-                }
-            }
+            (Place::Disk(inode), b"..") => match self.volume_path(*inode) {
+                Some(path) => self.place_at(parent_path(&path)),
+                None => Ok(Some(Place::Disk(self.parent(*inode)))),
+            },
             (Place::Disk(TEMPORARY), _) if self.outside.has_mount(&join(b"/tmp", name)) => {
                 self.place_at(&join(b"/tmp", name))
             }
             (Place::Disk(inode), _) => {
+                // As in a container, files such as `/etc/hosts` are mounted on top of a volume.
+                if let Some(volume) = self.volume_path(*inode)
+                    && system_files::names_in(&String::from_utf8_lossy(&volume))
+                        .iter()
+                        .any(|it| it.as_bytes() == name)
+                {
+                    return self.place_at(&join(&volume, name));
+                }
+
                 let name = Name {
                     directory: *inode,
                     text: name.to_vec(),
@@ -172,6 +179,12 @@ impl Node {
             (Place::Outside(entry), b"..") => self.place_at(parent_path(&entry.path)),
             (Place::Outside(entry), _) => self.place_at(&join(&entry.path, name)),
         }
+    }
+
+    /// Returns the path of a directory if it is a volume.
+    fn volume_path(&self, directory: InodeId) -> Option<Vec<u8>> {
+        let mut volumes = self.disk.volumes();
+        volumes.find_map(|(path, root)| (root == directory).then(|| path.to_vec()))
     }
 
     /// Looks up a path that contains no symbolic links and does not descend into the disk.
@@ -264,14 +277,14 @@ impl Node {
         }
     }
 
-    fn refuse_change(&mut self, path: &[u8]) -> Stop {
+    pub(super) fn refuse_change(&mut self, path: &[u8]) -> Stop {
         // Servers tune the kernel through these directories, and are prepared to be denied
         // permission.
         if path.starts_with(b"/proc/") || path.starts_with(b"/sys/") {
             return EACCES.into();
         }
 
-        let path = alloc::string::String::from_utf8_lossy(path);
+        let path = String::from_utf8_lossy(path);
         self.unsupported(alloc::format!("{WRITE_OUTSIDE}{path}"), EACCES)
     }
 }

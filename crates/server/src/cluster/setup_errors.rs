@@ -78,11 +78,14 @@ impl SetupErrors {
         let texts = texts.collect::<Vec<_>>().join(", ");
 
         if let Some(path) = lists.limits[0].what.strip_prefix(WRITE_OUTSIDE) {
+            let remedy = match directory_of(path) {
+                Some(volume) => format!("volumes = [{volume:?}]"),
+                None => format!("files.{path:?} = \"FILE\""),
+            };
             return Err(format!(
                 "{node} did something that modelfuzz does not control: {texts}{details}\n\
-                 help: if the server needs to write there, add `volumes = [{:?}]` to `[server]` in \
-                 the cluster file. Otherwise, add `allow_unsupported = [{texts}]`",
-                directory_of(path)
+                 help: this is not a bug in the server. If it needs to write there, add `{remedy}` \
+                 to `[server]` in the cluster file. Otherwise, add `allow_unsupported = [{texts}]`"
             ));
         }
 

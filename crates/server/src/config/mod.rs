@@ -19,7 +19,7 @@ pub(crate) mod time;
 mod validation;
 pub(crate) mod volumes;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -362,6 +362,13 @@ impl ClusterFile {
             .start_date
             .and_then(time::midnight)
             .unwrap_or(START)
+    }
+
+    /// Returns a node's environment variables with their placeholders.
+    pub(crate) fn environment(&self, node: NodeId) -> BTreeMap<&String, &String> {
+        let own = self.server.node_environment.get(&node.to_string());
+        let all = self.server.environment.iter();
+        all.chain(own.into_iter().flatten()).collect()
     }
 
     pub(crate) fn has_upgrade(&self) -> bool {

@@ -43,11 +43,18 @@ impl ClusterFile {
     }
 
     /// Expands the contents of a copied file. Scripts and configuration files have their own uses
-    /// for braces, so anything other than a variable or a node placeholder is left untouched.
+    /// for braces, so anything other than a variable or a node placeholder is left untouched, and so
+    /// is a shell variable such as `${port}`.
     pub(super) fn fill_copy(&self, text: &str, node: NodeId, nodes: u8) -> Result<String, String> {
         let mut parts = Template::parse(text).parts;
+        let mut follows_dollar = false;
         for part in &mut parts {
+            let is_shell_variable =
+                std::mem::replace(&mut follows_dollar, part.source().ends_with('$'));
             match part {
+                Part::Placeholder(found) if is_shell_variable && found.owner.is_none() => {
+                    *part = Part::Text(part.source().to_owned());
+                }
                 Part::Placeholder(found) if is_node_placeholder(found) => check(found, nodes)?,
                 Part::Placeholder(found) if self.is_variable(found) => check(found, nodes)?,
                 Part::Escaped(found) if is_node_placeholder(found) || self.is_variable(found) => {}
@@ -82,8 +89,28 @@ impl ClusterFile {
         text
     }
 
+    /// Lists the mount points that the `{here}` placeholders in a string refer to, each with its
+    /// host directory.
+    pub(crate) fn mounts_in(&self, text: &str) -> Vec<(String, String)> {
+        let mut mounts = Vec::new();
+        for pair in Template::parse(text).parts.windows(2) {
+            if pair[0].source() == "{here}" {
+                let (levels, _) = self.split_parents(pair[1].source());
+                let directory = self.directory.ancestors().nth(levels);
+                mounts.extend(directory.map(|it| (here(levels), it.display().to_string())));
+            }
+        }
+        mounts
+    }
+
     /// Translates the path after `{here}`. Each parent directory has a mount point of its own.
-    pub(crate) fn mounted_path(&self, mut path: &str) -> String {
+    pub(crate) fn mounted_path(&self, path: &str) -> String {
+        let (levels, rest) = self.split_parents(path);
+        here(levels) + rest
+    }
+
+    /// Counts the leading `/..` of a path, and returns the rest.
+    fn split_parents<'a>(&self, mut path: &'a str) -> (usize, &'a str) {
         let mut levels = 0;
         while let Some(rest) = path.strip_prefix("/..")
             && levels + 1 < self.directory.ancestors().count()
@@ -91,7 +118,7 @@ impl ClusterFile {
             path = rest;
             levels += 1;
         }
-        here(levels) + path
+        (levels, path)
     }
 }
 

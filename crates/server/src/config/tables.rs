@@ -181,6 +181,12 @@ pub(crate) struct Server {
     /// Example: `entrypoint = ["/bin/sh", "-c"]`
     pub entrypoint: Option<Vec<String>>,
 
+    /// The directory in which servers start. If omitted, it is the image's working directory, or
+    /// else the data directory.
+    ///
+    /// Example: `working_directory = "/data"`
+    pub working_directory: Option<String>,
+
     /// Further directories that servers may write to. They are on the node's simulated disk, like
     /// the volumes that an image declares, and start with the image's files.
     ///
@@ -211,7 +217,7 @@ pub(crate) struct Server {
 
     /// Files and directories to copy to every node. Each key is a destination, either absolute or
     /// in the data directory, and its value is a source path relative to the cluster file. Node
-    /// placeholders are expanded in text files.
+    /// placeholders are expanded in text files, except after a `$`.
     ///
     /// Example: `files."server.conf" = "template.conf"`
     pub files: BTreeMap<String, String>,

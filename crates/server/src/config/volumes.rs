@@ -6,7 +6,7 @@ use std::fs;
 use std::io;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::os::unix::fs::MetadataExt;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_image::Image;
@@ -85,7 +85,15 @@ impl Volumes<'_> {
     }
 
     fn resolve(&self, path: &str) -> PathBuf {
-        let mut path = Path::new("/").join(path).components().collect::<PathBuf>();
+        let mut normalized = PathBuf::from("/");
+        for part in Path::new(path).components() {
+            match part {
+                Component::ParentDir => _ = normalized.pop(),
+                part => normalized.push(part),
+            }
+        }
+
+        let mut path = normalized.components().collect::<PathBuf>();
         for (link, target) in LINKS {
             if let Ok(rest) = path.strip_prefix(link) {
                 path = Path::new(target).join(rest);
@@ -134,7 +142,13 @@ impl Volumes<'_> {
     /// Adds the volumes to a disk, with the files that the image has there.
     pub(crate) fn create(&self, disk: &mut Disk) -> Result<(), String> {
         let mut remaining = MAX_SIZE;
-        for path in &self.paths {
+
+        // Like a bind mount, a destination in `server.files` hides the image's files.
+        for path in self
+            .paths
+            .iter()
+            .filter(|it| self.directories.contains(*it))
+        {
             if let Some(source) = self.image.and_then(|image| image.host_path(path)) {
                 let name = Name {
                     directory: HOME,
@@ -199,13 +213,16 @@ fn copy(source: &Path, name: Name, disk: &mut Disk, remaining: &mut u64) -> io::
     Ok(())
 }
 
-/// Returns the volume that would allow a change to this path.
-pub(crate) fn directory_of(path: &str) -> &str {
-    // A volume for one of these would be large, and the server probably wants its own directory.
+/// Returns the volume that would allow a change to this path, which ends in `/` for a new directory.
+/// There is none for a file in the root directory.
+pub(crate) fn directory_of(path: &str) -> Option<&str> {
+    // A volume for one of these would be large.
     const SHARED: [&str; 6] = ["", "/opt", "/usr", "/usr/local", "/var", "/var/lib"];
 
-    match path.rsplit_once('/') {
-        Some((parent, _)) if !SHARED.contains(&parent) => parent,
-        _ => path,
+    let new_directory = path.strip_suffix('/');
+    let (parent, _) = new_directory.unwrap_or(path).rsplit_once('/')?;
+    match new_directory {
+        Some(directory) if SHARED.contains(&parent) => Some(directory),
+        _ => Some(parent).filter(|parent| !parent.is_empty()),
     }
 }

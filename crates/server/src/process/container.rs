@@ -9,7 +9,7 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_image::Image;
 use modelfuzz_loader::protocol::{GROUPS, Launch, USERS};
 
-use crate::config::{ClusterFile, here};
+use crate::config::ClusterFile;
 use crate::process::environment::{self, PATH};
 use crate::process::launch::Stage;
 
@@ -33,12 +33,16 @@ impl Container<'_> {
         stage: Stage,
     ) -> Result<(), String> {
         let config = &self.image.config;
-        let command = self.fill(command);
         let entrypoint = self.file.server.entrypoint.as_deref();
-        let entrypoint = entrypoint.map(|words| self.fill(words));
 
-        let own_texts = command.iter().chain(entrypoint.iter().flatten());
-        launch.mounts = self.mounts(&Vec::from_iter(own_texts.chain(variables.values())));
+        // The image sees only the host directories that the cluster file refers to.
+        let own_texts = command.iter().chain(entrypoint.into_iter().flatten());
+        for text in own_texts.chain(self.file.environment(self.id).into_values()) {
+            launch.mounts.extend(self.file.mounts_in(text));
+        }
+
+        let command = self.fill(command);
+        let entrypoint = entrypoint.map(|words| self.fill(words));
 
         // As in Docker, another entry point also discards the image's command.
         launch.arguments = match entrypoint {
@@ -49,10 +53,15 @@ impl Container<'_> {
         };
 
         let mut all_variables = config.environment.clone();
-        if let Some(directory) = &config.working_directory {
+        let host_name = &launch.hosts[self.id.index()][0];
+        all_variables.insert("HOSTNAME".to_owned(), host_name.clone());
+
+        if let Some(directory) = &config.working_directory
+            && self.file.server.working_directory.is_none()
+        {
             launch.directory.clone_from(directory);
-            all_variables.insert("PWD".to_owned(), directory.clone());
         }
+        all_variables.insert("PWD".to_owned(), launch.directory.clone());
         all_variables.extend(variables);
 
         let search_path = all_variables.get("PATH").map_or(PATH, String::as_str);
@@ -63,8 +72,10 @@ impl Container<'_> {
         let root = root.ok_or_else(|| format!("{:?} is not valid UTF-8", self.image.root))?;
         root.clone_into(&mut launch.root);
 
-        if let Some(run) = self.image.host_path(Path::new("/run")) {
-            list_directories(&run, "", &mut launch.run_directories);
+        for run in ["/run", "/var/run"].map(Path::new) {
+            if let Some(run) = self.image.host_path(run) {
+                list_directories(&run, "", &mut launch.run_directories);
+            }
         }
         for (path, own) in [("/etc/passwd", USERS), ("/etc/group", GROUPS)] {
             let text = self.accounts(path, own);
@@ -78,20 +89,6 @@ impl Container<'_> {
         words.map(|word| self.file.fill(word, self.id)).collect()
     }
 
-    /// Lists the host directories that the cluster file refers to. The image sees no others.
-    fn mounts(&self, texts: &[&String]) -> BTreeMap<String, String> {
-        let mut mounts = BTreeMap::new();
-        for (levels, ancestor) in self.file.directory.ancestors().enumerate() {
-            let path = here(levels);
-            let is_named =
-                |text: &&String| text.ends_with(&path) || text.contains(&format!("{path}/"));
-            if texts.iter().any(is_named) {
-                mounts.insert(path, ancestor.display().to_string());
-            }
-        }
-        mounts
-    }
-
     /// Returns the path of the first argument, as the server sees it.
     fn find_program(&self, arguments: &[String], search_path: &str) -> Result<String, String> {
         let Some(name) = arguments.first() else {
@@ -99,11 +96,8 @@ impl Container<'_> {
             return Err(self.file.source.error("server.command", message));
         };
 
-        // Without a working directory, the server starts in `/node`, but the image expects `/`.
         if name.contains('/') {
-            let directory = self.image.config.working_directory.as_deref();
-            let path = Path::new(directory.unwrap_or("/")).join(name);
-            return Ok(path.display().to_string());
+            return Ok(name.clone());
         }
 
         for directory in search_path.split(':') {

@@ -16,7 +16,6 @@ pub(crate) const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin
 const VARIABLES: &[(&str, &str)] = &[
     ("HOME", HOME),
     ("PATH", PATH),
-    ("PWD", HOME),
     ("TZ", "UTC"),
     // Executions are short, so Go collects garbage only if its heap is large.
     ("GOGC", "off"),

@@ -54,7 +54,10 @@ pub(crate) fn describe(
         environment: Vec::new(),
         mounts: BTreeMap::new(),
         root: String::new(),
-        directory: HOME.to_owned(),
+        directory: match &file.server.working_directory {
+            Some(directory) if stage != Stage::Client => directory.clone(),
+            _ => HOME.to_owned(),
+        },
         run_directories: Volumes::of(file, id, nodes)?.run_directories(),
         fixed_files: BTreeMap::new(),
         now: START + STEP * i64::from(id.0),
@@ -82,13 +85,7 @@ pub(crate) fn describe(
     };
 
     let mut variables = BTreeMap::new();
-    let own = file.server.node_environment.get(&id.to_string());
-    for (name, value) in file
-        .server
-        .environment
-        .iter()
-        .chain(own.into_iter().flatten())
-    {
+    for (name, value) in file.environment(id) {
         variables.insert(name.clone(), file.fill(value, id));
     }
 
@@ -108,21 +105,29 @@ pub(crate) fn describe(
 
 /// Returns the host path of the first node's program, which is in an image.
 pub(crate) fn program_in_image(file: &ClusterFile, image: &Image) -> Result<PathBuf, String> {
-    let nodes = file.nodes.and_then(|nodes| nodes.try_into().ok());
-    for word in file.command(NodeId(0)) {
-        ClusterFile::check_placeholders(word, nodes.unwrap_or(MAX_NODES))?;
+    let entrypoint = file.server.entrypoint.iter().flatten();
+    let words = file.command(NodeId(0)).iter().chain(entrypoint);
+    for text in words.chain(file.environment(NodeId(0)).into_values()) {
+        ClusterFile::check_placeholders(text, MAX_NODES)?;
     }
 
-    let program = describe(file, 1, NodeId(0), Stage::Normal)?.program;
-    let path = image.host_path(Path::new(&program));
+    let launch = describe(file, 1, NodeId(0), Stage::Normal)?;
+    let program = Path::new(&launch.directory).join(launch.program);
+    let path = image.host_path(&program);
     path.ok_or_else(|| format!("the image has no file {program:?}"))
 }
 
 fn host_names(file: &ClusterFile, nodes: u8) -> Vec<Vec<String>> {
     let mut hosts = Vec::new();
     for node in (0..nodes).map(|node| NodeId(node).to_string()) {
-        let names = file.server.host_names.get(&node);
-        hosts.push([names.cloned().unwrap_or_default(), vec![node]].concat());
+        let given = &file.server.host_names;
+        let mut names = given.get(&node).cloned().unwrap_or_default();
+
+        // Services may be called n0, n1 and n2.
+        if names.is_empty() || !given.values().flatten().any(|name| *name == node) {
+            names.push(node);
+        }
+        hosts.push(names);
     }
 
     if !file.client_command().is_empty() {
@@ -137,7 +142,7 @@ fn complete_for_host(
     id: NodeId,
     launch: &mut Launch,
     command: &[String],
-    variables: BTreeMap<String, String>,
+    mut variables: BTreeMap<String, String>,
 ) -> Result<(), String> {
     let Some(program) = command.first() else {
         let message = format!("{id} has neither a command nor an image");
@@ -150,6 +155,9 @@ fn complete_for_host(
 
     launch.arguments = command.iter().map(|word| file.fill(word, id)).collect();
     launch.arguments[0].clone_from(&launch.program);
+    variables
+        .entry("PWD".to_owned())
+        .or_insert_with(|| launch.directory.clone());
     launch.environment = environment::with_defaults(variables);
 
     let texts = launch.arguments.iter().chain(&launch.environment);

@@ -8,7 +8,7 @@ use crate::simulation::linux::*;
 use crate::simulation::machine::plain::Plain;
 use crate::simulation::open_files::Object;
 use crate::simulation::outside::Source;
-use crate::simulation::paths::{Lookup, Place};
+use crate::simulation::paths::{Lookup, Place, join};
 use crate::simulation::{Node, Outcome, require, require_flags};
 
 /// An entry in a directory listing.
@@ -41,6 +41,12 @@ impl Node {
     pub(super) fn new_name(&mut self, lookup: &Lookup, is_directory: bool) -> Outcome<Name> {
         require(lookup.place.is_none(), EEXIST)?;
         require(is_directory || !lookup.has_slash, ENOENT)?;
+
+        // The slash tells the user that this directory can be a volume of its own.
+        if is_directory && let Place::Outside(parent) = &lookup.directory {
+            let path = join(&join(&parent.path, &lookup.name), b"");
+            return Err(self.refuse_change(&path));
+        }
         self.name_to_change(lookup)
     }
 
