@@ -95,10 +95,11 @@ fn the_workflow_for_servers_has_each_cluster_file() {
     repository.create_workflows("db", 0);
 
     let workflow = repository.read(".github/workflows/modelfuzz-servers.yml");
+    // The workers and the merge each have the list.
     let clusters = workflow.lines().filter(|line| line.ends_with(".toml\""));
     assert_eq!(
         Vec::from_iter(clusters.map(str::trim)),
-        [r#"- "./db/cluster.toml""#, r#"- "./db/one.toml""#]
+        [r#"- "./db/cluster.toml""#, r#"- "./db/one.toml""#].repeat(2)
     );
     assert!(!repository.0.path().join(NIGHTLY).exists());
 }

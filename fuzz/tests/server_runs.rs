@@ -148,6 +148,34 @@ fn an_ignored_failure_does_not_end_a_run() {
 }
 
 #[test]
+fn a_campaign_does_not_take_a_suppressed_or_disabled_bug_for_fixed() {
+    let cluster = Cluster::new("");
+    cluster.run(
+        "campaign night --workers=1 --seconds=1 --disable=crash",
+        SUCCESS,
+        &[],
+    );
+    cluster.write("night/corpus/lose.txt", "crash n1 lose\nrestart n1");
+
+    cluster.run("campaign night --worker=0 --seconds=2", SUCCESS, &[]);
+    cluster.run("campaign night --merge --seconds=1", FAILURE, &[LOST_DATA]);
+
+    let merge = "campaign night --merge --seconds=1 --known-failure='has_data -- a test'";
+    cluster.run(
+        merge,
+        SUCCESS,
+        &["ignored: ", "suppressed as a known failure: a test"],
+    );
+
+    let round = "campaign night --workers=1 --seconds=1 --disable=crash";
+    cluster.run(
+        round,
+        SUCCESS,
+        &["ignored: ", "the disabled choice `crash n"],
+    );
+}
+
+#[test]
 fn lists_can_be_repeated_and_replay_needs_no_ignore() {
     let cluster = Cluster::new("");
     let run = "-runs=40 -seed=1 -exact_artifact_path=found";

@@ -1,12 +1,11 @@
-//! Parses HTML reports and checks their layout in Chromium. Set `CHROMIUM` to use another browser.
+//! Parses HTML reports and checks their layout in Chromium.
 
-use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 use modelfuzz_core::schedule::Rng;
 use modelfuzz_engine::scheduler::Random;
 use modelfuzz_report::{Explanation, html};
+use modelfuzz_testkit::browser;
 use serde_json::Value;
 
 use crate::{EVERYTHING, explain, explain_with};
@@ -97,80 +96,13 @@ pub fn lines(page: &str) -> Vec<usize> {
         .collect()
 }
 
-#[expect(
-    clippy::disallowed_methods,
-    reason = "the developer sets this environment variable"
-)]
-fn chromium() -> Option<String> {
-    let name = std::env::var("CHROMIUM").unwrap_or_else(|_| "chromium".to_owned());
-    if Command::new(&name)
-        .arg("--version")
-        .output()
-        .is_ok_and(|output| output.status.success())
-    {
-        return Some(name);
-    }
-
-    modelfuzz_testkit::skip(&format!(
-        "could not run {name}; set CHROMIUM to the path of Chromium"
-    ));
-    None
-}
-
 /// Opens a page in the browser. Returns the report of `check.js` and the page, or `None` if there
 /// is no browser.
 pub fn open(test: &str, explanation: &Explanation, dark: bool) -> Option<(Value, String)> {
-    let chromium = chromium()?;
-
     let page = html(explanation);
-    let checked = page.replace(
-        "</body>",
-        &format!("<script>{}</script></body>", include_str!("check.js")),
-    );
     let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(test);
-    fs::create_dir_all(&directory).unwrap();
-    let file = directory.join("page.html");
-    fs::write(&file, checked).unwrap();
 
-    let mut command = Command::new(chromium);
-    // Chromium's sandbox does not work in most containers.
-    command.args([
-        "--headless",
-        "--no-sandbox",
-        "--disable-gpu",
-        "--disable-background-networking",
-        "--window-size=1280,800",
-        "--dump-dom",
-    ]);
-    command.arg(format!(
-        "--user-data-dir={}",
-        directory.join("profile").display()
-    ));
-    command.arg(format!(
-        "--blink-settings=preferredColorScheme={}",
-        u8::from(!dark)
-    ));
-    let output = command
-        .arg(format!("file://{}", file.display()))
-        .output()
-        .unwrap();
-
-    // `check.js` has written its report into the page, where the browser has escaped it.
-    let dom = String::from_utf8_lossy(&output.stdout);
-    let report = dom
-        .split("<pre id=\"report\">")
-        .nth(1)
-        .and_then(|rest| rest.split("</pre>").next());
-    let report = report.unwrap_or_else(|| {
-        panic!(
-            "no report: {dom}\n{}",
-            String::from_utf8_lossy(&output.stderr)
-        )
-    });
-    let report = report
-        .replace("&lt;", "<")
-        .replace("&gt;", ">")
-        .replace("&amp;", "&");
+    let report = browser::run_script(&page, include_str!("check.js"), &directory, dark)?;
     Some((serde_json::from_str(&report).unwrap(), page))
 }
 

@@ -13,7 +13,6 @@ use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_engine::failure::{CRASH, Failure};
 use modelfuzz_engine::features::{COUNTERS, Feature};
-use modelfuzz_engine::model::Model;
 use modelfuzz_engine::regression::Recorder;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::search::{Plan, Search};
@@ -449,9 +448,8 @@ impl Driver {
             return;
         };
 
-        let model = self.runner.execution().model();
-        let properties = model.map(Model::properties).unwrap_or_default();
-        if let Err(error) = Evidence::new(&self.file, self.search.totals(), properties).send(log) {
+        let evidence = Evidence::new(&self.file, self.search.totals(), self.runner.execution());
+        if let Err(error) = evidence.send(log) {
             print_message(format_args!("modelfuzz: {error}\n"));
         }
     }

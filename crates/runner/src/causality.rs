@@ -12,6 +12,7 @@ use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::shorten;
 use serde::Serialize;
 
+use crate::minimize::DOES_NOT_FAIL;
 use crate::plot::{Curve, Plot};
 use crate::schedule_files::{self as files, Input};
 use crate::{Activity, CausalityArgs, CommandError, Console, Exit, Outcome, ReportFormat, Runner};
@@ -97,7 +98,7 @@ fn analyze(
 ) -> Result<Analysis, CommandError> {
     let Some(failure) = &explanation.failure else {
         return Err(CommandError::usage(format!(
-            "{} does not fail with these options; pass the options with which the failure was found",
+            "{} {DOES_NOT_FAIL}",
             input.path
         )));
     };

@@ -37,6 +37,9 @@ const SKIPPED: &str = "skipped";
 const NO_FAILURE: &str = "nothing";
 const FAILURE: &str = "found ";
 
+/// SIGHUP, SIGINT, SIGKILL and SIGTERM.
+const EXTERNAL_SIGNALS: [i32; 4] = [1, 2, 9, 15];
+
 /// How often to poll the child process.
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
@@ -217,6 +220,9 @@ pub(crate) struct ChildOutcome {
     pub failure: Option<FailedRun>,
     /// Whether the schedule killed or hung the child process.
     pub died: bool,
+    /// Whether the signal that killed the child usually comes from another process.
+    #[cfg_attr(not(target_os = "linux"), expect(dead_code))]
+    pub was_killed: bool,
 }
 
 /// A child process that has exited.
@@ -413,6 +419,7 @@ fn outcome(report: Report, schedule: &Schedule, child: &EndedChild) -> ChildOutc
         return ChildOutcome {
             failure: failure.map(|signature| FailedRun { signature, done }),
             died: false,
+            was_killed: false,
         };
     }
 
@@ -422,9 +429,11 @@ fn outcome(report: Report, schedule: &Schedule, child: &EndedChild) -> ChildOutc
         oracle: CRASH,
         detail: child.ending(),
     };
+    let signal = child.status.and_then(signal);
     ChildOutcome {
         failure: Some(FailedRun { signature, done }),
         died: true,
+        was_killed: signal.is_some_and(|signal| EXTERNAL_SIGNALS.contains(&signal)),
     }
 }
 

@@ -25,6 +25,10 @@ use crate::{KnownBugs, Needs, Settings};
 
 pub(crate) const INCOMPLETE_NOTE: &str = "note: stopped by a signal or at the --runs or --seconds limit; minimise the result again to continue";
 
+/// Follows the name of a schedule that should fail, but passes.
+pub(crate) const DOES_NOT_FAIL: &str =
+    "does not fail with these options; pass the options with which the failure was found";
+
 /// Precedes the JSON that `--print-cause` prints.
 const CAUSE_LABEL: &str = "normal form: ";
 
@@ -77,10 +81,7 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
     drop(activity);
 
     let Some((minimized, time)) = minimizer.minimize(&input.schedule, in_child)? else {
-        return Err(CommandError::usage(format!(
-            "{path} does not fail with these options; pass the options with which the failure was \
-             found"
-        )));
+        return Err(CommandError::usage(format!("{path} {DOES_NOT_FAIL}")));
     };
 
     // Print the result first, so that it is not lost if the file cannot be written.
@@ -297,6 +298,7 @@ impl Minimizer<'_> {
             outcomes.push(ChildOutcome {
                 failure: self.runner.failed_run(schedule)?,
                 died: false,
+                was_killed: false,
             });
         }
         Ok(outcomes)

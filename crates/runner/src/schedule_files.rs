@@ -423,7 +423,7 @@ fn is_description(file: &Path) -> bool {
 }
 
 /// Returns the path of the text file that describes a libFuzzer input.
-fn text_path(path: &Path) -> PathBuf {
+pub(crate) fn text_path(path: &Path) -> PathBuf {
     let in_subdirectory = text_path_for_cargo_fuzz(path);
     if cfg!(fuzzing) || in_subdirectory.is_file() {
         return in_subdirectory;

@@ -17,6 +17,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a failed test panics")]
 
+pub mod browser;
 mod determinism;
 mod sizes;
 mod snapshots;

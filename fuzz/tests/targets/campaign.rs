@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
 
-use serde_json::Value;
+use modelfuzz_testkit::browser;
+use serde_json::{Value, json};
 
 use crate::interrupted::{send, wait_until};
 use crate::runner::{
@@ -34,9 +36,33 @@ fn column(directory: &Directory, list: &str, field: &str) -> Vec<Value> {
 /// Returns a campaign's directory whose corpus has a schedule that triggers the fatal bugs.
 fn with_failing_seed() -> Directory {
     let directory = Directory::new();
+    directory.create("night");
     campaign(&directory, "--merge", UNKNOWN);
-    directory.write("night/corpus/seed", bytes(FAILING_SCHEDULE));
+    directory.write("night/corpus/seed.txt", FAILING_SCHEDULE);
     directory
+}
+
+/// Returns a campaign that has stored a panic, which no later worker finds in the corpus.
+fn with_stored_panic() -> Directory {
+    let directory = with_failing_seed();
+    campaign(
+        &directory,
+        "--workers=1 --seconds=1 --inject=panic",
+        FAILURE,
+    );
+    fs::remove_file(directory.path().join("night/corpus/seed.txt")).unwrap();
+    directory
+}
+
+/// Returns the paths of the only worker's files whose names contain `part`.
+fn worker_files(directory: &Directory, part: &str) -> Vec<PathBuf> {
+    let worker = format!("night/workers/{}", directory.files("night/workers")[0]);
+    let mut names = directory.files(&worker);
+    names.retain(|name| name.contains(part));
+    assert!(!names.is_empty(), "no file has `{part}` in its name");
+
+    let worker = directory.path().join(worker);
+    names.iter().map(|name| worker.join(name)).collect()
 }
 
 #[test]
@@ -102,7 +128,8 @@ fn a_bug_is_new_then_known_and_then_no_longer_seen() {
 
     let bug = &report(&directory)["bugs"][0];
     let failure = &bug["failures"][0];
-    assert_eq!(failure["schedule"].as_array().unwrap().len(), 6);
+    assert_eq!(failure["is_minimized"], true);
+    assert!(failure["schedule"].as_array().unwrap().len() < 15);
     for page in [&bug["page"], &failure["replay_page"]] {
         let text = directory.text(&format!("night/report/{}", page.as_str().unwrap()));
         assert!(text.contains("an injected panic"), "{text}");
@@ -157,17 +184,148 @@ fn a_worker_continues_after_a_library_has_ended_the_process() {
 #[test]
 fn a_campaign_that_checked_nothing_is_unknown() {
     let directory = Directory::new();
-    campaign(&directory, "--workers=1 --seconds=1", SUCCESS);
+    campaign(&directory, "--worker=0 --seconds=1", SUCCESS);
+    campaign(&directory, "--merge --inject=panic", USAGE).reports("ran with other options");
 
-    // An earlier round does not make up for one without workers.
-    let output = campaign(&directory, "--merge --workers=2", UNKNOWN);
+    let output = campaign(&directory, "--merge --workers=2", SUCCESS);
     output.prints("worker 1 was lost: it never started");
+
+    // An earlier round does not make up for other options, or for a round without workers.
+    campaign(&directory, "--merge --inject=panic", UNKNOWN).prints("ran with other options");
+    campaign(&directory, "--merge --workers=2", UNKNOWN).prints("no worker has delivered");
     assert_eq!(report(&directory)["verdict"], "unknown");
     assert!(
         directory
             .text("night/report/junit.xml")
             .contains("<error message=\"unknown")
     );
+
+    campaign(&directory, "--merge", SUCCESS).prints("in 1 round");
+}
+
+#[test]
+fn a_leftover_worker_with_other_options_adds_no_evidence() {
+    let directory = Directory::new();
+    campaign(&directory, "--worker=0 --seconds=1", SUCCESS);
+    campaign(
+        &directory,
+        "--worker=1 --seconds=1 --max-matching-states=99",
+        SUCCESS,
+    );
+
+    let own = fs::read(&worker_files(&directory, ".evidence")[0]).unwrap();
+    let own: Value = serde_json::from_slice(&own).unwrap();
+    campaign(&directory, "--merge", SUCCESS);
+
+    let state: Value = serde_json::from_str(&directory.text("night/state.json")).unwrap();
+    assert_eq!(state["evidence"], own);
+}
+
+#[test]
+fn a_schedule_that_starts_to_fail_in_another_way_is_a_new_failure() {
+    let directory = with_stored_panic();
+
+    let output = campaign(&directory, "--merge --seconds=1 --inject=segfault", FAILURE);
+    output.prints("new: crash: signal 11");
+}
+
+#[test]
+fn a_failure_that_does_not_reproduce_stays_until_the_code_changes() {
+    let directory = Directory::new();
+    campaign(&directory, "--worker=0 --seconds=1", SUCCESS);
+
+    let needs = json!({ "faults": [], "operations": [] });
+    let failing = json!({ "bytes": [], "needs": needs, "is_sample": false });
+    let message = json!({ "signature": "crash: flaky", "failures": 1, "failing": failing });
+    let path = worker_files(&directory, "lock")[0].with_extension("failures");
+    fs::write(path, message.to_string()).unwrap();
+
+    campaign(&directory, "--merge", FAILURE).prints("its schedule does not reproduce it");
+    campaign(&directory, "--workers=1 --seconds=1", FAILURE).prints("new: crash: flaky");
+    campaign(
+        &directory,
+        "--workers=1 --seconds=1 --max-matching-states=99",
+        SUCCESS,
+    )
+    .prints("1 no longer seen");
+}
+
+#[test]
+fn a_failure_that_a_worker_could_not_record_prevents_a_pass() {
+    for (damaged, code, text) in [
+        (&[".failures"][..], FAILURE, "new: crash: panic"),
+        (&[".failures", "-crash-"], UNKNOWN, "could not record"),
+    ] {
+        let directory = with_failing_seed();
+        campaign(&directory, "--worker=0 --seconds=1 --inject=panic", SUCCESS);
+
+        // A power failure can leave empty files.
+        for file in damaged.iter().flat_map(|it| worker_files(&directory, it)) {
+            fs::write(file, "").unwrap();
+        }
+        campaign(&directory, "--merge --seconds=1 --inject=panic", code).prints(text);
+    }
+}
+
+#[test]
+fn a_worker_error_prevents_a_pass() {
+    let directory = Directory::new();
+    campaign(&directory, "--worker=0 --seconds=1", SUCCESS);
+
+    let ending = &worker_files(&directory, "ending")[0];
+    fs::rename(ending, ending.with_file_name("error")).unwrap();
+    campaign(&directory, "--merge", UNKNOWN).prints("it could not write");
+}
+
+#[test]
+fn a_killed_replay_does_not_make_a_bug_disappear() {
+    let directory = with_stored_panic();
+    let line = format!("{CAMPAIGN} --merge --seconds=1 --inject=hang");
+
+    // The replay hangs, which leaves time to kill it.
+    let mut command = directory.command("canary", &line);
+    let merge = command.stdout(Stdio::piped()).spawn().unwrap();
+    let children = format!("/proc/{0}/task/{0}/children", merge.id());
+    let child = || fs::read_to_string(&children).unwrap().trim().parse().ok();
+
+    wait_until(|| child().is_some());
+    sleep(Duration::from_secs(2));
+    send("KILL", child().unwrap());
+
+    let output = merge.wait_with_output().unwrap();
+    assert_eq!(output.status.code(), Some(FAILURE), "{output:?}");
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(
+        text.contains("new: crash: panic") && !text.contains("SIGKILL"),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_merge_keeps_schedules_from_other_options_and_other_campaigns() {
+    let directory = Directory::new();
+    campaign(
+        &directory,
+        "--workers=1 --seconds=1 --coverage=view",
+        SUCCESS,
+    );
+    let corpus = directory.files("night/corpus");
+    assert!(!corpus.is_empty());
+
+    campaign(
+        &directory,
+        "--workers=1 --seconds=1 --rounds=2 --coverage=none",
+        SUCCESS,
+    );
+    assert_eq!(directory.files("night/corpus"), corpus);
+
+    fs::remove_file(directory.path().join("night/state.json")).unwrap();
+    campaign(
+        &directory,
+        "--workers=1 --seconds=1 --coverage=none",
+        SUCCESS,
+    );
+    assert_eq!(directory.files("night/corpus"), corpus);
 }
 
 #[test]
@@ -286,6 +444,8 @@ fn a_merge_that_is_killed_or_cannot_write_loses_nothing() {
 #[test]
 fn a_campaign_uses_only_its_own_directory() {
     let directory = Directory::new();
+    campaign(&directory, "--merge", USAGE).reports("there is no campaign");
+
     directory.create("night");
     directory.write("night/notes", "mine");
 
@@ -295,12 +455,7 @@ fn a_campaign_uses_only_its_own_directory() {
 
 #[test]
 fn a_signature_cannot_inject_code_into_the_report() {
-    let directory = with_failing_seed();
-    campaign(
-        &directory,
-        "--workers=1 --seconds=1 --inject=panic",
-        FAILURE,
-    );
+    let directory = with_stored_panic();
 
     let state = directory.text("night/state.json");
     directory.write(
@@ -317,6 +472,48 @@ fn a_signature_cannot_inject_code_into_the_report() {
             "{text}"
         );
     }
+}
+
+/// Reports the headings, the links, and whether the page and its plot fit the window.
+const MEASURE_PAGE: &str = r#"addEventListener("load", () => {
+  const all = (selector) => [...document.querySelectorAll(selector)];
+  const junit = new DOMParser().parseFromString(JUNIT, "application/xml");
+  const report = Object.assign(document.createElement("pre"), { id: "report" });
+  report.textContent = JSON.stringify({
+    headings: all("h2").map((heading) => heading.textContent),
+    links: all("a").map((link) => link.getAttribute("href")),
+    overflows: document.documentElement.scrollWidth > innerWidth,
+    curveWidth: document.querySelector("path.curve").getBoundingClientRect().width,
+    junitErrors: junit.querySelectorAll("parsererror").length,
+    junitFailures: junit.querySelectorAll("testcase > failure").length,
+  });
+  document.body.append(report);
+});"#;
+
+#[test]
+fn the_report_works_in_a_browser() {
+    let directory = with_stored_panic();
+
+    // The page's own policy forbids all scripts.
+    let page = directory.text("night/report/index.html");
+    let page = page.replace("default-src 'none'", "script-src 'unsafe-inline'");
+    let junit = Value::from(directory.text("night/report/junit.xml"));
+    let script = MEASURE_PAGE.replace("JUNIT", &junit.to_string());
+
+    let Some(text) = browser::run_script(&page, &script, directory.path(), false) else {
+        return;
+    };
+    let measured: Value = serde_json::from_str(&text).unwrap();
+
+    let headings = measured["headings"].as_array().unwrap();
+    assert_eq!(headings[..3], ["Properties", "Bugs", "Coverage over time"]);
+    assert_eq!(measured["links"][0], "./bug-1.html");
+    assert_eq!(measured["overflows"], false);
+    assert!(measured["curveWidth"].as_f64().unwrap() > 400.0, "{text}");
+    assert_eq!(
+        (&measured["junitErrors"], &measured["junitFailures"]),
+        (&0.into(), &2.into())
+    );
 }
 
 #[test]

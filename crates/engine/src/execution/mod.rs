@@ -139,6 +139,8 @@ pub struct Execution {
     has_spec: bool,
     /// The number of stable phases that ran out of call numbers.
     unfinished_stable_phases: u64,
+    /// The number of stable phases that ended without a failure, finished or not.
+    passed_stable_phases: u64,
     /// Checks calls against the API spec.
     calls: Option<CallCheck>,
     /// Whether any check needs observations, which take time to compute.
@@ -218,6 +220,7 @@ impl Execution {
             stable_operations: stable_phase::select_operations(&profile)?,
             has_spec: options.model || target.defaults().model,
             unfinished_stable_phases: 0,
+            passed_stable_phases: 0,
             calls,
             needs_observations,
             profile,
@@ -369,6 +372,15 @@ impl Execution {
     /// numbers.
     pub fn unfinished_stable_phases(&self) -> u64 {
         self.unfinished_stable_phases
+    }
+
+    /// Returns how many stable phases have run to their end without a failure, or `None` if the
+    /// target has no stable phase.
+    pub fn complete_stable_phases(&self) -> Option<u64> {
+        let count = self
+            .passed_stable_phases
+            .saturating_sub(self.unfinished_stable_phases);
+        self.has_stable_phase().then_some(count)
     }
 
     /// Returns the first spec state that matches the events so far.

@@ -206,8 +206,8 @@ mod tests {
     use crate::minimize::FailedRun;
 
     /// A system whose `merge` corrupts the data, after which every read fails in its own way. With
-    /// a crash, `scan` panics instead. With a partition, `get` is stale. The rare
-    /// `import` has a bug whose symptoms cannot be turned into each other.
+    /// a crash, `scan` panics instead. With a partition, `get` is stale. The rare `import` has
+    /// a bug of its own.
     struct Store(TextFormat);
 
     impl Runner for Store {
@@ -221,8 +221,8 @@ mod tests {
                 "crash: a panic"
             } else if has(&["import", "scan"]) {
                 "linearizability: scan"
-            } else if has(&["import", "merge"]) {
-                "conformance: Merge"
+            } else if has(&["import", "get"]) {
+                "conformance: Get"
             } else if has(&["merge", "scan", "drop"]) {
                 "linearizability: scan after a retry"
             } else if has(&["merge", "scan"]) {
@@ -270,7 +270,7 @@ mod tests {
     fn a_rare_operation_without_faults_is_its_own_normal_form() {
         for text in [
             "call n1 import; call n1 scan",
-            "call n1 import; call n1 merge",
+            "call n1 import; call n1 get",
         ] {
             assert_eq!(normal_form(text), r#"any {"import"}"#);
         }

@@ -11,7 +11,7 @@ use modelfuzz_report::file_name;
 use modelfuzz_tla::hash::{Map, Set};
 
 use super::directory::{CORPUS, Directory};
-use super::worker::WorkerDirectory;
+use super::worker_directory::WorkerDirectory;
 use crate::CommandError;
 use crate::fuzz::journal::{self, Record, decode_features, encode_features};
 
@@ -39,7 +39,10 @@ pub(super) struct CorpusMerge {
 /// The corpus after a merge.
 pub(super) struct Merged {
     pub features: usize,
+    /// The number of files, including the redundant ones.
     pub schedules: usize,
+    /// The names of the new files.
+    pub added: Vec<String>,
     /// The files that the others make redundant. They can go once the new files are durable.
     pub redundant: Vec<String>,
 }
@@ -130,19 +133,17 @@ impl CorpusMerge {
         candidates.sort_by_key(|(_, it)| (Reverse(it.features.len()), it.schedule.len()));
 
         let mut features = Set::default();
-        let mut schedules = self.present.len();
-        let mut redundant = Vec::new();
+        let (mut added, mut redundant) = (Vec::new(), Vec::new());
         for (name, record) in candidates {
             let before = features.len();
             features.extend(record.features.iter().copied());
 
-            let path = format!("{CORPUS}/{name}");
             match (features.len() > before, self.present.contains(name)) {
                 (true, false) => {
-                    directory.write(&path, &record.schedule)?;
-                    schedules += 1;
+                    directory.write(&format!("{CORPUS}/{name}"), &record.schedule)?;
+                    added.push(name.clone());
                 }
-                (false, true) => redundant.push(path),
+                (false, true) => redundant.push(name.clone()),
                 _ => {}
             }
         }
@@ -156,7 +157,8 @@ impl CorpusMerge {
 
         Ok(Merged {
             features: features.len(),
-            schedules: schedules - redundant.len(),
+            schedules: self.present.len() + added.len(),
+            added,
             redundant,
         })
     }
@@ -184,7 +186,7 @@ mod tests {
             merge.add_journal(records.collect());
         }
         for name in merge.write(directory).unwrap().redundant {
-            directory.remove(&name).unwrap();
+            directory.remove(&format!("{CORPUS}/{name}")).unwrap();
         }
 
         let mut schedules = Vec::new();

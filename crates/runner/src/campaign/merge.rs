@@ -6,15 +6,14 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use modelfuzz_report::counted;
+use modelfuzz_report::{counted, join_options};
 
 use super::corpus::CorpusMerge;
-use super::directory::{DRAFTS, WORKERS, try_lock};
+use super::directory::{CORPUS, DRAFTS, WORKERS, try_lock};
 use super::state::{LostWorker, Round, State};
-use super::worker::WorkerDirectory;
-use super::{Campaign, report, triage};
+use super::worker_directory::{Setup, WorkerDirectory};
+use super::{Campaign, failures, report, triage};
 use crate::fuzz::shutdown;
-use crate::fuzz::verdict::Evidence;
 use crate::{Activity, CommandError, Console, log};
 
 /// Merges a round with `expected` workers, minimises for at most `limit`, and writes the report.
@@ -47,9 +46,13 @@ pub(super) fn run(
         writeln!(console.err, "note: leaving {count} to the next merge")?;
     }
 
-    // A round whose workers never started must show up as well.
-    if !dead.is_empty() || expected.is_some() && alive.is_empty() {
+    // Repeating a merge adds no round, but an earlier round must not pass for the expected one.
+    state.lacks_results = dead.is_empty() && expected.is_some();
+    if dead.is_empty() {
+        state.write(directory)?;
+    } else {
         let _activity = Activity::start("merging");
+        check_options(campaign, &dead)?;
         add_lost_workers(&mut state, &dead, &alive, expected.unwrap_or(0));
         add_round(campaign, &mut state, &dead)?;
     }
@@ -72,6 +75,24 @@ fn clean_up(campaign: &Campaign<'_>, state: &State) -> Result<(), CommandError> 
     directory.remove(DRAFTS)?;
     let drafts = directory.path(DRAFTS);
     std::fs::create_dir_all(&drafts).map_err(|error| CommandError::unwritable(&drafts, error))
+}
+
+/// Checks that the merge would replay the failures as the workers have run them. Some workers may be
+/// left over from an earlier start with other options.
+fn check_options(campaign: &Campaign<'_>, workers: &[WorkerDirectory]) -> Result<(), CommandError> {
+    let own = campaign.settings.replay_args(campaign.target);
+    let setups = Vec::from_iter(workers.iter().filter_map(WorkerDirectory::setup));
+
+    match setups.last() {
+        Some(other) if setups.iter().all(|it| it.replay_options != own) => {
+            Err(CommandError::usage(format!(
+                "the workers ran with other options than this merge\n\
+                 help: pass the same options: `{}`",
+                join_options(&other.options)
+            )))
+        }
+        _ => Ok(()),
+    }
 }
 
 fn add_lost_workers(
@@ -111,26 +132,30 @@ fn add_round(
     let mut round = count_executions(workers);
     let mut corpus = CorpusMerge::new(directory)?;
 
-    let logs = Vec::from_iter(workers.iter().flat_map(WorkerDirectory::logs));
-    if let Some(evidence) = Evidence::receive(logs.iter().map(|log| &**log)) {
-        let binary = workers.last().map(WorkerDirectory::binary_hash);
-        let version = format!("{} {}", binary.unwrap_or_default(), evidence.setup);
-        if version != state.version {
-            start_version(state, version);
-            corpus.forget_features();
-        }
-
-        round.has_evidence = true;
-        match &mut state.evidence {
-            Some(all) => all.merge(evidence),
-            None => state.evidence = Some(evidence),
-        }
+    if let Some((version, setup)) = newest_version(campaign, workers)
+        && version != state.version
+    {
+        start_version(state, version, setup);
+        corpus.forget_features();
     }
 
+    let mut is_uniform = true;
     for worker in workers {
         corpus.add_worker(worker)?;
+        is_uniform &= worker.setup().as_ref() == Some(&state.setup);
+        round.errors += usize::from(worker.has_error());
+
+        if let Some(evidence) = worker.evidence()
+            && worker.version().as_ref() == Some(&state.version)
+        {
+            round.has_evidence = true;
+            match &mut state.evidence {
+                Some(all) => all.merge(evidence),
+                None => state.evidence = Some(evidence),
+            }
+        }
     }
-    triage::add_failures(campaign, state, workers)?;
+    failures::add(campaign, state, workers)?;
 
     let start = state.rounds.iter().map(|round| round.millis).sum::<u64>();
     for [millis, features] in corpus.growth(round.millis) {
@@ -145,22 +170,46 @@ fn add_round(
         (None, earlier) => earlier,
     };
 
-    let merged = corpus.write(directory)?;
-    (round.features, round.corpus) = (merged.features, merged.schedules);
+    let mut merged = corpus.write(directory)?;
+    merged
+        .redundant
+        .retain(|name| is_uniform && state.own_schedules.remove(name));
+    state.own_schedules.extend(merged.added);
+
+    round.features = merged.features;
+    round.corpus = merged.schedules - merged.redundant.len();
     state.rounds.push(round);
     state.merged_workers = Vec::from_iter(workers.iter().map(|worker| worker.name.clone()));
     state.write(directory)?;
 
     for name in merged.redundant {
-        directory.remove(&name)?;
+        directory.remove(&format!("{CORPUS}/{name}"))?;
     }
     clean_up(campaign, state)
 }
 
+/// Returns what the newest worker with the merge's options has tested. Older workers may be left over
+/// from a campaign that was killed before the code changed.
+fn newest_version(campaign: &Campaign<'_>, workers: &[WorkerDirectory]) -> Option<(String, Setup)> {
+    let own = campaign.settings.replay_args(campaign.target);
+    let mut workers = Vec::from_iter(workers);
+    workers.sort_by_cached_key(|worker| worker.start_time());
+
+    workers.iter().rev().find_map(|worker| {
+        let setup = worker.setup().filter(|it| it.replay_options == own)?;
+        Some((worker.version()?, setup))
+    })
+}
+
 /// Discards the evidence about other code. The failures stay until they no longer reproduce.
-fn start_version(state: &mut State, version: String) {
-    state.version = version;
+fn start_version(state: &mut State, version: String, setup: Setup) {
+    if setup.options != state.setup.options {
+        state.own_schedules.clear();
+    }
+
+    (state.version, state.setup) = (version, setup);
     state.evidence = None;
+    state.unrecorded_failures = 0;
     for sightings in state.signatures.values_mut() {
         sightings.recent_count = 0;
     }

@@ -6,17 +6,20 @@
 mod corpus;
 mod directory;
 mod engines;
+mod failures;
 mod merge;
 mod report;
 mod state;
 mod triage;
 mod worker;
+mod worker_directory;
 
 use std::time::Duration;
 
-use modelfuzz_core::Target;
+use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_core::{Profile, Target};
 
-use crate::{CampaignArgs, Console, Outcome, Settings};
+use crate::{CampaignArgs, CommandError, Console, Outcome, Settings};
 use directory::Directory;
 
 /// Everything that the parts of a campaign have in common.
@@ -24,18 +27,29 @@ struct Campaign<'a> {
     target: &'a dyn Target,
     args: &'a CampaignArgs,
     settings: Settings,
+    profile: Profile,
+    format: TextFormat,
     directory: Directory,
 }
 
 /// Runs the command.
 pub(crate) fn run(target: &dyn Target, args: &CampaignArgs, console: &mut Console<'_>) -> Outcome {
     let settings = Settings::from_args(target, &args.search)?;
-    crate::schedule_files::profile(target, &settings.options)?;
+    let profile = crate::schedule_files::profile(target, &settings.options)?;
+
+    if args.merge && !args.directory.exists() {
+        return Err(CommandError::usage(format!(
+            "there is no campaign to merge in {}; check the directory's name",
+            args.directory.display()
+        )));
+    }
 
     let campaign = Campaign {
         target,
         args,
         settings,
+        format: TextFormat::new(target, &profile),
+        profile,
         directory: Directory::open(&args.directory)?,
     };
 

@@ -2,11 +2,12 @@
 //!
 //! Only the merge changes the state. Replacing its file commits a round.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use super::directory::{Directory, FAILURES};
+use super::worker_directory::Setup;
 use crate::fuzz::keep_going::Failing;
 use crate::fuzz::verdict::Evidence;
 use crate::needs::Cause;
@@ -20,8 +21,17 @@ pub(super) struct State {
     pub rounds: Vec<Round>,
     /// The directories of the last round's workers, which may not have been removed yet.
     pub merged_workers: Vec<String>,
-    /// A hash of the target's binary and setup in the last round.
+    /// Whether the last merge has waited for workers in vain.
+    pub lacks_results: bool,
+    /// A hash of the code and the options in the last round.
     pub version: String,
+    /// The setup of the workers with this version.
+    pub setup: Setup,
+    /// The corpus files that merges have added since the options last changed. Only these may be
+    /// removed, because other options may reach fewer features.
+    pub own_schedules: BTreeSet<String>,
+    /// The number of failures with this version of which nothing but a trace is left.
+    pub unrecorded_failures: usize,
     /// What the rounds with this version have checked.
     pub evidence: Option<Evidence>,
     /// Coverage growth, as `[milliseconds, features]` samples.
@@ -50,6 +60,8 @@ pub(super) struct Round {
     pub corpus: usize,
     /// Whether any worker reported what it has checked.
     pub has_evidence: bool,
+    /// The number of workers that ended with an error.
+    pub errors: usize,
 }
 
 /// The failures with one signature.
@@ -104,17 +116,17 @@ impl State {
         self.rounds.len() + 1
     }
 
-    /// Returns whether a failure is still there: its schedule reproduces it, or it has just occurred
-    /// and no other schedule with its signature can explain that.
+    /// Returns whether a failure is still there: its schedule reproduces it, or it has occurred with
+    /// this version or in the last round, and no other schedule with its signature can explain that.
     pub(super) fn is_present(&self, failure: &StoredFailure) -> bool {
-        let last_round = self
+        let is_recent = self
             .signatures
             .get(&failure.signature)
-            .map(|it| it.last_round);
+            .is_some_and(|it| it.recent_count > 0 || it.last_round == self.rounds.len());
         let is_explained = self
             .with_signature(&failure.signature)
             .any(|it| it.reproduces);
-        failure.reproduces || last_round == Some(self.rounds.len()) && !is_explained
+        failure.reproduces || is_recent && !is_explained
     }
 
     pub(super) fn with_signature(&self, signature: &str) -> impl Iterator<Item = &StoredFailure> {

@@ -1,133 +1,26 @@
-//! Stores the workers' failures, and minimises them within a time limit.
+//! Minimises a campaign's failures within a time limit.
 //!
-//! The first schedule with a signature is stored at once. A few more wait in the state, and are
-//! stored only if minimising shows that they need something else. Every result is committed as it
-//! arrives, so the next merge continues where this one stops.
+//! A waiting schedule is stored only if minimising shows that it needs something else than the
+//! stored ones. Every result is committed as it arrives, so the next merge continues where this one
+//! stops.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::num::NonZeroUsize;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use modelfuzz_core::schedule::Schedule;
-use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_report::{ReproFile, printable};
 
 use super::Campaign;
 use super::directory::{DRAFTS, Directory, REPORT};
+use super::failures::{MAX_WAITING, replay_all, store, store_other_symptom, template};
 use super::state::{State, StoredFailure};
-use super::worker::WorkerDirectory;
-use crate::child_process::ChildRunner;
-use crate::fuzz::keep_going::{Failing, shared};
+use crate::fuzz::keep_going::Failing;
 use crate::fuzz::{shutdown, subcommand};
-use crate::minimize::printed_cause;
+use crate::minimize::{DOES_NOT_FAIL, printed_cause};
 use crate::needs::Cause;
 use crate::schedule_files::read_repro_file;
 use crate::{Activity, CommandError, Exit, Needs, print_message};
-
-/// The number of schedules with one signature that may wait for the minimiser.
-const MAX_WAITING: usize = 4;
-
-/// Counts the workers' failures, and stores a schedule for each new signature.
-pub(super) fn add_failures(
-    campaign: &Campaign<'_>,
-    state: &mut State,
-    workers: &[WorkerDirectory],
-) -> Result<(), CommandError> {
-    let round = state.next_round();
-    let mut schedules: BTreeMap<String, Vec<Failing>> = BTreeMap::new();
-
-    for worker in workers {
-        let files = shared::message_files(&worker.path)?;
-        for message in files.iter().filter_map(|file| shared::read(file)) {
-            let sightings = state
-                .signatures
-                .entry(message.signature.clone())
-                .or_default();
-            sightings.count += message.failures;
-            sightings.recent_count += message.failures;
-            sightings.last_round = round;
-            schedules
-                .entry(message.signature)
-                .or_default()
-                .extend(message.failing);
-        }
-    }
-
-    let template = template(campaign);
-    for (signature, mut schedules) in schedules {
-        // A schedule that lacks something that each stored one needs must fail in another way.
-        let stored = Vec::from_iter(state.with_signature(&signature).cloned());
-        schedules.sort_by_cached_key(|failing| {
-            let is_covered = stored.iter().any(|it| failing.needs.includes(&it.needs));
-            (is_covered, failing.needs.names().len(), failing.bytes.len())
-        });
-        schedules.dedup_by(|one, other| one.needs == other.needs);
-
-        if !stored.iter().any(|failure| failure.reproduces) && !schedules.is_empty() {
-            let first = schedules.remove(0);
-            let file = template.clone().with_schedule(first.schedule());
-            let file = file.with_signature(&signature);
-            store(&campaign.directory, state, round, &file, first.needs)?;
-        }
-
-        let waiting = &mut state
-            .signatures
-            .get_mut(&signature)
-            .expect("it was counted")
-            .waiting;
-        waiting.extend(spread(schedules));
-        waiting.drain(..waiting.len().saturating_sub(MAX_WAITING));
-    }
-    Ok(())
-}
-
-/// Picks a few schedules from all over the list. Those at its end have the most faults, so they are
-/// the likeliest to show a bug that needs more than a stored one.
-fn spread(schedules: Vec<Failing>) -> Vec<Failing> {
-    let step = schedules.len().div_ceil(MAX_WAITING).max(1);
-    schedules.into_iter().step_by(step).collect()
-}
-
-/// Returns a text file without choices.
-fn template(campaign: &Campaign<'_>) -> ReproFile {
-    let Campaign {
-        target, settings, ..
-    } = campaign;
-    let mut file = ReproFile::new(*target, &settings.options, &Schedule::default());
-    file.options = settings.file_args(*target);
-    file
-}
-
-/// Writes a new failure's file, and adds it to the state.
-fn store<'a>(
-    directory: &Directory,
-    state: &'a mut State,
-    round: usize,
-    file: &ReproFile,
-    needs: Needs,
-) -> Result<&'a mut StoredFailure, CommandError> {
-    state.last_id += 1;
-    let failure = StoredFailure {
-        id: state.last_id,
-        signature: file.failure.clone().expect("the file has a signature"),
-        needs,
-        first_round: round,
-        turns: 0,
-        cause: None,
-        reproduces: true,
-    };
-
-    directory.write(&failure.file(), file.text().as_bytes())?;
-
-    // A flaky failure would otherwise get another entry in every round.
-    state
-        .failures
-        .retain(|old| old.signature != failure.signature || old.reproduces || old.cause.is_some());
-    state.failures.push(failure);
-    Ok(state.failures.last_mut().expect("it was just added"))
-}
 
 /// Replays the stored failures, and minimises with all cores until `limit` has passed.
 #[expect(clippy::disallowed_methods, reason = "the user limits the time")]
@@ -141,46 +34,18 @@ pub(super) fn run(
     }
 
     let _activity = Activity::start("minimising failures");
-    let template = template(campaign);
-    replay_all(campaign, state, &template.text_format)?;
+    replay_all(campaign, state)?;
 
     let triage = Triage {
         directory: &campaign.directory,
         options: campaign.settings.replay_args(campaign.target),
-        template,
+        template: template(campaign),
         deadline: Instant::now() + limit,
     };
 
     // The other schedules of a signature can only be compared with a minimised one.
     triage.in_parallel(state, stored_tasks(state))?;
     triage.in_parallel(state, waiting_tasks(state))
-}
-
-/// Finds out which stored schedules still fail.
-fn replay_all(
-    campaign: &Campaign<'_>,
-    state: &mut State,
-    format: &TextFormat,
-) -> Result<(), CommandError> {
-    let mut schedules = Vec::new();
-    let mut readable = Vec::new();
-    for failure in &mut state.failures {
-        // The user may have removed an operation that the schedule calls.
-        failure.reproduces = false;
-        if let Some(file) = read_repro_file(&campaign.directory.path(failure.file()), format) {
-            schedules.push(file.schedule);
-            readable.push(failure);
-        }
-    }
-
-    let runner = ChildRunner::new(campaign.target, &campaign.settings, None);
-    let outcomes = runner.run_all(&schedules);
-    let outcomes = outcomes?.expect("a target's binary can run schedules");
-    for (failure, outcome) in readable.into_iter().zip(outcomes) {
-        let signature = outcome.failure.map(|failed| failed.signature.to_string());
-        failure.reproduces = signature.as_ref() == Some(&failure.signature);
-    }
-    state.write(&campaign.directory)
 }
 
 /// A schedule to minimise.
@@ -273,7 +138,16 @@ impl Triage<'_> {
                 draft.clone()
             }
         };
-        let minimized = self.minimize(&input, &format!("{draft}.txt"))?;
+        let mut minimized = self.minimize(&input, &format!("{draft}.txt"))?;
+
+        // Ctrl-C also reaches the minimiser's children, and their death looks like another symptom.
+        if shutdown::is_requested() {
+            let expected = match task {
+                Task::Stored(failure) => &failure.signature,
+                Task::Waiting(signature, _) => signature,
+            };
+            minimized = minimized.filter(|it| it.file.failure.as_ref() == Some(expected));
+        }
 
         let changed = {
             let mut state = state.lock().expect("no thread panics");
@@ -297,7 +171,8 @@ impl Triage<'_> {
         self.directory.remove(out)?;
 
         let file = file.filter(|file| child.exited_with(Exit::Success) && file.failure.is_some());
-        if file.is_none() && !self.must_stop() {
+        // The report already says so if a failure does not reproduce.
+        if file.is_none() && !self.must_stop() && !child.output.contains(DOES_NOT_FAIL) {
             let output = printable(child.output.trim_end());
             print_message(format_args!(
                 "warning: could not minimise a failure\n{output}\n"
@@ -350,10 +225,14 @@ impl Triage<'_> {
         waiting.retain(|other| other.bytes != failing.bytes);
 
         // With changed code, the schedule may pass or fail in another way.
-        let is_same = |it: &Minimized| it.file.failure.as_ref() == Some(signature);
-        let Some(Minimized { file, cause }) = minimized.filter(is_same) else {
+        let Some(Minimized { file, cause }) = minimized else {
             return Ok(None);
         };
+        if file.failure.as_ref() != Some(signature) {
+            store_other_symptom(self.directory, state, &file)?;
+            return Ok(None);
+        }
+
         let failing = Failing::new(&file.schedule, &file.schedule.0, &file.text_format);
         if cause.is_none() {
             waiting.insert(0, failing);
@@ -385,10 +264,13 @@ impl Triage<'_> {
         let failure = failure.expect("a failure that reproduces is never removed");
         failure.turns += 1;
 
-        let is_same = |it: &Minimized| it.file.failure.as_ref() == Some(&failure.signature);
-        let Some(Minimized { file, cause }) = minimized.filter(is_same) else {
+        let Some(Minimized { file, cause }) = minimized else {
             return Ok(None);
         };
+        if file.failure.as_ref() != Some(&failure.signature) {
+            store_other_symptom(self.directory, state, &file)?;
+            return Ok(None);
+        }
 
         self.directory
             .write_durably(&failure.file(), file.text().as_bytes())?;

@@ -1,42 +1,30 @@
 //! A worker: one job that searches from the campaign's corpus for one round.
-//!
-//! A worker writes only to its own directory, `workers/ROUND-INDEX-RANDOM`, and holds a lock on it
-//! while it lives. Everything is appended or renamed, so a killed worker's results still count.
 
 use std::ffi::OsString;
-use std::fs::{self, File};
-use std::path::{Path, PathBuf};
+use std::fs;
+use std::path::Path;
 use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
-use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::schedule::{Rng, Schedule};
-use modelfuzz_report::{file_name, printable};
+use modelfuzz_report::printable;
 use modelfuzz_tla::hash::stable64;
 
 use super::Campaign;
-use super::directory::{CORPUS, Directory, WORKERS, try_lock};
+use super::directory::CORPUS;
 use super::state::State;
+use super::worker_directory::{MAX_STARTS, WorkerDirectory};
 use crate::child_process::ChildRunner;
 use crate::fuzz::flags::project_dictionary;
 use crate::fuzz::jobs::{self, Job};
 use crate::fuzz::keep_going::Failing;
 use crate::fuzz::keep_going::shared::{self, Message};
 use crate::fuzz::shutdown;
-use crate::schedule_files::{files_in, profile};
-use crate::{CommandError, Console, Exit, Outcome};
-
-/// The file that a living worker has locked. It holds a hash of the target's binary.
-const LOCK: &str = "lock";
-
-/// The file that a worker writes last. It is empty, or says why the worker stopped early.
-const ENDING: &str = "ending";
+use crate::schedule_files::{files_in, has_text_name, read_repro_file};
+use crate::{CommandError, Console, Exit, Outcome, print_message};
 
 /// A worker spends at most this fraction of a round on loading the corpus.
 const LOAD_SHARE: f64 = 0.25;
-
-/// How often a worker starts its job, which ends if a library crashes or hangs.
-const MAX_STARTS: u16 = 10;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -46,63 +34,6 @@ const FATAL_CODES: [(i32, &str); 3] = [
     (71, "crash: the process ran out of memory"),
     (77, "crash: the process was terminated"),
 ];
-
-/// A worker's directory.
-#[derive(Debug)]
-pub(super) struct WorkerDirectory {
-    pub name: String,
-    pub path: PathBuf,
-    pub round: usize,
-    pub index: u32,
-}
-
-impl WorkerDirectory {
-    /// Lists the workers whose results have not been merged.
-    pub(super) fn list(
-        directory: &Directory,
-        state: &State,
-    ) -> Result<Vec<WorkerDirectory>, CommandError> {
-        let mut workers = Vec::new();
-        for name in directory.list(WORKERS)? {
-            if let [round, index, _] = Vec::from_iter(name.split('-'))[..]
-                && let (Ok(round), Ok(index)) = (round.parse(), index.parse())
-                && !state.merged_workers.contains(&name)
-            {
-                workers.push(WorkerDirectory {
-                    path: directory.path(WORKERS).join(&name),
-                    name,
-                    round,
-                    index,
-                });
-            }
-        }
-
-        workers.sort_by_key(|worker| (worker.round, worker.index));
-        Ok(workers)
-    }
-
-    pub(super) fn is_alive(&self) -> bool {
-        matches!(try_lock(&self.path.join(LOCK)), Ok(None))
-    }
-
-    pub(super) fn binary_hash(&self) -> String {
-        fs::read_to_string(self.path.join(LOCK)).unwrap_or_default()
-    }
-
-    /// Says why a dead worker did not finish its round, or returns `None` if it did.
-    pub(super) fn loss(&self) -> Option<String> {
-        match fs::read_to_string(self.path.join(ENDING)) {
-            Ok(reason) => Some(reason).filter(|reason| !reason.is_empty()),
-            Err(_) => Some("it was killed, lost its machine, or could not write".to_owned()),
-        }
-    }
-
-    /// Returns the log of each of the worker's jobs. Their other files differ in the extension.
-    pub(super) fn logs(&self) -> Vec<PathBuf> {
-        let logs = (1..=MAX_STARTS).map(|number| jobs::log_path(&self.path, number));
-        logs.take_while(|log| log.exists()).collect()
-    }
-}
 
 /// Runs the worker with this index.
 pub(super) fn run(campaign: &Campaign<'_>, index: u32, console: &mut Console<'_>) -> Outcome {
@@ -116,52 +47,28 @@ pub(super) fn run(campaign: &Campaign<'_>, index: u32, console: &mut Console<'_>
     let key = format!("{} {round} {index} {}", campaign.args.seed, earlier.len());
     let mut rng = Rng::new(stable64(key.as_bytes()));
 
-    let (path, _lock) = create_directory(&campaign.directory, round, index)?;
-    let mut worker = Worker {
-        campaign,
-        seeds: select_seeds(campaign, &state, &mut rng)?,
-        path,
-        rng,
-    };
+    let (directory, _lock) = WorkerDirectory::create(campaign, round, index)?;
+    let result = select_seeds(campaign, &state, &mut rng).and_then(|seeds| {
+        let mut worker = Worker {
+            campaign,
+            directory: &directory,
+            seeds,
+            rng,
+        };
+        worker.convert_text_seeds()?;
+        worker.search()
+    });
+    result.inspect_err(|error| directory.end_with_error(error))?;
 
-    let result = worker.search();
-    let reason = match &result {
-        Ok(()) if shutdown::is_requested() => "a signal stopped it".to_owned(),
-        Ok(()) => String::new(),
-        Err(error) => error.to_string(),
-    };
-    let (draft, ending) = (worker.path.join("ending.draft"), worker.path.join(ENDING));
-    let written = fs::write(&draft, reason).and_then(|()| fs::rename(&draft, &ending));
+    if shutdown::is_requested() {
+        directory.end(Some("a signal stopped it"))?;
+        writeln!(console.out, "worker {index} was stopped in round {round}")?;
+        return Ok(Exit::Interrupted);
+    }
 
-    result?;
-    written.map_err(|error| CommandError::unwritable(&ending, error))?;
-    writeln!(console.out, "worker {index} has ended round {round}")?;
+    directory.end(None)?;
+    writeln!(console.out, "worker {index} has finished round {round}")?;
     Ok(Exit::Success)
-}
-
-/// Creates a worker's directory. It gets its name only once it is locked, so that no merge takes it
-/// for a dead worker's.
-fn create_directory(
-    directory: &Directory,
-    round: usize,
-    index: u32,
-) -> Result<(PathBuf, File), CommandError> {
-    let workers = directory.path(WORKERS);
-    let create = || {
-        let prefix = format!(".{round}-{index}-");
-        let draft = tempfile::Builder::new()
-            .prefix(&prefix)
-            .tempdir_in(&workers)?;
-
-        let lock = draft.path().join(LOCK);
-        fs::write(&lock, file_name(&fs::read("/proc/self/exe")?))?;
-        let lock = try_lock(&lock)?.expect("no other process knows the file");
-
-        let path = workers.join(&crate::name(draft.path())[1..]);
-        fs::rename(draft.keep(), &path)?;
-        Ok::<_, std::io::Error>((path, lock))
-    };
-    create().map_err(|error| CommandError::unwritable(&workers, error))
 }
 
 /// Picks the schedules to load. If there are too many, each worker gets a sample of its own.
@@ -188,12 +95,31 @@ fn select_seeds(
 
 struct Worker<'a> {
     campaign: &'a Campaign<'a>,
-    path: PathBuf,
+    directory: &'a WorkerDirectory,
     seeds: Vec<String>,
     rng: Rng,
 }
 
 impl Worker<'_> {
+    /// Replaces text schedules with binary copies. libFuzzer would decode them as unrelated choices.
+    fn convert_text_seeds(&mut self) -> Result<(), CommandError> {
+        for (position, seed) in std::mem::take(&mut self.seeds).into_iter().enumerate() {
+            if !has_text_name(&seed) {
+                self.seeds.push(seed);
+            } else if let Some(file) = read_repro_file(seed.as_ref(), &self.campaign.format) {
+                let copy = self.directory.path.join(format!("seed-{position}"));
+                fs::write(&copy, file.schedule.to_bytes())
+                    .map_err(|error| CommandError::unwritable(&copy, error))?;
+                self.seeds.push(copy.display().to_string());
+            } else {
+                print_message(format_args!(
+                    "warning: skipping {seed}; `modelfuzz replay` shows what is wrong with it\n"
+                ));
+            }
+        }
+        Ok(())
+    }
+
     /// Runs jobs until the time is up.
     #[expect(clippy::disallowed_methods, reason = "the user limits the time")]
     fn search(&mut self) -> Result<(), CommandError> {
@@ -221,7 +147,7 @@ impl Worker<'_> {
     /// Runs one job, and returns its status unless it ended normally.
     fn run_job(&mut self, number: u16, seconds: u64) -> Result<Option<ExitStatus>, CommandError> {
         let campaign = self.campaign;
-        let journal = jobs::log_path(&self.path, number).with_extension("journal");
+        let journal = jobs::log_path(&self.directory.path, number).with_extension("journal");
 
         let mut arguments = campaign.settings.to_args(campaign.target);
         arguments.extend([
@@ -229,12 +155,15 @@ impl Worker<'_> {
             format!("--journal={}", journal.display()),
             format!("--seconds={seconds}"),
             format!("--seed={}", self.rng.within(1, i32::MAX as usize)),
-            format!("-artifact_prefix={}/{number}-", self.path.display()),
+            format!(
+                "-artifact_prefix={}/{number}-",
+                self.directory.path.display()
+            ),
             "-verbosity=0".to_owned(),
         ]);
 
         if !self.seeds.is_empty() {
-            let list = self.path.join("seeds");
+            let list = self.directory.path.join("seeds");
             fs::write(&list, self.seeds.join(","))
                 .map_err(|error| CommandError::unwritable(&list, error))?;
             arguments.push(format!("-seed_inputs=@{}", list.display()));
@@ -246,7 +175,12 @@ impl Worker<'_> {
         }
 
         // The file may have been replaced by a newer build since this process started.
-        let mut job = Job::start(Path::new("/proc/self/exe"), &arguments, number, &self.path)?;
+        let mut job = Job::start(
+            Path::new("/proc/self/exe"),
+            &arguments,
+            number,
+            &self.directory.path,
+        )?;
         while job.poll()?.is_none() {
             if shutdown::is_requested() {
                 job.stop();
@@ -258,42 +192,39 @@ impl Worker<'_> {
 
     /// Returns the input that libFuzzer has stored last for a job.
     fn last_artifact(&self, number: u16) -> Option<Vec<u8>> {
-        let mut artifacts = Vec::new();
-        for entry in self.path.read_dir().ok()?.flatten() {
-            let name = entry.file_name().to_string_lossy().into_owned();
-            let is_kind = |kind| name.starts_with(&format!("{number}-{kind}-"));
-            if ["crash", "timeout", "oom"].into_iter().any(is_kind) && !name.contains('.') {
-                artifacts.push((entry.metadata().ok()?.modified().ok()?, entry.path()));
-            }
-        }
-        fs::read(artifacts.into_iter().max()?.1).ok()
+        let mut artifacts = self.directory.artifacts();
+        artifacts.retain(|path| crate::name(path).starts_with(&format!("{number}-")));
+        artifacts.sort_by_cached_key(|path| path.metadata().and_then(|it| it.modified()).ok());
+        fs::read(artifacts.last()?).ok()
     }
 
     /// Records an input that has ended a job. `fallback` is its signature if it does not fail again.
     fn report(&mut self, number: u16, fallback: &str, input: &[u8]) -> Result<(), CommandError> {
         let Campaign {
-            target, settings, ..
+            target,
+            settings,
+            format,
+            ..
         } = self.campaign;
         let schedule = Schedule::from_bytes(input, settings.options.max_choices);
         let failed = ChildRunner::new(*target, settings, None).failed_run(&schedule)?;
 
-        let format = TextFormat::new(*target, &profile(*target, &settings.options)?);
         let message = Message {
             signature: failed.map_or(fallback.to_owned(), |it| it.signature.to_string()),
             failures: 1,
-            failing: Some(Failing::new(&schedule, &schedule.0, &format)),
+            failing: Some(Failing::new(&schedule, &schedule.0, format)),
             first: None,
         };
 
         // The next job would otherwise end on the same seed.
         self.seeds
             .retain(|seed| fs::read(seed).is_ok_and(|bytes| bytes != input));
-        shared::send(&self.path, number.into(), &message)
+        shared::send(&self.directory.path, number.into(), &message)
     }
 
     /// Returns the error of a job that has ended for a reason other than a failure.
     fn describe_exit(&self, number: u16, status: ExitStatus) -> CommandError {
-        let output = fs::read(jobs::output_path(&self.path, number)).unwrap_or_default();
+        let output = fs::read(jobs::output_path(&self.directory.path, number)).unwrap_or_default();
         let output = String::from_utf8_lossy(&output);
 
         let start = output

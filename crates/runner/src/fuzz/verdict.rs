@@ -8,7 +8,9 @@ use std::fs;
 use std::path::Path;
 
 use modelfuzz_core::interned::permanent;
-use modelfuzz_engine::model::{Property, PropertyKind, PropertyStatus};
+use modelfuzz_engine::execution::Execution;
+use modelfuzz_engine::failure::LIVENESS;
+use modelfuzz_engine::model::{Model, Property, PropertyKind, PropertyStatus};
 use modelfuzz_engine::totals::{Reached, Totals};
 use modelfuzz_report::{ReproFile, file_name};
 use serde::{Deserialize, Serialize};
@@ -88,7 +90,7 @@ pub fn missing_text(reached: &Reached) -> String {
 
 impl Evidence {
     /// Collects a job's evidence. `file` describes the run.
-    pub fn new(file: &ReproFile, totals: &Totals, properties: Vec<Property>) -> Evidence {
+    pub fn new(file: &ReproFile, totals: &Totals, execution: &Execution) -> Evidence {
         let mut operations = BTreeMap::new();
         for operation in totals.operations() {
             let calls = Calls {
@@ -99,21 +101,29 @@ impl Evidence {
             operations.insert(operation.name, calls);
         }
 
-        let properties = properties.into_iter().map(|property| Evaluations {
-            name: property.name,
-            kind: property.kind,
-            count: match property.status {
-                PropertyStatus::Evaluated(count) => Ok(count),
-                PropertyStatus::Unchecked(reason) => Err(reason.to_owned()),
-            },
-        });
+        let properties = execution.model().map(Model::properties);
+        let properties = properties
+            .unwrap_or_default()
+            .into_iter()
+            .map(|property| Evaluations {
+                name: property.name,
+                kind: property.kind,
+                count: match property.status {
+                    PropertyStatus::Evaluated(count) => Ok(count),
+                    PropertyStatus::Unchecked(reason) => Err(reason.to_owned()),
+                },
+            });
 
         // The workers of one campaign may have different processors.
         let text = file.text();
         let lines = text
             .lines()
             .filter(|it| !it.starts_with("# uses processor"));
-        let checks = totals.complete_checks();
+
+        let liveness = execution.complete_stable_phases();
+        let checks = totals
+            .complete_checks()
+            .chain(liveness.map(|count| (LIVENESS, count)));
         Evidence {
             setup: file_name(String::from_iter(lines).as_bytes()),
             reached: totals.reached().clone(),

@@ -44,8 +44,7 @@ fn minimize_needs_a_failure_and_respects_its_limits() {
     let (out, err, exit) = run_line(&format!("minimize {file} --inject=panic --runs=1"));
     assert_eq!(exit, Exit::Success);
     assert!(
-        err.contains("stopped at the --runs")
-            && out.contains("from 7 to 7 choices in 1 execution,"),
+        err.contains("at the --runs") && out.contains("from 7 to 7 choices in 1 execution,"),
         "{out}"
     );
 

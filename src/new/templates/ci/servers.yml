@@ -40,7 +40,8 @@ jobs:
       - uses: actions/upload-artifact@v4
         if: ${{ !cancelled() }}
         with:
-          name: worker-${{ env.NAME }}-${{ github.run_attempt }}-${{ matrix.worker }}
+          name: worker-${{ env.NAME }}-${{ matrix.worker }}
+          overwrite: true
           retention-days: 1
           path: |
             modelfuzz-campaign/CAMPAIGN.txt
@@ -69,7 +70,7 @@ jobs:
           restore-keys: modelfuzz-${{ env.NAME }}-
       - uses: actions/download-artifact@v4
         with:
-          pattern: worker-${{ env.NAME }}-${{ github.run_attempt }}-*
+          pattern: worker-${{ env.NAME }}-*
           merge-multiple: true
           path: modelfuzz-campaign
       - run: modelfuzz campaign server modelfuzz-campaign --cluster="$CLUSTER" --seconds=1800 --workers=4 --merge

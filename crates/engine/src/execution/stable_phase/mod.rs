@@ -121,6 +121,8 @@ impl Execution {
             is_in_stable_phase: true,
             ..phase.execution.with_notes(failure)
         })?;
+
+        phase.execution.passed_stable_phases += 1;
         Ok(phase.index - count)
     }
 

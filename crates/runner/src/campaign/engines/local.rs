@@ -8,7 +8,7 @@ use crate::campaign::state::State;
 use crate::campaign::{Campaign, merge, report};
 use crate::fuzz::jobs::PARENT_VARIABLE;
 use crate::fuzz::shutdown;
-use crate::{CommandError, Console, Exit, Outcome};
+use crate::{CommandError, Console, Outcome};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -23,13 +23,7 @@ pub(super) fn run(campaign: &Campaign<'_>, plan: &Plan, console: &mut Console<'_
         merge::run(campaign, Some(plan.workers), limit, console)?;
 
         if shutdown::is_requested() {
-            let exit = report::conclude(campaign, console)?;
-            writeln!(console.err, "interrupted; repeat the command to continue")?;
-            return Ok(if exit == Exit::Failure {
-                exit
-            } else {
-                Exit::Interrupted
-            });
+            break;
         }
     }
     report::conclude(campaign, console)

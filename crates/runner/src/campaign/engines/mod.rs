@@ -20,7 +20,7 @@ use super::Campaign;
 use super::directory::try_lock;
 use super::merge::count_executions;
 use super::state::State;
-use super::worker::WorkerDirectory;
+use super::worker_directory::WorkerDirectory;
 use crate::{
     Activity, BUILT_IN_VARIABLE, CommandError, Console, Engine, Outcome, Progress, Runner,
 };

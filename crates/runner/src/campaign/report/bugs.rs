@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_core::schedule::Choice;
+use modelfuzz_engine::failure::{KnownFailures, Signature};
 use modelfuzz_report::{counted, shell_command};
 use serde::Serialize;
 
@@ -19,15 +20,23 @@ pub(super) enum Status {
     New,
     /// The `findings` directory explains the failure.
     Known,
-    /// The schedule passes, and no worker of the last round has seen its signature.
+    /// The options suppress the failure, or keep its schedule from running.
+    Ignored,
+    /// The schedule no longer fails in this way, and no worker has seen that with the current code.
     NoLongerSeen,
 }
 
 impl Status {
+    /// Returns whether the bug makes the campaign fail.
+    pub(super) fn is_failure(self) -> bool {
+        matches!(self, Status::New | Status::Known)
+    }
+
     pub(super) fn label(self) -> &'static str {
         match self {
             Status::New => "new",
             Status::Known => "known",
+            Status::Ignored => "ignored",
             Status::NoLongerSeen => "no longer seen",
         }
     }
@@ -58,7 +67,7 @@ pub(super) struct Bug {
 pub(super) struct Failure {
     pub signature: String,
     pub status: Status,
-    /// The comparison with the known bugs.
+    /// Why the failure is ignored, or else the comparison with the known bugs.
     pub notes: Vec<String>,
     pub is_minimized: bool,
     pub reproduces: bool,
@@ -89,7 +98,6 @@ pub(super) fn group(campaign: &Campaign<'_>, state: &State) -> Vec<Bug> {
         campaign,
         state,
         known_bugs: KnownBugs::of(campaign.target, options),
-        format: TextFormat::of(campaign.target, options).unwrap_or_default(),
     };
 
     let mut bugs = Vec::from_iter(groups.values().map(|group| reader.bug(group)));
@@ -107,7 +115,6 @@ struct Reader<'a> {
     campaign: &'a Campaign<'a>,
     state: &'a State,
     known_bugs: KnownBugs,
-    format: TextFormat,
 }
 
 impl Reader<'_> {
@@ -143,15 +150,22 @@ impl Reader<'_> {
             target,
             settings,
             directory,
+            format,
             ..
         } = self.campaign;
+
+        let file = directory.argument(&stored.file());
+        let choices = read_repro_file(file.as_ref(), format).map(|file| file.schedule.0);
+        let reason = self.reason_to_ignore(stored, choices.as_deref());
 
         // A long schedule contains the needs of almost any known bug.
         let is_minimized = stored.cause.is_some();
         let explanation = self
             .known_bugs
             .explanation(&stored.signature, &stored.needs);
-        let status = if !self.state.is_present(stored) {
+        let status = if reason.is_some() {
+            Status::Ignored
+        } else if !self.state.is_present(stored) {
             Status::NoLongerSeen
         } else if is_minimized && explanation.is_some() {
             Status::Known
@@ -159,18 +173,20 @@ impl Reader<'_> {
             Status::New
         };
 
-        let file = directory.argument(&stored.file());
-        let choices = read_repro_file(file.as_ref(), &self.format).map(|file| file.schedule.0);
+        let notes = match reason {
+            Some(reason) => vec![reason],
+            None => self.known_bugs.notes(&stored.signature, &stored.needs),
+        };
         let choices = choices.unwrap_or_default().into_iter();
         let page = stored.replay_page();
 
         Failure {
             signature: stored.signature.clone(),
             status,
-            notes: self.known_bugs.notes(&stored.signature, &stored.needs),
+            notes,
             is_minimized,
             reproduces: stored.reproduces,
-            schedule: choices.map(|choice| self.format.show(choice)).collect(),
+            schedule: choices.map(|choice| format.show(choice)).collect(),
             replay: shell_command(
                 &["replay", target.name(), &file],
                 &settings.replay_args(*target),
@@ -178,6 +194,34 @@ impl Reader<'_> {
             file,
             replay_page: directory.path(REPORT).join(&page).exists().then_some(page),
         }
+    }
+
+    /// Says why a failure does not count, although it may not be fixed.
+    fn reason_to_ignore(
+        &self,
+        stored: &StoredFailure,
+        choices: Option<&[Choice]>,
+    ) -> Option<String> {
+        let Campaign {
+            profile, format, ..
+        } = self.campaign;
+
+        let known = KnownFailures::of(profile);
+        if let Some(entry) = Signature::parse(&stored.signature).and_then(|it| known.entry(&it)) {
+            return Some(format!("suppressed as a known failure: {}", entry.reason));
+        }
+        if self.state.is_present(stored) {
+            return None;
+        }
+
+        let Some(choices) = choices else {
+            return Some("its file is missing, or invalid with these options".to_owned());
+        };
+        let disabled = choices.iter().find(|it| profile.disabled.contains(**it))?;
+        Some(format!(
+            "its schedule has the disabled choice `{}`",
+            format.show(*disabled)
+        ))
     }
 }
 

@@ -37,9 +37,14 @@ pub(super) fn xml(report: &Report) -> String {
         let message = format!("{} bug, {}", bug.status.label(), bug.count_text());
         let failure = &bug.failures[0];
         let details = [&failure.schedule[..], std::slice::from_ref(&failure.replay)].concat();
+        let element = match bug.status {
+            Status::New | Status::Known => Some("failure"),
+            Status::Ignored => Some("skipped"),
+            Status::NoLongerSeen => None,
+        };
         Case {
             name: format!("{} ({})", bug.title, bug.needs_text()),
-            problem: (bug.status != Status::NoLongerSeen).then_some(("failure", message, details)),
+            problem: element.map(|element| (element, message, details)),
         }
     });
 

@@ -5,7 +5,7 @@ mod junit;
 mod pages;
 mod properties;
 
-use modelfuzz_report::{counted, printable};
+use modelfuzz_report::{counted, join_options, printable};
 use modelfuzz_tla::shorten;
 use serde::Serialize;
 
@@ -13,6 +13,7 @@ use super::Campaign;
 use super::directory::REPORT;
 use super::state::{LostWorker, Round, State};
 use crate::coverage::verdicts::Row;
+use crate::fuzz::shutdown;
 use crate::{CommandError, Console, Exit, Outcome};
 use bugs::{Bug, Status};
 
@@ -56,8 +57,8 @@ struct Operation {
 impl Report {
     fn new(campaign: &Campaign<'_>, state: &State) -> Report {
         let bugs = bugs::group(campaign, state);
-        let doubts = doubts(state);
-        let verdict = if bugs.iter().any(|bug| bug.status != Status::NoLongerSeen) {
+        let doubts = doubts(campaign, state);
+        let verdict = if bugs.iter().any(|bug| bug.status.is_failure()) {
             Verdict::Failed
         } else if doubts.is_empty() {
             Verdict::Passed
@@ -85,7 +86,7 @@ impl Report {
             options: campaign.settings.to_args(campaign.target),
             verdict,
             doubts,
-            properties: properties::rows(campaign, state),
+            properties: properties::rows(campaign, state, &bugs),
             bugs,
             unexamined_schedules: state.signatures.values().map(|it| it.waiting.len()).sum(),
             growth: state.growth.clone(),
@@ -109,8 +110,13 @@ impl Report {
         };
         let executions: u64 = self.rounds.iter().map(|round| round.executions).sum();
 
+        let ignored = match self.count(Status::Ignored) {
+            0 => String::new(),
+            count => format!(", {count} ignored"),
+        };
+
         format!(
-            "{verdict}: {}, {} known and {} no longer seen, after {} in {}",
+            "{verdict}: {}, {} known{ignored} and {} no longer seen, after {} in {}",
             counted(self.count(Status::New), "new bug"),
             self.count(Status::Known),
             self.count(Status::NoLongerSeen),
@@ -121,23 +127,43 @@ impl Report {
 }
 
 /// Lists the reasons why a campaign without failures does not pass.
-fn doubts(state: &State) -> Vec<String> {
-    // Earlier rounds may have tested other code, so they cannot make up for the last one.
-    let last = state.rounds.last();
-    let Some(evidence) = last
-        .filter(|it| it.has_evidence)
-        .and(state.evidence.as_ref())
-    else {
-        return vec![
-            "unknown: no worker of the last round reported what it had checked".to_owned(),
-        ];
-    };
-
-    let text = evidence.reached.unknown().unwrap_or_default();
-    let mut lines = Vec::from_iter(text.lines().map(str::to_owned));
-    if last.is_some_and(|round| round.new_executions == 0) {
-        lines.push("unknown: the last round tried no new schedule".to_owned());
+fn doubts(campaign: &Campaign<'_>, state: &State) -> Vec<String> {
+    let mut reasons = Vec::new();
+    if state.lacks_results {
+        reasons.push(
+            "no worker has delivered results since the last merge; to only continue that merge, \
+             omit `--workers`"
+                .to_owned(),
+        );
     }
+    if state.unrecorded_failures > 0 {
+        let count = counted(state.unrecorded_failures, "failure");
+        reasons.push(format!(
+            "workers found {count} that they could not record; check the disk, and start a new \
+             campaign"
+        ));
+    }
+
+    // Earlier rounds may have tested other code, so they cannot make up for the last one.
+    let last = state.rounds.last().cloned().unwrap_or_default();
+    let evidence = state.evidence.as_ref().filter(|_| last.has_evidence);
+    if last.errors > 0 {
+        let count = counted(last.errors, "worker");
+        reasons.push(format!("an error stopped {count} in the last round"));
+    }
+
+    if evidence.is_none() {
+        reasons.push("no worker of the last round reported what it had checked".to_owned());
+    } else if state.setup.replay_options != campaign.settings.replay_args(campaign.target) {
+        let options = join_options(&state.setup.options);
+        reasons.push(format!("the workers ran with other options: `{options}`"));
+    } else if last.new_executions == 0 {
+        reasons.push("the last round tried no new schedule".to_owned());
+    }
+
+    let text = evidence.and_then(|it| it.reached.unknown());
+    let mut lines = Vec::from_iter(reasons.iter().map(|reason| format!("unknown: {reason}")));
+    lines.extend(text.unwrap_or_default().lines().map(str::to_owned));
     lines
 }
 
@@ -178,6 +204,9 @@ pub(super) fn conclude(campaign: &Campaign<'_>, console: &mut Console<'_>) -> Ou
     for bug in &report.bugs {
         push_line!(text, "{}: {}", bug.status.label(), shorten(&bug.title));
         push_line!(text, "  {}; {}", bug.needs_text(), bug.count_text());
+        if bug.status == Status::Ignored {
+            push_line!(text, "  {}", bug.failures[0].notes[0]);
+        }
         push_line!(text, "  replay: {}", bug.failures[0].replay);
     }
 
@@ -201,8 +230,12 @@ pub(super) fn conclude(campaign: &Campaign<'_>, console: &mut Console<'_>) -> Ou
         printable(&text)
     )?;
 
+    if shutdown::is_requested() {
+        writeln!(console.err, "interrupted; repeat the command to continue")?;
+    }
     Ok(match report.verdict {
         Verdict::Failed => Exit::Failure,
+        _ if shutdown::is_requested() => Exit::Interrupted,
         Verdict::Unknown => Exit::Unknown,
         Verdict::Passed => Exit::Success,
     })

@@ -5,20 +5,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use modelfuzz_core::oracle::OracleKind;
 use modelfuzz_engine::failure::{ASSERTION, CHECK, CRASH, SPEC, Signature};
 
+use super::bugs::Bug;
 use crate::campaign::Campaign;
 use crate::campaign::state::State;
 use crate::coverage::verdicts::{Row, Verdict, Verdicts};
 use crate::fuzz::verdict::Evidence;
 
 /// Returns the verdicts, most urgent first.
-pub(super) fn rows(campaign: &Campaign<'_>, state: &State) -> Vec<Row> {
+pub(super) fn rows(campaign: &Campaign<'_>, state: &State, bugs: &[Bug]) -> Vec<Row> {
     let Some(evidence) = &state.evidence else {
         return Vec::new();
     };
     let (reached, options) = (&evidence.reached, &campaign.settings.options);
 
     let mut verdicts = Verdicts::of_run(options, reached.executions, evidence.properties());
-    verdicts.failures = violations(state);
+    verdicts.failures = violations(state, bugs);
 
     let checked = if reached.has_step() {
         reached.executions
@@ -35,11 +36,7 @@ pub(super) fn rows(campaign: &Campaign<'_>, state: &State) -> Vec<Row> {
         verdict,
     ));
 
-    let api = campaign
-        .target
-        .profile(options)
-        .ok()
-        .and_then(|profile| profile.api);
+    let api = campaign.profile.api.as_ref();
     if api.is_some_and(|api| api.is_checked(options.oracles)) {
         let verdict =
             verdicts.judge_check(Signature::is_about_history, checked_calls(evidence), "call");
@@ -65,9 +62,10 @@ pub(super) fn rows(campaign: &Campaign<'_>, state: &State) -> Vec<Row> {
 }
 
 /// Counts the executions of each failure that is still present.
-fn violations(state: &State) -> BTreeMap<Signature, u64> {
+fn violations(state: &State, bugs: &[Bug]) -> BTreeMap<Signature, u64> {
     let mut violations = BTreeMap::new();
-    for failure in state.failures.iter().filter(|it| state.is_present(it)) {
+    let failures = bugs.iter().flat_map(|bug| &bug.failures);
+    for failure in failures.filter(|it| it.status.is_failure()) {
         // A failure from an earlier version still counts if its schedule reproduces it.
         let sightings = state.signatures.get(&failure.signature);
         let count = sightings.map_or(1, |it| it.recent_count.max(1));

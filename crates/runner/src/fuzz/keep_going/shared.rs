@@ -16,6 +16,8 @@ use crate::fuzz::recorded_input::input_name;
 /// The extension of a complete message.
 const EXTENSION: &str = "failures";
 
+const CLAIM: &str = "claim";
+
 /// Failures with the same signature that a job has found since its last message.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Message {
@@ -29,12 +31,25 @@ pub(crate) struct Message {
 
 /// Returns whether this job is the first to find this signature.
 pub(super) fn claim(directory: &Path, signature: &str) -> Result<bool, CommandError> {
-    let file = directory.join(format!("{}.claim", input_name(signature.as_bytes())));
-    match File::create_new(file) {
+    match File::create_new(claim_file(directory, signature)) {
         Ok(_) => Ok(true),
         Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(false),
         Err(error) => Err(unusable(directory, &error)),
     }
+}
+
+fn claim_file(directory: &Path, signature: &str) -> PathBuf {
+    directory.join(format!("{}.{CLAIM}", input_name(signature.as_bytes())))
+}
+
+/// Counts the signatures that a job has claimed, but for which `messages` has no schedule.
+pub(crate) fn count_lost(directory: &Path, messages: &[Message]) -> Result<usize, CommandError> {
+    let mut claims = files_with_extension(directory, CLAIM)?;
+    for message in messages.iter().filter(|it| it.failing.is_some()) {
+        let own = claim_file(directory, &message.signature);
+        claims.retain(|claim| *claim != own);
+    }
+    Ok(claims.len())
 }
 
 /// Writes a message. `number` must be unique within the job.
@@ -60,10 +75,14 @@ pub(super) fn receive(directory: &Path) -> Result<Vec<Message>, CommandError> {
 
 /// Lists the files with messages, in a fixed order.
 pub(crate) fn message_files(directory: &Path) -> Result<Vec<PathBuf>, CommandError> {
+    files_with_extension(directory, EXTENSION)
+}
+
+fn files_with_extension(directory: &Path, extension: &str) -> Result<Vec<PathBuf>, CommandError> {
     let mut files = Vec::new();
     for entry in fs::read_dir(directory).map_err(|error| unusable(directory, &error))? {
         let file = entry.map_err(|error| unusable(directory, &error))?.path();
-        if file.extension().is_some_and(|it| it == EXTENSION) {
+        if file.extension().is_some_and(|it| it == extension) {
             files.push(file);
         }
     }

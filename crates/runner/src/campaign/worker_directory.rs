@@ -1,0 +1,230 @@
+//! A worker's directory, `workers/ROUND-INDEX-RANDOM`.
+//!
+//! A worker writes nowhere else, and holds a lock while it lives. Everything is appended or renamed,
+//! so a killed worker's results still count.
+
+use std::fs::{self, File};
+use std::path::PathBuf;
+use std::time::SystemTime;
+
+use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_report::file_name;
+use serde::{Deserialize, Serialize};
+
+use super::Campaign;
+use super::directory::{Directory, WORKERS, try_lock};
+use super::state::State;
+use crate::CommandError;
+use crate::fuzz::jobs;
+use crate::fuzz::keep_going::Failing;
+use crate::fuzz::keep_going::shared::{self, Message};
+use crate::fuzz::verdict::Evidence;
+use crate::schedule_files::{read_repro_file, text_path};
+
+/// How often a worker starts its job, which ends if a library crashes or hangs.
+pub(super) const MAX_STARTS: u16 = 10;
+
+/// The file that a living worker has locked. It holds the worker's [`Setup`].
+const LOCK: &str = "lock";
+
+/// The file that a worker renames when it ends, which also works on a full disk.
+const RUNNING: &str = "running";
+
+/// The new name after a normal end. The file is empty, or says why the worker stopped early.
+const ENDING: &str = "ending";
+
+/// The new name after an error. The file holds the message, if there was space for it.
+const ERROR: &str = "error";
+
+/// What a worker tests.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Setup {
+    /// A hash of the target's binary.
+    binary: String,
+    pub options: Vec<String>,
+    /// The options that affect executions and their checks.
+    pub replay_options: Vec<String>,
+}
+
+#[derive(Debug)]
+pub(super) struct WorkerDirectory {
+    pub name: String,
+    pub path: PathBuf,
+    pub round: usize,
+    pub index: u32,
+}
+
+impl WorkerDirectory {
+    /// Creates a worker's directory, and returns it with its lock. It gets its name only once it is
+    /// locked, so that no merge takes it for a dead worker's.
+    pub(super) fn create(
+        campaign: &Campaign<'_>,
+        round: usize,
+        index: u32,
+    ) -> Result<(WorkerDirectory, File), CommandError> {
+        let workers = campaign.directory.path(WORKERS);
+        let create = || {
+            let prefix = format!(".{round}-{index}-");
+            let draft = tempfile::Builder::new()
+                .prefix(&prefix)
+                .tempdir_in(&workers)?;
+
+            let setup = Setup {
+                binary: file_name(&fs::read("/proc/self/exe")?),
+                options: campaign.settings.to_args(campaign.target),
+                replay_options: campaign.settings.replay_args(campaign.target),
+            };
+            let lock = draft.path().join(LOCK);
+            fs::write(&lock, serde_json::to_vec(&setup)?)?;
+            fs::write(draft.path().join(RUNNING), "")?;
+            let lock = try_lock(&lock)?.expect("no other process knows the file");
+
+            let name = crate::name(draft.path())[1..].to_owned();
+            let path = workers.join(&name);
+            fs::rename(draft.keep(), &path)?;
+
+            let worker = WorkerDirectory {
+                name,
+                path,
+                round,
+                index,
+            };
+            Ok::<_, std::io::Error>((worker, lock))
+        };
+        create().map_err(|error| CommandError::unwritable(&workers, error))
+    }
+
+    /// Lists the workers whose results have not been merged.
+    pub(super) fn list(
+        directory: &Directory,
+        state: &State,
+    ) -> Result<Vec<WorkerDirectory>, CommandError> {
+        let mut workers = Vec::new();
+        for name in directory.list(WORKERS)? {
+            if let [round, index, _] = Vec::from_iter(name.split('-'))[..]
+                && let (Ok(round), Ok(index)) = (round.parse(), index.parse())
+                && !state.merged_workers.contains(&name)
+            {
+                workers.push(WorkerDirectory {
+                    path: directory.path(WORKERS).join(&name),
+                    name,
+                    round,
+                    index,
+                });
+            }
+        }
+
+        workers.sort_by_key(|worker| (worker.round, worker.index));
+        Ok(workers)
+    }
+
+    pub(super) fn is_alive(&self) -> bool {
+        matches!(try_lock(&self.path.join(LOCK)), Ok(None))
+    }
+
+    pub(super) fn start_time(&self) -> Option<SystemTime> {
+        self.path.join(LOCK).metadata().ok()?.modified().ok()
+    }
+
+    /// Returns `None` if the file is damaged.
+    pub(super) fn setup(&self) -> Option<Setup> {
+        serde_json::from_slice(&fs::read(self.path.join(LOCK)).ok()?).ok()
+    }
+
+    /// Returns what the worker has checked, if it got far enough to report that.
+    pub(super) fn evidence(&self) -> Option<Evidence> {
+        Evidence::receive(self.logs().iter().map(PathBuf::as_path))
+    }
+
+    /// Returns a hash of the binary, the options, the spec and the programs under test, if the worker
+    /// has reported them.
+    pub(super) fn version(&self) -> Option<String> {
+        let parts = (self.setup()?, self.evidence()?.setup);
+        Some(file_name(&serde_json::to_vec(&parts).ok()?))
+    }
+
+    /// Records the end of the worker. `early` says why it stopped before its time was up.
+    pub(super) fn end(&self, early: Option<&str>) -> Result<(), CommandError> {
+        let (running, ending) = (self.path.join(RUNNING), self.path.join(ENDING));
+        fs::write(&running, early.unwrap_or_default())
+            .and_then(|()| fs::rename(&running, &ending))
+            .map_err(|error| CommandError::unwritable(&ending, error))
+    }
+
+    /// Records as much of an error as the disk allows. The caller also prints it.
+    pub(super) fn end_with_error(&self, error: &CommandError) {
+        let running = self.path.join(RUNNING);
+        let _ = fs::write(&running, error.to_string());
+        let _ = fs::rename(&running, self.path.join(ERROR));
+    }
+
+    pub(super) fn has_error(&self) -> bool {
+        self.path.join(ERROR).exists()
+    }
+
+    /// Says why a dead worker did not finish its round, or returns `None` if it did.
+    pub(super) fn loss(&self) -> Option<String> {
+        let read = |name| fs::read_to_string(self.path.join(name)).ok();
+        match (read(ENDING), read(ERROR)) {
+            (Some(reason), _) => Some(reason).filter(|reason| !reason.is_empty()),
+            (None, Some(error)) if error.is_empty() => Some("it could not write".to_owned()),
+            (None, Some(error)) => Some(error),
+            (None, None) => Some("it was killed, or lost its machine".to_owned()),
+        }
+    }
+
+    /// Returns the log of each of the worker's jobs. Their other files differ in the extension.
+    pub(super) fn logs(&self) -> Vec<PathBuf> {
+        let logs = (1..=MAX_STARTS).map(|number| jobs::log_path(&self.path, number));
+        logs.take_while(|log| log.exists()).collect()
+    }
+
+    /// Lists the failing inputs that the worker's jobs have stored, as `JOB-KIND-HASH`.
+    pub(super) fn artifacts(&self) -> Vec<PathBuf> {
+        let mut artifacts = Vec::new();
+        for entry in self.path.read_dir().into_iter().flatten().flatten() {
+            let name = entry.file_name().to_string_lossy().into_owned();
+            if let [_, "crash" | "timeout" | "oom", _] = Vec::from_iter(name.split('-'))[..]
+                && !name.contains('.')
+            {
+                artifacts.push(entry.path());
+            }
+        }
+
+        artifacts.sort();
+        artifacts
+    }
+
+    /// Returns the worker's failures, and the number of signatures that it found but could not record.
+    pub(super) fn failures(
+        &self,
+        format: &TextFormat,
+    ) -> Result<(Vec<Message>, usize), CommandError> {
+        let files = shared::message_files(&self.path)?;
+        let mut messages = Vec::from_iter(files.iter().filter_map(|file| shared::read(file)));
+        let is_damaged = messages.len() < files.len();
+
+        // A job stores a failure before it sends the message, which a kill or a full disk can prevent.
+        for artifact in self.artifacts() {
+            let Some(file) = read_repro_file(&text_path(&artifact), format) else {
+                continue;
+            };
+            let is_sent =
+                |it: &Message| it.failing.is_some() && file.failure.as_ref() == Some(&it.signature);
+            if let Some(signature) = file.failure.clone()
+                && !messages.iter().any(is_sent)
+            {
+                messages.push(Message {
+                    signature,
+                    failures: 1,
+                    failing: Some(Failing::new(&file.schedule, &file.schedule.0, format)),
+                    first: None,
+                });
+            }
+        }
+
+        let lost = shared::count_lost(&self.path, &messages)?;
+        let lost = lost.max(usize::from(is_damaged && messages.is_empty()));
+        Ok((messages, lost))
+    }
+}
