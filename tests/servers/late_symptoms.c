@@ -19,7 +19,9 @@ static int leaked_buffers;
 static int writes_since_leak;
 static time_t last_request;
 
-static int has(const char *name) { return strcmp(bug, name) == 0; }
+static int has(const char *name) {
+    return strcmp(bug, name) == 0;
+}
 
 static void store(const char *text) {
     if (leaked_buffers > 0) {

@@ -200,7 +200,7 @@ fn substitute(choices: &[Choice], new: usize, old: usize, operations: &Operation
 mod tests {
     use std::convert::Infallible;
 
-    use modelfuzz_core::operation::Operation;
+    use modelfuzz_core::operation::{Domain, Operation};
 
     use super::*;
     use crate::minimize::FailedRun;
@@ -240,8 +240,15 @@ mod tests {
     }
 
     fn normal_form(text: &str) -> String {
-        let operations = [("merge", 10), ("get", 90), ("scan", 50), ("import", 1)];
-        let operations = operations.map(|(name, weight)| Operation::new(name).with_weight(weight));
+        // `merge` needs an argument, so it can't be substituted for `import`.
+        let operations = [
+            Operation::new("merge")
+                .with("key", Domain::keys(2))
+                .with_weight(10),
+            Operation::new("get").with_weight(90),
+            Operation::new("scan").with_weight(50),
+            Operation::new("import").with_weight(1),
+        ];
         let format = TextFormat::from(Operations::new(operations).unwrap());
         let schedule = format.parse(&text.replace("; ", "\n")).unwrap();
 
@@ -255,9 +262,9 @@ mod tests {
     #[test]
     fn the_symptoms_of_one_bug_have_one_normal_form() {
         for text in [
-            "call n1 merge; call n1 get",
-            "call n1 merge; call n1 scan",
-            "call n1 merge; drop n1->n2; call n1 scan",
+            "call n1 merge key=a; call n1 get",
+            "call n1 merge key=a; call n1 scan",
+            "call n1 merge key=a; drop n1->n2; call n1 scan",
         ] {
             assert_eq!(
                 normal_form(text),
@@ -285,7 +292,7 @@ mod tests {
 
         // Without the crash, this schedule would show the other bug.
         assert_eq!(
-            normal_form("call n1 merge; crash n1 lose; call n1 scan"),
+            normal_form("call n1 merge key=a; crash n1 lose; call n1 scan"),
             r#"crash: a panic {"crash", "scan"}"#
         );
     }

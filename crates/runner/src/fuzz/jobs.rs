@@ -2,7 +2,7 @@
 //!
 //! Jobs add to the same corpus, but never read each other's schedules: each would have to run them
 //! all again. libFuzzer's own `-jobs` offers no combined view, and `-fork` spends most of its time
-//! starting and merging. A campaign's workers run the same [`Job`].
+//! starting and merging. A campaign's workers run the same `Job`.
 
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
