@@ -41,7 +41,7 @@ class Cluster:
     def configuration(self, node, quorum):
         """Returns the configuration of a sentinel."""
         text = TEMPLATE.read_text()
-        values = {"node": node, "folder": str(self.folder / node), "port": str(self.ports[node])}
+        values = {"node": node, "data_dir": str(self.folder / node), "port": str(self.ports[node])}
         values.update({f"port.{other}": str(port) for other, port in self.ports.items()})
         for name, value in values.items():
             text = text.replace("{" + name + "}", value)
