@@ -119,7 +119,7 @@ fn inherited_options() -> Result<String, CommandError> {
 }
 
 fn program() -> Result<PathBuf, CommandError> {
-    std::env::current_exe().map_err(|error| {
+    modelfuzz_runner::this_program().map_err(|error| {
         CommandError::Internal(format!("could not find the current executable: {error}"))
     })
 }

@@ -68,7 +68,7 @@ impl OriginalSignature {
         arguments.remove(position);
         arguments.retain(|word| !word.to_string_lossy().starts_with("-exact_artifact_path="));
 
-        let program = std::env::current_exe().expect("libFuzzer has started this program");
+        let program = modelfuzz_runner::this_program().expect("libFuzzer has started this program");
         let output = Command::new(program)
             .args(arguments)
             .arg("-verbosity=1")

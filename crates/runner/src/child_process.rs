@@ -309,7 +309,7 @@ impl ChildRunner {
         // With pipes, the child would block when a pipe is full.
         let (out_writer, out) = output_file()?;
         let err = tempfile::tempfile()?;
-        let mut command = Command::new(std::env::current_exe()?);
+        let mut command = Command::new(crate::this_program()?);
 
         // A fuzz run may kill `minimize`, and a hung child must not outlive it.
         #[cfg(target_os = "linux")]

@@ -42,6 +42,7 @@ mod coverage;
 pub mod dictionary;
 mod dump;
 mod error;
+mod executable;
 mod files;
 #[cfg(target_os = "linux")]
 pub mod fuzz;
@@ -72,6 +73,7 @@ pub use arguments::*;
 pub use bug::{exit_on_panic, is_test_panic_requested, test_panic};
 pub use console::Console;
 pub use error::{CommandError, Exit, Outcome};
+pub use executable::this_program;
 pub use files::{creatable, directory, is_descriptor, name, not_there, regular, writable};
 pub use known_bugs::KnownBugs;
 pub use modelfuzz_report::{ExecutionLog, LoggedStep, ReproFile};

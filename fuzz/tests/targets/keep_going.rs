@@ -1,8 +1,10 @@
 //! `--keep-going`: a fuzz run continues after failures.
 
+use std::process::Command;
+
 use modelfuzz_runner::fuzz::recorded_input::input_name;
 
-use crate::runner::{CRASH, Directory, FAILING_SCHEDULE, FAILURE, Output, SUCCESS, bytes};
+use crate::runner::{CRASH, Directory, FAILING_SCHEDULE, FAILURE, Output, SUCCESS, binary, bytes};
 
 const BASE: &str = "--keep-going --max-choices=60 -seed=1 -verbosity=0";
 
@@ -74,6 +76,27 @@ fn each_signature_gets_a_minimised_schedule() {
         // No failing input has entered the corpus.
         directory.canary("--inject=two-bugs -runs=0 corpus", SUCCESS);
     }
+}
+
+#[test]
+fn a_rebuild_does_not_stop_a_running_program_from_starting_itself() {
+    let directory = Directory::new();
+    let run_deleted = |arguments: &str, code| {
+        let script = r#"cp "$0" copy && exec 9<copy && rm copy && exec /proc/self/fd/9 "$@""#;
+        let mut command = Command::new("sh");
+        command
+            .args(["-c", script])
+            .arg(binary("canary"))
+            .args(arguments.split_whitespace())
+            .current_dir(directory.path());
+        Output::of(&mut command).with_code(code)
+    };
+
+    for jobs in [1, 2] {
+        let options = format!("{BASE} --inject=two-bugs -runs=2000 --jobs={jobs}");
+        check_signatures(&directory, &run_deleted(&options, CRASH), 2);
+    }
+    run_deleted("check-target --runs=10", SUCCESS);
 }
 
 #[test]

@@ -2,7 +2,6 @@
 
 use std::ffi::OsString;
 use std::fs;
-use std::path::Path;
 use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
@@ -174,13 +173,10 @@ impl Worker<'_> {
             arguments.extend(project_dictionary(root, campaign.target.name()));
         }
 
-        // The file may have been replaced by a newer build since this process started.
-        let mut job = Job::start(
-            Path::new("/proc/self/exe"),
-            &arguments,
-            number,
-            &self.directory.path,
-        )?;
+        let program = crate::this_program().map_err(|error| {
+            CommandError::Internal(format!("could not find the current executable: {error}"))
+        })?;
+        let mut job = Job::start(&program, &arguments, number, &self.directory.path)?;
         while job.poll()?.is_none() {
             if shutdown::is_requested() {
                 job.stop();

@@ -262,7 +262,7 @@ pub(super) fn check_other_process(
 
     let failed =
         |error| CommandError::Internal(format!("could not start another process: {error}"));
-    let output = Command::new(std::env::current_exe().map_err(failed)?)
+    let output = Command::new(crate::this_program().map_err(failed)?)
         .args(["check-target", "--print-observations"])
         .arg(format!("--runs={}", args.runs))
         .arg(format!("--seed={}", args.seed))

@@ -35,7 +35,7 @@ const STEP_TIMEOUT: Duration = Duration::from_secs(120);
 /// The caller may be a panic hook on any thread, inside libFuzzer and under a simulated clock. A
 /// fresh process image leaves all that behind, and stops the other threads.
 pub fn exec(schedule: &str, options: &[String], exit_code: i32) -> io::Error {
-    let program = match std::env::current_exe() {
+    let program = match crate::this_program() {
         Ok(program) => program,
         Err(error) => return error,
     };

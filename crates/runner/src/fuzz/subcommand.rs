@@ -35,7 +35,7 @@ pub(crate) fn run(
 ) -> io::Result<Finished> {
     // A pipe could fill up, because the system may print to the same output.
     let mut output = tempfile::tempfile()?;
-    let mut child = Command::new(std::env::current_exe()?)
+    let mut child = Command::new(crate::this_program()?)
         .args(arguments)
         .args(options)
         .args(["--", schedule])
