@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
 """Runs three sentinels and three Redis servers, kills some of them, and keeps the logs.
 
-    cluster.py FOLDER [--quorum=N] [--rounds=N] [--seed=N]
+    cluster.py DIRECTORY [--quorum=N] [--rounds=N] [--seed=N]
 
 In each round, the script kills the current master with SIGKILL. It also kills a sentinel at a
 random time, and starts both again.
 
-FOLDER/n1.log, n2.log and n3.log are the logs of the sentinels. FOLDER/all.log has the lines of all
+DIRECTORY/n1.log, n2.log and n3.log are the sentinels' logs. DIRECTORY/all.log has the lines of all
 sentinels in the order in which they were written, with the name of the sentinel in each line.
 """
 
@@ -26,22 +26,26 @@ TEMPLATE = pathlib.Path(__file__).with_name("sentinel.conf")
 class Cluster:
     """Six processes on this machine. Use it with `with`, which kills the processes at the end."""
 
-    def __init__(self, folder, first_port=27001, quorum=2):
-        self.folder = pathlib.Path(folder).resolve()
-        self.folder.mkdir(parents=True, exist_ok=False)
+    def __init__(self, directory, first_port=27001, quorum=2):
+        self.directory = pathlib.Path(directory).resolve()
+        self.directory.mkdir(parents=True, exist_ok=False)
         self.ports = {node: first_port + at for at, node in enumerate(SENTINELS + SERVERS)}
         self.processes = {}
         self.sentinels = {}  # The sentinel of each process id.
 
         for node in self.ports:
-            (self.folder / node).mkdir()
+            (self.directory / node).mkdir()
         for node in SENTINELS:
-            (self.folder / node / "sentinel.conf").write_text(self.configuration(node, quorum))
+            (self.directory / node / "sentinel.conf").write_text(self.configuration(node, quorum))
 
     def configuration(self, node, quorum):
         """Returns the configuration of a sentinel."""
         text = TEMPLATE.read_text()
-        values = {"node": node, "data_dir": str(self.folder / node), "port": str(self.ports[node])}
+        values = {
+            "node": node,
+            "data_dir": str(self.directory / node),
+            "port": str(self.ports[node]),
+        }
         values.update({f"port.{other}": str(port) for other, port in self.ports.items()})
         for name, value in values.items():
             text = text.replace("{" + name + "}", value)
@@ -54,13 +58,13 @@ class Cluster:
         port = str(self.ports[node])
         if node in SENTINELS:
             # All sentinels append to one file, so its lines have the order of the events.
-            with open(self.folder / "output", "a") as output:
-                command = ["redis-sentinel", str(self.folder / node / "sentinel.conf")]
+            with open(self.directory / "output", "a") as output:
+                command = ["redis-sentinel", str(self.directory / node / "sentinel.conf")]
                 process = subprocess.Popen(command, stdout=output)
             self.sentinels[str(process.pid)] = node
         else:
             command = ["redis-server", "--port", port, "--bind", "127.0.0.1", "--save", ""]
-            command += ["--dir", str(self.folder / node), "--repl-diskless-sync-delay", "0"]
+            command += ["--dir", str(self.directory / node), "--repl-diskless-sync-delay", "0"]
             command += ["--replicaof", f"127.0.0.1 {self.ports[master]}"] if master else []
             process = subprocess.Popen(command, stdout=subprocess.DEVNULL)
 
@@ -116,7 +120,7 @@ class Cluster:
 
     def lines(self):
         """Returns (sentinel, log line) pairs in chronological order."""
-        lines = (self.folder / "output").read_text().splitlines()
+        lines = (self.directory / "output").read_text().splitlines()
         # A line of a sentinel starts with its process id and `:X`.
         return [(self.sentinels[line.split(":")[0]], line) for line in lines if ":X " in line]
 
@@ -130,10 +134,10 @@ class Cluster:
         lines = self.lines()
         for node in SENTINELS:
             text = "".join(f"{line}\n" for writer, line in lines if writer == node)
-            (self.folder / f"{node}.log").write_text(text)
+            (self.directory / f"{node}.log").write_text(text)
 
         all_lines = [line.replace(" # ", f" {node} # ", 1) for node, line in lines]
-        (self.folder / "all.log").write_text("\n".join(all_lines) + "\n")
+        (self.directory / "all.log").write_text("\n".join(all_lines) + "\n")
 
     def __enter__(self):
         return self
@@ -176,14 +180,14 @@ def main():
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("folder")
+    parser.add_argument("directory")
     parser.add_argument("--quorum", type=int, default=2)
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seed", type=int, default=1)
     options = parser.parse_args()
 
     generator = random.Random(options.seed)
-    with Cluster(options.folder, quorum=options.quorum) as cluster:
+    with Cluster(options.directory, quorum=options.quorum) as cluster:
         cluster.start_all()
         for _ in range(options.rounds):
             run_round(cluster, generator)
