@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use hashicorp_raft_target::{IS_BUILT, simulation};
-use modelfuzz_core::schedule::fault::FaultTable;
+use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::schedule::{Choice, Rng, Schedule};
 use modelfuzz_core::system::Applied;
 use modelfuzz_engine::execution::{Execution, Observer};
@@ -190,7 +190,8 @@ fn injected_bugs_are_found() {
             }
 
             failures += 1;
-            let Ok(minimised) = minimize(&mut runs, &schedule(seed), FaultTable::default(), 20_000);
+            let Ok(minimised) =
+                minimize(&mut runs, &schedule(seed), &TextFormat::default(), 20_000);
             let minimised = minimised.unwrap();
             let choices = minimised.schedule.0.len();
             println!(
