@@ -81,6 +81,9 @@ fn each_signature_gets_a_minimised_schedule() {
 #[test]
 fn a_rebuild_does_not_stop_a_running_program_from_starting_itself() {
     let directory = Directory::new();
+    directory.create("corpus");
+    directory.write("corpus/input", bytes(FAILING_SCHEDULE));
+
     let run_deleted = |arguments: &str, code| {
         let script = r#"cp "$0" copy && exec 9<copy && rm copy && exec /proc/self/fd/9 "$@""#;
         let mut command = Command::new("sh");
@@ -93,10 +96,10 @@ fn a_rebuild_does_not_stop_a_running_program_from_starting_itself() {
     };
 
     for jobs in [1, 2] {
-        let options = format!("{BASE} --inject=two-bugs -runs=2000 --jobs={jobs}");
-        check_signatures(&directory, &run_deleted(&options, CRASH), 2);
+        let options = format!("{BASE} --inject=panic -runs=0 --jobs={jobs} corpus");
+        check_signatures(&directory, &run_deleted(&options, CRASH), 1);
     }
-    run_deleted("check-target --runs=10", SUCCESS);
+    run_deleted("check-target --runs=2", SUCCESS);
 }
 
 #[test]

@@ -262,9 +262,9 @@ mod tests {
     #[test]
     fn the_symptoms_of_one_bug_have_one_normal_form() {
         for text in [
-            "call n1 merge key=a; call n1 get",
-            "call n1 merge key=a; call n1 scan",
-            "call n1 merge key=a; drop n1->n2; call n1 scan",
+            "call n1 merge key=key1; call n1 get",
+            "call n1 merge key=key1; call n1 scan",
+            "call n1 merge key=key1; drop n1->n2; call n1 scan",
         ] {
             assert_eq!(
                 normal_form(text),
@@ -292,7 +292,7 @@ mod tests {
 
         // Without the crash, this schedule would show the other bug.
         assert_eq!(
-            normal_form("call n1 merge key=a; crash n1 lose; call n1 scan"),
+            normal_form("call n1 merge key=key1; crash n1 lose; call n1 scan"),
             r#"crash: a panic {"crash", "scan"}"#
         );
     }
