@@ -485,4 +485,8 @@ impl minimize::Runner for Search<'_, '_> {
             Ok(self.minimizer.runner.failed_choices(schedule)?)
         }
     }
+
+    fn max_choices(&self) -> usize {
+        self.minimizer.runner.options().max_choices
+    }
 }

@@ -73,6 +73,11 @@ pub trait Runner {
     fn run_choices(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, Self::Error> {
         self.run(schedule)
     }
+
+    /// Returns the number of choices after which the runner cuts a schedule off.
+    fn max_choices(&self) -> usize {
+        usize::MAX
+    }
 }
 
 /// The result of [`minimize`].
@@ -119,8 +124,9 @@ pub fn minimize<R: Runner>(
     let mut best = schedule.0.clone();
     let mut used = 1;
 
-    // If the failure needs the stable phase, start with those choices as well.
-    if failed.needs_stable_phase(&best) && used < executions {
+    // If the failure needs the stable phase, start with those choices as well, provided they fit.
+    let has_room = failed.done.len() <= runner.max_choices();
+    if failed.needs_stable_phase(&best) && has_room && used < executions {
         used += 1;
         let longer = runner.run(&Schedule(failed.done.clone()))?;
         if longer.is_some_and(|longer| longer.signature == failed.signature) {
@@ -128,10 +134,11 @@ pub fn minimize<R: Runner>(
         }
     }
 
+    let omits_stable_choices = failed.needs_stable_phase(&best);
     let mut minimizer = Minimizer {
         runner,
-        uses_stable_phase: failed.signature.needs_stable_phase()
-            || failed.needs_stable_phase(&best),
+        uses_stable_phase: failed.signature.needs_stable_phase() || omits_stable_choices,
+        omits_stable_choices,
         faults: format.faults,
         operations: format.operations.clone(),
         signature: failed.signature,
@@ -168,6 +175,8 @@ struct Minimizer<'a, R: Runner> {
     runner: &'a mut R,
     /// Whether the failure happens only in the stable phase.
     uses_stable_phase: bool,
+    /// Whether the failure needs stable-phase choices that could not be added to the schedule.
+    omits_stable_choices: bool,
     faults: FaultTable,
     operations: Operations,
     signature: Signature,
@@ -228,7 +237,7 @@ impl<R: Runner> Minimizer<'_, R> {
         };
 
         // The candidate is only shorter because the stable phase makes the missing choices.
-        if failed.needs_stable_phase(&schedule.0) {
+        if failed.needs_stable_phase(&schedule.0) && !self.omits_stable_choices {
             return self.attempt(failed.done);
         }
         self.best = schedule.0;

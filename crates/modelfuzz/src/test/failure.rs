@@ -171,4 +171,8 @@ impl minimize::Runner for Minimizer<'_, '_> {
     fn run_choices(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, TestError> {
         Ok(self.runner.failed_choices(schedule)?)
     }
+
+    fn max_choices(&self) -> usize {
+        self.runner.options().max_choices
+    }
 }
