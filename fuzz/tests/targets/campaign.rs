@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
@@ -91,6 +91,16 @@ fn later_rounds_start_from_the_merged_corpus() {
     campaign(&directory, options, SUCCESS).prints("in 3 rounds");
 }
 
+/// Returns the second schedule in a journal. The first is libFuzzer's initial input.
+fn second_schedule(journal: &Path) -> Vec<u8> {
+    let bytes = fs::read(journal).unwrap();
+    let number = |at: usize| u32::from_le_bytes(bytes[at..at + 4].try_into().unwrap()) as usize;
+
+    // A record starts with its time, the length of its schedule and the number of its features.
+    let second = 12 + number(4) + 8 * number(8);
+    bytes[second + 12..][..number(second + 4)].to_vec()
+}
+
 #[test]
 fn workers_search_with_different_seeds() {
     let directory = Directory::new();
@@ -102,14 +112,11 @@ fn workers_search_with_different_seeds() {
         );
     }
 
-    // A record starts with twelve bytes of numbers.
-    let workers = directory.files("night/workers");
-    let mut schedules = Vec::from_iter(workers.iter().map(|name| {
-        let path = directory
-            .path()
-            .join(format!("night/workers/{name}/1.journal"));
-        fs::read(path).unwrap()[12..200].to_vec()
-    }));
+    let mut schedules = Vec::new();
+    for name in directory.files("night/workers") {
+        let journal = format!("night/workers/{name}/1.journal");
+        schedules.push(second_schedule(&directory.path().join(journal)));
+    }
     schedules.sort();
     schedules.dedup();
     assert_eq!(schedules.len(), 3);
