@@ -8,7 +8,7 @@ use std::env;
 use std::process::Command;
 
 use modelfuzz_core::Target;
-use modelfuzz_runner::{BUILT_IN_VARIABLE, CommandError};
+use modelfuzz_runner::{BUILT_IN_VARIABLE, CommandError, this_program};
 
 /// The names of the built-in targets, including those that this build omits.
 pub const NAMES: [&str; 2] = ["server", "shared_library"];
@@ -51,9 +51,7 @@ pub fn command(name: &str) -> Result<Command, CommandError> {
         return Err(disabled(name));
     }
 
-    let program = env::current_exe().map_err(|error| {
-        CommandError::Internal(format!("could not find the current executable: {error}"))
-    })?;
+    let program = this_program().map_err(|error| CommandError::Internal(error.to_string()))?;
     let mut command = Command::new(program);
     command.env(BUILT_IN_VARIABLE, name);
     Ok(command)

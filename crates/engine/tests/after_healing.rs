@@ -371,6 +371,10 @@ impl Runner for NeedsTick {
             done: vec![write, tick],
         }))
     }
+
+    fn max_choices(&self) -> usize {
+        usize::MAX
+    }
 }
 
 #[test]

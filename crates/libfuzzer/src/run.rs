@@ -119,9 +119,7 @@ fn inherited_options() -> Result<String, CommandError> {
 }
 
 fn program() -> Result<PathBuf, CommandError> {
-    modelfuzz_runner::this_program().map_err(|error| {
-        CommandError::Internal(format!("could not find the current executable: {error}"))
-    })
+    modelfuzz_runner::this_program().map_err(|error| CommandError::Internal(error.to_string()))
 }
 
 /// Chooses and prints a seed if libFuzzer would otherwise pick one silently.

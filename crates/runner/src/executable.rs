@@ -9,9 +9,13 @@ use std::path::PathBuf;
 ///
 /// Fails if the operating system cannot name the executable.
 pub fn this_program() -> io::Result<PathBuf> {
+    let path = std::env::current_exe().map_err(|error| {
+        let message = format!("could not find the current executable: {error}");
+        io::Error::new(error.kind(), message)
+    })?;
+
     // Linux appends " (deleted)" to the path of a replaced file. As long as the path is valid, it
     // is the better choice, because it gives the new process a recognisable name.
-    let path = std::env::current_exe()?;
     if cfg!(target_os = "linux") && !path.exists() {
         return Ok(PathBuf::from("/proc/self/exe"));
     }

@@ -75,9 +75,7 @@ pub trait Runner {
     }
 
     /// Returns the number of choices after which the runner cuts a schedule off.
-    fn max_choices(&self) -> usize {
-        usize::MAX
-    }
+    fn max_choices(&self) -> usize;
 }
 
 /// The result of [`minimize`].
@@ -595,6 +593,10 @@ mod tests {
                 }
             }
             Ok(None)
+        }
+
+        fn max_choices(&self) -> usize {
+            usize::MAX
         }
     }
 

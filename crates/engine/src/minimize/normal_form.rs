@@ -237,6 +237,10 @@ mod tests {
                 done: schedule.0.clone(),
             }))
         }
+
+        fn max_choices(&self) -> usize {
+            usize::MAX
+        }
     }
 
     fn normal_form(text: &str) -> String {

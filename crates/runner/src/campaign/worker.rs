@@ -173,9 +173,8 @@ impl Worker<'_> {
             arguments.extend(project_dictionary(root, campaign.target.name()));
         }
 
-        let program = crate::this_program().map_err(|error| {
-            CommandError::Internal(format!("could not find the current executable: {error}"))
-        })?;
+        let program =
+            crate::this_program().map_err(|error| CommandError::Internal(error.to_string()))?;
         let mut job = Job::start(&program, &arguments, number, &self.directory.path)?;
         while job.poll()?.is_none() {
             if shutdown::is_requested() {

@@ -406,6 +406,10 @@ impl Runner for ServersRunner {
         let failure = self.0.run(schedule, &mut applied).err();
         Ok(failure.map(|failure| applied.failed_run(schedule, failure.signature)))
     }
+
+    fn max_choices(&self) -> usize {
+        usize::MAX
+    }
 }
 
 fn minimized(bug: Bug, schedule: &str) -> String {

@@ -161,6 +161,10 @@ impl Runner for Runs {
             done: done.0,
         }))
     }
+
+    fn max_choices(&self) -> usize {
+        usize::MAX
+    }
 }
 
 #[test]
