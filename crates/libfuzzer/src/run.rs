@@ -240,7 +240,7 @@ fn run_command(
 
     // For `verdict`, the parent process reports crashes and hangs.
     if words[0] != "verdict" {
-        exit_hook::install(timeout_seconds(target));
+        exit_hook::install(&words, timeout_seconds(target));
     }
     let exit = modelfuzz_runner::run(target, &words, console);
     exit_hook::remove();

@@ -58,8 +58,9 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
         .iter()
         .flatten()
         .all(|outcome| outcome.failure.is_none());
-    let in_child = outcomes.is_some_and(|outcomes| outcomes[0].died);
-    if in_child {
+    let died = outcomes.is_some_and(|outcomes| outcomes[0].died);
+    let in_child = died || args.in_child;
+    if died {
         writeln!(
             console.err,
             "note: {path} crashes or hangs, so each execution runs in a child process"
@@ -223,7 +224,7 @@ fn minimize_directory(
             .push(FailingFile {
                 path,
                 schedule,
-                died: outcome.died,
+                in_child: outcome.died || args.in_child,
             });
     }
 
@@ -273,8 +274,8 @@ fn minimize_directory(
 struct FailingFile {
     path: String,
     schedule: Schedule,
-    /// Whether the schedule crashes or hangs.
-    died: bool,
+    /// Whether the schedule must be minimised in child processes.
+    in_child: bool,
 }
 
 /// The settings and runners of the command.
@@ -381,7 +382,7 @@ impl Minimizer<'_> {
             .expect("a group has a file");
         let path = &shortest.path;
 
-        let minimized = match self.minimize(&shortest.schedule, shortest.died)? {
+        let minimized = match self.minimize(&shortest.schedule, shortest.in_child)? {
             Some((minimized, _)) if minimized.signature == *signature => minimized,
             _ => {
                 return Err(CommandError::Internal(format!(
@@ -413,12 +414,12 @@ impl Minimizer<'_> {
         }
 
         if let Some(directory) = out {
-            let file = self.repro_file(&minimized, shortest.died)?;
+            let file = self.repro_file(&minimized, shortest.in_child)?;
             let written = files::write_failure(directory, &file)?;
             writeln!(console.out, "  wrote {}", written.display())?;
         }
         writeln!(console.out)?;
-        self.cause(&minimized, shortest.died)
+        self.cause(&minimized, shortest.in_child)
     }
 }
 

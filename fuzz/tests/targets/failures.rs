@@ -134,6 +134,51 @@ fn inputs_that_hang_can_be_minimised_and_grouped() {
     check_directory("hang", signature);
 }
 
+/// Triggers the bug `forbidden`. Without the sixth timeout, it triggers the fatal bug first.
+const HIDES_A_FATAL_BUG: &str = "timeout n1\n\
+                                 timeout n1\n\
+                                 timeout n1\n\
+                                 timeout n1\n\
+                                 timeout n2\n\
+                                 timeout n2\n\
+                                 timeout n2\n\
+                                 timeout n2\n\
+                                 timeout n2\n\
+                                 timeout n1\n\
+                                 timeout n1\n\
+                                 timeout n3\n\
+                                 crash n3 lose\n\
+                                 deliver n3->n2 1\n";
+
+#[test]
+fn minimize_survives_a_smaller_schedule_that_crashes() {
+    check_hidden_bug("hidden-segfault", 30);
+    check_hidden_bug("hidden-exit", 30);
+}
+
+#[test]
+#[ignore = "slow"]
+fn minimize_survives_a_smaller_schedule_that_hangs() {
+    check_hidden_bug("hidden-hang", 2);
+}
+
+fn check_hidden_bug(bug: &str, timeout: u32) {
+    let directory = Directory::new();
+    directory.create("found");
+    directory.write("found/file", bytes(HIDES_A_FATAL_BUG));
+    let options = format!("--inject={bug} --timeout={timeout} --runs=60");
+
+    let command = format!("minimize found/file --out=small {options}");
+    let output = directory.canary(&command, SUCCESS);
+    output.reports("a smaller schedule crashes or hangs");
+    assert!(output.failure().starts_with("conformance"), "{output:#?}");
+    output.prints("from 14 to 8 choices");
+
+    let output = directory.canary(&format!("minimize found {options}"), FAILURE);
+    output.reports("a smaller schedule crashes or hangs");
+    output.prints("minimised to 8 choices");
+}
+
 fn check_minimize(bug: &str, signature: &str) {
     let (directory, options) = failing_schedule(bug);
 

@@ -153,6 +153,9 @@ pub struct MinimizeArgs {
     /// Also print the failure's normal form, for a parent process
     #[arg(long, hide = true)]
     pub print_cause: bool,
+    /// Run every schedule in a child process, because a candidate has crashed or hung
+    #[arg(long, hide = true)]
+    pub in_child: bool,
     #[expect(missing_docs, reason = "clap would show the comment as help")]
     #[command(flatten)]
     pub limits: MinimizeLimits,

@@ -143,6 +143,7 @@ fn a_time_limit_keeps_the_best_schedule_so_far() {
     let directory = Directory::new();
     let args = MinimizeArgs {
         print_cause: false,
+        in_child: false,
         path: directory.file("found", &writes(7)),
         out: None,
         limits: MinimizeLimits {
