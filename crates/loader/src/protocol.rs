@@ -46,6 +46,10 @@ pub const LIBRARY_CACHE: &str = "/etc/ld.so.cache";
 /// The start of the [`Report::Unsupported`] message for a write to a read-only path, which follows.
 pub const WRITE_OUTSIDE: &str = "writing outside the data directory: ";
 
+/// The [`Report::Unsupported`] message for a busy-wait whose registers never repeat.
+pub const COUNTING_LOOP: &str =
+    "a thread that counts in a loop without system calls until another thread runs";
+
 /// The contents of `/etc/passwd`. Servers run as the second user.
 pub const USERS: &str = "root:x:0:0::/root:/bin/sh\nserver:x:1000:1000::/node:/bin/sh\n";
 

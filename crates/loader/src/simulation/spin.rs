@@ -12,7 +12,7 @@ use super::linux::ENOSYS;
 use super::machine::cpu::{self, Registers, TICKS_PER_SECOND, Trap};
 use super::process::Pid;
 use super::thread::{Thread, Wait};
-use crate::protocol::{Ending, GRACE, HANG_SECONDS, Report, SECOND};
+use crate::protocol::{COUNTING_LOOP, Ending, GRACE, HANG_SECONDS, Report, SECOND};
 
 /// The number of instructions in a short loop, such as a spin lock.
 const SHORT_LOOP: usize = 64;
@@ -151,9 +151,7 @@ impl Node {
             if self.run_server(false) != Trap::Timer {
                 // A cluster file cannot suppress this report.
                 self.known_limits.clear();
-                let what =
-                    "a thread that counts in a loop without system calls until another thread runs";
-                self.unsupported(what, ENOSYS);
+                self.unsupported(COUNTING_LOOP, ENOSYS);
                 break;
             }
         }

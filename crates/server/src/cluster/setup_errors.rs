@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::io;
 use std::rc::Rc;
 
-use modelfuzz_loader::protocol::WRITE_OUTSIDE;
+use modelfuzz_loader::protocol::{COUNTING_LOOP, WRITE_OUTSIDE};
 
 use crate::config::volumes::directory_of;
 use crate::process::host;
@@ -95,6 +95,10 @@ impl SetupErrors {
                 "Disable the server feature shown in the stack trace\n\
                  note: after the unsupported call, {failure}"
             ),
+            // `allow_unsupported` has no effect on this limit.
+            None if lists.limits.iter().any(|limit| limit.what == COUNTING_LOOP) => {
+                "Disable the server feature shown in the stack trace".to_owned()
+            }
             None => format!(
                 "The call failed, but the server kept running. If the server does not need the \
                  call, add `allow_unsupported = [{texts}]` to `[server]` in the cluster file"

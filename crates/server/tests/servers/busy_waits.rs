@@ -4,14 +4,18 @@ use modelfuzz_engine::runner::Runner;
 use modelfuzz_server::Server;
 
 use crate::python::python;
-use crate::{Running, Setup, assert_contains, events, output, text_format, write_and_read};
+use crate::{Running, Setup, assert_contains, output, text_format, write_and_read};
 
-fn start(setup: &Setup, kind: &str) -> Running {
+fn configure(setup: &Setup, kind: &str) {
     let command = format!("['{{here}}/busy_wait', '{{node}}', '{{port.n1}}', '{kind}']");
     setup.write(
         "cluster.toml",
         format!("nodes = 2\nbootstrap.settle_time = '0s'\ntime.per_tick = '350ms'\nserver.command = {command}"),
     );
+}
+
+fn start(setup: &Setup, kind: &str) -> Running {
+    configure(setup, kind);
     setup.start()
 }
 
@@ -32,11 +36,10 @@ fn a_message_ends_each_kind_of_loop_at_the_same_point_in_each_run() {
 fn a_loop_that_only_counts_until_a_message_arrives_is_a_limit() {
     let setup = Setup::new();
     setup.compile("busy_wait", &[]);
-    let mut system = start(&setup, "count");
+    configure(&setup, "count");
 
-    // The message arrives only after this tick.
-    events(&mut *system, "tick 3");
-    let error = system.setup_error().unwrap();
+    // The trial run at startup already reaches the loop.
+    let error = setup.start_error();
     assert_contains(&error, "a thread that counts in a loop");
     assert!(!error.contains("allow"), "{error}");
 }
