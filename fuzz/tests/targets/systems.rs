@@ -12,8 +12,9 @@ use std::fs;
 
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::schedule::text::TextFormat;
 
-use crate::runner::{CRASH, Directory, FAILURE, Output, RANDOM, SUCCESS, USAGE, bytes, repository};
+use crate::runner::{CRASH, Directory, FAILURE, Output, RANDOM, SUCCESS, USAGE, repository};
 
 /// Options for all checks that do not need the spec.
 const WITHOUT_SPEC: &str = "--no-model --oracles=all";
@@ -196,6 +197,9 @@ fn micro_raft_bugs_are_found_and_minimised() {
 #[test]
 #[ignore = "slow"]
 fn minimize_is_at_least_as_good_as_libfuzzer() {
+    let target = micro_raft_target::simulation();
+    let format = TextFormat::of(&target, &target.defaults()).unwrap();
+
     for (bug, schedule) in [
         ("applied_twice", include_str!("schedules/applied_twice.txt")),
         (
@@ -205,7 +209,7 @@ fn minimize_is_at_least_as_good_as_libfuzzer() {
     ] {
         let directory = Directory::new();
         let file = "found";
-        directory.write(file, bytes(schedule));
+        directory.write(file, format.parse(schedule).unwrap().to_bytes());
 
         directory.micro_raft(
             &format!("minimize {file} --inject={bug} --out=ours"),
