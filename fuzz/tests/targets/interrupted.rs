@@ -474,26 +474,6 @@ fn short_executions_do_not_trigger_a_libfuzzer_timeout() {
     assert_eq!(child.wait().code(), Some(INTERRUPTED));
 }
 
-/// libFuzzer cannot write the input if it interrupts the system during an allocation. Most attempts
-/// interrupt one.
-#[test]
-#[ignore = "slow"]
-fn a_timeout_that_libfuzzer_cannot_report() {
-    for _ in 0..8 {
-        let corpus = Corpus::new();
-        let output = corpus.run("--inject=allocations -timeout=1 -runs=500000", TIMEOUT);
-        corpus.check();
-        if !output.stderr.contains("libFuzzer: timeout") {
-            output.reports("libFuzzer could not write the input to a file");
-            corpus
-                .run("-runs=100", SUCCESS)
-                .reports("the input may be the cause: found/killed-");
-            return;
-        }
-    }
-    panic!("no attempt interrupted an allocation");
-}
-
 #[test]
 fn an_execution_that_needs_too_much_memory() {
     let corpus = Corpus::new();

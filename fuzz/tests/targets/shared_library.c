@@ -1,6 +1,7 @@
 /* A system with one bug, which the macro BUG selects. Most bugs appear when a client writes. The
  * bugs from CALLS on have other operations. */
 #include <signal.h>
+#include <stdlib.h>
 
 #include "modelfuzz.h"
 
@@ -82,6 +83,15 @@ static int32_t trigger_bug(mf_system *s, uint64_t value) {
         break;
     case LOOP:
         for (volatile int i = 0;; i++) {
+        }
+    case ALLOCATES:
+        /* These blocks are too large for the allocator's per-thread cache, so it takes its lock. */
+        for (;;) {
+            void *volatile blocks[64];
+            for (int i = 0; i < 64; i++)
+                blocks[i] = malloc(2000 + 100 * i);
+            for (int i = 0; i < 64; i++)
+                free(blocks[i * 7 % 64]);
         }
     case APPLY:
         s->failed = 1;

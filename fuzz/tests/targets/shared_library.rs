@@ -8,9 +8,9 @@ use crate::runner::{
 };
 
 /// The bugs in `shared_library.c`. Each is a macro defined as its index.
-const BUGS: &str = "NONE VERSION NO_SCHEMA SCHEMA CREATE ABORT SEGFAULT LOOP APPLY JUNK CUT NAME \
-                    OTHER_NODE DEEP NULL_WORDS CHECK EXIT TO_NOBODY TO_ITSELF DIGEST SILENT \
-                    INTERRUPTS DECLARATION CALLS WRONG_NAME WRONG_KIND DROP_ABORTS \
+const BUGS: &str = "NONE VERSION NO_SCHEMA SCHEMA CREATE ABORT SEGFAULT LOOP ALLOCATES APPLY \
+                    JUNK CUT NAME OTHER_NODE DEEP NULL_WORDS CHECK EXIT TO_NOBODY TO_ITSELF \
+                    DIGEST SILENT INTERRUPTS DECLARATION CALLS WRONG_NAME WRONG_KIND DROP_ABORTS \
                     DROP_KILLS NO_CALLS USES_SIGNALS ASSERTS";
 
 pub const SPEC: &str = "---- MODULE Any ----
@@ -50,15 +50,18 @@ pub fn compile(directory: &Directory, source: &str, macros: &[String]) {
 /// Creates a directory with a library that has a bug.
 pub fn library(bug: &str) -> Directory {
     let directory = Directory::new();
+    compile_with_bug(&directory, bug);
+    directory
+}
 
+fn compile_with_bug(directory: &Directory, bug: &str) {
     let mut macros: Vec<String> = BUGS
         .split(' ')
         .enumerate()
         .map(|(index, name)| format!("-D{name}={index}"))
         .collect();
     macros.push(format!("-DBUG={bug}"));
-    compile(&directory, "fuzz/tests/targets/shared_library.c", &macros);
-    directory
+    compile(directory, "fuzz/tests/targets/shared_library.c", &macros);
 }
 
 /// Runs a command on a library with a bug.
@@ -222,6 +225,28 @@ fn fuzzing_keeps_inputs_that_crash_or_hang() {
             code,
         );
     }
+}
+
+/// libFuzzer cannot write the input if its handler interrupts an allocation. Most attempts interrupt
+/// one, because a C library runs on libFuzzer's own thread.
+#[test]
+#[ignore = "slow"]
+fn a_timeout_that_libfuzzer_cannot_report() {
+    for _ in 0..8 {
+        let (directory, output) = run("ALLOCATES", "-runs=100000 -seed=1 -timeout=1", TIMEOUT);
+        if output.stderr.contains("libFuzzer: timeout") {
+            continue;
+        }
+        output.reports("libFuzzer could not write the input to a file");
+
+        compile_with_bug(&directory, "NONE");
+        let arguments = "-runs=100 -seed=1 --library=libsystem.so --spec=Any.tla";
+        directory
+            .run("shared_library", arguments, SUCCESS)
+            .reports("the input may be the cause: killed-");
+        return;
+    }
+    panic!("no attempt interrupted an allocation");
 }
 
 #[test]

@@ -35,10 +35,6 @@ pub const NAMES: &[(&str, &str)] = &[
     ("stack-overflow", "the system recurses endlessly"),
     ("hang", "the system loops endlessly"),
     (
-        "allocations",
-        "the system allocates and frees memory endlessly",
-    ),
-    (
         "memory",
         "the system allocates half a gigabyte of memory and then loops endlessly",
     ),
@@ -87,7 +83,6 @@ impl Bug {
             "segfault" => Bug::Fatal(segfault),
             "stack-overflow" => Bug::Fatal(stack_overflow),
             "hang" => Bug::Fatal(hang),
-            "allocations" => Bug::Fatal(allocations),
             "memory" => Bug::Fatal(memory),
             "exit" => Bug::Fatal(exit),
             "nondeterminism" => Bug::Nondeterminism,
@@ -134,20 +129,6 @@ fn deeper(depth: u64) -> u64 {
 fn hang() {
     loop {
         hint::spin_loop();
-    }
-}
-
-/// Allocates memory all the time, so that signals usually arrive inside the allocator.
-fn allocations() {
-    let mut taken: Vec<Vec<u8>> = Vec::new();
-    loop {
-        // These sizes are too large for the allocator's per-thread cache, and the blocks are freed
-        // in a different order.
-        taken.extend((0..64).map(|size| Vec::with_capacity(hint::black_box(2_000 + 100 * size))));
-        for at in (0..32).rev() {
-            taken.swap_remove(at);
-        }
-        taken.truncate(4_096);
     }
 }
 
