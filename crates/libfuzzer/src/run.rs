@@ -3,6 +3,7 @@
 use std::ffi::{CString, OsString};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::sync::atomic::{AtomicPtr, Ordering};
 use std::time::UNIX_EPOCH;
 
 use modelfuzz_core::schedule::Schedule;
@@ -21,6 +22,10 @@ use modelfuzz_runner::{
 use crate::driver::{self, Driver};
 use crate::panic_handlers;
 use crate::{engine, exit_hook, filter_watchdog, fmt, input_recorder, report, signals};
+
+/// Keeps the target reachable after `main` returns, so that LeakSanitizer does not report it.
+#[used]
+static TARGET: AtomicPtr<()> = AtomicPtr::new(std::ptr::null_mut());
 
 /// Runs the subcommand named by the first argument, or libFuzzer if there is none.
 ///
@@ -43,6 +48,8 @@ pub fn run(target: &'static dyn Target) -> ExitCode {
         target,
         after_choice: is_test_panic_requested().then_some(test_panic),
     }));
+    TARGET.store(std::ptr::from_mut(target).cast(), Ordering::Relaxed);
+
     match dispatch(target, &arguments, &mut console) {
         Ok(code) => code,
         Err(error) => console.conclude(Err(error)).into(),
