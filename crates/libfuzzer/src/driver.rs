@@ -122,8 +122,13 @@ impl Driver {
         let mut driver = Driver {
             search,
             runner,
+            // libFuzzer ignores coverage while it reruns or minimises files.
             #[cfg(fuzzing)]
-            hidden_edges: HiddenEdges::find(target.description().runtime),
+            hidden_edges: if line.artifacts.files().is_empty() {
+                HiddenEdges::find(target.description().runtime)
+            } else {
+                HiddenEdges::default()
+            },
             choices: settings.options.max_choices,
             original_signature: OriginalSignature::find(),
             log,

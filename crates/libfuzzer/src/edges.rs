@@ -158,10 +158,12 @@ mod instrumented {
     }
 
     /// The counters that libFuzzer must not see.
+    #[derive(Default)]
     pub(crate) struct HiddenEdges(Vec<Range<usize>>);
 
     impl HiddenEdges {
-        /// Finds the counters outside the system under test.
+        /// Finds the counters outside the system under test. This demangles every symbol, which
+        /// takes seconds under AddressSanitizer.
         pub(crate) fn find(runtime: Runtime) -> HiddenEdges {
             let (start, stop) = (
                 &raw const __start___sancov_pcs,
