@@ -119,15 +119,16 @@ impl Driver {
             runner.execution_mut().system_mut(),
             &Schedule::default(),
         );
+        let runs_named_files = !line.artifacts.files().is_empty();
         let mut driver = Driver {
             search,
             runner,
             // libFuzzer ignores coverage while it reruns or minimises files.
             #[cfg(fuzzing)]
-            hidden_edges: if line.artifacts.files().is_empty() {
-                HiddenEdges::find(target.description().runtime)
-            } else {
+            hidden_edges: if runs_named_files {
                 HiddenEdges::default()
+            } else {
+                HiddenEdges::find(target.description().runtime)
             },
             choices: settings.options.max_choices,
             original_signature: OriginalSignature::find(),
@@ -139,7 +140,7 @@ impl Driver {
             groups: FailureGroups::new(target, line, &file),
             file,
             loaded: Set::default(),
-            runs_named_files: !line.artifacts.files().is_empty(),
+            runs_named_files,
             has_skipped_schedule: false,
             is_searching: false,
             start: Instant::now(),
