@@ -2,8 +2,7 @@
 //!
 //! ```text
 //! # timeout n1
-//! # deliver n1->n2 1
-//! "\x40\x00\x00\x00\x00\x00\x00\x00\x01\x01\x00\x00\x00\x00\x00\x00"
+//! "\x40\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00"
 //! ```
 //!
 //! This is libFuzzer's dictionary format, and libFuzzer reads the same file. Each entry holds
@@ -62,7 +61,7 @@ pub fn read(path: &Path) -> Result<Vec<Schedule>, CommandError> {
 fn parse_line(line: &str) -> Result<Schedule, String> {
     let quoted = line.strip_suffix('"').and_then(|line| line.split_once('"'));
     let Some(bytes) = quoted.and_then(|(_, text)| unescape(text.as_bytes())) else {
-        return Err(r#"expected an entry such as "\x40\x00\x00\x00\x00\x00\x00\x00""#.to_owned());
+        return Err(r"expected a quoted string, with escapes such as `\x40`".to_owned());
     };
 
     if bytes.is_empty() || !bytes.len().is_multiple_of(CHOICE_BYTES) {

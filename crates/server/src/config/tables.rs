@@ -142,9 +142,8 @@ pub(crate) struct ClusterFile {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields, expecting = "a table")]
 pub(crate) struct Server {
-    /// The server's program and arguments. It starts in its data directory, and must accept
-    /// clients on `{port}`. With an image, these words follow its entry point, and replace its
-    /// command.
+    /// The server's program and arguments. It must accept clients on `{port}`. With an image,
+    /// these words follow its entry point, and replace its command.
     ///
     /// Example: `command = ["redis-server", "--port", "{port}"]`
     pub command: Vec<String>,
