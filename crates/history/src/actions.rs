@@ -108,6 +108,12 @@ impl Actions {
         actions.any(|action| action.plain.is_some())
     }
 
+    /// Returns whether an operation is checked and has a `Done` condition. If its actions are
+    /// invalid, its first call reports that.
+    pub fn has_completeness_condition(&self, name: &str) -> bool {
+        !self.api.unchecked.contains(name) && self.operation(name).is_ok_and(|it| it.done.is_some())
+    }
+
     /// Returns the code of all actions.
     pub fn ids(&self) -> Vec<ActionId> {
         let actions = self.all.iter().flat_map(|(_, action)| action);

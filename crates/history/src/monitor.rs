@@ -208,33 +208,38 @@ impl Monitor {
         })
     }
 
-    /// Returns whether a call's stream may be complete at time `now`. Also returns true if the spec
-    /// has no completeness condition or the search reaches its limit.
+    /// Returns whether the spec says when an operation's stream is complete, as `WatchDone` does.
+    pub fn has_completeness_condition(&self, operation: &str) -> bool {
+        self.checker.actions.has_completeness_condition(operation)
+    }
+
+    /// Checks that a call's stream may be complete at time `now`. Accepts any stream for which the
+    /// spec has no completeness condition.
     ///
     /// # Errors
     ///
     /// Fails like [`Checker::check`].
-    pub fn is_complete(
+    pub fn check_completeness(
         &mut self,
         history: &History,
         stream: &Call,
         now: u64,
-    ) -> Result<bool, ApiError> {
+    ) -> Result<Verdict, ApiError> {
         if self.checker.joins_transactions() {
-            return Ok(true);
+            return Ok(Verdict::Accepted);
         }
         let Some(operation) = self.checker.operation(stream)? else {
-            return Ok(true);
+            return Ok(Verdict::Accepted);
         };
         let Some(done) = &operation.done else {
-            return Ok(true);
+            return Ok(Verdict::Accepted);
         };
 
         let is_split = !self.parts.contains_key(&None);
         let key = self.checker.key(stream, &operation).filter(|_| is_split);
         let part = &self.parts[&key];
         if part.is_undecided {
-            return Ok(true);
+            return Ok(Verdict::Unknown);
         }
 
         // The condition becomes a call that follows all other calls.
@@ -252,7 +257,7 @@ impl Monitor {
                 .model
                 .successors(state, request, &mut self.successors);
             if !self.successors.is_empty() {
-                return Ok(true);
+                return Ok(Verdict::Accepted);
             }
         }
 
@@ -262,10 +267,11 @@ impl Monitor {
             calls: calls.chain([&last]).collect(),
             has_key: key.is_some(),
         };
-        Ok(!matches!(
-            self.checker.search(&[group], self.checker.limit)?,
-            Found::Rejected(_)
-        ))
+        Ok(match self.checker.search(&[group], self.checker.limit)? {
+            Found::Order(..) => Verdict::Accepted,
+            Found::Rejected(explanation) => Verdict::Rejected(explanation),
+            Found::Unknown => Verdict::Unknown,
+        })
     }
 
     /// Returns whether an observation carries a result or stream item that the spec constrains.

@@ -30,6 +30,8 @@ pub(crate) struct CallCheck {
     now: u64,
     pub history: History,
     pub monitor: Monitor,
+    /// Whether any operation has a stream that must eventually be complete.
+    pub awaits_streams: bool,
     /// The numbers of the calls whose streams are closed.
     closed: Vec<u64>,
     /// Why the history of this execution was rejected.
@@ -50,10 +52,16 @@ impl CallCheck {
         checker.check_operations(operations)?;
         checker.set_limit(LIMIT);
 
+        let monitor = Monitor::new(checker);
+        let awaits_streams = operations
+            .iter()
+            .any(|operation| monitor.has_completeness_condition(&operation.name));
+
         Ok(CallCheck {
             now: 0,
             history: History::default(),
-            monitor: Monitor::new(checker),
+            monitor,
+            awaits_streams,
             closed: Vec::new(),
             explanation: None,
             is_undecided: false,
@@ -148,16 +156,25 @@ impl CallCheck {
 
     /// Returns the first call whose stream is open and lacks an item.
     pub fn incomplete_stream(&mut self) -> Result<Option<Call>, Failure> {
+        let mut has_reached_limit = false;
         for call in &self.history.calls {
             if !matches!(call.outcome, Outcome::Success(_)) || self.closed.contains(&call.number) {
                 continue;
             }
 
-            match self.monitor.is_complete(&self.history, call, self.now) {
-                Ok(true) => {}
-                Ok(false) => return Ok(Some(call.clone())),
+            match self
+                .monitor
+                .check_completeness(&self.history, call, self.now)
+            {
+                Ok(Verdict::Accepted) => {}
+                Ok(Verdict::Unknown) => has_reached_limit = true,
+                Ok(Verdict::Rejected(_)) => return Ok(Some(call.clone())),
                 Err(error) => return Err(Failure::from_setup_error(error.to_string())),
             }
+        }
+
+        if has_reached_limit {
+            self.count_undecided();
         }
         Ok(None)
     }
@@ -299,6 +316,29 @@ mod tests {
             observe(&mut check, &streamed).unwrap();
             assert!(check.incomplete_stream().unwrap().is_none());
         }
+    }
+
+    #[test]
+    fn a_stream_search_that_reaches_the_limit_is_undecided() {
+        let revision = |number: u64| Value::record([("revision", Value::from(number))]);
+        let events = [
+            called(1, "watch").with("key", 0),
+            returned(1, revision(1)),
+            called(2, "put").with("key", 0).with("value", 7),
+            returned(2, revision(2)),
+        ];
+
+        let api = Api::new(ApiSpec::built_in("RevisionStore"));
+        let mut checker = Checker::new(&api).unwrap();
+        checker.set_limit(1);
+        let mut check = CallCheck::new(&api, &[]).unwrap();
+        check.monitor = Monitor::new(checker);
+
+        observe(&mut check, &events).unwrap();
+        assert_eq!(check.undecided, 0);
+
+        assert!(check.incomplete_stream().unwrap().is_none());
+        assert_eq!(check.undecided, 1);
     }
 
     #[test]

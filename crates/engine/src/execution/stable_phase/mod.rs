@@ -75,6 +75,10 @@ impl Execution {
     pub(crate) fn has_stable_phase(&self) -> bool {
         let has_goal = self.profile.liveness.has_conditions
             || !self.stable_operations.is_empty()
+            || self
+                .calls
+                .as_ref()
+                .is_some_and(|calls| calls.awaits_streams)
             || self.checked_model().is_some_and(Model::has_liveness);
         has_goal && self.selection.has(OracleKind::Liveness)
     }

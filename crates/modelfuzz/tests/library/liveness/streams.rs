@@ -104,6 +104,15 @@ fn an_open_watch_must_get_the_last_change() {
 }
 
 #[test]
+fn streams_are_checked_even_without_stable_calls() {
+    let schedule = "call n1 watch key=key1; call n1 put key=key1";
+    let check = |behaviour| signature(&store(behaviour).stable_calls(&[]), schedule);
+
+    assert_eq!(check(Watches::Work), "");
+    assert_eq!(check(Watches::Lag), "liveness: a stream lacks an item");
+}
+
+#[test]
 fn an_error_or_a_crash_closes_a_stream() {
     assert_eq!(
         signature(&store(Watches::Close), "call n1 watch key=key1"),
