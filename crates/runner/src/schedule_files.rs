@@ -248,7 +248,7 @@ fn parse_head(
 }
 
 /// Parses a text schedule. Returns `None` for a binary one.
-fn parse_text(
+pub(crate) fn parse_text(
     path: &str,
     bytes: &[u8],
     format: &TextFormat,

@@ -123,6 +123,25 @@ fn workers_search_with_different_seeds() {
 }
 
 #[test]
+fn a_worker_loads_text_seeds_with_any_name_and_with_or_without_a_header() {
+    let directory = with_failing_seed();
+    let with_header = format!("# modelfuzz schedule, format 1\n{FAILING_SCHEDULE}");
+    directory.write("night/corpus/bare", FAILING_SCHEDULE);
+    directory.write("night/corpus/header", &with_header);
+    directory.write("night/corpus/header-too.txt", &with_header);
+    directory.write("night/corpus/typo.txt", "timeout nobody");
+
+    let output = campaign(&directory, "--worker=0 --seconds=1", SUCCESS);
+    output.reports("skipping a seed: night/corpus/typo.txt");
+
+    let copies = worker_files(&directory, "seed-");
+    assert_eq!(copies.len(), 4);
+    for copy in copies {
+        assert_eq!(fs::read(copy).unwrap(), bytes(FAILING_SCHEDULE));
+    }
+}
+
+#[test]
 fn a_bug_is_new_then_known_and_then_no_longer_seen() {
     let directory = with_failing_seed();
     let output = campaign(

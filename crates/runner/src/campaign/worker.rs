@@ -19,7 +19,7 @@ use crate::fuzz::jobs::{self, Job};
 use crate::fuzz::keep_going::Failing;
 use crate::fuzz::keep_going::shared::{self, Message};
 use crate::fuzz::shutdown;
-use crate::schedule_files::{files_in, has_text_name, read_repro_file};
+use crate::schedule_files::{files_in, parse_text, read_bytes};
 use crate::{CommandError, Console, Exit, Outcome, print_message};
 
 /// A worker spends at most this fraction of a round on loading the corpus.
@@ -103,17 +103,19 @@ impl Worker<'_> {
     /// Replaces text schedules with binary copies. libFuzzer would decode them as unrelated choices.
     fn convert_text_seeds(&mut self) -> Result<(), CommandError> {
         for (position, seed) in std::mem::take(&mut self.seeds).into_iter().enumerate() {
-            if !has_text_name(&seed) {
-                self.seeds.push(seed);
-            } else if let Some(file) = read_repro_file(seed.as_ref(), &self.campaign.format) {
-                let copy = self.directory.path.join(format!("seed-{position}"));
-                fs::write(&copy, file.schedule.to_bytes())
-                    .map_err(|error| CommandError::unwritable(&copy, error))?;
-                self.seeds.push(copy.display().to_string());
-            } else {
-                print_message(format_args!(
-                    "warning: skipping {seed}; `modelfuzz replay` shows what is wrong with it\n"
-                ));
+            let format = &self.campaign.format;
+            match read_bytes(&seed).and_then(|bytes| parse_text(&seed, &bytes, format)) {
+                Ok(None) => self.seeds.push(seed),
+                Ok(Some(file)) => {
+                    let copy = self.directory.path.join(format!("seed-{position}"));
+                    fs::write(&copy, file.schedule.to_bytes())
+                        .map_err(|error| CommandError::unwritable(&copy, error))?;
+                    self.seeds.push(copy.display().to_string());
+                }
+                Err(error) => {
+                    let reason = printable(&error.to_string());
+                    print_message(format_args!("warning: skipping a seed: {reason}\n"));
+                }
             }
         }
         Ok(())
