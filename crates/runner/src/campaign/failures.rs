@@ -115,6 +115,7 @@ pub(super) fn store<'a>(
         turns: 0,
         cause: None,
         reproduces: true,
+        may_be_fixed: false,
     };
 
     directory.write(&failure.file(), file.text().as_bytes())?;
@@ -135,7 +136,10 @@ pub(super) fn store_other_symptom(
     file: &ReproFile,
 ) -> Result<(), CommandError> {
     let signature = file.failure.as_ref().expect("the file has a signature");
-    if state.with_signature(signature).any(|it| it.reproduces) {
+    if state
+        .with_signature(signature)
+        .any(StoredFailure::is_confirmed)
+    {
         return Ok(());
     }
 
@@ -153,11 +157,10 @@ pub(super) fn store_other_symptom(
 pub(super) fn replay_all(campaign: &Campaign<'_>, state: &mut State) -> Result<(), CommandError> {
     // The user may have removed an operation that a schedule calls.
     let read = |failure: &StoredFailure| {
-        let file = read_repro_file(&campaign.directory.path(failure.file()), &campaign.format);
-        file.map(|file| file.schedule)
+        read_repro_file(&campaign.directory.path(failure.file()), &campaign.format)
     };
     let stored = Vec::from_iter(state.failures.iter().map(read));
-    let schedules = Vec::from_iter(stored.iter().flatten().cloned());
+    let schedules = Vec::from_iter(stored.iter().flatten().map(|file| file.schedule.clone()));
 
     let outcomes = ChildRunner::new(campaign.target, &campaign.settings, None).run_all(&schedules);
     // Ctrl-C also reaches the child and its servers, so the outcomes mean nothing.
@@ -171,9 +174,10 @@ pub(super) fn replay_all(campaign: &Campaign<'_>, state: &mut State) -> Result<(
 
     let mut outcomes = outcomes.into_iter();
     let mut other_symptoms = Vec::new();
-    for (failure, schedule) in state.failures.iter_mut().zip(stored) {
-        let Some(schedule) = schedule else {
+    for (failure, file) in state.failures.iter_mut().zip(stored) {
+        let Some(file) = file else {
             failure.reproduces = false;
+            failure.may_be_fixed = false;
             continue;
         };
         let outcome = outcomes.next().expect("every schedule has an outcome");
@@ -181,10 +185,17 @@ pub(super) fn replay_all(campaign: &Campaign<'_>, state: &mut State) -> Result<(
             continue;
         }
 
+        // An unrelated change can make a schedule miss its bug, so triage follows the recording.
+        failure.may_be_fixed =
+            failure.reproduces && outcome.failure.is_none() && file.script.is_some();
+        if failure.may_be_fixed {
+            continue;
+        }
+
         let signature = outcome.failure.map(|failed| failed.signature.to_string());
         failure.reproduces = signature.as_ref() == Some(&failure.signature);
         if let Some(signature) = signature.filter(|_| !failure.reproduces) {
-            let file = template(campaign).with_schedule(schedule);
+            let file = template(campaign).with_schedule(file.schedule);
             other_symptoms.push(file.with_signature(&signature));
         }
     }

@@ -89,6 +89,10 @@ pub(super) struct StoredFailure {
     pub cause: Option<Cause>,
     /// Whether the schedule failed with its signature when it last ran.
     pub reproduces: bool,
+    /// Whether the schedule now passes, but its variations have not been tried yet. Until then,
+    /// `reproduces` stays true.
+    #[serde(default)]
+    pub may_be_fixed: bool,
 }
 
 /// A worker that did not finish its round. The field names are also the keys in the JSON report.
@@ -129,6 +133,11 @@ impl State {
         failure.reproduces || is_recent && !is_explained
     }
 
+    pub(super) fn failure_mut(&mut self, id: u32) -> &mut StoredFailure {
+        let failure = self.failures.iter_mut().find(|failure| failure.id == id);
+        failure.expect("a failure is not removed while it is being minimised")
+    }
+
     pub(super) fn with_signature(&self, signature: &str) -> impl Iterator<Item = &StoredFailure> {
         let failures = self.failures.iter();
         failures.filter(move |failure| failure.signature == signature)
@@ -136,6 +145,11 @@ impl State {
 }
 
 impl StoredFailure {
+    /// Returns whether the schedule fails as it is stored, so that it can stand in for others.
+    pub(super) fn is_confirmed(&self) -> bool {
+        self.reproduces && !self.may_be_fixed
+    }
+
     /// Returns the path of the schedule in the campaign's directory.
     pub(super) fn file(&self) -> String {
         format!("{FAILURES}/{}.txt", self.id)

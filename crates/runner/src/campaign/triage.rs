@@ -43,9 +43,11 @@ pub(super) fn run(
         deadline: Instant::now() + limit,
     };
 
+    triage.in_parallel(state, recheck_tasks(state), Triage::recheck)?;
+
     // The other schedules of a signature can only be compared with a minimised one.
-    triage.in_parallel(state, stored_tasks(state))?;
-    triage.in_parallel(state, waiting_tasks(state))
+    triage.in_parallel(state, stored_tasks(state), Triage::perform)?;
+    triage.in_parallel(state, waiting_tasks(state), Triage::perform)
 }
 
 /// A schedule to minimise.
@@ -55,9 +57,14 @@ enum Task {
     Waiting(String, Failing),
 }
 
+fn recheck_tasks(state: &State) -> Vec<StoredFailure> {
+    let failures = state.failures.iter();
+    failures.filter(|it| it.may_be_fixed).cloned().collect()
+}
+
 fn stored_tasks(state: &State) -> Vec<Task> {
     let mut failures = state.failures.clone();
-    failures.retain(|failure| failure.reproduces && failure.cause.is_none());
+    failures.retain(|failure| failure.is_confirmed() && failure.cause.is_none());
     failures.sort_by_key(|failure| failure.turns);
     failures.into_iter().map(Task::Stored).collect()
 }
@@ -94,7 +101,12 @@ impl Triage<'_> {
         Instant::now() >= self.deadline || shutdown::is_requested()
     }
 
-    fn in_parallel(&self, state: &mut State, tasks: Vec<Task>) -> Result<(), CommandError> {
+    fn in_parallel<T: Send>(
+        &self,
+        state: &mut State,
+        tasks: Vec<T>,
+        perform: impl Fn(&Self, usize, &T, &Mutex<&mut State>) -> Result<(), CommandError> + Sync,
+    ) -> Result<(), CommandError> {
         let tasks = Mutex::new(tasks.into_iter().enumerate());
         let state = Mutex::new(state);
 
@@ -104,7 +116,7 @@ impl Triage<'_> {
                     break;
                 };
                 // A `CommandError` cannot leave its thread.
-                self.perform(number, &task, &state)
+                perform(self, number, &task, &state)
                     .map_err(|error| (error.exit(), error.to_string()))?;
             }
             Ok(())
@@ -120,6 +132,52 @@ impl Triage<'_> {
             Exit::Usage => CommandError::Usage(message),
             _ => CommandError::Internal(message),
         })
+    }
+
+    /// Follows the recording of a schedule that passes, and tries variations of it, as `replay` does.
+    /// A variation that still fails replaces the schedule.
+    fn recheck(
+        &self,
+        number: usize,
+        failure: &StoredFailure,
+        state: &Mutex<&mut State>,
+    ) -> Result<(), CommandError> {
+        let Some(mut file) = self.read(&failure.file()) else {
+            return Ok(());
+        };
+        let input = format!("{DRAFTS}/{number}");
+        file.options.clone_from(&self.template.options);
+        self.directory.write(&input, file.text().as_bytes())?;
+
+        // This search cannot be resumed, so with a deadline it might never finish on a slow server.
+        let out = format!("{input}.txt");
+        let option = format!("--out={}", self.directory.argument(&out));
+        let arguments = ["minimize", "--runs=1", &option];
+        let child = self.run_child(&arguments, &input, &shutdown::is_requested)?;
+
+        let found = self.take_result(&child, &out)?;
+        if shutdown::is_requested() {
+            return Ok(());
+        }
+        if found.is_none() && !child.output.contains(DOES_NOT_FAIL) {
+            let output = printable(child.output.trim_end());
+            print_message(format_args!(
+                "warning: could not tell whether {} is fixed\n{output}\n",
+                self.directory.argument(&failure.file())
+            ));
+            return Ok(());
+        }
+
+        let mut state = state.lock().expect("no thread panics");
+        let stored = state.failure_mut(failure.id);
+        stored.may_be_fixed = false;
+        stored.reproduces = found
+            .as_ref()
+            .is_some_and(|file| file.failure.as_ref() == Some(&failure.signature));
+
+        let found = found.map(|file| Minimized { file, cause: None });
+        self.replace(&mut state, failure.id, found)?;
+        state.write(self.directory)
     }
 
     fn perform(
@@ -167,10 +225,7 @@ impl Triage<'_> {
         let arguments = ["minimize", "--print-cause", &option];
         let child = self.run_child(&arguments, input, &|| self.must_stop())?;
 
-        let file = read_repro_file(&self.directory.path(out), &self.template.text_format);
-        self.directory.remove(out)?;
-
-        let file = file.filter(|file| child.exited_with(Exit::Success) && file.failure.is_some());
+        let file = self.take_result(&child, out)?;
         // The report already says so if a failure does not reproduce.
         if file.is_none() && !self.must_stop() && !child.output.contains(DOES_NOT_FAIL) {
             let output = printable(child.output.trim_end());
@@ -182,6 +237,21 @@ impl Triage<'_> {
             file,
             cause: printed_cause(&child.output),
         }))
+    }
+
+    /// Removes the minimiser's output file, and returns it if it has a failing schedule.
+    fn take_result(
+        &self,
+        child: &subcommand::Finished,
+        out: &str,
+    ) -> Result<Option<ReproFile>, CommandError> {
+        let file = self.read(out);
+        self.directory.remove(out)?;
+        Ok(file.filter(|file| child.exited_with(Exit::Success) && file.failure.is_some()))
+    }
+
+    fn read(&self, name: &str) -> Option<ReproFile> {
+        read_repro_file(&self.directory.path(name), &self.template.text_format)
     }
 
     fn run_child(
@@ -240,7 +310,7 @@ impl Triage<'_> {
         }
 
         let is_duplicate = state.with_signature(signature).any(|stored| {
-            stored.reproduces
+            stored.is_confirmed()
                 && (stored.cause == cause || failing.needs.is_explained_by(&stored.needs))
         });
         if is_duplicate {
@@ -260,8 +330,7 @@ impl Triage<'_> {
         id: u32,
         minimized: Option<Minimized>,
     ) -> Result<Option<StoredFailure>, CommandError> {
-        let failure = state.failures.iter_mut().find(|failure| failure.id == id);
-        let failure = failure.expect("a failure that reproduces is never removed");
+        let failure = state.failure_mut(id);
         failure.turns += 1;
 
         let Some(Minimized { file, cause }) = minimized else {

@@ -71,6 +71,8 @@ pub(super) struct Failure {
     pub notes: Vec<String>,
     pub is_minimized: bool,
     pub reproduces: bool,
+    /// Whether the schedule passes, but its variations have not been tried yet.
+    pub may_be_fixed: bool,
     /// The choices, as text.
     pub schedule: Vec<String>,
     /// The path of the schedule file.
@@ -186,6 +188,7 @@ impl Reader<'_> {
             notes,
             is_minimized,
             reproduces: stored.reproduces,
+            may_be_fixed: stored.may_be_fixed,
             schedule: choices.map(|choice| format.show(choice)).collect(),
             replay: shell_command(
                 &["replay", target.name(), &file],
@@ -228,6 +231,10 @@ impl Reader<'_> {
 impl Bug {
     /// Returns a phrase such as `needs crash, put`.
     pub(super) fn needs_text(&self) -> String {
+        if self.failures.iter().all(|failure| failure.may_be_fixed) {
+            return "possibly fixed, which the next `--merge` will check".to_owned();
+        }
+
         match &self.needs {
             Some(needs) => format!("needs {}", crate::needs::list(needs)),
             None if self.failures[0].reproduces => "not minimised yet".to_owned(),
