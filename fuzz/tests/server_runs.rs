@@ -5,8 +5,10 @@
 #![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
+use serde_json::Value;
 use tempfile::TempDir;
 
 const SUCCESS: i32 = 0;
@@ -64,6 +66,10 @@ impl Cluster {
             set = 'SET {{value}}'"
         );
         self.write("cluster.toml", &text);
+    }
+
+    fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.0.path().join(name)).unwrap()
     }
 
     fn write(&self, name: &str, text: &str) {
@@ -173,6 +179,118 @@ fn a_campaign_does_not_take_a_suppressed_or_disabled_bug_for_fixed() {
         SUCCESS,
         &["ignored: ", "the disabled choice `crash n"],
     );
+}
+
+#[test]
+fn a_campaign_follows_a_bug_that_a_code_change_has_moved() {
+    let cluster = Cluster::of("heartbeat.c");
+    let break_restart_of = |node: &str| {
+        let script = format!(
+            "[ -e data ] && [ {{node}} = {node} ] && exit 3; rm -f data; exec $0 {{port}} {{port}}"
+        );
+        let command = format!("server.command = ['sh', '-c', '{script}', '{{here}}/a.out']");
+        cluster.write("cluster.toml", &format!("nodes = 2\n{command}"));
+    };
+    let round = "campaign night --workers=1 --seconds=1 --max-choices=5";
+    let merge = "campaign night --merge --max-choices=5";
+
+    break_restart_of("n1");
+    fs::create_dir(cluster.0.path().join("night")).unwrap();
+    cluster.run(merge, UNKNOWN, &[]);
+    cluster.write("night/corpus/seed.txt", "crash n1 keep\nrestart n1");
+    cluster.run(round, FAILURE, &["needs crash"]);
+
+    break_restart_of("n2");
+    cluster.run(merge, FAILURE, &["needs crash"]);
+    let parts = ["crash n2", "occurs with the stored schedule"];
+    cluster.run("replay night/failures/1.txt", FAILURE, &parts);
+
+    break_restart_of("none");
+    cluster.run(round, SUCCESS, &["no longer seen: "]);
+}
+
+#[test]
+fn a_campaign_discards_its_evidence_when_a_cluster_file_or_the_api_spec_changes() {
+    let cluster = http_register(HTTP_READ);
+    cluster.write("base.toml", &cluster.read("cluster.toml"));
+    cluster.write(
+        "cluster.toml",
+        "extends = 'base.toml'\ncheck.api = 'Own.tla'",
+    );
+    cluster.write("Own.tla", "---- MODULE Own ----\nEXTENDS Register\n====");
+    cluster.write("notes", "");
+
+    let keeps_evidence = || {
+        let round = "campaign night --workers=1 --seconds=1 --max-choices=5 --disable=crash";
+        cluster.run(round, SUCCESS, &[]);
+
+        let state: Value = cluster.read("night/state.json").parse().unwrap();
+        let last = state["rounds"].as_array().unwrap().last().unwrap();
+        state["evidence"]["reached"]["executions"].as_u64() > last["executions"].as_u64()
+    };
+    assert!(!keeps_evidence());
+
+    for name in ["notes", "cluster.toml", "base.toml", "Own.tla"] {
+        cluster.write(name, &(cluster.read(name) + "\n# changed"));
+        assert_eq!(keeps_evidence(), name == "notes", "{name}");
+    }
+}
+
+#[test]
+fn a_campaign_reports_executions_that_were_only_partly_checked() {
+    for (has_decided_history, code, verdict) in
+        [(true, SUCCESS, "passed"), (false, UNKNOWN, "unknown")]
+    {
+        let cluster = http_register(HTTP_READ);
+        let campaign = "campaign night --seconds=1 --max-choices=5 --disable=crash";
+        for index in 0..2 {
+            cluster.run(&format!("{campaign} --worker={index}"), SUCCESS, &[]);
+        }
+
+        // Reaching the real limits would take too long.
+        for worker in fs::read_dir(cluster.0.path().join("night/workers")).unwrap() {
+            let path = worker.unwrap().path().join("1.evidence");
+            let mut evidence: Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
+            evidence["reached"]["undecided"] = 1.into();
+            evidence["reached"]["unfinished"] = 2.into();
+            evidence["reached"]["has_decided_history"] = has_decided_history.into();
+            fs::write(path, evidence.to_string()).unwrap();
+        }
+
+        let warnings = ["warning: 2 of ", "warning: 4 of "];
+        cluster.run(&format!("{campaign} --merge"), code, &warnings);
+        let page = cluster.read("night/report/index.html");
+        assert!(warnings.iter().all(|it| page.contains(it)), "{page}");
+
+        let report: Value = cluster.read("night/report/report.json").parse().unwrap();
+        let mut rows = report["properties"].as_array().unwrap().iter();
+        let row = rows.find(|row| row["kind"] == "history").unwrap();
+        assert_eq!(row["verdict"], verdict);
+    }
+}
+
+#[test]
+fn the_verdict_is_unknown_if_no_final_test_command_runs() {
+    let (quick, endless) = ("true", "sleep 100000");
+    for (first, body, last, code) in [
+        ("parallel_driver_a", quick, "finally_b", SUCCESS),
+        ("parallel_driver_a", endless, "finally_b", UNKNOWN),
+        ("parallel_driver_a", endless, "eventually_b", SUCCESS),
+        ("anytime_a", quick, "eventually_b", UNKNOWN),
+        ("anytime_a", quick, "anytime_b", SUCCESS),
+    ] {
+        let cluster = Cluster::new("client.test_directory = 'main'");
+        fs::create_dir(cluster.0.path().join("main")).unwrap();
+        for (name, body) in [(first, body), (last, quick)] {
+            let path = cluster.0.path().join("main").join(name);
+            fs::write(&path, format!("#!/bin/sh\n{body}")).unwrap();
+            fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
+        }
+
+        let run = "-runs=12 -seed=1 --max-choices=10 --disable=crash";
+        let output = cluster.run(run, code, &[]);
+        assert_eq!(output.contains("ran after a driver"), code == UNKNOWN);
+    }
 }
 
 #[test]
@@ -508,7 +626,7 @@ fn reports_show_the_http_messages_of_clients() {
     cluster.run("replay calls", SUCCESS, &parts);
 
     cluster.run("replay calls --format=html --out=report.html", SUCCESS, &[]);
-    let html = fs::read_to_string(cluster.0.path().join("report.html")).unwrap();
+    let html = cluster.read("report.html");
     assert!(parts.iter().all(|part| html.contains(part)), "{html}");
 }
 
@@ -517,7 +635,7 @@ fn another_cluster_does_not_inherit_a_recording() {
     // The empty schedule fails, so every run finds the same input.
     let name = "crash-da39a3ee5e6b4b0d3255bfef95601890afd80709";
     let cluster = broken_register();
-    let read = |name: &str| fs::read_to_string(cluster.0.path().join(name)).unwrap();
+    let read = |name: &str| cluster.read(name);
     for _ in 0..2 {
         cluster.run("-runs=10", FUZZ_FAILURE, &[&format!("{name} ")]);
     }

@@ -10,6 +10,9 @@ use crate::{Api, Description, Disabled, KnownFailure, Liveness, TargetOption};
 /// The result of [`Target::profile`](crate::Target::profile).
 #[derive(Clone, Debug, Default)]
 pub struct Profile {
+    /// The text of the cluster file and the files that it extends, if any. A campaign discards its
+    /// verdicts when this changes.
+    pub source_text: String,
     /// The node count, if a cluster file sets it.
     pub fixed_nodes: Option<u8>,
     /// The operations that clients can call.

@@ -67,7 +67,7 @@ use config::settings::Setting;
 pub use config::template::escape_placeholders;
 use config::{ClusterFile, disabled};
 pub use draft::{Containers, Draft, DraftError, to_toml};
-use system::{Servers, comparison};
+use system::{Servers, comparison, test_commands};
 
 /// The `server` target.
 #[derive(Clone, Copy, Debug, Default)]
@@ -124,13 +124,19 @@ impl Target for Server {
             ignored_fields: None,
             observe: Some(declared),
             ignored_events,
+            source_text: file.source.text(),
             message_variable: None,
             liveness: file.liveness(),
             unused: unused_choices(&file),
             has_generic_spec: file.check.spec.is_none(),
             needs_new_threads: false,
             sometimes: None,
-            required: [file.check.require.clone(), comparison::requirements(&file)].concat(),
+            required: [
+                file.check.require.clone(),
+                comparison::requirements(&file),
+                Vec::from_iter(test_commands::requirement(&file)),
+            ]
+            .concat(),
             disabled: file.disabled,
             known_failures: file.suppressions.entries.clone(),
             directory: file.directory,

@@ -10,7 +10,7 @@ use std::ops::Range;
 
 use modelfuzz_core::assertion::Assertion;
 use modelfuzz_core::oracle::OracleKind;
-use modelfuzz_core::schedule::{Call, Choice};
+use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::system::{Applied, CHECKED};
 use modelfuzz_core::trace::{Event, OBSERVATION};
 use modelfuzz_core::{Disabled, Options};
@@ -39,13 +39,9 @@ pub struct Totals {
     uncompared: Option<Vec<String>>,
     has_model: bool,
     calls: CallCounts,
-    /// The number of executions whose history got the verdict "unknown".
-    undecided: u64,
-    /// The execution's own count of these histories at the last [`Totals::begin`].
+    /// The execution's own count of undecided histories at the last [`Totals::begin`].
     undecided_before: u64,
-    /// The number of executions whose stable phase ran out of call numbers.
-    unfinished: u64,
-    /// The execution's own count of these phases at the last [`Totals::begin`].
+    /// The execution's own count of unfinished stable phases at the last [`Totals::begin`].
     unfinished_before: u64,
     has_api: bool,
     /// The argument by which some histories were partitioned.
@@ -80,9 +76,7 @@ impl Totals {
             taken: Set::default(),
             has_model: execution.model().is_some(),
             calls: CallCounts::new(execution, options),
-            undecided: 0,
             undecided_before: 0,
-            unfinished: 0,
             unfinished_before: 0,
             has_api: profile.api.is_some(),
             separating_argument: None,
@@ -127,8 +121,13 @@ impl Totals {
             }
         }
 
-        self.undecided += u64::from(execution.undecided_histories() > self.undecided_before);
-        self.unfinished += u64::from(execution.unfinished_stable_phases() > self.unfinished_before);
+        if execution.undecided_histories() > self.undecided_before {
+            self.reached.undecided += 1;
+        } else if self.new_choices.end > 0 {
+            self.reached.has_decided_history = true;
+        }
+        self.reached.unfinished +=
+            u64::from(execution.unfinished_stable_phases() > self.unfinished_before);
 
         // A panic replaces the execution, which then forgets its earlier results.
         self.reached.lacks_results &= execution.lacks_results();
@@ -254,32 +253,7 @@ impl Totals {
             );
         }
 
-        if self.undecided > 0 {
-            warnings.push(format!(
-                "{} of {} histories got the verdict \"unknown\", because the history checker \
-                 reached its limit; lower --max-choices for shorter histories",
-                self.undecided, self.reached.executions
-            ));
-        }
-
-        if self.unfinished > 0 {
-            warnings.push(format!(
-                "{} of {} executions did not finish their stable phase, because an execution is \
-                 limited to {} calls; lower --max-choices",
-                self.unfinished,
-                self.reached.executions,
-                Call::MAX_NUMBER
-            ));
-        }
-
-        let ended = self.reached.suppressed;
-        if has_enough && 2 * ended > self.reached.executions {
-            warnings.push(format!(
-                "known failures ended {} of the executions, so they may hide other failures; \
-                 disable the fault or operation that causes them",
-                percent(ended, self.reached.executions)
-            ));
-        }
+        warnings.extend(self.reached.warnings());
 
         let entries = self.known.entries();
         if entries.iter().any(|entry| entry.pattern.trim().is_empty()) {

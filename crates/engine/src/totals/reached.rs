@@ -4,10 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use modelfuzz_core::assertion::{Assertion, Claim};
 use modelfuzz_core::oracle::OracleKind;
+use modelfuzz_core::schedule::Call;
 use modelfuzz_core::{Options, Profile};
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::level::Level;
 
+use super::{MIN_EXECUTIONS, percent};
 use crate::execution::Execution;
 use crate::model::FaultAction;
 
@@ -21,6 +23,12 @@ pub struct Reached {
     pub suppressed: u64,
     /// The number of other executions, excluding those with an empty schedule.
     pub explored: u64,
+    /// The number of executions in which the history checker reached its limit.
+    pub undecided: u64,
+    /// Whether an execution with a non-empty schedule stayed within that limit.
+    pub has_decided_history: bool,
+    /// The number of executions whose stable phase ran out of call numbers.
+    pub unfinished: u64,
     /// Whether the target declares operations, or a call was made.
     pub has_calls: bool,
     /// Whether a call has succeeded, during a schedule or after it.
@@ -86,6 +94,9 @@ impl Reached {
         self.executions += other.executions;
         self.suppressed += other.suppressed;
         self.explored += other.explored;
+        self.undecided += other.undecided;
+        self.has_decided_history |= other.has_decided_history;
+        self.unfinished += other.unfinished;
         self.has_calls |= other.has_calls;
         self.has_success |= other.has_success;
         self.lacks_results &= other.lacks_results;
@@ -177,6 +188,43 @@ impl Reached {
         names.any(|name| FaultAction::from_name(name).is_none())
     }
 
+    /// Returns whether the history checker reached its limit for every non-empty schedule.
+    pub fn is_always_undecided(&self) -> bool {
+        self.undecided > 0 && !self.has_decided_history
+    }
+
+    /// Returns warnings about executions that were only partly checked.
+    pub fn warnings(&self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        if self.undecided > 0 {
+            warnings.push(format!(
+                "{} of {} histories got the verdict \"unknown\", because the history checker \
+                 reached its limit; lower --max-choices for shorter histories",
+                self.undecided, self.executions
+            ));
+        }
+
+        if self.unfinished > 0 {
+            warnings.push(format!(
+                "{} of {} executions did not finish their stable phase, because an execution is \
+                 limited to {} calls; lower --max-choices",
+                self.unfinished,
+                self.executions,
+                Call::MAX_NUMBER
+            ));
+        }
+
+        let ended = self.suppressed;
+        if self.executions >= MIN_EXECUTIONS && 2 * ended > self.executions {
+            warnings.push(format!(
+                "known failures ended {} of the executions, so they may hide other failures; \
+                 disable the fault or operation that causes them",
+                percent(ended, self.executions)
+            ));
+        }
+        warnings
+    }
+
     /// Explains why a run without failures has the verdict "unknown". Returns `None` if the run
     /// passes.
     pub fn unknown(&self) -> Option<String> {
@@ -202,6 +250,11 @@ impl Reached {
                 "unknown: the API spec checked no result in {executions}\n\
                  help: enable a read operation and make sure that it succeeds, or remove the API spec\n"
             );
+        }
+
+        if self.is_always_undecided() {
+            text += "unknown: the history checker reached its limit for every non-empty schedule\n\
+                     help: lower --max-choices for shorter histories\n";
         }
 
         if self.needs_steps && self.explored > 0 && !self.has_step() {

@@ -136,8 +136,8 @@ impl WorkerDirectory {
         Evidence::receive(self.logs().iter().map(PathBuf::as_path))
     }
 
-    /// Returns a hash of the binary, the options, the spec and the programs under test, if the worker
-    /// has reported them.
+    /// Returns a hash of the binary, the options, the cluster file, the specs and the programs under
+    /// test, if the worker has reported them.
     pub(super) fn version(&self) -> Option<String> {
         let parts = (self.setup()?, self.evidence()?.setup);
         Some(file_name(&serde_json::to_vec(&parts).ok()?))

@@ -8,6 +8,7 @@ use std::fs;
 use std::path::Path;
 
 use modelfuzz_core::interned::permanent;
+use modelfuzz_core::{ApiSpec, Profile};
 use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::failure::LIVENESS;
 use modelfuzz_engine::model::{Model, Property, PropertyKind, PropertyStatus};
@@ -23,7 +24,7 @@ const EXTENSION: &str = "evidence";
 /// What one or more jobs have checked.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Evidence {
-    /// A hash of the options, the spec and the programs under test.
+    /// A hash of the options, the cluster file, the specs and the programs under test.
     pub(crate) setup: String,
     #[serde(with = "ReachedFields")]
     pub(crate) reached: Reached,
@@ -69,6 +70,13 @@ struct ReachedFields {
     executions: u64,
     suppressed: u64,
     explored: u64,
+    // An older campaign's state lacks these three fields.
+    #[serde(default)]
+    undecided: u64,
+    #[serde(default)]
+    has_decided_history: bool,
+    #[serde(default)]
+    unfinished: u64,
     has_calls: bool,
     has_success: bool,
     lacks_results: bool,
@@ -86,6 +94,23 @@ struct ReachedFields {
 pub fn missing_text(reached: &Reached) -> String {
     let lines = reached.missing_lines().into_iter();
     lines.map(|line| format!("modelfuzz: {line}\n")).collect()
+}
+
+fn hash_setup(file: &ReproFile, profile: &Profile) -> String {
+    // The workers of one campaign may have different processors.
+    let header = file.text();
+    let lines = header.lines();
+    let mut text = String::from_iter(lines.filter(|it| !it.starts_with("# uses processor")));
+
+    text += &profile.source_text;
+    if let Some(api) = &profile.api
+        && let ApiSpec::Files(spec) = &api.spec
+    {
+        for (_, contents) in &spec.files {
+            text += contents;
+        }
+    }
+    file_name(text.as_bytes())
 }
 
 impl Evidence {
@@ -114,18 +139,12 @@ impl Evidence {
                 },
             });
 
-        // The workers of one campaign may have different processors.
-        let text = file.text();
-        let lines = text
-            .lines()
-            .filter(|it| !it.starts_with("# uses processor"));
-
         let liveness = execution.complete_stable_phases();
         let checks = totals
             .complete_checks()
             .chain(liveness.map(|count| (LIVENESS, count)));
         Evidence {
-            setup: file_name(String::from_iter(lines).as_bytes()),
+            setup: hash_setup(file, execution.profile()),
             reached: totals.reached().clone(),
             operations,
             checks: checks.map(|(name, count)| (name.into(), count)).collect(),

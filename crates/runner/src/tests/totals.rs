@@ -267,6 +267,25 @@ fn a_history_without_a_verdict_gets_a_warning() {
 }
 
 #[test]
+fn the_verdict_is_unknown_if_only_the_empty_schedule_has_a_decided_history() {
+    let store = Store::default();
+    let options = Options {
+        oracles: "linearizability".parse().unwrap(),
+        ..store.defaults()
+    };
+    let mut runner = Runner::new(&store, &options).unwrap();
+    let mut totals = runner.new_totals();
+
+    for (text, is_unknown) in [("", false), ("fault 0 n1 0 0", true), ("heal", false)] {
+        let schedule = text.parse().unwrap();
+        runner.run_counted(&schedule, &mut totals, &mut ()).unwrap();
+
+        let reason = totals.reached().unknown().unwrap_or_default();
+        assert_eq!(reason.contains("reached its limit"), is_unknown, "{text}");
+    }
+}
+
+#[test]
 fn no_scheduler_draws_a_choice_that_is_disabled() {
     let store = safe_store();
     let mut random = random::RandomSchedules::new(&store, &store.defaults(), 1).unwrap();

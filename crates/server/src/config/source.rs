@@ -87,6 +87,14 @@ impl Source {
         &self.files.last().expect("a source has a file").name
     }
 
+    /// Concatenates all files.
+    pub(crate) fn text(&self) -> String {
+        self.files
+            .iter()
+            .map(|file| file.text.trim_start())
+            .collect()
+    }
+
     /// Returns the file and line of a position, such as `cluster.toml:7`.
     pub(crate) fn location(&self, position: usize) -> String {
         let Some(file) = self.files.iter().find(|file| position < file.text.len()) else {

@@ -33,7 +33,7 @@ mod configurations;
 mod fault_draws;
 mod fault_table;
 pub(crate) mod start;
-mod test_commands;
+pub(crate) mod test_commands;
 mod times;
 mod trial_requests;
 

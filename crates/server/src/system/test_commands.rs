@@ -1,5 +1,6 @@
 //! Runs the commands of a test directory that come before and after the schedule.
 
+use modelfuzz_core::assertion::{Assertion, Claim};
 use modelfuzz_core::system::{Patience, Progress, StableCheck};
 use modelfuzz_core::trace::Trace;
 use modelfuzz_loader::protocol::SECOND;
@@ -7,10 +8,22 @@ use modelfuzz_loader::protocol::SECOND;
 use super::Servers;
 use crate::cluster::Cluster;
 use crate::cluster::setup_errors::SetupErrors;
+use crate::config::ClusterFile;
 use crate::workload::test_directory::Role;
 
 /// The time limit for a `first_` command.
 const TIMEOUT: i64 = 300 * SECOND;
+
+/// The `sometimes` assertion that an execution got as far as its final commands.
+const REQUIREMENT: &str = "a `finally_` or `eventually_` command ran after a driver";
+
+/// Returns the assertion that a run must satisfy if the test directory has final commands.
+pub(crate) fn requirement(file: &ClusterFile) -> Option<String> {
+    let mut commands = file.tests.as_ref()?.commands.iter();
+    commands
+        .any(|command| matches!(command.role, Role::Finally | Role::Eventually))
+        .then(|| REQUIREMENT.to_owned())
+}
 
 /// Runs the selected `first_` command as the last step of the bootstrap.
 pub(super) fn run_first(
@@ -70,6 +83,13 @@ impl Servers {
                 self.report_check(StableCheck::Test, covered, true, trace);
                 return Progress::Done;
             };
+
+            let assertion = Assertion {
+                claim: Claim::Sometimes,
+                name: REQUIREMENT.into(),
+                holds: Some(true),
+            };
+            trace.push(assertion.to_event());
 
             clients.tests.final_commands += 1;
             clients.start_test(plan, trace);

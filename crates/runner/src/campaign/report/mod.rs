@@ -34,6 +34,8 @@ struct Report {
     verdict: Verdict,
     /// The lines that say why too little was checked, even if a bug was found.
     doubts: Vec<String>,
+    /// Warnings about executions that were only partly checked.
+    warnings: Vec<String>,
     properties: Vec<Row>,
     bugs: Vec<Bug>,
     /// The number of failing schedules that may show further bugs once they are minimised.
@@ -68,7 +70,9 @@ impl Report {
 
         let mut operations = Vec::new();
         let mut actions = Vec::new();
+        let mut warnings = Vec::new();
         if let Some(evidence) = &state.evidence {
+            warnings = evidence.reached.warnings();
             for (name, calls) in evidence.operations.iter().filter(|it| it.1.succeeded == 0) {
                 operations.push(Operation {
                     name: name.clone(),
@@ -86,6 +90,7 @@ impl Report {
             options: campaign.settings.to_args(campaign.target),
             verdict,
             doubts,
+            warnings,
             properties: properties::rows(campaign, state, &bugs),
             bugs,
             unexamined_schedules: state.signatures.values().map(|it| it.waiting.len()).sum(),
@@ -217,6 +222,9 @@ pub(super) fn conclude(campaign: &Campaign<'_>, console: &mut Console<'_>) -> Ou
     {
         let reason = worker.reason.trim_end();
         push_line!(text, "warning: worker {} was lost: {reason}", worker.index);
+    }
+    for warning in &report.warnings {
+        push_line!(text, "warning: {warning}");
     }
     for line in report.doubts.iter().chain(&report.unfinished_text()) {
         push_line!(text, "{line}");

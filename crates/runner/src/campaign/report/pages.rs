@@ -20,6 +20,10 @@ pub(super) fn index(report: &Report) -> Document {
     if !report.doubts.is_empty() {
         document.blocks.push(Block::Code(report.doubts.join("\n")));
     }
+    for warning in &report.warnings {
+        let line = format!("warning: {warning}");
+        document.blocks.push(Block::Line(line));
+    }
 
     verdicts::add_table(&report.properties, &mut document);
     add_bugs(report, &mut document);

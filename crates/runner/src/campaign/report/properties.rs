@@ -38,12 +38,10 @@ pub(super) fn rows(campaign: &Campaign<'_>, state: &State, bugs: &[Bug]) -> Vec<
 
     let api = campaign.profile.api.as_ref();
     if api.is_some_and(|api| api.is_checked(options.oracles)) {
-        let verdict =
-            verdicts.judge_check(Signature::is_about_history, checked_calls(evidence), "call");
         rows.push(Row::new(
             "the API spec allows every result",
             "history",
-            verdict,
+            judge_histories(&verdicts, evidence),
         ));
     }
 
@@ -72,6 +70,17 @@ fn violations(state: &State, bugs: &[Bug]) -> BTreeMap<Signature, u64> {
         violations.extend(Signature::parse(&failure.signature).map(|it| (it, count)));
     }
     violations
+}
+
+fn judge_histories(verdicts: &Verdicts, evidence: &Evidence) -> (Verdict, String) {
+    let calls = checked_calls(evidence);
+    let (verdict, text) = verdicts.judge_check(Signature::is_about_history, calls, "call");
+
+    if verdict == Verdict::Passed && evidence.reached.is_always_undecided() {
+        let reason = "the history checker always reached its limit";
+        return (Verdict::Unknown, reason.to_owned());
+    }
+    (verdict, text)
 }
 
 fn checked_calls(evidence: &Evidence) -> u64 {
