@@ -130,9 +130,11 @@ fn a_worker_loads_text_seeds_with_any_name_and_with_or_without_a_header() {
     directory.write("night/corpus/header", &with_header);
     directory.write("night/corpus/header-too.txt", &with_header);
     directory.write("night/corpus/typo.txt", "timeout nobody");
+    directory.write("night/corpus/latin.txt", b"# caf\xe9\nheal");
 
     let output = campaign(&directory, "--worker=0 --seconds=1", SUCCESS);
     output.reports("skipping a seed: night/corpus/typo.txt");
+    output.reports("skipping a seed: night/corpus/latin.txt");
 
     let copies = worker_files(&directory, "seed-");
     assert_eq!(copies.len(), 4);

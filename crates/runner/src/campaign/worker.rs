@@ -19,7 +19,7 @@ use crate::fuzz::jobs::{self, Job};
 use crate::fuzz::keep_going::Failing;
 use crate::fuzz::keep_going::shared::{self, Message};
 use crate::fuzz::shutdown;
-use crate::schedule_files::{files_in, parse_text, read_bytes};
+use crate::schedule_files::{files_in, has_text_name, parse_text, read_bytes};
 use crate::{CommandError, Console, Exit, Outcome, print_message};
 
 /// A worker spends at most this fraction of a round on loading the corpus.
@@ -105,6 +105,9 @@ impl Worker<'_> {
         for (position, seed) in std::mem::take(&mut self.seeds).into_iter().enumerate() {
             let format = &self.campaign.format;
             match read_bytes(&seed).and_then(|bytes| parse_text(&seed, &bytes, format)) {
+                Ok(None) if has_text_name(&seed) => print_message(format_args!(
+                    "warning: skipping a seed: {seed} has no choices, or is not valid UTF-8\n"
+                )),
                 Ok(None) => self.seeds.push(seed),
                 Ok(Some(file)) => {
                     let copy = self.directory.path.join(format!("seed-{position}"));
