@@ -134,7 +134,7 @@ impl Target for Server {
             required: [
                 file.check.require.clone(),
                 comparison::requirements(&file),
-                Vec::from_iter(test_commands::requirement(&file)),
+                test_commands::requirements(&file),
             ]
             .concat(),
             disabled: file.disabled,

@@ -14,15 +14,26 @@ use crate::workload::test_directory::Role;
 /// The time limit for a `first_` command.
 const TIMEOUT: i64 = 300 * SECOND;
 
-/// The `sometimes` assertion that an execution got as far as its final commands.
-const REQUIREMENT: &str = "a `finally_` or `eventually_` command ran after a driver";
+/// The `sometimes` assertions that a `finally_` and an `eventually_` command have started.
+const RAN_FINALLY: &str = "a `finally_` command ran after a driver had finished";
+const RAN_EVENTUALLY: &str = "an `eventually_` command ran after a driver had started";
 
-/// Returns the assertion that a run must satisfy if the test directory has final commands.
-pub(crate) fn requirement(file: &ClusterFile) -> Option<String> {
-    let mut commands = file.tests.as_ref()?.commands.iter();
-    commands
-        .any(|command| matches!(command.role, Role::Finally | Role::Eventually))
-        .then(|| REQUIREMENT.to_owned())
+/// Lists the assertions without which a run has skipped the test directory's final commands.
+pub(crate) fn requirements(file: &ClusterFile) -> Vec<String> {
+    let Some(tests) = &file.tests else {
+        return Vec::new();
+    };
+
+    let mut names = Vec::new();
+    for (role, name) in [
+        (Role::Finally, RAN_FINALLY),
+        (Role::Eventually, RAN_EVENTUALLY),
+    ] {
+        if tests.commands.iter().any(|command| command.role == role) {
+            names.push(name.to_owned());
+        }
+    }
+    names
 }
 
 /// Runs the selected `first_` command as the last step of the bootstrap.
@@ -84,9 +95,14 @@ impl Servers {
                 return Progress::Done;
             };
 
+            let name = if clients.tests.final_commands < finally.len() {
+                RAN_FINALLY
+            } else {
+                RAN_EVENTUALLY
+            };
             let assertion = Assertion {
                 claim: Claim::Sometimes,
-                name: REQUIREMENT.into(),
+                name: name.into(),
                 holds: Some(true),
             };
             trace.push(assertion.to_event());
