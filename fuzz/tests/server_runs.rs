@@ -182,6 +182,31 @@ fn a_campaign_does_not_take_a_suppressed_or_disabled_bug_for_fixed() {
 }
 
 #[test]
+fn a_campaign_does_not_take_a_bug_that_weaker_options_hide_for_fixed() {
+    let cluster = Cluster::new("");
+    fs::create_dir(cluster.0.path().join("night")).unwrap();
+    cluster.run("campaign night --merge", UNKNOWN, &[]);
+    cluster.write("night/corpus/lose.txt", "crash n1 lose\nrestart n1");
+
+    // Without a stable phase to restart the node, the failure needs both choices.
+    let round = "campaign night --workers=1 --seconds=1";
+    let line = format!("{round} --oracles=none --max-choices=2");
+    cluster.run(&line, FAILURE, &[LOST_DATA]);
+
+    for (options, reason) in [
+        ("--oracles=none --max-choices=1", "longer than `--max"),
+        (
+            "--oracles=conformance --max-choices=1",
+            "different `--oracles`",
+        ),
+    ] {
+        // No call can finish within one choice.
+        let line = format!("{round} {options}");
+        cluster.run(&line, UNKNOWN, &["ignored: ", reason]);
+    }
+}
+
+#[test]
 fn a_campaign_follows_a_bug_that_a_code_change_has_moved() {
     let cluster = Cluster::of("heartbeat.c");
     let break_restart_of = |node: &str| {
@@ -272,16 +297,28 @@ fn a_campaign_reports_executions_that_were_only_partly_checked() {
 #[test]
 fn the_verdict_is_unknown_if_no_final_test_command_runs() {
     let (quick, endless) = ("true", "sleep 100000");
-    for (first, body, last, code) in [
-        ("parallel_driver_a", quick, "finally_b", SUCCESS),
-        ("parallel_driver_a", endless, "finally_b", UNKNOWN),
+    for (first, body, others, code) in [
+        (
+            "parallel_driver_a",
+            quick,
+            "finally_b eventually_c",
+            SUCCESS,
+        ),
+        (
+            "parallel_driver_a",
+            endless,
+            "finally_b eventually_c",
+            UNKNOWN,
+        ),
         ("parallel_driver_a", endless, "eventually_b", SUCCESS),
         ("anytime_a", quick, "eventually_b", UNKNOWN),
         ("anytime_a", quick, "anytime_b", SUCCESS),
     ] {
         let cluster = Cluster::new("client.test_directory = 'main'");
         fs::create_dir(cluster.0.path().join("main")).unwrap();
-        for (name, body) in [(first, body), (last, quick)] {
+
+        let others = others.split(' ').map(|name| (name, quick));
+        for (name, body) in others.chain([(first, body)]) {
             let path = cluster.0.path().join("main").join(name);
             fs::write(&path, format!("#!/bin/sh\n{body}")).unwrap();
             fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();

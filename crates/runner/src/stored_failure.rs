@@ -34,7 +34,8 @@ pub(crate) fn follow(
     Ok(Some(outcome))
 }
 
-fn selected_checks(options: &[String]) -> Vec<&String> {
+/// Returns the options that turn checks on or off.
+pub(crate) fn selected_checks(options: &[String]) -> Vec<&String> {
     let selects = |option: &&String| *option == "--no-model" || option.starts_with("--oracles");
     options.iter().filter(selects).collect()
 }

@@ -2,9 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use modelfuzz_core::schedule::Choice;
 use modelfuzz_engine::failure::{KnownFailures, Signature};
-use modelfuzz_report::{counted, shell_command};
+use modelfuzz_report::{ReproFile, counted, shell_command};
 use serde::Serialize;
 
 use crate::KnownBugs;
@@ -12,6 +11,7 @@ use crate::campaign::Campaign;
 use crate::campaign::directory::REPORT;
 use crate::campaign::state::{State, StoredFailure};
 use crate::schedule_files::read_repro_file;
+use crate::stored_failure::selected_checks;
 
 /// What the user should do about a bug, in order of urgency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -157,8 +157,8 @@ impl Reader<'_> {
         } = self.campaign;
 
         let file = directory.argument(&stored.file());
-        let choices = read_repro_file(file.as_ref(), format).map(|file| file.schedule.0);
-        let reason = self.reason_to_ignore(stored, choices.as_deref());
+        let recorded = read_repro_file(file.as_ref(), format);
+        let reason = self.reason_to_ignore(stored, recorded.as_ref());
 
         // A long schedule contains the needs of almost any known bug.
         let is_minimized = stored.cause.is_some();
@@ -179,7 +179,7 @@ impl Reader<'_> {
             Some(reason) => vec![reason],
             None => self.known_bugs.notes(&stored.signature, &stored.needs),
         };
-        let choices = choices.unwrap_or_default().into_iter();
+        let choices = recorded.unwrap_or_default().schedule.0.into_iter();
         let page = stored.replay_page();
 
         Failure {
@@ -203,10 +203,14 @@ impl Reader<'_> {
     fn reason_to_ignore(
         &self,
         stored: &StoredFailure,
-        choices: Option<&[Choice]>,
+        recorded: Option<&ReproFile>,
     ) -> Option<String> {
         let Campaign {
-            profile, format, ..
+            target,
+            settings,
+            profile,
+            format,
+            ..
         } = self.campaign;
 
         let known = KnownFailures::of(profile);
@@ -217,9 +221,18 @@ impl Reader<'_> {
             return None;
         }
 
-        let Some(choices) = choices else {
+        let Some(recorded) = recorded else {
             return Some("its file is missing, or invalid with these options".to_owned());
         };
+        if selected_checks(&recorded.options) != selected_checks(&settings.file_args(*target)) {
+            return Some("it was found with different `--oracles` or `--no-model`".to_owned());
+        }
+
+        let choices = &recorded.schedule.0;
+        if choices.len() > settings.options.max_choices {
+            return Some("its schedule is longer than `--max-choices`".to_owned());
+        }
+
         let disabled = choices.iter().find(|it| profile.disabled.contains(**it))?;
         Some(format!(
             "its schedule has the disabled choice `{}`",
