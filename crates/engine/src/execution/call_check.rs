@@ -320,17 +320,17 @@ mod tests {
 
     #[test]
     fn a_stream_search_that_reaches_the_limit_is_undecided() {
-        let revision = |number: u64| Value::record([("revision", Value::from(number))]);
-        let events = [
-            called(1, "watch").with("key", 0),
-            returned(1, revision(1)),
-            called(2, "put").with("key", 0).with("value", 7),
-            returned(2, revision(2)),
-        ];
+        let spec = r"---- MODULE Stalled ----
+VARIABLE result
+Init == result = 0
+Watch == result' = 0
+WatchDone == FALSE /\ UNCHANGED result
+====";
+        let events = [called(1, "watch"), returned(1, 0)];
 
-        let api = Api::new(ApiSpec::built_in("RevisionStore"));
+        let api = Api::new(ApiSpec::module("Stalled.tla", spec));
         let mut checker = Checker::new(&api).unwrap();
-        checker.set_limit(1);
+        checker.set_limit(0);
         let mut check = CallCheck::new(&api, &[]).unwrap();
         check.monitor = Monitor::new(checker);
 
