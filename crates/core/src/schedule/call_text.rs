@@ -291,6 +291,18 @@ mod tests {
 
     proptest! {
         #[test]
+        fn any_string_argument_prints_and_parses_back(
+            keys in prop::collection::btree_set(r#"[ax1#=`"\\ \n\r-]{0,3}"#, 2),
+        ) {
+            let keys = Domain::one_of(keys.iter().map(|key| Value::str(key)));
+            let operations = Operations::new([Operation::new("get").with("key", keys)]);
+            let format = TextFormat::from(operations.unwrap());
+
+            let schedule = format.parse("call n1 0 0\ncall n1 0 1").unwrap();
+            prop_assert_eq!(format.parse(&format.show_schedule(&schedule)), Ok(schedule));
+        }
+
+        #[test]
         fn calls_print_and_parse_back(
             number: u16, node: u8, mode in 0..8_u8, to: u8, earlier in 0..=Call::MAX_NUMBER,
             offset in -1..=1_i8, count in 1..=Choice::MAX_COUNT,

@@ -243,6 +243,18 @@ mod tests {
 
     proptest! {
         #[test]
+        fn any_value_prints_and_parses_back(value in "[a1#= \n-]{0,3}") {
+            let values = vec!["a", value.leak()].leak();
+            let format = TextFormat {
+                varying: vec![TargetOption::varying("mode", values, "")],
+                ..TextFormat::default()
+            };
+
+            let schedule = format.parse("configure 0=1").unwrap();
+            prop_assert_eq!(format.parse(&format.show_schedule(&schedule)), Ok(schedule));
+        }
+
+        #[test]
         fn each_configuration_survives_both_formats(bytes: [u8; 7]) {
             let choice = Choice::Configure(Configuration(bytes));
             prop_assert_eq!(Choice::decode(choice.encode()), choice);

@@ -70,13 +70,7 @@ fn parse_number(line: &mut Line<'_>, row: &FaultKind) -> Result<i16, TextError> 
     match row.number {
         Number::None => Ok(0),
         // The count may be omitted even if a variant follows.
-        Number::Count
-            if row
-                .variants
-                .contains(&line.clone().next_with_hyphens().text) =>
-        {
-            Ok(1)
-        }
+        Number::Count if is_only_variant(line.clone(), row) => Ok(1),
         Number::Count => Ok(parse_count(line)?.into()),
         Number::SignedCount => {
             let token = line.next();
@@ -101,12 +95,17 @@ fn parse_number(line: &mut Line<'_>, row: &FaultKind) -> Result<i16, TextError> 
     }
 }
 
+/// Returns whether the rest of a line is just a variant, whose name may look like a count.
+fn is_only_variant(mut line: Line<'_>, row: &FaultKind) -> bool {
+    row.variants.contains(&line.next_word().text) && line.peek().text.is_empty()
+}
+
 fn parse_variant(line: &mut Line<'_>, row: &FaultKind) -> Result<u8, TextError> {
     if row.variants.is_empty() {
         return Ok(0);
     }
 
-    let token = line.next();
+    let token = line.next_word();
     match row.variants.iter().position(|word| *word == token.text) {
         Some(position) => Ok(position as u8),
         None => Err(line.error(token, format!("one of {}", row.variants.join(", ")))),
@@ -162,7 +161,51 @@ mod tests {
         }
     }
 
+    fn format_of(row: FaultKind) -> TextFormat {
+        FaultTable(vec![row].leak()).into()
+    }
+
+    #[test]
+    fn a_variant_may_be_any_word() {
+        let variants = &["slow", "slow-read", "slow_read", "disk.full", "1", "größe"];
+        let format = format_of(FaultKind {
+            number: Number::Count,
+            variants,
+            ..FaultKind::new("decide")
+        });
+
+        for variant in variants {
+            let shown = format!("decide n1 1 {variant}");
+            for text in [&shown, &format!("decide n1 {variant}")] {
+                assert_eq!(format.show_schedule(&format.parse(text).unwrap()), shown);
+            }
+        }
+    }
+
+    /// Generates names that often repeat, clash with keywords or contain special characters.
+    fn name() -> impl Strategy<Value = &'static str> {
+        "[ab1_#= \n-]{0,3}|[a-z]{1,3}(-[a-z])?|crash|fault|\\PC{1,4}".prop_map(|name| &*name.leak())
+    }
+
     proptest! {
+        #[test]
+        fn the_faults_of_any_table_print_and_parse_back(
+            word in name(),
+            variants in prop::collection::vec(name(), 0..5),
+            seed: u64,
+        ) {
+            let variants = &*variants.leak();
+            let mut rng = Rng::new(seed);
+
+            for row in EXAMPLES.0 {
+                let format = format_of(FaultKind { word, variants, ..*row });
+                let schedule = Schedule(format.faults.draw(0, NodeRef(rng.byte()), &mut rng));
+
+                let text = format.show_schedule(&schedule);
+                prop_assert_eq!(format.parse(&text), Ok(schedule), "{}", text);
+            }
+        }
+
         #[test]
         fn faults_print_and_parse_back(
             kind in 0..7_u8,

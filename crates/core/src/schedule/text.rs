@@ -80,14 +80,22 @@ impl TextFormat {
         Ok(TextFormat::new(target, &target.profile(options)?))
     }
 
-    /// Formats a choice.
+    /// Formats a choice as a line that [`TextFormat::parse`] accepts.
     pub fn show(&self, choice: Choice) -> String {
-        match choice {
-            Choice::Call { node, call } => show_call(node, call, &self.operations),
+        let text = match choice {
+            Choice::Call { node, call } => return show_call(node, call, &self.operations),
             Choice::Configure(configuration) => {
                 format!("configure{}", configuration.values_text(&self.varying))
             }
-            _ => self.faults.show(choice),
+            Choice::Fault(_) => self.faults.show(choice),
+            _ => return choice.to_string(),
+        };
+
+        // Adapters choose these names. Numbers replace one that is repeated or is not a single word.
+        if !text.contains(['\n', '#']) && parse_choice(&mut Line::new(1, &text), self) == Ok(choice) {
+            text
+        } else {
+            choice.to_string()
         }
     }
 

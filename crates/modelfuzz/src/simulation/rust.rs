@@ -121,8 +121,8 @@ impl<N: Node + 'static> Simulation<N> {
 
     /// Declares the names that nodes may pass to [`Context::decide`](crate::Context::decide).
     ///
-    /// Each name must be a single word. Add new names at the end, so that an existing corpus keeps
-    /// its meaning.
+    /// Use single words such as `slow-read`, or text schedules will show numbers instead. Add new
+    /// names at the end, so that an existing corpus keeps its meaning.
     pub fn decisions(mut self, names: &'static [&'static str]) -> Self {
         self.rust_nodes().faults.decisions = names;
         let faults = self.rust_nodes().faults.table();
