@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use toml_edit::{DocumentMut, Item, Table, value};
+use toml_edit::{DocumentMut, InlineTable, Item, Table, value};
 
 use super::dependencies;
 use super::source::LIBRARY;
@@ -18,6 +18,12 @@ pub const DIRECTORY: &str = "third_party/modelfuzz";
 
 /// The paths and contents of the source files that build.rs embeds.
 const SOURCES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/library_sources.rs"));
+
+/// The crate that every build script depends on.
+const INSTRUMENTATION: &str = "crates/instrumentation";
+
+/// Keeps a vendored file out of the user's compiler warnings and `cargo fmt --all`.
+const VENDORED_ATTRIBUTES: &str = "#![allow(warnings)]\n#![cfg_attr(rustfmt, rustfmt::skip)]\n\n";
 
 /// The tar header size. Every file is padded to a multiple of it.
 const BLOCK: usize = 512;
@@ -53,11 +59,18 @@ pub fn files() -> Vec<(String, String)> {
     ];
 
     for (directory, mut manifest) in manifests {
-        let script = format!("{directory}/build.rs");
-        match source(&script) {
-            Some(text) => files.push((script, with_unpacking(text))),
-            None => manifest["package"]["build"] = value("../../build.rs"),
+        // The build script itself uses this crate, so it cannot unpack it.
+        if directory == INSTRUMENTATION {
+            let root = format!("{directory}/src/lib.rs");
+            let text = source(&root).expect("the CLI embeds the sources");
+            files.push((root, format!("{VENDORED_ATTRIBUTES}{text}")));
+            files.push((format!("{directory}/Cargo.toml"), manifest.to_string()));
+            continue;
         }
+
+        manifest["package"]["build"] = value("../../build.rs");
+        let dependency = InlineTable::from_iter([("path", format!("../../{INSTRUMENTATION}"))]);
+        manifest["build-dependencies"]["modelfuzz-instrumentation"] = value(dependency);
 
         let library = "[lib]\npath = \"../../lib.rs\"\ntest = false\ndoctest = false\n";
         let text = format!("{manifest}\n{library}");
@@ -151,12 +164,6 @@ fn resolve_dependencies(parent: &mut Item, workspace: &Item) -> Vec<String> {
     directories
 }
 
-/// Returns a build script that unpacks the sources, and then runs the given script.
-fn with_unpacking(script: &str) -> String {
-    let script = [("script", script.replace("\nfn main()", "\npub fn main()"))];
-    fill(include_str!("templates/archive/own_build.rs.txt"), &script)
-}
-
 /// Builds a tar file without timestamps or owners, so that it depends only on the sources.
 fn tar(files: &[(&str, &str)]) -> String {
     let mut archive = String::new();
@@ -232,6 +239,17 @@ mod tests {
     fn the_library_has_at_most_20_files() {
         let paths: Vec<String> = files().into_iter().map(|(path, _)| path).collect();
         assert!(paths.len() <= 20, "{paths:?}");
+    }
+
+    /// The shared build script replaces the crates' own, so those must do nothing else.
+    #[test]
+    fn all_build_scripts_are_alike() {
+        let expected = source(&format!("{LIBRARY}/build.rs")).unwrap();
+        for directory in manifests().keys() {
+            if let Some(script) = source(&format!("{directory}/build.rs")) {
+                assert_eq!(script, expected, "{directory}");
+            }
+        }
     }
 
     /// `include!` rejects crate-level attributes.

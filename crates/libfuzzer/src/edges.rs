@@ -1,8 +1,8 @@
 //! Hides modelfuzz's own edge coverage from libFuzzer.
 //!
-//! cargo-fuzz instruments every crate, and stable Rust cannot exempt one. The TLA+ evaluator alone
-//! has more edges than most systems, so its hit counts would make nearly every input look new.
-//! After each execution, we therefore clear all counters except those of the system under test.
+//! `modelfuzz_instrumentation` exempts our crates, but not the libraries that they use, nor generic
+//! code that the user's crates instantiate. Those hit counts would flood the corpus. After each
+//! execution, we therefore clear all counters except those of the system under test.
 //!
 //! The compiler's PC table gives each counter's function, and the symbol table gives its crate.
 //! Shared libraries and Go packages register their own counters, which stay untouched.
@@ -10,7 +10,7 @@
 use std::ffi::CString;
 use std::ops::Range;
 
-use modelfuzz_tla::hash::Map;
+use modelfuzz_tla::hash::{Map, Set};
 use object::{Object, ObjectSymbol, SymbolKind};
 
 /// The libraries that modelfuzz uses during an execution. A system may use them too, but their
@@ -78,8 +78,8 @@ fn ranges_outside(edges: &[Edge], system: &Map<usize, bool>) -> Vec<Range<usize>
     ranges
 }
 
-/// Returns whether each of this executable's functions belongs to the system, by address.
-fn read_functions() -> Result<Map<usize, bool>, Box<dyn std::error::Error>> {
+/// Returns whether each function with edges belongs to the system, by address.
+fn read_functions(edges: &[Edge]) -> Result<Map<usize, bool>, Box<dyn std::error::Error>> {
     let bytes = std::fs::read("/proc/self/exe")?;
     let file = object::File::parse(&*bytes)?;
 
@@ -87,17 +87,20 @@ fn read_functions() -> Result<Map<usize, bool>, Box<dyn std::error::Error>> {
     let entry = unsafe { libc::getauxval(libc::AT_ENTRY) } as usize;
     let load_bias = entry.wrapping_sub(file.entry() as usize);
 
-    let mut functions = Map::default();
-    for symbol in file.symbols() {
-        if symbol.kind() == SymbolKind::Text {
-            // The compiler merges identical functions, so an address may have several owners.
-            let address = load_bias.wrapping_add(symbol.address() as usize);
-            *functions.entry(address).or_insert(true) &= belongs_to_system(symbol.name()?);
-        }
+    if file.symbols().next().is_none() {
+        return Err("it is stripped".into());
     }
 
-    if functions.is_empty() {
-        return Err("it is stripped".into());
+    let entries = edges.iter().filter(|edge| edge.is_function_entry());
+    let instrumented: Set<usize> = entries.map(|edge| edge.address).collect();
+
+    let mut functions = Map::default();
+    for symbol in file.symbols() {
+        let address = load_bias.wrapping_add(symbol.address() as usize);
+        if symbol.kind() == SymbolKind::Text && instrumented.contains(&address) {
+            // The compiler merges identical functions, so an address may have several owners.
+            *functions.entry(address).or_insert(true) &= belongs_to_system(symbol.name()?);
+        }
     }
     Ok(functions)
 }
@@ -162,8 +165,8 @@ mod instrumented {
     pub(crate) struct HiddenEdges(Vec<Range<usize>>);
 
     impl HiddenEdges {
-        /// Finds the counters outside the system under test. This demangles every symbol, which
-        /// takes seconds under AddressSanitizer.
+        /// Finds the counters outside the system under test. This demangles the name of every
+        /// instrumented function, which is slow under AddressSanitizer.
         pub(crate) fn find(runtime: Runtime) -> HiddenEdges {
             let (start, stop) = (
                 &raw const __start___sancov_pcs,
@@ -184,7 +187,7 @@ mod instrumented {
             // Servers and WebAssembly modules have no code in this executable.
             let mut system = Map::default();
             if runtime == Runtime::Native {
-                match read_functions() {
+                match read_functions(edges) {
                     Ok(functions) => system = functions,
                     Err(error) => print_message(format_args!(
                         "modelfuzz: warning: ignoring edge coverage, because the executable's \
@@ -281,8 +284,10 @@ mod tests {
 
     #[test]
     fn the_symbol_table_names_the_owners_of_running_functions() {
-        let functions = read_functions().unwrap();
-        let owner = |function: *const ()| functions[&function.addr()];
+        let owner = |function: *const ()| {
+            let address = function.addr();
+            read_functions(&[Edge { address, flags: 1 }]).unwrap()[&address]
+        };
 
         assert!(!owner(belongs_to_system as *const ()));
         assert!(owner(rustc_demangle::try_demangle as *const ()));
