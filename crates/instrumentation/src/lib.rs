@@ -93,7 +93,13 @@ fn probe(out: &Path, overrides: &str) -> io::Result<String> {
 
     // The outer build holds the lock on its own directories.
     let output = Command::new(variable("CARGO"))
-        .args(["build", "--release", "--offline", "--target", &variable("TARGET")])
+        .args([
+            "build",
+            "--release",
+            "--offline",
+            "--target",
+            &variable("TARGET"),
+        ])
         .env("CARGO_TARGET_DIR", package.join("target"))
         .env("CARGO_BUILD_BUILD_DIR", package.join("target"))
         .current_dir(&package)

@@ -13,12 +13,19 @@ const RUSTFLAGS: &str = "-Cpasses=sancov-module -Cllvm-args=-sanitizer-coverage-
     -Cllvm-args=-sanitizer-coverage-inline-8bit-counters -Cllvm-args=-sanitizer-coverage-pc-table \
     -Cllvm-args=-sanitizer-coverage-trace-compares -Zsanitizer=address -Cdebug-assertions";
 
-const HOOKS: [&str; 3] = ["__sancov_cntrs", "__sanitizer_cov_trace_cmp", "__asan_report_load"];
+const HOOKS: [&str; 3] = [
+    "__sancov_cntrs",
+    "__sanitizer_cov_trace_cmp",
+    "__asan_report_load",
+];
 
 /// Builds the library, running a shell command before each call to rustc. Returns the hooks that the
 /// library uses, and Cargo's messages.
 fn build(arguments: &[&str], before_rustc: &str) -> (Vec<&'static str>, String) {
-    let directory = tempfile::Builder::new().prefix("two words").tempdir().unwrap();
+    let directory = tempfile::Builder::new()
+        .prefix("two words")
+        .tempdir()
+        .unwrap();
     let root = directory.path();
 
     let manifest = format!(
@@ -28,16 +35,31 @@ fn build(arguments: &[&str], before_rustc: &str) -> (Vec<&'static str>, String) 
     );
     for (name, text) in [
         ("Cargo.toml", manifest.as_str()),
-        ("build.rs", "fn main() { modelfuzz_instrumentation::configure() }"),
-        ("lib.rs", "#[inline(never)] pub fn get(all: &[u64], i: usize) -> u64 { all[i] }"),
-        ("wrapper", &format!("#!/bin/sh\n{before_rustc}\nexec \"$@\"")),
+        (
+            "build.rs",
+            "fn main() { modelfuzz_instrumentation::configure() }",
+        ),
+        (
+            "lib.rs",
+            "#[inline(never)] pub fn get(all: &[u64], i: usize) -> u64 { all[i] }",
+        ),
+        (
+            "wrapper",
+            &format!("#!/bin/sh\n{before_rustc}\nexec \"$@\""),
+        ),
     ] {
         fs::write(root.join(name), text).unwrap();
     }
     fs::set_permissions(root.join("wrapper"), fs::Permissions::from_mode(0o755)).unwrap();
 
     let output = Command::new(env!("CARGO"))
-        .args(["rustc", "--offline", "--target", TARGET, "--target-dir=target"])
+        .args([
+            "rustc",
+            "--offline",
+            "--target",
+            TARGET,
+            "--target-dir=target",
+        ])
         .args(arguments)
         .args(["--", "--emit=asm=small.s", "-Ccodegen-units=1"])
         .env("RUSTFLAGS", RUSTFLAGS)

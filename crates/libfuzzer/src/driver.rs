@@ -31,8 +31,9 @@ use modelfuzz_tla::hash::{Set, stable128};
 #[cfg(fuzzing)]
 use crate::edges::HiddenEdges;
 use crate::engine::{self, Input};
+use crate::leaks::LeakCheck;
 use crate::signature::OriginalSignature;
-use crate::{input_recorder, panic_handlers, report, signals, timeout_watchdog};
+use crate::{input_recorder, leaks, panic_handlers, report, signals, timeout_watchdog};
 
 /// How often to check that the output directories are still writable.
 const DIRECTORY_CHECK_INTERVAL: Duration = Duration::from_secs(30);
@@ -61,6 +62,7 @@ pub(crate) struct Driver {
     choices: usize,
     /// The signature to preserve while libFuzzer minimises an input.
     original_signature: Option<OriginalSignature>,
+    leak_check: LeakCheck,
     log: Option<Log>,
     journal: Option<Journal>,
     /// This job's log, if the process is a job. The parent reads the files next to it.
@@ -120,6 +122,7 @@ impl Driver {
             &Schedule::default(),
         );
         let runs_named_files = !line.artifacts.files().is_empty();
+        let original_signature = OriginalSignature::find();
         let mut driver = Driver {
             search,
             runner,
@@ -131,7 +134,8 @@ impl Driver {
                 HiddenEdges::find(target.description().runtime)
             },
             choices: settings.options.max_choices,
-            original_signature: OriginalSignature::find(),
+            leak_check: LeakCheck::new(target, line, original_signature.as_ref()),
+            original_signature,
             log,
             journal: line.journal.as_deref().map(Journal::create).transpose()?,
             job_log: line.job_directory.as_ref().and(line.log.clone()),
@@ -213,6 +217,7 @@ impl Driver {
             return Ok(REJECT);
         }
 
+        self.check_input_for_leaks(input)?;
         let features = self.search.features();
 
         // A loaded schedule without new features is on record too, so that the merge can prune it.
@@ -304,6 +309,43 @@ impl Driver {
             self.stop_early();
         }
         Ok(())
+    }
+
+    /// Exits if the input has leaked memory, or leaves that to the check of its batch.
+    fn check_input_for_leaks(&mut self, input: &Input) -> Result<(), SetUpError> {
+        match &mut self.leak_check {
+            LeakCheck::Never => {}
+            LeakCheck::AfterBatch(batch) => batch.add(input.bytes()),
+            LeakCheck::AfterEachInput => {
+                // A reference cycle leaks only once its node is dropped.
+                self.runner.run_with(|execution| {
+                    execution.reset_system();
+                    Ok(())
+                })?;
+
+                if leaks::scan() {
+                    report::leak(Ok(input.bytes().to_vec()));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Exits if the executions since the last check have leaked memory.
+    fn check_batch_for_leaks(&mut self) {
+        let LeakCheck::AfterBatch(batch) = &mut self.leak_check else {
+            return;
+        };
+        if !leaks::scan() {
+            return batch.clear();
+        }
+
+        print_message("modelfuzz: looking for the input that leaks\n");
+        let input = batch.find_leaking_input();
+        self.finish_groups();
+        self.report_end();
+        keep_going::print_summary(false);
+        report::leak(input)
     }
 
     /// Returns whether a failure merely reflects that no call has succeeded in the whole run.
@@ -492,7 +534,12 @@ fn repetition_warning(first: &Failure, second: Option<&Failure>) -> Option<Strin
 
 /// Does the work that must not count towards libFuzzer's timeout.
 pub(crate) fn between_executions() {
-    driver().borrow_mut().report_groups();
+    let mut driver = driver().borrow_mut();
+    driver.report_groups();
+
+    if matches!(&driver.leak_check, LeakCheck::AfterBatch(batch) if batch.is_full()) {
+        driver.check_batch_for_leaks();
+    }
 }
 
 /// Plans the next input, with at most `limit` choices. libFuzzer selected `input` from its corpus.
@@ -535,6 +582,7 @@ pub(crate) extern "C" fn finish() {
     if let Some(driver) = DRIVER.get()
         && let Ok(mut driver) = driver.try_borrow_mut()
     {
+        driver.check_batch_for_leaks();
         driver.finish_groups();
         driver.warn_if_nothing_is_new();
         driver.status.clear();

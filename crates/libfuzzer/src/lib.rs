@@ -27,6 +27,7 @@ mod exit_hook;
 mod filter_watchdog;
 mod fmt;
 mod input_recorder;
+mod leaks;
 mod ordinary;
 mod panic_handlers;
 mod report;

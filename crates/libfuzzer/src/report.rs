@@ -3,6 +3,7 @@
 //! libFuzzer saves an input only after a crash, and would print the same stack trace for every
 //! failure. This module writes the file itself, under the name libFuzzer would have chosen.
 
+use std::io;
 use std::path::Path;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -15,9 +16,11 @@ use modelfuzz_report::{ExecutionLog, ReproFile};
 use modelfuzz_runner::fuzz::artifacts::Artifacts;
 use modelfuzz_runner::fuzz::flags::CommandLine;
 use modelfuzz_runner::fuzz::{follow_up, shutdown};
-use modelfuzz_runner::{KnownBugs, Needs, next_commands, print_message, write_text_beside};
+use modelfuzz_runner::{
+    CommandError, KnownBugs, Needs, next_commands, print_message, write_text_beside,
+};
 
-use crate::{input_recorder, signals, signature};
+use crate::{input_recorder, leaks, signals, signature};
 
 static CONTEXT: OnceLock<Context> = OnceLock::new();
 
@@ -57,6 +60,12 @@ pub(crate) fn install(target: &dyn Target, line: &CommandLine, file: ReproFile) 
     });
 }
 
+fn context() -> &'static Context {
+    CONTEXT
+        .get()
+        .expect("the context is installed before libFuzzer starts")
+}
+
 /// Saves an input and its text file, prints the failure and exits. After a panic the text file
 /// contains no events, because the system cannot be rerun.
 pub(crate) fn fail(
@@ -65,9 +74,7 @@ pub(crate) fn fail(
     log: &ExecutionLog,
     script: Option<Script>,
 ) -> ! {
-    let context = CONTEXT
-        .get()
-        .expect("the context is installed before libFuzzer starts");
+    let context = context();
 
     let schedule = Schedule::from_bytes(input, context.choices);
     let mut file = context.file.clone().with_schedule(schedule);
@@ -78,7 +85,7 @@ pub(crate) fn fail(
         file.with_execution(log, Some(failure))
     };
 
-    let path = match context.artifacts.store(input, &file) {
+    let path = match context.artifacts.store("crash", input, &file) {
         Ok(path) => path,
         Err(error) => {
             // Keep the recorder's file so that the next run can recover the input.
@@ -120,15 +127,52 @@ pub(crate) fn fail(
     signals::exit(context.exit_code)
 }
 
+/// Saves the input behind LeakSanitizer's report, or says why there is none, and exits.
+pub(crate) fn leak(input: io::Result<Vec<u8>>) -> ! {
+    let context = context();
+    let signature = leaks::signature();
+    print_message(format_args!(
+        "\nfailure: {signature}\n  \
+         note: only a build with a sanitizer detects this, so `replay` does not\n  \
+         help: to ignore leaks, set ASAN_OPTIONS=detect_leaks=0\n"
+    ));
+
+    match input.map(|input| store_leak(context, &input)) {
+        Ok(Ok(path)) => print_artifact(context, &path),
+        Ok(Err(error)) => print_message(format_args!("error: {error}\n")),
+        Err(error) => print_message(format_args!("  note: no input was saved: {error}\n")),
+    }
+
+    // ClusterFuzz tells leaks apart by their stack traces, so it needs no crash state from us.
+    print_message(signature::token_line(&signature));
+    input_recorder::discard();
+    signals::exit(context.exit_code)
+}
+
+/// The text file restores the options. It records no failure, which `replay` would consider fixed.
+fn store_leak(context: &Context, input: &[u8]) -> Result<String, CommandError> {
+    let schedule = Schedule::from_bytes(input, context.choices);
+    let file = context.file.clone().with_schedule(schedule);
+
+    let path = context.artifacts.store("leak", input, &file)?;
+    write_text_beside(Path::new(&path), &file)?;
+    Ok(path)
+}
+
+/// Names a new artifact in libFuzzer's words.
+fn print_artifact(context: &Context, path: &str) {
+    let (prefix, files) = (context.artifacts.prefix(), context.artifacts.files());
+    if !files.iter().any(|file| file == Path::new(path)) {
+        print_message(format_args!(
+            "artifact_prefix='{prefix}'; Test unit written to {path}\n"
+        ));
+    }
+}
+
 /// Prints the lines that ClusterFuzz and scripts expect from libFuzzer.
 fn print_lines_for_tools(context: &Context, failure: &Failure, path: &str) {
     if !context.is_quiet {
-        let (prefix, files) = (context.artifacts.prefix(), context.artifacts.files());
-        if !files.iter().any(|file| file == Path::new(path)) {
-            print_message(format_args!(
-                "artifact_prefix='{prefix}'; Test unit written to {path}\n"
-            ));
-        }
+        print_artifact(context, path);
         print_message(signature::lines(&failure.signature));
     }
 

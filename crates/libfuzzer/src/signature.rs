@@ -22,11 +22,13 @@ const MINIMIZING: &str = "-minimize_crash_internal_step=1";
 
 /// Returns both lines for a signature.
 pub(crate) fn lines(signature: &Signature) -> String {
-    format!(
-        "{TOKEN}{}\nASSERTION FAILED: {}\n",
-        token(signature),
-        crash_state(signature)
-    )
+    let (token, state) = (token_line(signature), crash_state(signature));
+    format!("{token}ASSERTION FAILED: {state}\n")
+}
+
+/// Returns only the line for libFuzzer's minimiser.
+pub(crate) fn token_line(signature: &Signature) -> String {
+    format!("{TOKEN}{}\n", token(signature))
 }
 
 fn token(signature: &Signature) -> String {

@@ -18,6 +18,7 @@ mod failures;
 mod fuzzing;
 mod interrupted;
 mod keep_going;
+mod leaks;
 #[cfg(feature = "shared_library")]
 mod operations;
 mod runner;

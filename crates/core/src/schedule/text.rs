@@ -92,7 +92,8 @@ impl TextFormat {
         };
 
         // Adapters choose these names. Numbers replace one that is repeated or is not a single word.
-        if !text.contains(['\n', '#']) && parse_choice(&mut Line::new(1, &text), self) == Ok(choice) {
+        if !text.contains(['\n', '#']) && parse_choice(&mut Line::new(1, &text), self) == Ok(choice)
+        {
             text
         } else {
             choice.to_string()

@@ -63,13 +63,19 @@ impl Artifacts {
     }
 
     /// Saves a failing input where libFuzzer would, and returns the path. Writes nothing if the
-    /// input was a file on the command line and no exact path is set.
+    /// input was a file on the command line and no exact path is set. `kind` starts the file name,
+    /// and is `crash` or `leak`.
     ///
     /// # Errors
     ///
     /// Returns an error if the file cannot be written.
-    pub fn store(&self, input: &[u8], recording: &ReproFile) -> Result<String, CommandError> {
-        let path = self.path(input, recording);
+    pub fn store(
+        &self,
+        kind: &str,
+        input: &[u8],
+        recording: &ReproFile,
+    ) -> Result<String, CommandError> {
+        let path = self.path(kind, input, recording);
 
         // cargo-fuzz only shows files that have changed, so rewrite the file even if it is
         // identical. While libFuzzer minimises, the exact path can also be the previous input.
@@ -82,7 +88,7 @@ impl Artifacts {
     }
 
     /// Returns the path of the file that contains a failing input, or will contain it.
-    fn path(&self, input: &[u8], recording: &ReproFile) -> String {
+    fn path(&self, kind: &str, input: &[u8], recording: &ReproFile) -> String {
         if let Some(exact) = &self.exact {
             return relative(exact);
         }
@@ -93,12 +99,12 @@ impl Artifacts {
                 return file.to_string_lossy().into_owned();
             }
         }
-        self.free_path(input, recording)
+        self.free_path(kind, input, recording)
     }
 
     /// Returns a path for a failing input that does not clash with a different file or recording.
-    pub fn free_path(&self, input: &[u8], recording: &ReproFile) -> String {
-        let mut path = relative(&format!("{}crash-{}", self.prefix, input_name(input)));
+    pub fn free_path(&self, kind: &str, input: &[u8], recording: &ReproFile) -> String {
+        let mut path = relative(&format!("{}{kind}-{}", self.prefix, input_name(input)));
         while std::fs::read(&path).is_ok_and(|bytes| bytes != input)
             || has_other_recording(Path::new(&path), recording)
         {
@@ -224,7 +230,7 @@ mod tests {
     }
 
     fn path(line: &str) -> String {
-        Artifacts::from_arguments(&arguments(line)).path(b"abc", &ReproFile::default())
+        Artifacts::from_arguments(&arguments(line)).path("crash", b"abc", &ReproFile::default())
     }
 
     const NAME: &str = "crash-a9993e364706816aba3e25717850c26c9cd0d89d";

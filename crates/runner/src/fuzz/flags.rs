@@ -55,6 +55,8 @@ pub struct CommandLine {
     pub has_children: bool,
     /// Whether the verdict is "unknown" if the run has checked too little.
     pub needs_verdict: bool,
+    /// Whether a build with a sanitizer looks for the inputs that leak memory.
+    pub detects_leaks: bool,
     /// libFuzzer's arguments, starting with the program name.
     pub arguments: Vec<CString>,
     /// Where libFuzzer saves failing inputs.
@@ -149,6 +151,7 @@ impl CommandLine {
                 && artifacts.exact().is_none(),
             needs_verdict: directories.is_some() && needs_verdict(&flags),
             directories,
+            detects_leaks: flag_value(&flags, "detect_leaks") != Some("0"),
             has_children: child_mode(&flags).is_some(),
             dictionary: flag_value(&flags, "dict").map(PathBuf::from),
             options_file,
@@ -416,7 +419,7 @@ fn create_directory(directory: PathBuf) -> Result<PathBuf, CommandError> {
 /// - `-use_cmp=0`: mutations would copy comparison operands, which include addresses, so a seed
 ///   would not reproduce a run.
 /// - `-detect_leaks=0`: with AddressSanitizer, libFuzzer would search for leaks after each
-///   execution that stored spec states. Leaks are still reported at the end.
+///   execution that stored spec states. modelfuzz checks batches of executions instead.
 /// - `-report_slow_units`: a normal server execution can exceed libFuzzer's ten seconds, and its
 ///   input must not be saved among the failures.
 /// - `-max_len`: the size of a schedule. libFuzzer sets a length of its own when it minimises, and

@@ -38,6 +38,14 @@ pub const NAMES: &[(&str, &str)] = &[
         "memory",
         "the system allocates half a gigabyte of memory and then loops endlessly",
     ),
+    (
+        "leak",
+        "the system leaks memory, which only a sanitizer detects",
+    ),
+    (
+        "heap-overflow",
+        "the system reads past an allocation, which only a sanitizer detects",
+    ),
     ("exit", "the system terminates the process"),
     ("nondeterminism", "every second execution is different"),
     (
@@ -53,7 +61,7 @@ pub const NAMES: &[(&str, &str)] = &[
 pub enum Bug {
     /// The system does something that the spec does not allow.
     Forbidden,
-    /// The system calls this function, which terminates or hangs the process.
+    /// The system calls this function, which terminates, hangs or corrupts the process.
     Fatal(fn()),
     /// The system has the bugs `Forbidden` and `Fatal`.
     Both(fn()),
@@ -84,6 +92,8 @@ impl Bug {
             "stack-overflow" => Bug::Fatal(stack_overflow),
             "hang" => Bug::Fatal(hang),
             "memory" => Bug::Fatal(memory),
+            "leak" => Bug::Fatal(leak),
+            "heap-overflow" => Bug::Fatal(heap_overflow),
             "exit" => Bug::Fatal(exit),
             "nondeterminism" => Bug::Nondeterminism,
             "random-map" => Bug::Picked(by_map),
@@ -130,6 +140,16 @@ fn hang() {
     loop {
         hint::spin_loop();
     }
+}
+
+fn leak() {
+    std::mem::forget(hint::black_box(vec![1u8; 333]));
+}
+
+fn heap_overflow() {
+    let bytes = hint::black_box(vec![1u8; 333]);
+    // SAFETY: none. The injected bug is a read past the end.
+    hint::black_box(unsafe { bytes.as_ptr().add(bytes.len()).read() });
 }
 
 fn memory() {

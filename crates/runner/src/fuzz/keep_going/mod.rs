@@ -286,7 +286,9 @@ impl FailureGroups {
 
     /// Writes a schedule and its text file. Returns the path of the schedule.
     fn store(&self, file: &ReproFile) -> Result<String, CommandError> {
-        let path = self.artifacts.free_path(&file.schedule.to_bytes(), file);
+        let path = self
+            .artifacts
+            .free_path("crash", &file.schedule.to_bytes(), file);
         write_schedule(Path::new(&path), &file.schedule)?;
 
         if let Err(error) = write_text_beside(Path::new(&path), file) {

@@ -1,0 +1,73 @@
+//! Memory leaks. Preloading GCC's LeakSanitizer saves a second build with a sanitizer.
+
+use std::path::Path;
+use std::process::Command;
+
+use crate::runner::{CRASH, Directory, FAILING_SCHEDULE, Output, SUCCESS, bytes};
+
+struct Sanitized {
+    directory: Directory,
+    library: String,
+}
+
+impl Sanitized {
+    /// Skips the test if the compiler has no LeakSanitizer.
+    fn new() -> Option<Sanitized> {
+        let output = Output::of(Command::new("c++").arg("-print-file-name=liblsan.so"));
+        let library = output.stdout.trim().to_owned();
+        if !Path::new(&library).is_file() {
+            modelfuzz_testkit::skip("liblsan is not installed");
+            return None;
+        }
+
+        let directory = Directory::new();
+        Some(Sanitized { directory, library })
+    }
+
+    #[track_caller]
+    fn canary(&self, arguments: &str, code: i32) -> Output {
+        let mut command = self.directory.command("canary", arguments);
+        command.env("LD_PRELOAD", &self.library);
+        Output::of(command.env("LSAN_OPTIONS", "symbolize=0")).with_code(code)
+    }
+}
+
+#[test]
+fn the_artifact_of_a_leak_reproduces_it() {
+    let Some(run) = Sanitized::new() else { return };
+
+    let output = run.canary("--inject=leak -seed=1 -runs=2000", CRASH);
+    assert!(output.statistics().executions < 1000, "{output:#?}");
+
+    let file = run.directory.schedule(".", "leak-");
+    let output = run.canary(&format!("--inject=leak {file}"), CRASH);
+    output.reports("Direct leak of");
+    assert_eq!(output.failure(), "crash: memory leak");
+
+    run.canary(&file, SUCCESS);
+}
+
+#[test]
+fn a_leak_in_the_last_batch_is_traced_to_its_input() {
+    let Some(run) = Sanitized::new() else { return };
+
+    // libFuzzer loads the shortest input first.
+    run.directory.create("corpus");
+    run.directory.write("corpus/before", bytes("timeout n1"));
+    run.directory.write("corpus/leaks", bytes(FAILING_SCHEDULE));
+    run.directory
+        .write("corpus/after", bytes(&"timeout n2\n".repeat(20)));
+    run.canary("--inject=leak -runs=0 corpus", CRASH);
+
+    let file = run
+        .directory
+        .path()
+        .join(run.directory.schedule(".", "leak-"));
+    assert_eq!(std::fs::read(file).unwrap(), bytes(FAILING_SCHEDULE));
+}
+
+#[test]
+fn modelfuzz_itself_does_not_leak() {
+    let Some(run) = Sanitized::new() else { return };
+    run.canary("-seed=1 -runs=40", SUCCESS);
+}
