@@ -36,8 +36,14 @@ pub fn run(target: &'static dyn Target) -> ExitCode {
     let _scope = Owner::Modelfuzz.enter();
     panic_handlers::continue_after_panic();
     modelfuzz_runner::detect_colour();
+    modelfuzz_runner::detect_cli();
 
-    let arguments: Vec<OsString> = std::env::args_os().collect();
+    // `TARGET run` is `modelfuzz run TARGET`, with the current directory as the project.
+    let mut arguments: Vec<OsString> = std::env::args_os().collect();
+    if arguments.get(1).is_some_and(|first| first == "run") {
+        arguments[1] = "--project=.".into();
+    }
+
     let mut console = Console {
         out: &mut Stream::Stdout,
         err: &mut Stream::Stderr,

@@ -32,7 +32,7 @@ pub use explanation::{Explanation, Subject};
 pub use history::history_html;
 pub use html::html;
 pub use output::{create, file_name, print_message};
-pub use quote::{join_options, printable, quoted, quoted_or, shell_command, split_options};
+pub use quote::{join_options, printable, quoted, quoted_or, split_options};
 pub use recording::{End, Message, RecordedEvent, Recording, ReplayStep, SpecStep};
 pub use repro_file::{RecordedStep, ReproFile, ReproFileError};
 pub use text::{counted, itf, text, text_with_output};

@@ -46,14 +46,6 @@ pub fn split_options(line: &str) -> Option<Vec<String>> {
     shlex::split(line)
 }
 
-/// Returns a `modelfuzz` command that can be pasted into a shell.
-pub fn shell_command(arguments: &[&str], options: &[String]) -> String {
-    let mut words = vec!["modelfuzz".to_owned()];
-    words.extend(arguments.iter().map(|argument| quoted(argument)));
-    words.extend(options.iter().map(|option| quoted(option)));
-    words.join(" ")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -54,6 +54,7 @@ mod minimize;
 mod needs;
 mod options;
 mod plot;
+mod printed_command;
 mod progress;
 mod random;
 mod replay;
@@ -67,7 +68,6 @@ mod toy;
 use clap::{Command, FromArgMatches, Subcommand};
 use modelfuzz_core::Target;
 use modelfuzz_engine::runner::Runner;
-use modelfuzz_report::shell_command;
 
 pub use arguments::*;
 pub use bug::{exit_on_panic, is_test_panic_requested, test_panic};
@@ -79,6 +79,7 @@ pub use known_bugs::KnownBugs;
 pub use modelfuzz_report::{ExecutionLog, LoggedStep, ReproFile};
 pub use needs::Needs;
 pub use options::{add_own_options, parse_options, with_own_options};
+pub use printed_command::{detect_cli, next_commands};
 pub use progress::{Activity, Progress};
 pub use schedule_files::{write_schedule, write_text_beside};
 pub use settings::Settings;
@@ -109,13 +110,6 @@ pub fn similar_command(name: &str) -> Option<String> {
     let commands = commands();
     let names = commands.get_subcommands().map(Command::get_name);
     modelfuzz_tla::nearest(name, names).map(str::to_owned)
-}
-
-/// Returns two lines with the commands that replay and minimise a schedule.
-pub fn next_commands(target: &str, path: &str, options: &[String]) -> String {
-    let replay = shell_command(&["replay", target, path], options);
-    let minimize = shell_command(&["minimize", target, path], options);
-    format!("  replay: {replay}\n  minimise: {minimize}\n")
 }
 
 fn commands() -> Command {

@@ -10,13 +10,13 @@ use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::failure::{KnownFailures, Signature};
 use modelfuzz_engine::minimize::{self, FailedRun, Minimized};
 use modelfuzz_report::counted;
-use modelfuzz_report::shell_command;
 
 use super::Runner;
 use super::child_process::{ChildOutcome, ChildRunner};
 use super::schedule_files::{self as files, Input};
 use crate::error::sanitize;
 use crate::needs::Cause;
+use crate::printed_command::shell_command;
 use crate::{
     Activity, CommandError, Console, Exit, MinimizeArgs, MinimizeLimits, Outcome, ReproFile,
     is_descriptor, stored_failure,
@@ -117,7 +117,9 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
         counted(minimized.executions as usize, "execution"),
         time.as_millis(),
         shell_command(
-            &["replay", target.name(), &out],
+            "replay",
+            target.name(),
+            &[&out],
             &input.settings.replay_args(target)
         )
     )?;

@@ -1,6 +1,11 @@
 //! Fuzz runs: coverage, libFuzzer flags and corpora.
 
-use crate::runner::{CRASH, Directory, FAILURE, Output, RANDOM, SUCCESS, USAGE};
+use std::fs;
+use std::process::Command;
+
+use crate::runner::{
+    CRASH, Directory, FAILING_SCHEDULE, FAILURE, Output, RANDOM, SUCCESS, USAGE, bytes,
+};
 
 #[test]
 fn coverage_can_be_selected() {
@@ -98,6 +103,24 @@ fn the_printed_command_reproduces_a_random_failure() {
     let arguments = rest.lines().next().unwrap();
     let replayed = directory.micro_raft(&format!("replay {arguments}"), FAILURE);
     assert_eq!(replayed.failure(), output.failure(), "{arguments}");
+}
+
+#[test]
+fn the_printed_command_works_without_the_cli() {
+    let directory = Directory::new();
+    fs::create_dir_all(directory.path().join("corpus/canary")).unwrap();
+    directory.write("corpus/canary/seed", bytes(FAILING_SCHEDULE));
+
+    let mut run = directory.command("canary", "run --inject=panic --runs=0");
+    let output = Output::of(run.env("PATH", "")).with_code(CRASH);
+    output.reports("minimised from");
+    output.reports(".short.html");
+
+    let (_, replay) = output.stderr.split_once("  replay: ").unwrap();
+    let mut shell = Command::new("/bin/sh");
+    shell.args(["-c", replay]).current_dir(directory.path());
+    let replayed = Output::of(shell.env("PATH", "")).with_code(FAILURE);
+    assert_eq!(replayed.failure(), output.failure());
 }
 
 /// The search replaces choices during an execution, so libFuzzer must write the new choices.

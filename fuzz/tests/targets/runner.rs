@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::LazyLock;
 
 use modelfuzz_core::schedule::codec::CHOICE_BYTES;
 use modelfuzz_core::schedule::{Rng, Schedule};
@@ -39,6 +40,14 @@ pub const FAILING_SCHEDULE: &str = "timeout n1\n\
                                     timeout n1\n\
                                     timeout n2\n";
 
+/// A `PATH` with a placeholder for the CLI, so that printed commands are the same on every machine.
+static PATH_WITH_CLI: LazyLock<String> = LazyLock::new(|| {
+    let directory = concat!(env!("CARGO_TARGET_TMPDIR"), "/placeholder-cli");
+    fs::create_dir_all(directory).unwrap();
+    fs::write(format!("{directory}/modelfuzz"), "").unwrap();
+    format!("{}:{directory}", std::env::var("PATH").unwrap())
+});
+
 /// A temporary directory for one test. It is removed at the end, unless the test fails.
 pub struct Directory(TempDir);
 
@@ -70,6 +79,7 @@ impl Directory {
             .args(arguments.split_whitespace())
             .current_dir(self.path())
             .env_remove("MODELFUZZ_OPTIONS")
+            .env("PATH", &*PATH_WITH_CLI)
             .env("RUST_BACKTRACE", "0");
         command
     }

@@ -6,11 +6,11 @@ use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::totals::Totals;
-use modelfuzz_report::shell_command;
 
 use super::{CheckResult, run_logged};
 use crate::child_process::check_for_own_bug;
 use crate::coverage::Counts;
+use crate::printed_command::shell_command;
 use crate::{
     Activity, CheckTargetArgs, CommandError, Console, ExecutionLog, Exit, Outcome, Runner, Settings,
 };
@@ -215,7 +215,7 @@ fn check_failures(
     result.problem = "FAILURE";
     result.checked = format!("{} of {count} schedules ended in a failure", failures.len());
 
-    let command = shell_command(&["run", target.name()], &settings.to_args(target));
+    let command = shell_command("run", target.name(), &[], &settings.to_args(target));
     result.problems = vec![
         format!("for example, {}", example.signature),
         format!("run `{command}` to find and minimise a failure"),

@@ -12,10 +12,11 @@ use std::time::{Duration, Instant};
 
 use modelfuzz_core::Target;
 use modelfuzz_engine::minimize::default_limit;
-use modelfuzz_report::{printable, shell_command};
+use modelfuzz_report::printable;
 
 use crate::fuzz::{shutdown, subcommand};
 use crate::minimize::{INCOMPLETE_NOTE, printed_summary};
+use crate::printed_command::shell_command;
 use crate::{Activity, CommandError, Exit, print_message};
 
 /// The first argument of the internal command line `--follow-up CODE SCHEDULE [OPTION]...`.
@@ -87,7 +88,7 @@ pub fn run(target: &dyn Target, arguments: &[String]) -> Result<ExitCode, Comman
     if let Some(report) = report {
         print_message(format_args!("  report: {}\n", printable(&report)));
     }
-    let replay = shell_command(&["replay", target.name(), schedule], options);
+    let replay = shell_command("replay", target.name(), &[schedule], options);
     print_message(format_args!("  replay: {replay}\n"));
     Ok(ExitCode::from(exit_code as u8))
 }
@@ -113,7 +114,8 @@ fn minimize(target: &dyn Target, schedule: &str, options: &[String]) -> Option<S
         print_message(format_args!("  {summary}\n"));
     }
     if output.contains(INCOMPLETE_NOTE) {
-        print_message("  note: `modelfuzz minimize` may shorten this schedule further\n");
+        let command = shell_command("minimize", target.name(), &[&out], options);
+        print_message(format_args!("  minimise further: {command}\n"));
     }
     Some(out)
 }

@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use modelfuzz_engine::failure::{KnownFailures, Signature};
-use modelfuzz_report::{ReproFile, counted, shell_command};
+use modelfuzz_report::{ReproFile, counted};
 use serde::Serialize;
 
 use crate::KnownBugs;
 use crate::campaign::Campaign;
 use crate::campaign::directory::REPORT;
 use crate::campaign::state::{State, StoredFailure};
+use crate::printed_command::shell_command;
 use crate::schedule_files::read_repro_file;
 use crate::stored_failure::selected_checks;
 
@@ -191,7 +192,9 @@ impl Reader<'_> {
             may_be_fixed: stored.may_be_fixed,
             schedule: choices.map(|choice| format.show(choice)).collect(),
             replay: shell_command(
-                &["replay", target.name(), &file],
+                "replay",
+                target.name(),
+                &[&file],
                 &settings.replay_args(*target),
             ),
             file,

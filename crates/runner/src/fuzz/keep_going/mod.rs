@@ -15,12 +15,13 @@ use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::failure::{Failure, Signature};
 use modelfuzz_engine::minimize::default_limit;
-use modelfuzz_report::{ReproFile, counted, shell_command};
+use modelfuzz_report::{ReproFile, counted};
 use modelfuzz_tla::shorten;
 
 use crate::fuzz::artifacts::Artifacts;
 use crate::fuzz::flags::CommandLine;
 use crate::fuzz::{follow_up, signals};
+use crate::printed_command::shell_command;
 use crate::{CommandError, KnownBugs, print_message, write_schedule, write_text_beside};
 pub(crate) use group::Failing;
 use group::{FailureGroup, Stored};
@@ -397,7 +398,7 @@ impl FailureGroups {
     }
 
     fn command(&self, name: &str, path: &str) -> String {
-        shell_command(&[name, self.target, path], &self.options)
+        shell_command(name, self.target, &[path], &self.options)
     }
 
     /// Describes a stored schedule for the summary.
