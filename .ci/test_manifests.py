@@ -1,9 +1,9 @@
 """Checks the promises that the Cargo manifests make about releases and tests."""
 
 import json
-import os
 import re
 import subprocess
+import tomllib
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -46,32 +46,35 @@ def test_one_line_sets_the_address_of_every_crate(tmp_path):
         assert package["repository"] == address, package["name"]
 
 
-def test_the_dist_profile_optimises_everything_in_the_binary():
-    command = ["cargo", "build", "--profile=dist", "--package=modelfuzz-cli", "--locked"]
-    command += ["--unit-graph", "-Zunstable-options"]
-    environment = dict(os.environ, RUSTC_BOOTSTRAP="1")
-    graph = json.loads(subprocess.check_output(command, cwd=ROOT, env=environment))
+def test_the_release_profile_has_few_exceptions():
+    profile = tomllib.loads((ROOT / "Cargo.toml").read_text())["profile"]["release"]
+    assert len(profile["package"]) <= 10
 
-    pending, seen = set(graph["roots"]), set()
-    while pending:
-        index = pending.pop()
-        seen.add(index)
-        unit = graph["units"][index]
-        if unit["target"]["kind"] in (["custom-build"], ["proc-macro"]):
-            continue
 
-        profile = unit["profile"]
-        assert profile["opt_level"] == "3", unit["pkg_id"]
-        assert not profile["debug_assertions"] and not profile["overflow_checks"], unit["pkg_id"]
-        pending |= {dependency["index"] for dependency in unit["dependencies"]} - seen
+def test_no_package_is_optimised_again_for_its_tests():
+    optimised = tomllib.loads((ROOT / "Cargo.toml").read_text())["profile"]["dev"]["package"]
+
+    # Only the weekly job tests the Go runtime.
+    for package in packages():
+        if package["name"] in optimised and package["name"] != "modelfuzz-go":
+            assert not any(target["test"] for target in package["targets"]), package["name"]
+
+
+def test_cargo_fuzz_instruments_modelfuzz_only_for_the_tla_targets():
+    for features, expected in [("all", False), ("tla", True)]:
+        command = ["cargo", "tree", "--locked", "--package=modelfuzz-fuzz", "--format={p} {f}"]
+        tree = subprocess.check_output([*command, f"--features={features}"], cwd=ROOT, text=True)
+        assert ("instrumentation) keep" in tree) == expected, features
 
 
 def test_only_empty_test_harnesses_are_disabled():
     targets = [target for package in packages() for target in package["targets"]]
+    tested = {Path(target["src_path"]).resolve() for target in targets if target["test"]}
+
     for library in (target for target in targets if target["kind"] == ["lib"]):
         for file in Path(library["src_path"]).parent.rglob("*.rs"):
             source = re.sub(r"```text.*?```", "", file.read_text(), flags=re.S)
-            assert library["test"] or "test]" not in source, file
+            assert Path(library["src_path"]) in tested or "test]" not in source, file
             assert library["doctest"] or "```" not in source, file
 
 

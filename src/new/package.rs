@@ -56,11 +56,15 @@ pub fn add_test_dependency(manifest: &mut DocumentMut, library: InlineTable) -> 
     Ok(())
 }
 
-/// Halves the time `cargo test` takes to compile the library, by disabling incremental compilation
-/// and debug info for it. Pass the workspace manifest if there is one.
-pub fn speed_up_test_build(manifest: &mut DocumentMut) -> Edited {
-    let mut settings = InlineTable::from_iter([("debug", false), ("incremental", false)]);
-    settings.insert("codegen-units", 1.into());
+/// Makes `cargo test` run an optimised library, without affecting the user's own code. Pass the
+/// workspace manifest if there is one.
+pub fn optimize_library_in_tests(manifest: &mut DocumentMut) -> Edited {
+    let mut settings = InlineTable::from_iter([("opt-level", 2), ("codegen-units", 1)]);
+
+    // The library never changes, and these would only slow down its build.
+    for key in ["debug", "debug-assertions", "incremental"] {
+        settings.insert(key, false.into());
+    }
 
     for package in LIBRARY {
         let packages = ["profile", "dev", "package"];
@@ -131,6 +135,7 @@ pub fn add_target_crate(manifest: &mut DocumentMut, name: &str) -> Edited {
     if manifest.contains_key("workspace") {
         push(manifest, "workspace", "members", &[], name)?;
         push(manifest, "workspace", "default-members", &["."], name)?;
+        optimize_library_in_tests(manifest)?;
     }
 
     let mut binary = binary(name, &format!("fuzz_targets/{name}.rs"));

@@ -38,6 +38,13 @@ impl Summary<'_> {
                 "note: cargo will fetch the `modelfuzz` crate from {url}"
             )?;
         }
+        if self.is_new && (self.target.system == System::Rust || !self.target.shares_profile()) {
+            writeln!(
+                out,
+                "note: `[profile.dev.package]` optimises modelfuzz in your tests, so their first \
+                 build takes a few minutes"
+            )?;
+        }
         if self.is_new && self.target.shares_profile() {
             writeln!(
                 out,

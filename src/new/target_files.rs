@@ -170,7 +170,7 @@ impl<'a> TargetFiles<'a> {
         })?;
 
         let top = self.destination.top().join("Cargo.toml");
-        changes.edit_manifest(top, "", package::speed_up_test_build)?;
+        changes.edit_manifest(top, "", package::optimize_library_in_tests)?;
 
         self.edit_fuzz_package(source, changes, |manifest| {
             package::add_rust_target(manifest, name)
