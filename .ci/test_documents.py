@@ -41,9 +41,9 @@ def test_blocks_that_do_not_run_are_checked(kind, body, problem):
     assert found.startswith(problem)
 
 
-def test_a_nightly_command_is_skipped_with_its_output():
-    text = "```sh nightly\nslow\n```\n```text output\nresult\n```\n```sh\nfast\n```\n"
+def test_a_weekly_command_is_skipped_with_its_output():
+    text = "```sh weekly\nslow\n```\n```text output\nresult\n```\n```sh\nfast\n```\n"
 
-    for nightly, expected in [(False, "fast\n"), (True, "slow\nresult\nfast\n")]:
-        blocks = DOCUMENTS["blocks_to_follow"](text, nightly)
+    for weekly, expected in [(False, "fast\n"), (True, "slow\nresult\nfast\n")]:
+        blocks = DOCUMENTS["blocks_to_follow"](text, weekly)
         assert "".join(body for _, _, body in blocks) == expected

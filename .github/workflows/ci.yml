@@ -1,4 +1,4 @@
-# Checks every change. Slower checks run at night.
+# Checks every change. Slower checks run daily, weekly or before a release.
 name: CI
 on:
   push:
@@ -17,14 +17,14 @@ jobs:
           - name: lint
             command: .ci/run setup lint rustdoc scripts package book
           - name: tests
-            command: .ci/run setup tests
+            command: .ci/run setup tests schedules user-project workflows readme
+          # These steps are too slow for .ci/run, but on their own machines they delay nothing.
           - name: documents
-            command: .ci/run setup documents
+            command: .ci/daily setup documents
           - name: servers
-            command: .ci/run setup installed workflows servers
-          # These steps are too slow for .ci/run, but on their own machine they delay nothing.
+            command: .ci/daily setup installed servers
           - name: other-builds
-            command: .ci/setup systems && .ci/nightly go-runtime automerge tracing
+            command: .ci/daily setup tracing && .ci/weekly go-runtime automerge
     runs-on: ubuntu-latest
     # The stored server failures need Debian 12's package versions. Some tests create namespaces.
     container:

@@ -8,20 +8,16 @@ on:
 permissions:
   contents: read
 jobs:
-  checks:
+  daily:
     runs-on: ubuntu-latest
     container:
       image: rust:1-bookworm
       options: --init --security-opt seccomp=unconfined --security-opt apparmor=unconfined
-    timeout-minutes: 350
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$PWD"
-      # The oldest Rust and some versions with known bugs come from conda-forge.
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
-      - run: .ci/nightly
+      - run: .ci/daily
       - if: always()
         uses: actions/upload-artifact@v4
         with:

@@ -7,12 +7,10 @@ on:
 permissions:
   contents: read
 jobs:
-  crates:
-    runs-on: ubuntu-latest
-    timeout-minutes: 60
-    steps:
-      - uses: actions/checkout@v4
-      - run: .ci/package --build
+  checks:
+    uses: ./.github/workflows/steps.yml
+    with:
+      script: .ci/release-checks
   # The tests have run only on x86_64 Linux, so no other platform gets an archive.
   archive:
     # The binary requires a glibc at least as new as the build machine's.
@@ -31,7 +29,7 @@ jobs:
           if-no-files-found: error
   draft:
     if: github.ref_type == 'tag'
-    needs: [crates, archive]
+    needs: [checks, archive]
     runs-on: ubuntu-latest
     permissions:
       contents: write

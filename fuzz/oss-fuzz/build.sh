@@ -6,6 +6,8 @@ cd "$SRC/modelfuzz"
 sanitizer=${SANITIZER:-address}
 [ "$sanitizer" != coverage ] || sanitizer=none
 cargo fuzz build --release --features all --sanitizer "$sanitizer"
+# These targets fuzz modelfuzz itself, which is not instrumented in the others.
+cargo fuzz build --release --no-default-features --features tla --sanitizer "$sanitizer"
 built=target/x86_64-unknown-linux-gnu/release
 
 # Shared libraries available on every OSS-Fuzz machine.
