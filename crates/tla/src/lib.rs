@@ -90,8 +90,6 @@ pub mod itf;
 mod spec;
 mod standard;
 mod state;
-#[cfg(test)]
-mod tests;
 pub mod types;
 pub mod value;
 

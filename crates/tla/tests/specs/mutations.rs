@@ -1,8 +1,8 @@
 //! Randomly mutated specs must never cause a panic.
 
 use super::files;
-use crate::checker::{CheckLimits, check};
-use crate::{Limits, Spec};
+use modelfuzz_tla::checker::{CheckLimits, check};
+use modelfuzz_tla::{Limits, Spec};
 
 const BODY: &str = r#"EXTENDS Naturals, Sequences, FiniteSets, TLC
 CONSTANTS N, Nil, S
@@ -103,11 +103,21 @@ fn run(body: &str, config: &str) -> bool {
 
 #[test]
 fn nothing_panics() {
+    run_mutations(400);
+}
+
+#[test]
+#[ignore = "slow"]
+fn nothing_panics_in_many_mutations() {
+    run_mutations(1_500);
+}
+
+fn run_mutations(rounds: usize) {
     assert!(run(BODY, CONFIG), "the spec without faults runs");
 
     let mut random = Random(20_261_130);
     let mut ran = 0;
-    for round in 0..1_500 {
+    for round in 0..rounds {
         let (body, config) = match round % 8 {
             0 => (BODY.to_owned(), mutated(CONFIG, &mut random)),
             _ => (mutated(BODY, &mut random), CONFIG.to_owned()),
@@ -115,5 +125,5 @@ fn nothing_panics() {
         ran += usize::from(run(&body, &config));
     }
 
-    assert!(ran > 50, "only {ran} mutated specs ran");
+    assert!(ran > rounds / 30, "only {ran} mutated specs ran");
 }

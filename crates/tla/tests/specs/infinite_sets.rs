@@ -1,9 +1,9 @@
 //! Formulas about infinite sets are evaluated correctly or fail, in both evaluators.
 
 use super::{STANDARD, spec};
-use crate::fast::FastEvaluator;
-use crate::value::Value;
-use crate::{EvalError, State};
+use modelfuzz_tla::fast::FastEvaluator;
+use modelfuzz_tla::value::Value;
+use modelfuzz_tla::{EvalError, State};
 
 /// Evaluates a formula in which `x` is 1, and `A` and `B` are the given expressions.
 fn evaluate(formula: &str, [a, b]: [&str; 2]) -> Result<bool, EvalError> {

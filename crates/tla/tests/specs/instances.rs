@@ -1,8 +1,8 @@
 //! `EXTENDS`, `INSTANCE` and inner modules.
 
 use super::{spec_of, successors};
-use crate::value::Value;
-use crate::{Evaluator, Spec, State};
+use modelfuzz_tla::value::Value;
+use modelfuzz_tla::{Evaluator, Spec, State};
 
 const COUNTER: (&str, &str) = (
     "Counter.tla",

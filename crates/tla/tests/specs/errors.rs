@@ -1,8 +1,8 @@
 //! Error messages: about names and levels when a spec is loaded, and during evaluation.
 
 use super::{TWO_VARIABLES, load_errors, spec};
-use crate::value::Value;
-use crate::{EvalError, Evaluator, Limits, State};
+use modelfuzz_tla::value::Value;
+use modelfuzz_tla::{EvalError, Evaluator, Limits, State};
 
 const HEAD: &str = "EXTENDS Naturals\nVARIABLES log, term\n";
 

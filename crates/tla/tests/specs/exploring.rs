@@ -1,7 +1,7 @@
 //! Breadth-first exploration.
 
 use super::spec;
-use crate::checker::{CheckLimits, CheckResult, Limit, Verdict, check};
+use modelfuzz_tla::checker::{CheckLimits, CheckResult, Limit, Verdict, check};
 
 const COUNTER: &str = "EXTENDS Naturals\n\
     CONSTANT N\n\

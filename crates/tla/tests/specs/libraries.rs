@@ -3,8 +3,8 @@
 use modelfuzz_syntax::standard::text;
 
 use super::{spec_of, try_spec};
-use crate::value::Value;
-use crate::{EvalError, Evaluator, State};
+use modelfuzz_tla::value::Value;
+use modelfuzz_tla::{EvalError, Evaluator, State};
 
 /// Evaluates an expression in a spec that extends `modules` and can load the modules in `others`.
 pub(super) fn value_in(

@@ -1,7 +1,7 @@
 //! Recursive operators and functions, and higher-order operators.
 
 use super::{spec, value_with};
-use crate::{Evaluator, State};
+use modelfuzz_tla::{Evaluator, State};
 
 fn get(definitions: &str, expr: &str) -> String {
     value_with(definitions, expr)
@@ -98,7 +98,7 @@ fn functions_of_the_state_are_not_mistaken_for_constants() {
 
     let mut evaluator = Evaluator::new(&spec);
     for x in [3_i64, 5] {
-        let state = State::new(vec![crate::value::Value::Int(x)]);
+        let state = State::new(vec![modelfuzz_tla::value::Value::Int(x)]);
         assert_eq!(
             evaluator.eval(&spec, r, &state).unwrap().to_string(),
             (3 * x).to_string()

@@ -2,8 +2,8 @@
 //! match TLC's.
 
 use super::*;
-use crate::checker::{LineCounter, TraceResult, TraceVerdict, check_trace};
-use crate::inputs::Inputs;
+use modelfuzz_tla::checker::{LineCounter, TraceResult, TraceVerdict, check_trace};
+use modelfuzz_tla::inputs::Inputs;
 
 const TRACE: &str = r#"EXTENDS Naturals, Sequences, Json, IOUtils, TLC
 Log == ndJsonDeserialize(IOEnv.JSON)
@@ -112,7 +112,9 @@ fn a_trace_spec_needs_a_goal_or_a_counter() {
 #[test]
 fn errors_in_a_log_name_its_line() {
     let result = check_log("PROPERTY Reached", "{\"sum\": 2}\n{\"sum\"\n");
-    let TraceVerdict::Stopped(crate::checker::Verdict::Error { error, .. }) = result.verdict else {
+    let TraceVerdict::Stopped(modelfuzz_tla::checker::Verdict::Error { error, .. }) =
+        result.verdict
+    else {
         panic!()
     };
     assert!(

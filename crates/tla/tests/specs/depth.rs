@@ -1,7 +1,7 @@
 //! Non-terminating evaluation must fail with an error, even on a 1 MiB stack.
 
 use super::value_with;
-use crate::{Evaluator, Limits, State};
+use modelfuzz_tla::{Evaluator, Limits, State};
 
 /// Runs a test on a thread with a small stack.
 fn on_small_stack(test: fn()) {
@@ -48,7 +48,7 @@ fn endless_recursion_of_an_action_is_an_error() {
             A(n) == (n >= 0 /\\ A(n + 1)) \\/ x' = 1\nNext == A(0)";
         let spec = super::spec(body, "INIT Init\nNEXT Next");
 
-        let state = State::new(vec![crate::value::Value::Int(0)]);
+        let state = State::new(vec![modelfuzz_tla::value::Value::Int(0)]);
         let error = Evaluator::new(&spec)
             .successors(&spec, &state, &mut |_, _| {})
             .unwrap_err();
@@ -73,7 +73,7 @@ fn too_many_steps_are_an_error() {
         Next == x' = IF \\A a, b, c, d, e, f \\in 1..100 : a + b + x > 0 THEN 1 ELSE 2";
     let spec = super::spec(body, "INIT Init\nNEXT Next");
 
-    let state = State::new(vec![crate::value::Value::Int(0)]);
+    let state = State::new(vec![modelfuzz_tla::value::Value::Int(0)]);
     let limits = Limits {
         steps: 10_000,
         ..Limits::default()

@@ -1,10 +1,13 @@
 //! Tests that load whole specs and evaluate them.
 
+#![allow(clippy::unwrap_used, reason = "a failed test panics")]
+
 mod actions;
 mod apalache;
 mod configuration;
 mod depth;
 mod errors;
+mod evaluators;
 mod exploring;
 mod functions;
 mod infinite_sets;
@@ -17,9 +20,9 @@ mod traces;
 mod verdicts;
 mod workers;
 
-use super::loader::Memory;
-use super::{EvalError, Evaluator, LoadError, Spec, State};
-use crate::value::Value;
+use modelfuzz_tla::loader::Memory;
+use modelfuzz_tla::value::Value;
+use modelfuzz_tla::{EvalError, Evaluator, LoadError, Spec, State};
 
 /// Returns the files of a spec whose root module `M` has this body.
 fn files(body: &str, config: &str, others: &[(&str, &str)]) -> Memory {

@@ -1,8 +1,8 @@
 //! Actions and initial states.
 
 use super::{initial, spec, successors};
-use crate::value::Value;
-use crate::{Evaluator, State};
+use modelfuzz_tla::value::Value;
+use modelfuzz_tla::{Evaluator, State};
 
 const HEAD: &str =
     "EXTENDS Naturals, Sequences\nVARIABLES x, y\nvars == <<x, y>>\nInit == x = 0 /\\ y = 0\n";

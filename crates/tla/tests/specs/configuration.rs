@@ -1,8 +1,8 @@
 //! Configuration files, and error messages about them.
 
 use super::{load_errors, spec, spec_of, successors};
-use crate::State;
-use crate::level::Level;
+use modelfuzz_tla::State;
+use modelfuzz_tla::level::Level;
 
 #[test]
 fn constants_take_values_and_definitions() {
@@ -66,7 +66,7 @@ fn specifications_are_split_into_init_and_next() {
     let spec = spec(body, "SPECIFICATION Spec");
 
     assert_eq!(format!("{:?}", super::initial(&spec)), "[[0]]");
-    let state = State::new(vec![crate::value::Value::Int(1)]);
+    let state = State::new(vec![modelfuzz_tla::value::Value::Int(1)]);
     assert_eq!(successors(&spec, &state), ["Next [0]"]);
 
     let errors = load_errors(
@@ -329,8 +329,8 @@ fn a_configuration_can_be_embedded_in_a_module_file() {
     let module = "---- MODULE M ----\nVARIABLE x\nInit == x = 1\nNext == x' = x\n====\n\
                   ---- CONFIG M ----\nINIT Init\nNEXT Next\n====\n";
     let load = |text: &str| {
-        let files = crate::loader::Memory::new(vec![("M.tla".to_owned(), text.to_owned())]);
-        crate::Spec::load(&files, "M.tla", "M.tla")
+        let files = modelfuzz_tla::loader::Memory::new(vec![("M.tla".to_owned(), text.to_owned())]);
+        modelfuzz_tla::Spec::load(&files, "M.tla", "M.tla")
     };
 
     let spec = load(module).unwrap_or_else(|error| panic!("{}", error.render()));

@@ -1,7 +1,7 @@
 //! Values of expressions.
 
 use super::{check, error, initial, spec, value_with};
-use crate::{Evaluator, State};
+use modelfuzz_tla::{Evaluator, State};
 
 #[test]
 fn logical_operators_short_circuit_from_left_to_right() {
@@ -236,7 +236,7 @@ fn the_same_state_gives_the_same_random_values() {
 
     let path = walk();
     assert_eq!(path, walk());
-    let different: crate::hash::Set<&State> = path.iter().collect();
+    let different: modelfuzz_tla::hash::Set<&State> = path.iter().collect();
     assert!(different.len() > 4, "each state draws anew: {path:?}");
 }
 
