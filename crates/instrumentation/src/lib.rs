@@ -44,10 +44,7 @@ pub fn configure() {
         println!("cargo::rustc-cfg=sanitized");
     }
 
-    // Unoptimised user code would reuse our instances of generic functions such as `ptr::read`,
-    // and AddressSanitizer would miss its invalid accesses.
-    let is_optimised = variable("PROFILE") == "release";
-    if cfg!(feature = "keep") || !is_optimised || !rustflags.contains("sancov-module") {
+    if cfg!(feature = "keep") || !rustflags.contains("sancov-module") {
         return;
     }
 
@@ -73,6 +70,8 @@ fn overrides(rustflags: &str) -> String {
         lines.push("-Cllvm-args=-force-remove-attribute=sanitize_address -asan-globals=0");
         // LLVM removes no attributes at optimisation level 0.
         lines.push("-Cllvm-args=-asan-instrument-reads=0 -asan-instrument-writes=0 -asan-stack=0");
+        // Unoptimised user code would reuse our unchecked instances of functions such as `ptr::read`.
+        lines.push("-Zshare-generics=off");
     }
     lines.join("\n")
 }

@@ -19,9 +19,20 @@ const HOOKS: [&str; 3] = [
     "__asan_report_load",
 ];
 
-/// Builds the library, running a shell command before each call to rustc. Returns the hooks that the
-/// library uses, and Cargo's messages.
-fn build(arguments: &[&str], before_rustc: &str) -> (Vec<&'static str>, String) {
+struct Build {
+    assembly: String,
+    messages: String,
+}
+
+impl Build {
+    fn hooks(&self) -> Vec<&str> {
+        let is_used = |hook: &&str| self.assembly.contains(hook);
+        HOOKS.into_iter().filter(is_used).collect()
+    }
+}
+
+/// Builds the library, running a shell command before each call to rustc.
+fn build(arguments: &[&str], before_rustc: &str) -> Build {
     let directory = tempfile::Builder::new()
         .prefix("two words")
         .tempdir()
@@ -41,7 +52,7 @@ fn build(arguments: &[&str], before_rustc: &str) -> (Vec<&'static str>, String) 
         ),
         (
             "lib.rs",
-            "#[inline(never)] pub fn get(all: &[u64], i: usize) -> u64 { all[i] }",
+            "#[inline(never)] pub fn get(all: &[u64], i: usize) -> u64 { *all.get(i).unwrap() }",
         ),
         (
             "wrapper",
@@ -72,32 +83,35 @@ fn build(arguments: &[&str], before_rustc: &str) -> (Vec<&'static str>, String) 
     assert!(output.status.success(), "{messages}");
 
     let assembly = fs::read_to_string(root.join("small.s")).unwrap();
-    let hooks = HOOKS.into_iter().filter(|hook| assembly.contains(hook));
-    (hooks.collect(), messages)
+    Build { assembly, messages }
 }
 
 #[test]
-fn an_optimised_crate_is_not_instrumented() {
-    let (hooks, messages) = build(&["--release"], "");
-    assert!(hooks.is_empty(), "{hooks:?}: {messages}");
-}
+fn a_crate_is_not_instrumented_and_exports_no_generic_code() {
+    for profile in ["--profile=dev", "--profile=release"] {
+        let build = build(&[profile], "");
+        assert_eq!(build.hooks(), [""; 0], "{}", build.messages);
 
-#[test]
-fn a_debug_build_stays_instrumented() {
-    assert_eq!(build(&[], "").0, HOOKS);
+        for line in build
+            .assembly
+            .lines()
+            .filter(|line| line.contains(".globl"))
+        {
+            assert!(line.contains("small3get"), "{line}");
+        }
+    }
 }
 
 #[test]
 fn a_target_can_keep_the_instrumentation() {
-    let arguments = ["--release", "--features=modelfuzz-instrumentation/keep"];
-    assert_eq!(build(&arguments, "").0, HOOKS);
+    let build = build(&["--features=modelfuzz-instrumentation/keep"], "");
+    assert_eq!(build.hooks(), HOOKS);
 }
 
 #[test]
 fn a_toolchain_that_rejects_the_flags_file_still_builds() {
-    let reject = r#"case "$*" in *"--cfg @"*) exit 1 ;; esac"#;
-    let (hooks, messages) = build(&["--release"], reject);
+    let build = build(&[], r#"case "$*" in *"--cfg @"*) exit 1 ;; esac"#);
 
-    assert_eq!(hooks, HOOKS);
-    assert!(messages.contains("fuzzing will be slower"), "{messages}");
+    assert_eq!(build.hooks(), HOOKS);
+    assert!(build.messages.contains("fuzzing will be slower"));
 }
