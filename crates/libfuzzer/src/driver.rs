@@ -28,7 +28,7 @@ use modelfuzz_runner::log::Log;
 use modelfuzz_runner::{Activity, CommandError, Exit, dictionary, print_message};
 use modelfuzz_tla::hash::{Set, stable128};
 
-#[cfg(fuzzing)]
+#[cfg(any(fuzzing, test))]
 use crate::edges::HiddenEdges;
 use crate::engine::{self, Input};
 use crate::leaks::LeakCheck;
@@ -57,7 +57,7 @@ static DIRECTORIES: OnceLock<Directories> = OnceLock::new();
 pub(crate) struct Driver {
     runner: Runner<'static>,
     search: Search,
-    #[cfg(fuzzing)]
+    #[cfg(any(fuzzing, test))]
     hidden_edges: HiddenEdges,
     choices: usize,
     /// The signature to preserve while libFuzzer minimises an input.
@@ -127,7 +127,7 @@ impl Driver {
             search,
             runner,
             // libFuzzer ignores coverage while it reruns or minimises files.
-            #[cfg(fuzzing)]
+            #[cfg(any(fuzzing, test))]
             hidden_edges: if runs_named_files {
                 HiddenEdges::default()
             } else {
@@ -632,7 +632,7 @@ pub(crate) fn test(mut input: Input) -> libc::c_int {
 
     driver.report_progress();
 
-    #[cfg(fuzzing)]
+    #[cfg(any(fuzzing, test))]
     driver.hidden_edges.clear();
     result
 }

@@ -134,10 +134,8 @@ fn replaces_libc_function(symbol: &str) -> bool {
     !unsafe { libc::dlsym(libc::RTLD_NEXT, name.as_ptr()) }.is_null()
 }
 
-#[cfg(fuzzing)]
 pub(crate) use instrumented::HiddenEdges;
 
-#[cfg(fuzzing)]
 mod instrumented {
     use modelfuzz_core::Runtime;
     use modelfuzz_runner::print_message;

@@ -53,11 +53,8 @@ impl LeakCheck {
 
         if !is_possible || !is_wanted {
             LeakCheck::Never
-        } else if line.directories.is_some() {
-            LeakCheck::AfterBatch(Batch::default())
         } else if line.artifacts.files().is_empty() {
-            // libFuzzer is merging corpora.
-            LeakCheck::Never
+            LeakCheck::AfterBatch(Batch::default())
         } else {
             LeakCheck::AfterEachInput
         }

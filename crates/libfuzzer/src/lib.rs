@@ -20,6 +20,7 @@ compile_error!("fuzz target binaries require Linux; on other platforms, use `car
 #[doc(hidden)]
 pub mod callbacks;
 mod driver;
+// Only cargo-fuzz builds use this module. Tests compile it too, so that every change checks it.
 #[cfg(any(fuzzing, test))]
 mod edges;
 mod engine;

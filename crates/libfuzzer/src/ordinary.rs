@@ -11,7 +11,7 @@ use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::search::Search;
 use modelfuzz_runner::{Exit, print_message};
 
-#[cfg(fuzzing)]
+#[cfg(any(fuzzing, test))]
 use crate::edges::HiddenEdges;
 use crate::signature::{self, OriginalSignature};
 use crate::{panic_handlers, signals, timeout_watchdog};
@@ -38,7 +38,7 @@ pub fn execute<T: Target + 'static>(schedule: &Schedule, create: impl FnOnce() -
         };
         let result = checker.execute(schedule);
 
-        #[cfg(fuzzing)]
+        #[cfg(any(fuzzing, test))]
         checker.hidden_edges.clear();
         result
     });
@@ -53,7 +53,7 @@ struct Checker {
     runner: Runner<'static>,
     /// Used only to compute features, never to plan schedules.
     search: Search,
-    #[cfg(fuzzing)]
+    #[cfg(any(fuzzing, test))]
     hidden_edges: HiddenEdges,
     original_signature: Option<OriginalSignature>,
 }
@@ -79,7 +79,7 @@ impl Checker {
         Ok(Checker {
             runner,
             search,
-            #[cfg(fuzzing)]
+            #[cfg(any(fuzzing, test))]
             hidden_edges: HiddenEdges::find(target.description().runtime),
             original_signature: OriginalSignature::find(),
         })

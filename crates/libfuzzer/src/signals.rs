@@ -15,7 +15,7 @@
 use std::io;
 use std::mem::MaybeUninit;
 use std::ptr;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicPtr, AtomicUsize, Ordering};
 
 use modelfuzz_runner::fuzz::keep_going;
 use modelfuzz_runner::fuzz::signals::{check, current_action, write};
@@ -50,6 +50,10 @@ const OTHERS: [libc::c_int; 6] = [
 
 /// The size of the main thread's alternate stack.
 const STACK_BYTES: usize = 256 * 1024;
+
+/// Keeps that stack reachable, so that a preloaded LeakSanitizer does not report it.
+#[used]
+static STACK: AtomicPtr<MaybeUninit<u8>> = AtomicPtr::new(ptr::null_mut());
 
 /// The `pthread_t` of the main thread.
 static MAIN_THREAD: AtomicUsize = AtomicUsize::new(0);
@@ -90,6 +94,7 @@ fn install_stack() -> io::Result<()> {
     // A sanitizer installs its own alternate stack.
     if !cfg!(sanitized) {
         let memory: &'static mut [MaybeUninit<u8>] = Box::leak(Box::new_uninit_slice(STACK_BYTES));
+        STACK.store(memory.as_mut_ptr(), Ordering::Relaxed);
         let stack = libc::stack_t {
             ss_sp: memory.as_mut_ptr().cast(),
             ss_flags: 0,
