@@ -76,9 +76,19 @@ fn causality(directory: &TempDir, bug: &str, schedule: &str, options: &str, code
 
 #[test]
 fn the_rate_rises_at_the_responsible_choice() {
+    check_responsible_choices(&BUGS[..1]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_rate_rises_at_the_responsible_choice_of_each_bug() {
+    check_responsible_choices(&BUGS);
+}
+
+fn check_responsible_choices(bugs: &[(&str, &str)]) {
     let directory = prepare();
 
-    for (bug, schedule) in BUGS {
+    for (bug, schedule) in bugs {
         let text = causality(&directory, bug, schedule, "--format=json --runs=60", 0);
         let analysis: Value = serde_json::from_str(&text).unwrap();
 
@@ -95,15 +105,16 @@ fn the_rate_rises_at_the_responsible_choice() {
 
 #[test]
 fn the_result_shows_what_the_server_printed_at_that_moment() {
-    let (bug, schedule) = BUGS[4];
+    let bug = "leak";
+    let schedule = "call n1 compact; call n1 write; call n1 write; call n1 write";
     let directory = prepare();
 
     let text = causality(&directory, bug, schedule, "", 0);
-    let expected = "\n  4. call n1 compact\n       n1 | compacting\n";
+    let expected = "\n  1. call n1 compact\n       n1 | compacting\n";
     assert!(text.contains(expected), "{text}");
 
     let page = causality(&directory, bug, schedule, "--format=html", 0);
-    let expected = "<details open><summary>4. call n1 compact</summary><pre>n1 | compacting</pre>";
+    let expected = "<details open><summary>1. call n1 compact</summary><pre>n1 | compacting</pre>";
     assert!(page.contains(expected) && page.contains("<svg"), "{page}");
 }
 

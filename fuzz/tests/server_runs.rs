@@ -157,13 +157,13 @@ fn an_ignored_failure_does_not_end_a_run() {
 fn a_campaign_does_not_take_a_suppressed_or_disabled_bug_for_fixed() {
     let cluster = Cluster::new("");
     cluster.run(
-        "campaign night --workers=1 --seconds=1 --disable=crash",
+        "campaign night --workers=1 --runs=10 --disable=crash",
         SUCCESS,
         &[],
     );
     cluster.write("night/corpus/lose.txt", "crash n1 lose\nrestart n1");
 
-    cluster.run("campaign night --worker=0 --seconds=2", SUCCESS, &[]);
+    cluster.run("campaign night --worker=0 --runs=10", SUCCESS, &[]);
     cluster.run("campaign night --merge --seconds=1", FAILURE, &[LOST_DATA]);
 
     let merge = "campaign night --merge --seconds=1 --known-failure='has_data -- a test'";
@@ -173,7 +173,7 @@ fn a_campaign_does_not_take_a_suppressed_or_disabled_bug_for_fixed() {
         &["ignored: ", "suppressed as a known failure: a test"],
     );
 
-    let round = "campaign night --workers=1 --seconds=1 --disable=crash";
+    let round = "campaign night --workers=1 --runs=10 --disable=crash";
     cluster.run(
         round,
         SUCCESS,
@@ -189,7 +189,7 @@ fn a_campaign_does_not_take_a_bug_that_weaker_options_hide_for_fixed() {
     cluster.write("night/corpus/lose.txt", "crash n1 lose\nrestart n1");
 
     // Without a stable phase to restart the node, the failure needs both choices.
-    let round = "campaign night --workers=1 --seconds=1";
+    let round = "campaign night --workers=1 --runs=10";
     let line = format!("{round} --oracles=none --max-choices=2");
     cluster.run(&line, FAILURE, &[LOST_DATA]);
 
@@ -216,7 +216,7 @@ fn a_campaign_follows_a_bug_that_a_code_change_has_moved() {
         let command = format!("server.command = ['sh', '-c', '{script}', '{{here}}/a.out']");
         cluster.write("cluster.toml", &format!("nodes = 2\n{command}"));
     };
-    let round = "campaign night --workers=1 --seconds=1 --max-choices=5";
+    let round = "campaign night --workers=1 --runs=10 --max-choices=5";
     let merge = "campaign night --merge --max-choices=5";
 
     break_restart_of("n1");
@@ -246,7 +246,7 @@ fn a_campaign_discards_its_evidence_when_a_cluster_file_or_the_api_spec_changes(
     cluster.write("notes", "");
 
     let keeps_evidence = || {
-        let round = "campaign night --workers=1 --seconds=1 --max-choices=5 --disable=crash";
+        let round = "campaign night --workers=1 --runs=10 --max-choices=5 --disable=crash";
         cluster.run(round, SUCCESS, &[]);
 
         let state: Value = cluster.read("night/state.json").parse().unwrap();
@@ -267,9 +267,13 @@ fn a_campaign_reports_executions_that_were_only_partly_checked() {
         [(true, SUCCESS, "passed"), (false, UNKNOWN, "unknown")]
     {
         let cluster = http_register(HTTP_READ);
-        let campaign = "campaign night --seconds=1 --max-choices=5 --disable=crash";
+        let campaign = "campaign night --max-choices=5 --disable=crash";
         for index in 0..2 {
-            cluster.run(&format!("{campaign} --worker={index}"), SUCCESS, &[]);
+            cluster.run(
+                &format!("{campaign} --worker={index} --runs=10"),
+                SUCCESS,
+                &[],
+            );
         }
 
         // Reaching the real limits would take too long.

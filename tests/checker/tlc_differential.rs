@@ -321,7 +321,7 @@ fn small_specs_of_targets() {
 }
 
 #[test]
-#[ignore = "slow: run by .ci/nightly"]
+#[ignore = "slow: run by .ci/weekly"]
 fn large_specs_of_targets() {
     compare_targets(&[
         ("specs/raft", "MCRaft"),

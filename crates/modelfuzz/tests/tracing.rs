@@ -71,7 +71,7 @@ fn with_spec(script: Script) -> Simulation<Logger> {
 
 /// Returns whether the events were compiled out, and if so checks the resulting error.
 ///
-/// The `openraft` target compiles them out of every workspace-wide build, so `.ci/nightly` runs
+/// The `openraft` target compiles them out of every workspace-wide build, so `.ci/daily` runs
 /// these tests separately.
 fn lacks_events() -> bool {
     if STATIC_MAX_LEVEL == LevelFilter::TRACE {

@@ -31,7 +31,9 @@ pub fn detect_cli() {
         return;
     }
 
-    if let (Ok(program), Ok(directory)) = (env::current_exe(), env::current_dir()) {
+    if let (Ok(program), Ok(directory)) = (env::current_exe(), env::current_dir())
+        && program.exists()
+    {
         OWN_PATH.get_or_init(|| match program.strip_prefix(directory) {
             Ok(relative) => format!("./{}", relative.display()),
             Err(_) => program.display().to_string(),

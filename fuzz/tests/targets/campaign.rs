@@ -45,11 +45,7 @@ fn with_failing_seed() -> Directory {
 /// Returns a campaign that has stored a panic, which no later worker finds in the corpus.
 fn with_stored_panic() -> Directory {
     let directory = with_failing_seed();
-    campaign(
-        &directory,
-        "--workers=1 --seconds=1 --inject=panic",
-        FAILURE,
-    );
+    campaign(&directory, "--workers=1 --runs=10 --inject=panic", FAILURE);
     fs::remove_file(directory.path().join("night/corpus/seed.txt")).unwrap();
     directory
 }
@@ -68,7 +64,7 @@ fn worker_files(directory: &Directory, part: &str) -> Vec<PathBuf> {
 #[test]
 fn later_rounds_start_from_the_merged_corpus() {
     let directory = Directory::new();
-    let options = "--workers=2 --seconds=1 --coverage=view";
+    let options = "--workers=2 --runs=10 --coverage=view";
     campaign(&directory, &format!("{options} --rounds=2"), SUCCESS).prints("passed: 0 new bugs");
 
     let [first, second] = &report(&directory)["rounds"].as_array().unwrap().clone()[..] else {
@@ -77,6 +73,8 @@ fn later_rounds_start_from_the_merged_corpus() {
     let loaded = |round: &Value| {
         round["executions"].as_u64().unwrap() - round["new_executions"].as_u64().unwrap()
     };
+    assert_eq!(first["new_executions"], 20);
+    assert_eq!(second["new_executions"], 20);
     assert!(loaded(second) > loaded(first), "{first} {second}");
     assert!(second["features"].as_u64() > first["features"].as_u64());
     assert_eq!(second["corpus"], directory.files("night/corpus").len());
@@ -105,11 +103,7 @@ fn second_schedule(journal: &Path) -> Vec<u8> {
 fn workers_search_with_different_seeds() {
     let directory = Directory::new();
     for index in [0, 1, 1] {
-        campaign(
-            &directory,
-            &format!("--worker={index} --seconds=1"),
-            SUCCESS,
-        );
+        campaign(&directory, &format!("--worker={index} --runs=10"), SUCCESS);
     }
 
     let mut schedules = Vec::new();
@@ -132,7 +126,7 @@ fn a_worker_loads_text_seeds_with_any_name_and_with_or_without_a_header() {
     directory.write("night/corpus/typo.txt", "timeout nobody");
     directory.write("night/corpus/latin.txt", b"# caf\xe9\nheal");
 
-    let output = campaign(&directory, "--worker=0 --seconds=1", SUCCESS);
+    let output = campaign(&directory, "--worker=0 --runs=10", SUCCESS);
     output.reports("skipping a seed: night/corpus/typo.txt");
     output.reports("skipping a seed: night/corpus/latin.txt");
 
@@ -146,11 +140,7 @@ fn a_worker_loads_text_seeds_with_any_name_and_with_or_without_a_header() {
 #[test]
 fn a_bug_is_new_then_known_and_then_no_longer_seen() {
     let directory = with_failing_seed();
-    let output = campaign(
-        &directory,
-        "--workers=1 --seconds=1 --inject=panic",
-        FAILURE,
-    );
+    let output = campaign(&directory, "--workers=1 --runs=10 --inject=panic", FAILURE);
     output.prints("new: crash: panic at injected_bugs.rs");
     output.prints("needs crash;");
 
@@ -187,7 +177,7 @@ fn a_bug_is_new_then_known_and_then_no_longer_seen() {
     );
     campaign(&directory, "--merge --inject=panic", FAILURE).prints("new: crash: panic");
 
-    campaign(&directory, "--workers=1 --seconds=1", SUCCESS).prints("no longer seen: crash: panic");
+    campaign(&directory, "--workers=1 --runs=10", SUCCESS).prints("no longer seen: crash: panic");
     assert!(
         !directory
             .text("night/report/junit.xml")
@@ -212,7 +202,7 @@ fn a_worker_continues_after_a_library_has_ended_the_process() {
 #[test]
 fn a_campaign_that_checked_nothing_is_unknown() {
     let directory = Directory::new();
-    campaign(&directory, "--worker=0 --seconds=1", SUCCESS);
+    campaign(&directory, "--worker=0 --runs=10", SUCCESS);
     campaign(&directory, "--merge --inject=panic", USAGE).reports("ran with other options");
 
     let output = campaign(&directory, "--merge --workers=2", SUCCESS);
@@ -234,10 +224,10 @@ fn a_campaign_that_checked_nothing_is_unknown() {
 #[test]
 fn a_leftover_worker_with_other_options_adds_no_evidence() {
     let directory = Directory::new();
-    campaign(&directory, "--worker=0 --seconds=1", SUCCESS);
+    campaign(&directory, "--worker=0 --runs=10", SUCCESS);
     campaign(
         &directory,
-        "--worker=1 --seconds=1 --max-matching-states=99",
+        "--worker=1 --runs=10 --max-matching-states=99",
         SUCCESS,
     );
 
@@ -260,7 +250,7 @@ fn a_schedule_that_starts_to_fail_in_another_way_is_a_new_failure() {
 #[test]
 fn a_failure_that_does_not_reproduce_stays_until_the_code_changes() {
     let directory = Directory::new();
-    campaign(&directory, "--worker=0 --seconds=1", SUCCESS);
+    campaign(&directory, "--worker=0 --runs=10", SUCCESS);
 
     let needs = json!({ "faults": [], "operations": [] });
     let failing = json!({ "bytes": [], "needs": needs, "is_sample": false });
@@ -269,10 +259,10 @@ fn a_failure_that_does_not_reproduce_stays_until_the_code_changes() {
     fs::write(path, message.to_string()).unwrap();
 
     campaign(&directory, "--merge", FAILURE).prints("its schedule does not reproduce it");
-    campaign(&directory, "--workers=1 --seconds=1", FAILURE).prints("new: crash: flaky");
+    campaign(&directory, "--workers=1 --runs=10", FAILURE).prints("new: crash: flaky");
     campaign(
         &directory,
-        "--workers=1 --seconds=1 --max-matching-states=99",
+        "--workers=1 --runs=10 --max-matching-states=99",
         SUCCESS,
     )
     .prints("1 no longer seen");
@@ -285,7 +275,7 @@ fn a_failure_that_a_worker_could_not_record_prevents_a_pass() {
         (&[".failures", "-crash-"], UNKNOWN, "could not record"),
     ] {
         let directory = with_failing_seed();
-        campaign(&directory, "--worker=0 --seconds=1 --inject=panic", SUCCESS);
+        campaign(&directory, "--worker=0 --runs=10 --inject=panic", SUCCESS);
 
         // A power failure can leave empty files.
         for file in damaged.iter().flat_map(|it| worker_files(&directory, it)) {
@@ -298,7 +288,7 @@ fn a_failure_that_a_worker_could_not_record_prevents_a_pass() {
 #[test]
 fn a_worker_error_prevents_a_pass() {
     let directory = Directory::new();
-    campaign(&directory, "--worker=0 --seconds=1", SUCCESS);
+    campaign(&directory, "--worker=0 --runs=10", SUCCESS);
 
     let ending = &worker_files(&directory, "ending")[0];
     fs::rename(ending, ending.with_file_name("error")).unwrap();
@@ -332,27 +322,19 @@ fn a_killed_replay_does_not_make_a_bug_disappear() {
 #[test]
 fn a_merge_keeps_schedules_from_other_options_and_other_campaigns() {
     let directory = Directory::new();
-    campaign(
-        &directory,
-        "--workers=1 --seconds=1 --coverage=view",
-        SUCCESS,
-    );
+    campaign(&directory, "--workers=1 --runs=10 --coverage=view", SUCCESS);
     let corpus = directory.files("night/corpus");
     assert!(!corpus.is_empty());
 
     campaign(
         &directory,
-        "--workers=1 --seconds=1 --rounds=2 --coverage=none",
+        "--workers=1 --runs=10 --rounds=2 --coverage=none",
         SUCCESS,
     );
     assert_eq!(directory.files("night/corpus"), corpus);
 
     fs::remove_file(directory.path().join("night/state.json")).unwrap();
-    campaign(
-        &directory,
-        "--workers=1 --seconds=1 --coverage=none",
-        SUCCESS,
-    );
+    campaign(&directory, "--workers=1 --runs=10 --coverage=none", SUCCESS);
     assert_eq!(directory.files("night/corpus"), corpus);
 }
 
@@ -401,7 +383,7 @@ fn an_interrupted_campaign_resumes() {
     send("INT", child.id());
     assert_eq!(child.wait().unwrap().code(), Some(INTERRUPTED));
 
-    let output = campaign(&directory, &format!("{options} --seconds=1"), SUCCESS);
+    let output = campaign(&directory, &format!("{options} --runs=10"), SUCCESS);
     output.reports("resuming with round 2 of 2");
     output.prints("in 2 rounds");
 }
@@ -426,7 +408,7 @@ fn a_merge_that_is_killed_or_cannot_write_loses_nothing() {
     let options = "--inject=panic --coverage=view";
     campaign(
         &original,
-        &format!("{options} --worker=0 --seconds=1"),
+        &format!("{options} --worker=0 --runs=10"),
         SUCCESS,
     );
 

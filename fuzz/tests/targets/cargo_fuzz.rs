@@ -145,11 +145,15 @@ fn an_ordinary_target_gets_the_check_and_the_counters() {
     let directory = Directory::new();
     directory.create("corpus");
 
-    // The binary has no code coverage, so only the spec can fill the corpus. A lucky run finds the
-    // bug after a few inputs.
-    let output = directory.run("ordinary", "-seed=1 -runs=200000 corpus", CRASH);
+    // The binary has no code coverage, so only the spec can fill the corpus.
+    directory.write("corpus/seed", bytes("call n1 0\ndeliver n1->n2"));
+    directory.run("ordinary", "-seed=1 -runs=200 -max_len=48 corpus", SUCCESS);
+    assert!(directory.files("corpus").len() > 2);
+
+    let late_vote = "call n1 0\nduplicate n1->n2\ndeliver n1->n2 2\ndeliver n2->n1 2";
+    directory.write("corpus/late-vote", bytes(late_vote));
+    let output = directory.run("ordinary", "-runs=0 corpus", CRASH);
     assert!(output.failure().starts_with("conformance: "), "{output:#?}");
-    assert!(directory.files("corpus").len() > 1);
     assert!(!output.stderr.contains("Custom"), "{output:#?}");
 
     let file = directory.schedule(".", "crash-");

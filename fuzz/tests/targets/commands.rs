@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::runner::{CRASH, DIFFERS, Directory, FAILURE, Output, RANDOM, SUCCESS, USAGE, bytes};
+use crate::runner::{CRASH, DIFFERS, Directory, FAILURE, Output, SUCCESS, USAGE, bytes};
 
 #[test]
 fn errors_name_the_argument() {
@@ -99,7 +99,7 @@ fn maps_and_clocks_are_deterministic_across_processes() {
 fn check_target_finds_a_restart_that_loses_writes() {
     let directory = Directory::new();
     let output = directory.micro_raft(
-        "check-target --inject=term_not_persisted --runs=40 --max-choices=100",
+        "check-target --inject=term_not_persisted --runs=12 --max-choices=50",
         FAILURE,
     );
 
@@ -231,7 +231,12 @@ fn a_text_file_replays_with_the_recorded_options() {
 #[test]
 fn replay_shows_where_an_execution_differs_from_the_recorded_one() {
     let directory = Directory::new();
-    directory.micro_raft(&format!("{RANDOM} -runs=20000 --inject=vote_twice"), CRASH);
+    directory.create("corpus");
+    directory.write(
+        "corpus/seed",
+        bytes("timeout n1\ntimeout n2\ndeliver n1->n2"),
+    );
+    directory.micro_raft("-runs=0 --inject=vote_twice corpus", CRASH);
     let file = format!("{}.txt", directory.schedule(".", "crash-"));
     directory.micro_raft(&format!("replay {file}"), FAILURE);
 

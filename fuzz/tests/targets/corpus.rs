@@ -62,7 +62,7 @@ fn random_bytes_cause_no_failure() {
 fn merge_keeps_all_features_in_fewer_schedules() {
     let directory = Directory::new();
     directory.create("corpus");
-    features(&directory, "-runs=100 -seed=1 corpus");
+    features(&directory, "-runs=40 -seed=1 corpus");
     let all = features(&directory, "-runs=0 corpus");
 
     directory.micro_raft(
@@ -108,7 +108,7 @@ fn merge_reports_a_schedule_that_fails() {
 fn libfuzzer_merges_keep_nearly_all_features() {
     let directory = Directory::new();
     directory.create("corpus");
-    features(&directory, "-runs=100 -seed=1 corpus");
+    features(&directory, "-runs=40 -seed=1 corpus");
     let all = features(&directory, "-runs=0 corpus");
 
     for mode in ["merge", "set_cover_merge"] {

@@ -111,7 +111,7 @@ fn the_printed_command_works_without_the_cli() {
     fs::create_dir_all(directory.path().join("corpus/canary")).unwrap();
     directory.write("corpus/canary/seed", bytes(FAILING_SCHEDULE));
 
-    let mut run = directory.command("canary", "run --inject=panic --runs=0");
+    let mut run = directory.command("canary", "run --inject=panic --runs=9");
     let output = Output::of(run.env("PATH", "")).with_code(CRASH);
     output.reports("minimised from");
     output.reports(".short.html");
@@ -241,7 +241,10 @@ fn libfuzzer_minimises_a_failure() {
 #[test]
 fn the_last_line_shows_the_share_of_libfuzzer() {
     for jobs in [1, 2] {
-        let output = Directory::new().canary(&format!("-runs=300 -seed=1 --jobs={jobs}"), SUCCESS);
+        let output = Directory::new().canary(
+            &format!("-runs=300 --max-choices=10 -seed=1 --jobs={jobs}"),
+            SUCCESS,
+        );
 
         let last = output.stderr.lines().last().unwrap();
         let (_, share) = last.split_once("; ").expect(last);

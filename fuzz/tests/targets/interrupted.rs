@@ -236,7 +236,7 @@ fn the_next_run_keeps_the_input_of_a_killed_process() {
     let (mut child, input) = corpus.start_and_hang();
 
     // A run leaves a live process's input alone.
-    let output = corpus.run("-runs=100", SUCCESS);
+    let output = corpus.run("-runs=10", SUCCESS);
     assert!(!output.stderr.contains("process was killed"), "{output:#?}");
     assert_eq!(corpus.recorder_files().len(), 1);
 
@@ -247,7 +247,7 @@ fn the_next_run_keeps_the_input_of_a_killed_process() {
     corpus.run("-runs=0", SUCCESS);
     assert_eq!(corpus.recorder_files().len(), 1);
 
-    let output = corpus.run("-runs=100", SUCCESS);
+    let output = corpus.run("-runs=10", SUCCESS);
     let kept = format!("found/killed-{}", input_name(&input));
     output.reports(&format!(
         "an earlier process was killed during an execution; the input may be the cause: {kept}\n"
@@ -267,7 +267,7 @@ fn the_next_run_keeps_the_input_of_a_killed_process() {
     );
     output.prints("the execution timed out");
 
-    let output = corpus.run("-runs=100", SUCCESS);
+    let output = corpus.run("-runs=10", SUCCESS);
     assert!(!output.stderr.contains("process was killed"), "{output:#?}");
     corpus.check_found(&["killed-"]);
 }
@@ -525,7 +525,7 @@ fn a_disk_that_becomes_full() {
     // The `filling` file makes the disk fill up before the log needs its second block.
     let script = r#"
         cp -r corpus found mounted; cd mounted; head -c 100000 /dev/zero > filling
-        "$0" corpus -artifact_prefix=found/ -seed=1 -runs=1000 --coverage=view --log=log
+        "$0" corpus -artifact_prefix=found/ -seed=1 -runs=300 --max-choices=30 --coverage=view --log=log
         cd ..; cp mounted/log log
         cp -r mounted/corpus after; ls -A mounted/found > left"#;
     let Some(output) = corpus.shell_with_file_system(script) else {

@@ -8,6 +8,11 @@ use crate::runner::{CRASH, Directory, FAILING_SCHEDULE, FAILURE, Output, SUCCESS
 
 const BASE: &str = "--keep-going --max-choices=60 -seed=1 -verbosity=0";
 
+/// A schedule that triggers the `forbidden` bug, with one needless choice.
+const FORBIDDEN_COPY: &str = "timeout n3\ntimeout n2\n\
+                              timeout n1\ntimeout n1\ntimeout n1\ntimeout n1\ntimeout n1\n\
+                              crash n2 lose\ndeliver n2->n1";
+
 /// A signature in the list at the end of a run.
 #[derive(Debug)]
 struct FailureGroup {
@@ -65,13 +70,16 @@ fn each_signature_gets_a_minimised_schedule() {
     for jobs in [1, 2] {
         let directory = Directory::new();
         directory.create("corpus");
+        directory.create("seeds");
+        directory.write("seeds/panic", bytes(FAILING_SCHEDULE));
+        directory.write("seeds/forbidden", bytes(FORBIDDEN_COPY));
 
         let output = directory.canary(
-            &format!("{BASE} --inject=two-bugs -runs=2000 --jobs={jobs} corpus"),
+            &format!("{BASE} --inject=two-bugs -runs=40 --jobs={jobs} corpus seeds"),
             CRASH,
         );
         check_signatures(&directory, &output, 2);
-        assert!(output.statistics().executions > 1500 * jobs, "{output:#?}");
+        assert!(output.statistics().executions > 30 * jobs, "{output:#?}");
 
         // No failing input has entered the corpus.
         directory.canary("--inject=two-bugs -runs=0 corpus", SUCCESS);

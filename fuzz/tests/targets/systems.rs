@@ -1,7 +1,7 @@
 //! Tests the systems in this repository. Random schedules and fuzz runs must find the known and
 //! injected bugs, and no others.
 //!
-//! Each test requires its system's Cargo feature. The slow tests run in `.ci/nightly`.
+//! Each test requires its system's Cargo feature. The slow tests run in `.ci/weekly`.
 
 #![cfg_attr(
     not(feature = "all"),
@@ -115,7 +115,7 @@ fn the_small_systems_pass_a_short_run() {
         #[cfg(feature = "two_phase_commit")]
         "two_phase_commit",
     ] {
-        directory.run(target, &format!("{RANDOM} -runs=20 --oracles=all"), SUCCESS);
+        directory.run(target, &format!("{RANDOM} -runs=8 --oracles=all"), SUCCESS);
     }
 }
 

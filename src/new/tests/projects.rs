@@ -47,6 +47,22 @@ fn an_empty_directory_becomes_a_project_without_absolute_paths() {
 }
 
 #[test]
+fn tests_run_an_optimised_library_but_the_project_stays_unoptimised() {
+    for (system, path) in [("rust", "Cargo.toml"), ("c", "fuzz/Cargo.toml")] {
+        let project = Project::with(&[("Lock.tla", LOCK)]);
+        let line = format!("lock --spec=@/Lock.tla --system={system} --modelfuzz=archive");
+        let output = project.new_in("", &line).unwrap();
+        assert!(output.contains("optimises modelfuzz"), "{output}");
+
+        let text = fs::read_to_string(project.path(path)).unwrap();
+        let profile = &text.parse::<DocumentMut>().unwrap()["profile"]["dev"];
+        let level = &profile["package"]["modelfuzz-tla"]["opt-level"];
+        assert_eq!(level.as_integer(), Some(2));
+        assert!(profile.get("opt-level").is_none());
+    }
+}
+
+#[test]
 fn a_new_project_has_at_most_33_files() {
     for system in ["rust", "c"] {
         let project = Project::with(&[("Lock.tla", LOCK)]);

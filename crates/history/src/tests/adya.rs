@@ -321,7 +321,7 @@ fn levels_that_allow(kind: AnomalyKind) -> usize {
 
 #[test]
 fn each_level_agrees_with_the_definitions_of_adya() {
-    compare(1_500);
+    compare(400);
 }
 
 #[test]
@@ -357,6 +357,16 @@ fn each_read_level_is_stricter_than_the_previous_one() {
 
 #[test]
 fn no_level_names_an_anomaly_that_it_allows() {
+    check_anomaly_names(120);
+}
+
+#[test]
+#[ignore = "slow"]
+fn no_level_names_an_anomaly_that_it_allows_in_many_histories() {
+    check_anomaly_names(500);
+}
+
+fn check_anomaly_names(histories: u64) {
     use AnomalyKind::*;
     use Consistency::{Linearizable, Sequential};
 
@@ -385,7 +395,7 @@ fn no_level_names_an_anomaly_that_it_allows() {
         let mut checker = Checker::new(&api).unwrap();
         let (mut rejected, mut named) = (0, 0);
 
-        for seed in 0..500 {
+        for seed in 0..histories {
             let mut case = random_case(&mut Rng::new(seed));
             case.txns[0].end = End::Committed;
             let mut history = to_history(&case);

@@ -10,8 +10,6 @@ use modelfuzz_core::schedule::Rng;
 use super::*;
 use crate::monitor::Monitor;
 
-const HISTORIES_PER_CASE: usize = 700;
-
 const BAG: &str = r"EXTENDS FiniteSets, Naturals
 VARIABLES bag, result
 Init == bag \in {{}, {1}} /\ result = 0
@@ -292,7 +290,7 @@ fn use_coarse_clock(history: &mut History) {
 }
 
 /// Compares the verdicts. Returns the number of correct histories.
-fn compare(case: &Case, rng: &mut Rng) -> usize {
+fn compare(case: &Case, histories: usize, rng: &mut Rng) -> usize {
     let mut checker = Checker::new(&case.api).unwrap();
     let mut monitor = Monitor::new(Checker::new(&case.api).unwrap());
     let is_accepted = |verdict: Result<Verdict, ApiError>| {
@@ -301,7 +299,7 @@ fn compare(case: &Case, rng: &mut Rng) -> usize {
     };
 
     let mut correct = 0;
-    for _ in 0..HISTORIES_PER_CASE {
+    for _ in 0..histories {
         let mut history = History::default();
         let mut is_monitored = true;
         monitor.begin();
@@ -340,9 +338,19 @@ fn compare(case: &Case, rng: &mut Rng) -> usize {
     correct
 }
 
-/// Checks 5 specs under 3 consistency models, for a total of 10,500 histories.
 #[test]
 fn verdicts_match_a_brute_force_search() {
+    compare_all_cases(100);
+}
+
+#[test]
+#[ignore = "slow"]
+fn many_verdicts_match_a_brute_force_search() {
+    compare_all_cases(700);
+}
+
+/// Checks this many histories for each of 5 specs under 3 consistency models.
+fn compare_all_cases(histories: usize) {
     let case = |api, operations, initial| Case {
         api,
         operations,
@@ -377,7 +385,7 @@ fn verdicts_match_a_brute_force_search() {
             case.api.consistency = consistency;
             case.api.linearizable = linearizable.into_iter().collect();
 
-            let percent = 100 * compare(&case, &mut rng) / HISTORIES_PER_CASE;
+            let percent = 100 * compare(&case, histories, &mut rng) / histories;
             assert!(
                 (10..=90).contains(&percent),
                 "{percent} % of {:?}",

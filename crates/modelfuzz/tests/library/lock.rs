@@ -191,7 +191,7 @@ fn simulation(forgetful: bool) -> Simulation<LockNode> {
 
 #[test]
 fn the_lock_server_follows_its_spec() {
-    modelfuzz::test(&simulation(false)).run();
+    modelfuzz::test(&simulation(false)).runs(100).run();
 }
 
 #[test]

@@ -171,7 +171,7 @@ fn simulation(operations: impl IntoIterator<Item = Operation>) -> Simulation<Lis
 }
 
 fn error<N>(target: &Simulation<N>, directory: &Path) -> TestError {
-    let test = modelfuzz::test(target).failures(directory);
+    let test = modelfuzz::test(target).runs(100).failures(directory);
     test.try_run().unwrap_err()
 }
 

@@ -186,7 +186,7 @@ fn the_schedule_makes_decisions() {
 #[test]
 fn a_test_finds_and_minimises_a_bug_that_needs_all_situations() {
     let directory = tempfile::tempdir().unwrap();
-    let target = with_faults(true);
+    let target = with_faults(true).max_choices(30);
     let result = modelfuzz::test(&target)
         .failures(directory.path())
         .try_run();

@@ -37,6 +37,10 @@ pub struct CampaignArgs {
     #[arg(long, value_name = "N", default_value_t = 600)]
     #[arg(value_parser = clap::value_parser!(u32).range(1..=MAX_LIBFUZZER_LIMIT))]
     pub seconds: u32,
+    /// End a worker's round early after this many new executions without a fatal crash
+    #[arg(long, value_name = "N", conflicts_with = "merge")]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..=1_000_000_000))]
+    pub runs: Option<u32>,
     /// Random seed, from which each worker derives its own in each round
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub seed: u32,

@@ -166,6 +166,11 @@ impl Worker<'_> {
             "-verbosity=0".to_owned(),
         ]);
 
+        if let Some(runs) = campaign.args.runs {
+            // libFuzzer also counts the empty input and the seeds, or a seed of its own.
+            let loaded = 1 + self.seeds.len().max(1);
+            arguments.push(format!("--runs={}", runs as usize + loaded));
+        }
         if !self.seeds.is_empty() {
             let list = self.directory.path.join("seeds");
             fs::write(&list, self.seeds.join(","))

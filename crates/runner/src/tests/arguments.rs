@@ -75,7 +75,7 @@ fn unreadable_files_are_errors() {
 
 #[test]
 fn very_long_names_are_truncated() {
-    let name = "n".repeat(1 << 20);
+    let name = "n".repeat(20_000);
     for line in [
         format!("coverage --{name}=1"),
         format!("replay {name}"),

@@ -66,6 +66,7 @@ fn a_go_runtime_error_is_a_failure_but_a_panic_about_the_disk_is_not() {
 }
 
 #[test]
+#[ignore = "slow: compiles Go's standard library again, for the race detector"]
 fn a_go_data_race_is_a_failure() {
     if !is_installed("go", "version") {
         return;

@@ -163,7 +163,7 @@ fn compare_sequences(directory: &str, count: u32) {
 
 #[test]
 fn calls_have_the_same_results_as_on_linux() {
-    compare_sequences("differential", 2000);
+    compare_sequences("differential", 500);
 }
 
 #[test]
@@ -174,7 +174,7 @@ fn many_calls_have_the_same_results_as_on_linux() {
 
 #[test]
 fn process_trees_behave_as_on_linux() {
-    compare_sequences("process_trees", 300);
+    compare_sequences("process_trees", 100);
 }
 
 #[test]

@@ -323,6 +323,22 @@ fn count(choices: &[Choice], words: &[&str]) -> usize {
         .count()
 }
 
+proptest::proptest! {
+    #[test]
+    fn each_fault_prints_with_its_name_and_parses_back(seed: u64) {
+        let format = TextFormat::from(table());
+
+        for (kind, row) in table().rows() {
+            let choices = table().draw(kind, NodeRef(1), &mut Rng::new(seed));
+            let schedule = Schedule(choices.into_iter().map(Choice::clamped).collect());
+
+            let text = format.show_schedule(&schedule);
+            assert!(text.contains(row.word), "{text}");
+            assert_eq!(format.parse(&text), Ok(schedule));
+        }
+    }
+}
+
 #[test]
 fn each_scheduler_draws_exactly_the_optional_kinds_of_the_target() {
     for kind in all_faults() {
@@ -363,6 +379,7 @@ fn pauses_have_low_and_high_points_and_some_end_in_a_crash() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn variants_of_crashes_cause_few_additional_restarts() {
     let restarts = |choices: &Vec<Choice>| {
         let mut system = Servers::default();

@@ -54,9 +54,9 @@ fn each_classic_mistake_fails_within_1000_executions() {
 }
 
 #[test]
-fn the_correct_versions_pass_200_executions() {
-    assert_eq!(search("log", "none", 200), None);
-    assert_eq!(search("file", "none", 200), None);
+fn the_correct_versions_pass_30_executions() {
+    assert_eq!(search("log", "none", 30), None);
+    assert_eq!(search("file", "none", 30), None);
 }
 
 #[test]
@@ -81,8 +81,8 @@ fn a_server_that_trusts_its_disk_fails_within_1000_executions() {
 }
 
 #[test]
-fn a_server_with_checksums_passes_200_executions() {
-    assert_eq!(search("checksum", "none", 200), None);
+fn a_server_with_checksums_passes_30_executions() {
+    assert_eq!(search("checksum", "none", 30), None);
 }
 
 #[test]

@@ -1,5 +1,5 @@
 //! Cluster tests, which are ignored if the build does not contain the library. Each name contains
-//! `redis_raft`, so that `.ci/nightly` can skip them when it runs the ignored tests.
+//! `redis_raft`, so that `.ci/weekly` can skip them when it runs the ignored tests.
 
 use modelfuzz_testkit::{check_determinism, check_sizes, failure, options, recorded_schedule};
 use redis_raft_target::simulation;

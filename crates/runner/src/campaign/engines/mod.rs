@@ -143,10 +143,14 @@ fn write_scripts(campaign: &Campaign<'_>, plan: &Plan) -> Result<(), CommandErro
         quoted(&directory.root().to_string_lossy()),
     );
 
-    let worker = format!(
+    let mut worker = format!(
         "--seconds={} --seed={} --worker=\"$1\"",
         args.seconds, args.seed
     );
+    if let Some(runs) = args.runs {
+        worker += &format!(" --runs={runs}");
+    }
+
     let merge = format!(
         "--seconds={} --workers={} --merge",
         merge_seconds(campaign),

@@ -136,3 +136,10 @@ fn a_change_of_members_without_joint_consensus() {
     let expected = "conformance: ApplyChangeOfHalves needs outgoing = c.outgoing";
     check_injected("skip_joint", "membership=joint", schedule, expected);
 }
+
+#[test]
+fn a_decision_with_a_hyphen_can_be_replayed() {
+    let target = simulation();
+    let schedule = parse_schedule(&target, "decide n1 1 slow-read");
+    assert_eq!(failure(&target, &schedule, &options(&target, &[])), None);
+}
