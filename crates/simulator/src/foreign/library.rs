@@ -151,7 +151,8 @@ impl Library {
 
         // SAFETY: the user asked to run the code of this library.
         let library = unsafe { libloading::Library::new(&file) }.map_err(LibraryError::Load)?;
-        let library: &'static libloading::Library = Box::leak(Box::new(library));
+        // The library is never unloaded. LeakSanitizer would report a leaked box.
+        let library = &*std::mem::ManuallyDrop::new(library);
 
         // Check the version first, because other versions may export different functions.
         // SAFETY: every version of the header declares the function with this type.
@@ -183,7 +184,7 @@ fn check_version(version: u32) -> Result<(), LibraryError> {
 }
 
 /// Looks up every function, or returns the name of the first missing one.
-fn find(library: &'static libloading::Library) -> Result<Functions, &'static str> {
+fn find(library: &libloading::Library) -> Result<Functions, &'static str> {
     macro_rules! functions {
         ($($name:ident),* $(,)?) => {
             Functions {
