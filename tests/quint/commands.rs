@@ -160,11 +160,16 @@ fn a_cluster_file_names_quint_files() {
         check.api = 'counter.qnt'
         operations.increment = 'INCR a'";
     let directory = Directory::with(&[("cluster.toml", cluster), ("counter.qnt", COUNTER)]);
-    let run = "run server --cluster=cluster.toml -seed=1 -runs=1000";
-    directory.expect(run, 77, &["result' = count + 1", "counter.qnt:5:"]);
+    directory.write(
+        "lost.txt",
+        "call n1 increment\ncrash n1 lose\nrestart n1\ncall n1 increment",
+    );
+    let replay = "replay server lost.txt --cluster=cluster.toml";
+    directory.expect(replay, 1, &["result' = count + 1", "counter.qnt:5:"]);
 
     directory.write("cluster.toml", &cluster.replace("api", "spec"));
-    directory.expect(&run.replace("1000", "0"), 0, &["no invariant is checked"]);
+    let run = "run server --cluster=cluster.toml -runs=0";
+    directory.expect(run, 0, &["no invariant is checked"]);
 }
 
 #[test]

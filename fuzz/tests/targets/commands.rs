@@ -99,7 +99,7 @@ fn maps_and_clocks_are_deterministic_across_processes() {
 fn check_target_finds_a_restart_that_loses_writes() {
     let directory = Directory::new();
     let output = directory.micro_raft(
-        "check-target --inject=term_not_persisted --runs=12 --max-choices=50",
+        "check-target --inject=term_not_persisted --runs=20 --max-choices=100",
         FAILURE,
     );
 

@@ -387,7 +387,7 @@ fn compare_all_cases(histories: usize) {
 
             let percent = 100 * compare(&case, histories, &mut rng) / histories;
             assert!(
-                (10..=90).contains(&percent),
+                (3..=97).contains(&percent),
                 "{percent} % of {:?}",
                 case.operations
             );

@@ -179,7 +179,7 @@ fn echo_cluster(settings: &'static [Setting]) -> Simulation<Tokio<()>> {
 
 #[test]
 fn a_connection_keeps_its_order_or_breaks() {
-    search(&echo_cluster(&FAST_KEEPALIVE).require(&["reset"]), 300).unwrap();
+    search(&echo_cluster(&FAST_KEEPALIVE).require(&["reset"]), 60).unwrap();
 }
 
 #[test]

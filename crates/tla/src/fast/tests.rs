@@ -484,51 +484,6 @@ fn a_state_cannot_be_read_after_a_reset() {
     evaluator.export(state);
 }
 
-#[test]
-fn deep_code_and_endless_recursion_need_little_stack() {
-    let run = || {
-        // Definitions are inlined, so their depths add up.
-        let (open, close) = ("(1 + ".repeat(200), ")".repeat(200));
-        let nested: String = (1..=4)
-            .map(|at| format!("D{at} == {open}D{}{close}\n", at - 1))
-            .collect();
-        let body = format!(
-            "---- MODULE M ----\nEXTENDS Naturals\nVARIABLE x\n\
-             RECURSIVE F(_)\nF(n) == {{F(n + x)}}\n\
-             Endless == F(1)\nD0 == x\n{nested}====\n"
-        );
-        let files = Memory::new(vec![
-            ("M.tla".to_owned(), body),
-            ("M.cfg".to_owned(), String::new()),
-        ]);
-        let mut spec = Spec::load(&files, "M.tla", "M.cfg")
-            .unwrap_or_else(|error| panic!("{}", error.render()));
-
-        let [endless, deep] = ["Endless", "D4"].map(|name| spec.expression(name).unwrap());
-        let mut evaluator = FastEvaluator::new(&spec);
-        evaluator.prepare(&spec, [], [endless, deep]);
-        let state = evaluator.import(&State::new(vec![Value::Int(1)]));
-
-        let error = evaluator
-            .eval(&spec, endless, state, |_, _| ())
-            .unwrap_err();
-        assert!(error.message.contains("nests deeper"), "{}", error.message);
-        assert_eq!(
-            evaluator
-                .eval(&spec, deep, state, FastEvaluator::value)
-                .unwrap(),
-            Value::Int(801)
-        );
-    };
-
-    std::thread::Builder::new()
-        .stack_size(2 << 20)
-        .spawn(run)
-        .unwrap()
-        .join()
-        .unwrap();
-}
-
 /// Expressions that the complete evaluator evaluates for some of the states below: sets of
 /// functions as values, values of different kinds, and changes outside the domain of a function.
 const RARE: &[&str] = &[

@@ -31,9 +31,6 @@ mod seq;
 mod set;
 mod symbol;
 
-#[cfg(test)]
-mod tests;
-
 pub use canonical::{Interner, read_canonical};
 pub use error::{Incomparable, NotAPermutation, SetError};
 pub use fingerprint::FINGERPRINT_VERSION;

@@ -1,12 +1,16 @@
-//! Non-terminating evaluation must fail with an error, even on a 1 MiB stack.
+//! Non-terminating evaluation must fail with an error, well within the 2 MiB stack that the limits
+//! assume.
 
 use super::value_with;
-use modelfuzz_tla::{Evaluator, Limits, State};
+use modelfuzz_tla::fast::FastEvaluator;
+use modelfuzz_tla::loader::Memory;
+use modelfuzz_tla::value::Value;
+use modelfuzz_tla::{Evaluator, Limits, Spec, State};
 
 /// Runs a test on a thread with a small stack.
 fn on_small_stack(test: fn()) {
     let thread = std::thread::Builder::new()
-        .stack_size(1 << 20)
+        .stack_size(1536 << 10)
         .spawn(test)
         .unwrap();
     thread.join().unwrap();
@@ -48,7 +52,7 @@ fn endless_recursion_of_an_action_is_an_error() {
             A(n) == (n >= 0 /\\ A(n + 1)) \\/ x' = 1\nNext == A(0)";
         let spec = super::spec(body, "INIT Init\nNEXT Next");
 
-        let state = State::new(vec![modelfuzz_tla::value::Value::Int(0)]);
+        let state = State::new(vec![Value::Int(0)]);
         let error = Evaluator::new(&spec)
             .successors(&spec, &state, &mut |_, _| {})
             .unwrap_err();
@@ -73,7 +77,7 @@ fn too_many_steps_are_an_error() {
         Next == x' = IF \\A a, b, c, d, e, f \\in 1..100 : a + b + x > 0 THEN 1 ELSE 2";
     let spec = super::spec(body, "INIT Init\nNEXT Next");
 
-    let state = State::new(vec![modelfuzz_tla::value::Value::Int(0)]);
+    let state = State::new(vec![Value::Int(0)]);
     let limits = Limits {
         steps: 10_000,
         ..Limits::default()
@@ -157,4 +161,49 @@ fn too_many_bound_names_are_an_error() {
     let body = format!(r"ASSUME \E {} \in {{1}} : TRUE", names.join(", "));
 
     assert!(super::load_errors(&body, "").contains("more than 256 names"));
+}
+
+#[test]
+fn the_fast_evaluator_needs_little_stack() {
+    let run = || {
+        // Definitions are inlined, so their depths add up.
+        let (open, close) = ("(1 + ".repeat(200), ")".repeat(200));
+        let nested: String = (1..=4)
+            .map(|at| format!("D{at} == {open}D{}{close}\n", at - 1))
+            .collect();
+        let body = format!(
+            "---- MODULE M ----\nEXTENDS Naturals\nVARIABLE x\n\
+             RECURSIVE F(_)\nF(n) == {{F(n + x)}}\n\
+             Endless == F(1)\nD0 == x\n{nested}====\n"
+        );
+        let files = Memory::new(vec![
+            ("M.tla".to_owned(), body),
+            ("M.cfg".to_owned(), String::new()),
+        ]);
+        let mut spec = Spec::load(&files, "M.tla", "M.cfg")
+            .unwrap_or_else(|error| panic!("{}", error.render()));
+
+        let [endless, deep] = ["Endless", "D4"].map(|name| spec.expression(name).unwrap());
+        let mut evaluator = FastEvaluator::new(&spec);
+        evaluator.prepare(&spec, [], [endless, deep]);
+        let state = evaluator.import(&State::new(vec![Value::Int(1)]));
+
+        let error = evaluator
+            .eval(&spec, endless, state, |_, _| ())
+            .unwrap_err();
+        assert!(error.message.contains("nests deeper"), "{}", error.message);
+        assert_eq!(
+            evaluator
+                .eval(&spec, deep, state, FastEvaluator::value)
+                .unwrap(),
+            Value::Int(801)
+        );
+    };
+
+    std::thread::Builder::new()
+        .stack_size(2 << 20)
+        .spawn(run)
+        .unwrap()
+        .join()
+        .unwrap();
 }

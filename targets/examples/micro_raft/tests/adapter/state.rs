@@ -19,8 +19,8 @@ fn a_lost_vote_is_a_mismatch() {
     let schedule = parse_schedule(&target, "timeout n1\ncrash n1 lose\nrestart n1");
     let signature = |changes| failure(&target, &schedule, &options(&target, changes));
 
-    assert_eq!(signature(&[]), None);
-    let found = signature(&["inject=vote_not_persisted"]).unwrap();
+    assert_eq!(signature(&["nodes=2"]), None);
+    let found = signature(&["nodes=2", "inject=vote_not_persisted"]).unwrap();
     assert!(found.contains("votedFor differs from the spec"), "{found}");
 }
 

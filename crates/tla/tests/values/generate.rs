@@ -4,7 +4,7 @@
 use proptest::collection::vec;
 use proptest::prelude::*;
 
-use crate::value::{Set, Shape, Symbol, Value};
+use modelfuzz_tla::value::{Set, Shape, Symbol, Value};
 
 /// Generates atomic values.
 pub fn atom() -> BoxedStrategy<Value> {

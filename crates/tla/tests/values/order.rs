@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 use proptest::prelude::*;
 
 use super::generate::{rebuilt, value};
-use crate::value::{Set, Symbol, Symbols, Value};
+use modelfuzz_tla::value::{Set, Symbol, Symbols, Value};
 
 /// Compares two values by following the module documentation.
 fn expected(a: &Value, b: &Value) -> Ordering {

@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 
 use super::generate::{atom, function, lazy, value};
-use crate::value::{SetError, Value};
+use modelfuzz_tla::value::{SetError, Value};
 
 fn int_set(values: &[i64]) -> Value {
     Value::set(values.iter().copied().map(Value::Int).collect())

@@ -3,8 +3,8 @@
 use proptest::prelude::*;
 
 use super::generate::{function, lazy, value};
-use crate::hash;
-use crate::value::{Interner, Set, Value, read_canonical};
+use modelfuzz_tla::hash;
+use modelfuzz_tla::value::{Interner, Set, Value, read_canonical};
 
 fn bytes(value: &Value) -> Vec<u8> {
     let mut out = Vec::new();

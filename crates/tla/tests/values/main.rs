@@ -1,5 +1,7 @@
 //! Tests for values, most of them with random values from [`generate`].
 
+#![allow(clippy::unwrap_used, reason = "a failed test panics")]
+
 mod canonical;
 mod generate;
 mod lazy;
@@ -7,7 +9,7 @@ mod operations;
 mod order;
 
 use self::generate::record_set;
-use super::{Interner, Set, SetError, Value, read_canonical};
+use modelfuzz_tla::value::{Interner, Set, SetError, Value, read_canonical};
 
 #[test]
 fn a_value_is_two_words() {

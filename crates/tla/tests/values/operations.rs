@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use proptest::prelude::*;
 
 use super::generate::{atom, check_sound, function, function_of, set, value};
-use crate::value::{Seq, Set, Shape, Symbol, Value};
+use modelfuzz_tla::value::{Seq, Set, Shape, Symbol, Value};
 
 fn tree(set: &Set) -> BTreeSet<Value> {
     set.iter().cloned().collect()
@@ -191,7 +191,8 @@ fn other_values_are_not_functions() {
 fn shapes_are_shared() {
     let names: Vec<Symbol> = ["b", "a"].map(Symbol::new).to_vec();
     let shape = Shape::new(names.clone());
-    let record = crate::value::Record::with_shape(&shape, vec![Value::Int(1), Value::Int(2)]);
+    let record =
+        modelfuzz_tla::value::Record::with_shape(&shape, vec![Value::Int(1), Value::Int(2)]);
     assert_eq!(record.get(&names[0]), Some(&Value::Int(2)));
 
     let changed = record.with(&Symbol::new("a"), Value::Int(7));
