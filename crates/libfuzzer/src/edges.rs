@@ -179,7 +179,7 @@ mod instrumented {
                 - (&raw const __start___sancov_cntrs).addr();
             if counters != edges.len() {
                 // Without a PC table, the counters cannot be told apart.
-                return HiddenEdges(Vec::from([0..counters]));
+                return HiddenEdges(Vec::from_iter(std::iter::once(0..counters)));
             }
 
             // Servers and WebAssembly modules have no code in this executable.

@@ -294,7 +294,7 @@ mod tests {
         fn any_string_argument_prints_and_parses_back(
             keys in prop::collection::btree_set(r#"[ax1#=`"\\ \n\r-]{0,3}"#, 2),
         ) {
-            let keys = Domain::one_of(keys.iter().map(|key| Value::str(key)));
+            let keys = Domain::one_of(keys.iter().map(Value::str));
             let operations = Operations::new([Operation::new("get").with("key", keys)]);
             let format = TextFormat::from(operations.unwrap());
 
