@@ -351,7 +351,7 @@ fn lists_can_be_repeated_and_replay_needs_no_ignore() {
         &["\"first cause\" ended 0", "\"has_data\" ended"],
     );
 
-    let printed = "replay server found --cluster=cluster.toml\n";
+    let printed = " found --cluster=cluster.toml\n";
     cluster.run(
         &format!("{run} --known-failure='other -- a test'"),
         FUZZ_FAILURE,
