@@ -188,7 +188,7 @@ def test_the_time_of_a_build_needs_a_clean_clone_and_the_right_exit_code(monkeyp
     assert build_time.measure(commit, command, 77)[1] == commit
     with pytest.raises(Error, match="exit code 77"):
         build_time.measure(commit, command, 0)
-    assert build_time.first_command(commit).startswith("cargo install ")
+    assert build_time.first_command(commit).startswith("cargo run ")
 
 
 def trials(*seconds: float) -> list[Result]:

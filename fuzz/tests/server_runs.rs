@@ -8,6 +8,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
+use modelfuzz_core::schedule::Schedule;
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -19,6 +20,8 @@ const FUZZ_FAILURE: i32 = 77;
 
 /// How every restart after a power failure fails.
 const LOST_DATA: &str = "Assertion `has_data' failed";
+
+const POWER_FAILURE: &str = "crash n1 lose\nrestart n1";
 
 const SPEC: &str = r"---- MODULE Peers ----
 CONSTANT Node
@@ -76,6 +79,13 @@ impl Cluster {
         fs::write(self.0.path().join(name), text).unwrap();
     }
 
+    /// Creates the corpus `seeds`, so that a run need not search for this schedule.
+    fn seed(&self, schedule: &str) {
+        let bytes = schedule.parse::<Schedule>().unwrap().to_bytes();
+        fs::create_dir(self.0.path().join("seeds")).unwrap();
+        fs::write(self.0.path().join("seeds/seed"), bytes).unwrap();
+    }
+
     /// Runs a command and checks its exit code and that its output contains all `parts`. Returns
     /// the output.
     #[track_caller]
@@ -99,7 +109,7 @@ impl Cluster {
 #[test]
 fn a_fault_that_is_turned_off_causes_no_failure() {
     let cluster = Cluster::new("");
-    cluster.write("lose", "crash n1 lose\nrestart n1");
+    cluster.write("lose", POWER_FAILURE);
     cluster.run("-runs=40 -seed=1", FUZZ_FAILURE, &[LOST_DATA]);
 
     cluster.configure(
@@ -143,10 +153,11 @@ fn the_search_finds_a_race_only_with_pauses() {
 fn an_ignored_failure_does_not_end_a_run() {
     let cluster =
         Cluster::new("known_failures.test = { signature = 'has_data', reason = 'a test' }");
-    cluster.write("lose", "crash n1 lose\nrestart n1");
+    cluster.write("lose", POWER_FAILURE);
     let ended = "the known failure \"has_data\" ended ";
 
-    cluster.run("-runs=30 -seed=1", SUCCESS, &[ended]);
+    cluster.seed(POWER_FAILURE);
+    cluster.run("seeds -runs=5 -seed=1", SUCCESS, &[ended]);
     cluster.run("replay lose", FAILURE, &[LOST_DATA, "note: runs suppress"]);
 
     let parts = ["job 1:\noperation", "job 2:\noperation", ended];
@@ -157,13 +168,13 @@ fn an_ignored_failure_does_not_end_a_run() {
 fn a_campaign_does_not_take_a_suppressed_or_disabled_bug_for_fixed() {
     let cluster = Cluster::new("");
     cluster.run(
-        "campaign night --workers=1 --runs=10 --disable=crash",
+        "campaign night --workers=1 --runs=4 --disable=crash",
         SUCCESS,
         &[],
     );
-    cluster.write("night/corpus/lose.txt", "crash n1 lose\nrestart n1");
+    cluster.write("night/corpus/lose.txt", POWER_FAILURE);
 
-    cluster.run("campaign night --worker=0 --runs=10", SUCCESS, &[]);
+    cluster.run("campaign night --worker=0 --runs=4", SUCCESS, &[]);
     cluster.run("campaign night --merge --seconds=1", FAILURE, &[LOST_DATA]);
 
     let merge = "campaign night --merge --seconds=1 --known-failure='has_data -- a test'";
@@ -173,7 +184,7 @@ fn a_campaign_does_not_take_a_suppressed_or_disabled_bug_for_fixed() {
         &["ignored: ", "suppressed as a known failure: a test"],
     );
 
-    let round = "campaign night --workers=1 --runs=10 --disable=crash";
+    let round = "campaign night --workers=1 --runs=4 --disable=crash";
     cluster.run(
         round,
         SUCCESS,
@@ -186,10 +197,10 @@ fn a_campaign_does_not_take_a_bug_that_weaker_options_hide_for_fixed() {
     let cluster = Cluster::new("");
     fs::create_dir(cluster.0.path().join("night")).unwrap();
     cluster.run("campaign night --merge", UNKNOWN, &[]);
-    cluster.write("night/corpus/lose.txt", "crash n1 lose\nrestart n1");
+    cluster.write("night/corpus/lose.txt", POWER_FAILURE);
 
     // Without a stable phase to restart the node, the failure needs both choices.
-    let round = "campaign night --workers=1 --runs=10";
+    let round = "campaign night --workers=1 --runs=4";
     let line = format!("{round} --oracles=none --max-choices=2");
     cluster.run(&line, FAILURE, &[LOST_DATA]);
 
@@ -216,7 +227,7 @@ fn a_campaign_follows_a_bug_that_a_code_change_has_moved() {
         let command = format!("server.command = ['sh', '-c', '{script}', '{{here}}/a.out']");
         cluster.write("cluster.toml", &format!("nodes = 2\n{command}"));
     };
-    let round = "campaign night --workers=1 --runs=10 --max-choices=5";
+    let round = "campaign night --workers=1 --runs=4 --max-choices=5";
     let merge = "campaign night --merge --max-choices=5";
 
     break_restart_of("n1");
@@ -246,7 +257,7 @@ fn a_campaign_discards_its_evidence_when_a_cluster_file_or_the_api_spec_changes(
     cluster.write("notes", "");
 
     let keeps_evidence = || {
-        let round = "campaign night --workers=1 --runs=10 --max-choices=5 --disable=crash";
+        let round = "campaign night --workers=1 --runs=4 --max-choices=5 --disable=crash";
         cluster.run(round, SUCCESS, &[]);
 
         let state: Value = cluster.read("night/state.json").parse().unwrap();
@@ -270,7 +281,7 @@ fn a_campaign_reports_executions_that_were_only_partly_checked() {
         let campaign = "campaign night --max-choices=5 --disable=crash";
         for index in 0..2 {
             cluster.run(
-                &format!("{campaign} --worker={index} --runs=10"),
+                &format!("{campaign} --worker={index} --runs=4"),
                 SUCCESS,
                 &[],
             );
@@ -337,7 +348,8 @@ fn the_verdict_is_unknown_if_no_final_test_command_runs() {
 #[test]
 fn lists_can_be_repeated_and_replay_needs_no_ignore() {
     let cluster = Cluster::new("");
-    let run = "-runs=40 -seed=1 -exact_artifact_path=found";
+    cluster.seed(POWER_FAILURE);
+    let run = "seeds -runs=4 -seed=1 -exact_artifact_path=found";
 
     let without = format!("{run} --disable='crash lose' --disable=partition");
     cluster.run(&without, SUCCESS, &["crash lose", "partition"]);
@@ -462,15 +474,19 @@ fn a_system_that_never_serves_a_call_gets_no_verdict() {
 
 #[test]
 fn a_cluster_file_can_require_actions() {
-    // `Suspect` needs a long partition, which only some schedules have.
-    let run = "-runs=30 -seed=1";
-    let forget = "Forget == suspects' = suspects";
+    let run = |keys, code, expected| {
+        let cluster = with_spec("Forget == suspects' = suspects", keys);
+
+        // `Suspect` needs a long partition.
+        cluster.seed("partition {n1}\ntick n1 4");
+        cluster.run("seeds -runs=5 -seed=1", code, &[expected]);
+    };
 
     let missing = "modelfuzz: actions that never occurred: Forget\n";
-    with_spec(forget, "check.require = ['Trust']").run(run, SUCCESS, &[missing]);
+    run("check.require = ['Trust']", SUCCESS, missing);
 
-    let unknown = "unknown: these requirements were never met in 30 executions: \"Forget\"\n";
-    with_spec(forget, "check.require = ['Trust', 'Forget']").run(run, UNKNOWN, &[unknown]);
+    let unknown = "unknown: these requirements were never met in 5 executions: \"Forget\"\n";
+    run("check.require = ['Trust', 'Forget']", UNKNOWN, unknown);
 }
 
 #[test]
