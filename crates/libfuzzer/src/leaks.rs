@@ -49,7 +49,7 @@ impl LeakCheck {
     ) -> LeakCheck {
         // Servers and WebAssembly modules do not use this process's heap.
         let is_possible = SCAN_HEAP.is_some() && target.description().runtime == Runtime::Native;
-        let is_wanted = line.detects_leaks && original.is_none_or(|known| known.is(&signature()));
+        let is_wanted = original.is_none_or(|known| known.is(&signature()));
 
         if !is_possible || !is_wanted {
             LeakCheck::Never

@@ -149,6 +149,18 @@ pub(crate) fn succeed_after_crash(seconds: u32) {
         handle(signal, handler, 0).expect("crash signals can be handled");
     }
 
+    // A sanitizer reports memory errors and leaks without raising a signal.
+    #[cfg(sanitized)]
+    {
+        unsafe extern "C" {
+            safe fn __sanitizer_set_death_callback(callback: extern "C" fn());
+        }
+        extern "C" fn succeed_after_report() {
+            exit(0)
+        }
+        __sanitizer_set_death_callback(succeed_after_report);
+    }
+
     handle(libc::SIGALRM, handler, 0).expect("the timer signal can be handled");
     // SAFETY: the function has no preconditions.
     unsafe { libc::alarm(seconds) };

@@ -67,6 +67,18 @@ fn a_leak_in_the_last_batch_is_traced_to_its_input() {
 }
 
 #[test]
+fn libfuzzer_minimises_a_leak() {
+    let Some(run) = Sanitized::new() else { return };
+    run.directory.write("input", bytes(FAILING_SCHEDULE));
+
+    let flags = "-minimize_crash=1 -runs=20 -seed=1 -exact_artifact_path=small";
+    run.canary(&format!("--inject=leak {flags} input"), SUCCESS);
+
+    assert!(run.directory.size("small") < run.directory.size("input"));
+    run.canary("--inject=leak small", CRASH);
+}
+
+#[test]
 fn modelfuzz_itself_does_not_leak() {
     let Some(run) = Sanitized::new() else { return };
     run.canary("-seed=1 -runs=40", SUCCESS);

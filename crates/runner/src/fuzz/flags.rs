@@ -55,8 +55,6 @@ pub struct CommandLine {
     pub has_children: bool,
     /// Whether the verdict is "unknown" if the run has checked too little.
     pub needs_verdict: bool,
-    /// Whether a build with a sanitizer looks for the inputs that leak memory.
-    pub detects_leaks: bool,
     /// libFuzzer's arguments, starting with the program name.
     pub arguments: Vec<CString>,
     /// Where libFuzzer saves failing inputs.
@@ -151,7 +149,6 @@ impl CommandLine {
                 && artifacts.exact().is_none(),
             needs_verdict: directories.is_some() && needs_verdict(&flags),
             directories,
-            detects_leaks: flag_value(&flags, "detect_leaks") != Some("0"),
             has_children: child_mode(&flags).is_some(),
             dictionary: flag_value(&flags, "dict").map(PathBuf::from),
             options_file,
