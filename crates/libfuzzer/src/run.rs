@@ -94,7 +94,9 @@ fn dispatch(
 
     if let Some(path) = variable(fmt::PATH_VARIABLE) {
         fmt::write(target, &line, Path::new(&path))?;
-        return Ok(ExitCode::SUCCESS);
+
+        // LeakSanitizer's exit handler would fail if the input leaks.
+        signals::exit(0);
     }
     if let Some(file) = &line.options_file {
         print_message(file);

@@ -149,7 +149,7 @@ pub(crate) fn succeed_after_crash(seconds: u32) {
         handle(signal, handler, 0).expect("crash signals can be handled");
     }
 
-    // A sanitizer reports memory errors and leaks without raising a signal.
+    // A sanitizer reports memory errors without raising a signal.
     #[cfg(sanitized)]
     {
         unsafe extern "C" {

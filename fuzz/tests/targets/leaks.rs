@@ -79,6 +79,18 @@ fn libfuzzer_minimises_a_leak() {
 }
 
 #[test]
+fn cargo_fuzz_can_format_an_input_that_leaks() {
+    let Some(run) = Sanitized::new() else { return };
+    run.directory.write("input", bytes(FAILING_SCHEDULE));
+
+    let mut command = run.directory.command("canary", "--inject=leak input");
+    command.env("LD_PRELOAD", &run.library);
+    Output::of(command.env("RUST_LIBFUZZER_DEBUG_PATH", "text")).with_code(SUCCESS);
+
+    assert!(run.directory.text("text").contains("crash n3"));
+}
+
+#[test]
 fn modelfuzz_itself_does_not_leak() {
     let Some(run) = Sanitized::new() else { return };
     run.canary("-seed=1 -runs=40", SUCCESS);
