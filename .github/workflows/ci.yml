@@ -15,9 +15,9 @@ jobs:
         # .ci/test_steps.py checks that these jobs cover all steps of .ci/run.
         include:
           - name: lint
-            command: .ci/run setup lint rustdoc scripts package book
+            command: .ci/run setup lint scripts package book
           - name: tests
-            command: .ci/run setup tests schedules user-project workflows readme
+            command: .ci/run setup tests schedules workflows readme
           # These steps are too slow for .ci/run, but on their own machines they delay nothing.
           - name: documents
             command: .ci/daily setup documents
