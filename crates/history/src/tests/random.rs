@@ -340,17 +340,18 @@ fn compare(case: &Case, histories: usize, rng: &mut Rng) -> usize {
 
 #[test]
 fn verdicts_match_a_brute_force_search() {
-    compare_all_cases(100);
+    compare_all_cases(100, 3);
 }
 
 #[test]
 #[ignore = "slow"]
 fn many_verdicts_match_a_brute_force_search() {
-    compare_all_cases(700);
+    compare_all_cases(700, 10);
 }
 
-/// Checks this many histories for each of 5 specs under 3 consistency models.
-fn compare_all_cases(histories: usize) {
+/// Checks this many histories for each of 5 specs under 3 consistency models. Correct and incorrect
+/// histories must each make up `min_percent`.
+fn compare_all_cases(histories: usize, min_percent: usize) {
     let case = |api, operations, initial| Case {
         api,
         operations,
@@ -387,7 +388,7 @@ fn compare_all_cases(histories: usize) {
 
             let percent = 100 * compare(&case, histories, &mut rng) / histories;
             assert!(
-                (3..=97).contains(&percent),
+                (min_percent..=100 - min_percent).contains(&percent),
                 "{percent} % of {:?}",
                 case.operations
             );
