@@ -1,6 +1,7 @@
 //! Runs schedules for tests, commands and fuzz runs. A panic in the system is a failure like any
 //! other.
 
+use std::mem::ManuallyDrop;
 use std::panic::resume_unwind;
 
 use modelfuzz_core::environment;
@@ -22,6 +23,8 @@ pub struct Runner<'a> {
     options: Options,
     /// `None` only while the runner is replacing it.
     execution: Option<Execution>,
+    /// Systems that panic when dropped. They stay reachable, or LeakSanitizer would report them.
+    abandoned: Vec<ManuallyDrop<Execution>>,
     /// Whether the search needs no views.
     skips_views: bool,
 }
@@ -50,6 +53,7 @@ impl<'a> Runner<'a> {
             target,
             options: options.clone(),
             execution: Some(execution),
+            abandoned: Vec::new(),
             skips_views: false,
         };
         runner.check_doubtful_operations()?;
@@ -254,7 +258,7 @@ impl<'a> Runner<'a> {
             // The old nodes must release their resources before new nodes start.
             drop(old);
         } else {
-            std::mem::forget(old);
+            self.abandoned.push(ManuallyDrop::new(old));
         }
 
         self.execution = Some(start(self.target, &self.options)?);

@@ -577,6 +577,7 @@ pub(crate) fn install(driver: Driver, directories: Option<Directories>) {
 /// `--keep-going` found a failure or the verdict is "unknown".
 pub(crate) extern "C" fn finish() {
     let mut unknown = None;
+    let mut is_minimizing = false;
 
     // The driver is not available if the system exits during an execution or in another thread.
     if let Some(driver) = DRIVER.get()
@@ -588,6 +589,7 @@ pub(crate) extern "C" fn finish() {
         driver.status.clear();
         unknown = driver.report_missing();
         driver.report_end();
+        is_minimizing = driver.original_signature.is_some();
     }
 
     check_directories();
@@ -599,6 +601,11 @@ pub(crate) extern "C" fn finish() {
     if let Some(reason) = unknown {
         print_message(reason);
         signals::exit(Exit::Unknown as i32);
+    }
+
+    // libFuzzer would mistake a report from LeakSanitizer's exit handler for a smaller failure.
+    if is_minimizing {
+        signals::exit(0);
     }
 }
 

@@ -9,11 +9,11 @@ use std::process::{Command, Stdio};
 use std::{fs, io};
 
 use modelfuzz_core::{Runtime, Target};
-use modelfuzz_engine::failure::{CRASH, Signature};
+use modelfuzz_engine::failure::Signature;
 use modelfuzz_runner::fuzz::flags::CommandLine;
 use modelfuzz_runner::this_program;
 
-use crate::signature::OriginalSignature;
+use crate::signature::{OriginalSignature, token_line};
 
 /// Batches double up to this many inputs, so that a frequent leak is traced quickly.
 const MAX_BATCH: usize = 2048;
@@ -49,7 +49,7 @@ impl LeakCheck {
     ) -> LeakCheck {
         // Servers and WebAssembly modules do not use this process's heap.
         let is_possible = SCAN_HEAP.is_some() && target.description().runtime == Runtime::Native;
-        let is_wanted = original.is_none_or(|known| known.is(&signature()));
+        let is_wanted = original.is_none_or(|known| known.is(&Signature::memory_leak()));
 
         if !is_possible || !is_wanted {
             LeakCheck::Never
@@ -64,14 +64,6 @@ impl LeakCheck {
 /// Scans the heap, and returns whether memory has leaked. If so, LeakSanitizer prints its report.
 pub(crate) fn scan() -> bool {
     SCAN_HEAP.is_some_and(|scan_heap| scan_heap() != 0)
-}
-
-/// Returns the signature that all leaks share.
-pub(crate) fn signature() -> Signature {
-    Signature {
-        oracle: CRASH,
-        detail: "memory leak".to_owned(),
-    }
 }
 
 /// The inputs that have run since the last scan.
@@ -114,8 +106,10 @@ impl Batch {
                 child.arg(path);
             }
 
-            child.stdout(Stdio::null()).stderr(Stdio::null()).status()?;
-            if found.exists() {
+            // The child also saves an input that fails for another reason.
+            let output = child.stdout(Stdio::null()).output()?;
+            let leak = token_line(&Signature::memory_leak());
+            if String::from_utf8_lossy(&output.stderr).contains(&leak) {
                 return fs::read(found);
             }
         }

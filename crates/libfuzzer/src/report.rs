@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
-use modelfuzz_engine::failure::{CRASH, Failure};
+use modelfuzz_engine::failure::{CRASH, Failure, Signature};
 use modelfuzz_engine::regression::Script;
 use modelfuzz_report::{ExecutionLog, ReproFile};
 use modelfuzz_runner::fuzz::artifacts::Artifacts;
@@ -20,7 +20,7 @@ use modelfuzz_runner::{
     CommandError, KnownBugs, Needs, next_commands, print_message, write_text_beside,
 };
 
-use crate::{input_recorder, leaks, signals, signature};
+use crate::{input_recorder, signals, signature};
 
 static CONTEXT: OnceLock<Context> = OnceLock::new();
 
@@ -130,7 +130,7 @@ pub(crate) fn fail(
 /// Saves the input behind LeakSanitizer's report, or says why there is none, and exits.
 pub(crate) fn leak(input: io::Result<Vec<u8>>) -> ! {
     let context = context();
-    let signature = leaks::signature();
+    let signature = Signature::memory_leak();
     print_message(format_args!(
         "\nfailure: {signature}\n  \
          note: only a build with a sanitizer detects this, so `replay` does not\n  \
@@ -149,10 +149,10 @@ pub(crate) fn leak(input: io::Result<Vec<u8>>) -> ! {
     signals::exit(context.exit_code)
 }
 
-/// The text file restores the options. It records no failure, which `replay` would consider fixed.
 fn store_leak(context: &Context, input: &[u8]) -> Result<String, CommandError> {
     let schedule = Schedule::from_bytes(input, context.choices);
     let file = context.file.clone().with_schedule(schedule);
+    let file = file.with_signature(&Signature::memory_leak());
 
     let path = context.artifacts.store("leak", input, &file)?;
     write_text_beside(Path::new(&path), &file)?;
@@ -188,8 +188,6 @@ fn text(failure: &Failure, target: &str, options: &[String], path: &str) -> Stri
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_engine::failure::Signature;
-
     use super::*;
 
     #[test]

@@ -42,6 +42,13 @@ pub fn run(target: &'static dyn Target) -> ExitCode {
     let mut arguments: Vec<OsString> = std::env::args_os().collect();
     if arguments.get(1).is_some_and(|first| first == "run") {
         arguments[1] = "--project=.".into();
+
+        if Path::new("run").exists() {
+            print_message(
+                "modelfuzz: warning: 'run' names the command; to use the path as an input, write \
+                 './run'\n",
+            );
+        }
     }
 
     let mut console = Console {

@@ -1,5 +1,6 @@
 //! Tells `replay` and `minimize` what has become of the failure that a file records.
 
+use modelfuzz_engine::failure::Signature;
 use modelfuzz_engine::regression::{self, Verdict};
 
 use crate::error::sanitize;
@@ -51,6 +52,15 @@ pub(crate) fn conclude(
     let Some(then) = input.text_file().filter(|file| file.failure.is_some()) else {
         return Ok(exit);
     };
+
+    if exit == Exit::Success && then.failure == Some(Signature::memory_leak().to_string()) {
+        writeln!(
+            console.err,
+            "unknown: the recorded failure is a memory leak, which this command does not check\n\
+             help: pass the input to `cargo fuzz run`"
+        )?;
+        return Ok(Exit::Unknown);
+    }
 
     let target = runner.target();
     let system = runner.execution_mut().system_mut();

@@ -123,6 +123,14 @@ fn the_printed_command_works_without_the_cli() {
     assert_eq!(replayed.failure(), output.failure());
 }
 
+#[test]
+fn a_corpus_with_the_name_of_the_run_command_is_not_skipped_silently() {
+    let directory = Directory::new();
+    directory.create("run");
+
+    Output::of(&mut directory.command("canary", "run --runs=1")).reports("write './run'");
+}
+
 /// The search replaces choices during an execution, so libFuzzer must write the new choices.
 #[test]
 #[ignore = "slow"]

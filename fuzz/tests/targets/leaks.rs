@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use crate::runner::{CRASH, Directory, FAILING_SCHEDULE, Output, SUCCESS, bytes};
+use crate::runner::{CRASH, Directory, FAILING_SCHEDULE, Output, SUCCESS, UNKNOWN, bytes};
 
 struct Sanitized {
     directory: Directory,
@@ -45,6 +45,9 @@ fn the_artifact_of_a_leak_reproduces_it() {
     assert_eq!(output.failure(), "crash: memory leak");
 
     run.canary(&file, SUCCESS);
+
+    let mut replay = run.directory.command("canary", &format!("replay {file}"));
+    Output::of(&mut replay).with_code(UNKNOWN);
 }
 
 #[test]
@@ -76,6 +79,20 @@ fn libfuzzer_minimises_a_leak() {
 
     assert!(run.directory.size("small") < run.directory.size("input"));
     run.canary("--inject=leak small", CRASH);
+}
+
+#[test]
+fn a_leak_does_not_disturb_the_minimisation_of_another_failure() {
+    let Some(run) = Sanitized::new() else { return };
+
+    // The crash leaks, and the spec rejects the delivery.
+    let schedule = "timeout n1\n".repeat(5) + "timeout n3\ncrash n3 lose\ndeliver n3->n1";
+    run.directory.write("input", bytes(&schedule));
+
+    let flags = "-minimize_crash=1 -runs=200 -seed=1 -exact_artifact_path=small";
+    run.canary(&format!("--inject=hidden-leak {flags} input"), SUCCESS);
+
+    run.canary("--inject=forbidden small", CRASH);
 }
 
 #[test]

@@ -25,6 +25,14 @@ pub struct Signature {
 }
 
 impl Signature {
+    /// Returns the signature that all of LeakSanitizer's reports share.
+    pub fn memory_leak() -> Signature {
+        Signature {
+            oracle: CRASH,
+            detail: "memory leak".to_owned(),
+        }
+    }
+
     /// Returns whether the spec allowed the step, but an invariant or a safety property is false.
     pub fn is_violation(&self) -> bool {
         [INVARIANT, PROPERTY].contains(&self.oracle)

@@ -25,6 +25,7 @@ pub const NAMES: &[(&str, &str)] = &[
     ("hidden-segfault", "both `forbidden` and `segfault`"),
     ("hidden-exit", "both `forbidden` and `exit`"),
     ("hidden-hang", "both `forbidden` and `hang`"),
+    ("hidden-leak", "both `forbidden` and `leak`"),
     ("caught-panic", "the system panics and catches it"),
     ("thread-panic", "a thread that the system started panics"),
     (
@@ -85,6 +86,7 @@ impl Bug {
             "hidden-segfault" => Bug::Both(segfault),
             "hidden-exit" => Bug::Both(exit),
             "hidden-hang" => Bug::Both(hang),
+            "hidden-leak" => Bug::Both(leak),
             "caught-panic" => Bug::Fatal(|| drop(std::panic::catch_unwind(panic))),
             "thread-panic" => Bug::Fatal(|| in_thread(panic)),
             "thread-segfault" => Bug::Fatal(|| in_thread(segfault)),
