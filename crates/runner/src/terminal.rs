@@ -4,20 +4,22 @@
 //! Labels such as `error:` and `failure:` are coloured here, on their way to the terminal.
 
 use std::fmt::{self, Display};
-use std::io::{self, Write};
+use std::io::{self, IsTerminal, Write};
 use std::sync::OnceLock;
 
 use anstream::{AutoStream, ColorChoice};
 use anstyle::AnsiColor;
+use modelfuzz_report::printable;
 
 use crate::progress;
 
 /// The labels that are highlighted at the start of a line.
-const LABELS: [(&str, AnsiColor); 14] = [
+const LABELS: [(&str, AnsiColor); 15] = [
     ("error:", AnsiColor::Red),
     ("failure:", AnsiColor::Red),
     ("FAILURE ", AnsiColor::Red),
     ("PROBLEM ", AnsiColor::Red),
+    ("UNKNOWN ", AnsiColor::Yellow),
     ("warning:", AnsiColor::Yellow),
     ("modelfuzz: warning:", AnsiColor::Yellow),
     ("unknown:", AnsiColor::Yellow),
@@ -57,6 +59,13 @@ pub enum Stream {
 }
 
 impl Stream {
+    fn is_terminal(self) -> bool {
+        match self {
+            Stream::Stdout => io::stdout().is_terminal(),
+            Stream::Stderr => io::stderr().is_terminal(),
+        }
+    }
+
     /// Returns whether text for this stream may contain ANSI colours.
     pub fn has_colour(self) -> bool {
         HAS_COLOUR
@@ -80,6 +89,9 @@ impl Write for Stream {
 
     fn write_fmt(&mut self, arguments: fmt::Arguments<'_>) -> io::Result<()> {
         let mut text = arguments.to_string();
+        if self.is_terminal() {
+            text = without_commands(&text);
+        }
         if self.has_colour() {
             text = text.split_inclusive('\n').map(highlight).collect();
         }
@@ -94,6 +106,24 @@ impl Write for Stream {
     }
 }
 
+/// Replaces all control characters except those that select a colour. Any message may quote a server
+/// or a file.
+fn without_commands(text: &str) -> String {
+    let mut pieces = text.split("\x1b[");
+    let mut safe = printable(pieces.next().expect("`split` is never empty"));
+
+    for piece in pieces {
+        let command = piece.trim_start_matches(|c: char| c.is_ascii_digit() || c == ';');
+        safe += if command.starts_with('m') {
+            "\x1b["
+        } else {
+            "\u{fffd}["
+        };
+        safe += &printable(piece);
+    }
+    safe
+}
+
 fn highlight(line: &str) -> String {
     for (label, colour) in LABELS {
         if line.trim_start().starts_with(label) {
@@ -102,4 +132,18 @@ fn highlight(line: &str) -> String {
         }
     }
     line.to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_colours_reach_a_terminal() {
+        let shown = without_commands("\x1b[1;31mred\n\x1b]0;title\x07\x1b[2J\u{9b}\r");
+        assert_eq!(
+            shown.replace('\u{fffd}', "?"),
+            "\x1b[1;31mred\n?]0;title??[2J??"
+        );
+    }
 }

@@ -12,6 +12,7 @@ use crate::cluster::Cluster;
 use crate::cluster::setup_errors::{SetupErrors, describe_lost_control};
 use crate::config::ClusterFile;
 use crate::config::schema::SCHEMA_FILE;
+use crate::config::template::escape_placeholders;
 use crate::config::time::Milliseconds;
 use crate::config::volumes::directory_of;
 use crate::system::start::start;
@@ -58,7 +59,9 @@ impl Containers {
             text += &format!("port = {port}\n");
         }
         if !self.volumes.is_empty() {
-            text += &format!("volumes = {}\n", to_toml(&self.volumes));
+            // An image chooses these paths by writing to them.
+            let volumes = Vec::from_iter(self.volumes.iter().map(|it| escape_placeholders(it)));
+            text += &format!("volumes = {}\n", to_toml(&volumes));
         }
         text + &self.keys
     }

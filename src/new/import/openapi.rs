@@ -4,6 +4,9 @@
 //! specification elsewhere. The importer therefore reads plain JSON values, and skips an operation
 //! that it does not understand rather than reject the document.
 
+use std::cell::Cell;
+use std::collections::BTreeSet;
+
 use serde_json::Value as Json;
 
 use super::schemas::{Place, Schemas, percent_encoded};
@@ -37,8 +40,13 @@ pub(super) fn import(text: &str) -> Result<Imported, String> {
         return Err("invalid OpenAPI document: expected an object under `paths`".to_owned());
     };
 
-    let mut schemas = Schemas::new(&document);
+    let work = Cell::new(0);
+    let mut schemas = Schemas::new(&document, &work);
     schemas.workload.client = vec!["protocol = \"http\"".to_owned()];
+    for header in credential_headers(&document) {
+        let line = format!("# The API needs credentials:\n# headers.{header} = \"...\"");
+        schemas.workload.client.push(line);
+    }
 
     let mut endpoints = Vec::new();
     for (path, item) in paths.iter().filter(|(path, _)| !path.starts_with("x-")) {
@@ -55,7 +63,7 @@ pub(super) fn import(text: &str) -> Result<Imported, String> {
 
     // A request can only use the replies of operations that are imported.
     endpoints.retain(|endpoint| {
-        let request = request(&mut Schemas::new(&document), endpoint);
+        let request = request(&mut Schemas::new(&document, &work), endpoint);
         request
             .map_err(|reason| schemas.workload.skip(&endpoint.title(), &reason))
             .is_ok()
@@ -78,7 +86,28 @@ pub(super) fn import(text: &str) -> Result<Imported, String> {
         };
         schemas.workload.add_operation(operation);
     }
+
+    schemas.spend(0)?;
     schemas.workload.finish()
+}
+
+/// Lists the headers that the document's security schemes use.
+fn credential_headers(document: &Json) -> BTreeSet<String> {
+    let tables = [
+        &document["components"]["securitySchemes"],
+        &document["securityDefinitions"],
+    ];
+
+    let mut headers = BTreeSet::new();
+    for (_, scheme) in tables.into_iter().filter_map(Json::as_object).flatten() {
+        headers.extend(match scheme["in"].as_str() {
+            Some("header") => scheme["name"].as_str().map(percent_encoded),
+            Some("cookie") => Some("Cookie".to_owned()),
+            Some(_) => None,
+            None => Some("Authorization".to_owned()),
+        });
+    }
+    headers
 }
 
 fn parse(text: &str) -> Result<Json, String> {

@@ -1,5 +1,6 @@
 //! Converts the JSON Schemas of an OpenAPI document to grammars.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
@@ -8,6 +9,11 @@ use super::workload::{Workload, identifier, is_id, is_same_name, snake_case};
 
 /// The maximum nesting depth of schemas, and the maximum length of a chain of references.
 const MAX_DEPTH: usize = 100;
+
+/// The limit on the work for one import: the schemas visited, plus the bytes of grammar produced.
+/// References can make both grow exponentially.
+const MAX_WORK: usize = 64 << 20;
+const WORK_PER_SCHEMA: usize = 32;
 
 /// The depth to which replies are searched for values that a request can use.
 const REPLY_DEPTH: usize = 3;
@@ -56,10 +62,12 @@ pub(super) struct Schemas<'a> {
     /// The rule for each reference, and whether it is complete.
     rules: BTreeMap<&'a str, (String, bool)>,
     depth: usize,
+    /// The work so far, which all instances for a document share.
+    work: &'a Cell<usize>,
 }
 
 impl<'a> Schemas<'a> {
-    pub fn new(document: &'a Json) -> Schemas<'a> {
+    pub fn new(document: &'a Json, work: &'a Cell<usize>) -> Schemas<'a> {
         let mut workload = Workload::default();
         for (name, values) in TYPES {
             workload.add_type(name, values);
@@ -72,12 +80,23 @@ impl<'a> Schemas<'a> {
             replies: Vec::new(),
             rules: BTreeMap::new(),
             depth: 0,
+            work,
         }
+    }
+
+    /// Counts some work, and fails once there has been too much.
+    pub fn spend(&self, work: usize) -> Result<(), String> {
+        self.work.set(self.work.get() + work);
+        if self.work.get() > MAX_WORK {
+            return Err("the schemas are too large to expand; import fewer paths".to_owned());
+        }
+        Ok(())
     }
 
     /// Follows references, or returns the reason to skip the operation.
     pub fn resolve(&self, mut value: &'a Json) -> Result<&'a Json, String> {
         for _ in 0..MAX_DEPTH {
+            self.spend(WORK_PER_SCHEMA)?;
             let Some(reference) = value["$ref"].as_str() else {
                 return Ok(value);
             };
@@ -104,6 +123,8 @@ impl<'a> Schemas<'a> {
                 .and_then(|schema| self.convert(schema, name, place)),
         };
         self.depth -= 1;
+
+        self.spend(text.as_ref().map_or(0, String::len))?;
         text
     }
 
@@ -322,6 +343,11 @@ impl<'a> Schemas<'a> {
                     .iter()
                     .map(|rest| format!("{step}{rest}")),
             );
+        }
+
+        // The caller's next step reports the error.
+        if self.spend(paths.iter().map(String::len).sum()).is_err() {
+            paths.clear();
         }
         paths
     }

@@ -202,3 +202,51 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn references_cannot_expand_without_limit() {
+    let mut text = format!(
+        "openapi: 3.0.0\n\
+         paths: {{/a: {{get: {{parameters: [{{in: query, schema: {{$ref: '#/s60'}}}}]}}}}}}\n\
+         s0: {{const: {}}}\n",
+        "x".repeat(100)
+    );
+    for level in 0..60 {
+        let part = format!("{{$ref: '#/s{level}'}}");
+        text += &format!("s{}: {{oneOf: [{part}, {part}]}}\n", level + 1);
+    }
+
+    assert!(openapi::import(&text).unwrap_err().contains("too large"));
+}
+
+#[test]
+fn a_description_cannot_read_the_environment_or_run_a_command() {
+    let mut workload = super::workload::Workload::default();
+    for (name, request) in [
+        ("get", "GET {(a|{env.HOME})}"),
+        ("run", "$ cat /etc/passwd"),
+    ] {
+        workload.add_operation(super::workload::Operation {
+            name: name.to_owned(),
+            request: request.to_owned(),
+            ..Default::default()
+        });
+    }
+
+    let imported = workload.finish().unwrap();
+    assert_eq!(imported.operations, 1);
+    assert_some_contain(&requests(&imported, "get"), &["env.HOME"]);
+}
+
+#[test]
+fn the_import_names_the_header_for_credentials() {
+    let text = "openapi: 3.0.0\n\
+        paths: {/a: {get: {}}}\n\
+        components: {securitySchemes: {token: {type: apiKey, in: header, name: X-Token}}}";
+    assert!(
+        openapi::import(text)
+            .unwrap()
+            .text
+            .contains("# headers.X-Token = ")
+    );
+}

@@ -103,6 +103,14 @@ impl Workload {
     }
 
     pub fn add_operation(&mut self, operation: Operation) {
+        // A server could describe a command named `$`, which would run in a shell.
+        if !operation
+            .request
+            .trim()
+            .starts_with(|first: char| first.is_ascii_alphanumeric() || first == '_')
+        {
+            return self.skip(&operation.name, "its name starts with a special character");
+        }
         self.operations.push(operation);
     }
 
@@ -190,9 +198,9 @@ impl Operation {
     }
 }
 
-/// Formats a TOML string.
+/// Formats a TOML string. It may come from the description, so it must not read the environment.
 pub(super) fn quoted(text: &str) -> String {
-    Value::from(text).to_string()
+    Value::from(text.replace("{env.", "{ env.")).to_string()
 }
 
 fn list(texts: &[impl AsRef<str>]) -> String {

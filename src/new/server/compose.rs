@@ -55,11 +55,15 @@ pub(super) fn read(path: &Path, directory: &Path) -> Result<Translation, String>
 
     let base = paths::real(&modelfuzz_runner::directory(path));
     let mut variables = Variables::default();
-    let dotenv = fs::read_to_string(base.join(".env")).unwrap_or_default();
+    let dotenv = Some(base.join(".env")).filter(|path| stays_within(path, &base));
+    let dotenv = dotenv
+        .and_then(|path| fs::read_to_string(path).ok())
+        .unwrap_or_default();
     variables.values = variables.parse_env_file(&dotenv);
     variables.expand_all(&mut document);
 
     let mut services = read_services(&document, &base, &mut variables).map_err(in_file)?;
+    variables.check_size().map_err(in_file)?;
     let images = find_images(&services, directory)?;
     let keys = image_keys(&images)
         + &command_keys(&mut services, &images, directory)?
@@ -186,7 +190,7 @@ impl Service {
     ) -> Result<(), String> {
         for file in items(value) {
             let path = base.join(scalar(file.get("path").unwrap_or(file))?);
-            if !path.starts_with(base) {
+            if !stays_within(&path, base) {
                 self.untranslated
                     .insert(format!("env_file.{}", path.display()));
                 continue;
@@ -239,7 +243,7 @@ impl Service {
             .iter()
             .any(|it| Path::new(&target).starts_with(it));
 
-        if source.starts_with('~') || !path.starts_with(base) || is_bind && is_in_memory {
+        if source.starts_with('~') || !stays_within(&path, base) || is_bind && is_in_memory {
             self.untranslated.insert(format!("volumes.{source}"));
         } else if is_bind && path.exists() {
             self.mounts.insert(target, paths::real(&path));
@@ -248,6 +252,28 @@ impl Service {
         }
         Ok(())
     }
+}
+
+/// Returns whether a path is in the project, with everything that links in it lead to.
+fn stays_within(path: &Path, base: &Path) -> bool {
+    let mut seen = BTreeSet::new();
+    let mut open = vec![path.to_owned()];
+
+    while let Some(path) = open.pop().map(|path| paths::real(&path)) {
+        if !path.starts_with(base) {
+            return false;
+        }
+        if seen.insert(path.clone()) {
+            open.extend(
+                path.read_dir()
+                    .into_iter()
+                    .flatten()
+                    .flatten()
+                    .map(|it| it.path()),
+            );
+        }
+    }
+    true
 }
 
 fn scalar(value: &Json) -> Result<String, String> {
@@ -293,7 +319,9 @@ fn find_images(services: &[Service], directory: &Path) -> Result<Vec<String>, St
 
     for Service { image, .. } in services {
         let is_plain = |c: char| c.is_ascii_alphanumeric() || "-._".contains(c);
-        let layout = format!("{IMAGES}/{}", image.replace(|c| !is_plain(c), "_"));
+        // The image `..` would have the project as its root directory.
+        let file = image.replace(|c| !is_plain(c), "_").replace("..", "__");
+        let layout = format!("{IMAGES}/{file}");
         let archive = format!("{layout}.tar");
 
         if directory.join(&layout).is_dir() {
@@ -373,7 +401,7 @@ fn working_directory_key(services: &mut [Service]) -> String {
     let first = services[0].working_directory.clone();
     if services.iter().all(|it| it.working_directory == first) {
         return first.map_or(String::new(), |it| {
-            format!("working_directory = {}\n", Value::from(it))
+            format!("working_directory = {}\n", string(&it))
         });
     }
 
@@ -533,6 +561,64 @@ mod tests {
             fs::write(directory.join(name), text).unwrap();
         }
         read(&directory.join("compose.yaml"), &directory)
+    }
+
+    #[test]
+    fn a_compose_file_cannot_reach_files_outside_its_project() {
+        let outside = tempfile::tempdir().unwrap();
+        let project = paths::real(outside.path()).join("project");
+        fs::write(outside.path().join("secret"), "KEY=hunter2").unwrap();
+        for directory in ["images/app", "conf"] {
+            fs::create_dir_all(project.join(directory)).unwrap();
+        }
+        for link in [".env", "conf/link"] {
+            std::os::unix::fs::symlink(outside.path().join("secret"), project.join(link)).unwrap();
+        }
+
+        let path = project.join("compose.yaml");
+        let service = "image: app, command: $KEY, env_file: [../secret, conf/link], \
+                       volumes: ['../secret:/a', './conf:/b']";
+        fs::write(&path, format!("services: {{a: {{{service}}}}}")).unwrap();
+
+        let text = read(&path, &project).unwrap().containers.text();
+        assert!(
+            !text.contains("hunter2") && !text.contains("files."),
+            "{text}"
+        );
+        assert!(translate("services: {a: {image: ..}}").is_err());
+    }
+
+    #[test]
+    fn neither_a_compose_file_nor_an_image_can_read_the_environment() {
+        let keys = [
+            "command",
+            "entrypoint",
+            "working_dir",
+            "hostname",
+            "volumes",
+            "tmpfs",
+        ];
+        let service = keys.map(|key| format!("{key}: '/{{env.HOME}}'")).join(", ");
+        let text = format!("services: {{a: {{image: 'store:1.0', {service}}}}}");
+
+        // A draft adds the paths that the image writes to.
+        let mut containers = translate(&text).unwrap().containers;
+        containers.volumes.push("/data-{env.HOME}".to_owned());
+
+        let text = containers.text().replace("{{env.HOME}}", "");
+        assert!(!text.contains("env."), "{text}");
+    }
+
+    #[test]
+    fn variables_cannot_exhaust_memory_or_the_stack() {
+        let doubling = format!("A=x\n{}", "A=$A$A\n".repeat(60));
+        let nested = format!("A={}{}", "${B-".repeat(100_000), "}".repeat(100_000));
+
+        for text in [doubling, nested] {
+            let mut variables = Variables::default();
+            variables.parse_env_file(&text);
+            assert!(variables.check_size().is_err());
+        }
     }
 
     #[test]

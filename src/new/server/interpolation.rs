@@ -8,15 +8,32 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
 
+/// The limits on all expansions together, in bytes, and on their nesting.
+const MAX_BYTES: usize = 16 << 20;
+const MAX_DEPTH: usize = 32;
+
 /// The variables of a Compose file.
 #[derive(Debug, Default)]
 pub(super) struct Variables {
     pub values: BTreeMap<String, String>,
     /// The variables that were used, but have neither a value nor a default.
     pub missing: BTreeSet<String>,
+    /// The size of all values that have been substituted.
+    bytes: usize,
+    is_too_large: bool,
 }
 
 impl Variables {
+    /// Fails if an expansion has been cut short.
+    pub(super) fn check_size(&self) -> Result<(), String> {
+        if self.is_too_large {
+            return Err(format!(
+                "the variables expand to over {MAX_BYTES} bytes, or are nested over {MAX_DEPTH} deep"
+            ));
+        }
+        Ok(())
+    }
+
     /// Expands all strings in a document.
     pub(super) fn expand_all(&mut self, json: &mut Json) {
         match json {
@@ -57,8 +74,14 @@ impl Variables {
 
     /// Evaluates the text between `${` and `}`.
     fn evaluate(&mut self, expression: &str) -> String {
+        self.is_too_large |= self.bytes > MAX_BYTES || expression.matches("${").count() > MAX_DEPTH;
+        if self.is_too_large {
+            return String::new();
+        }
+
         let (name, mut rest) = split_name(expression);
         let mut value = self.values.get(name).cloned();
+        self.bytes += value.as_ref().map_or(0, String::len);
 
         // With a colon, an empty value counts as missing.
         if let Some(after_colon) = rest.strip_prefix(':') {
