@@ -304,6 +304,8 @@ pub enum Report {
     Asserts { bytes: Vec<u8> },
     /// The server has received an error of its disk.
     DiskFailed,
+    /// A slow sync or a thread pause has begun, and lasts this many nanoseconds.
+    Held { duration: i64 },
     /// The server requested an optional Linux feature and received `ENOSYS`.
     Lacks { feature: String },
     /// The executable cannot be loaded.
@@ -596,6 +598,7 @@ encode_enum!(Report {
     15 => Broken { reason },
     90 => HostRefuses { call, error, size },
     16 => DiskFailed {},
+    91 => Held { duration },
     17 => CannotStart { message },
     18 => Rewound { is_done },
     19 => Needs { part },

@@ -70,6 +70,7 @@ impl Node {
         let faults = &mut self.disk_faults;
         if let Some(duration) = faults.slow_sync.take() {
             faults.held.insert(id, self.clock.now + duration);
+            self.control.report(Report::Held { duration });
         }
 
         match faults.held.get(&id) {
@@ -88,6 +89,7 @@ impl Node {
         };
 
         self.disk_faults.slow_aio_end = Some(self.clock.now + duration);
+        self.control.report(Report::Held { duration });
         true
     }
 

@@ -7,6 +7,7 @@
 use super::Node;
 use super::linux::*;
 use super::thread::Wait;
+use crate::protocol::Report;
 
 /// The number of steps in one run after which the other threads are assumed to be polling for a
 /// paused thread. No time passes while they poll, so the pause would never end.
@@ -69,7 +70,10 @@ impl Node {
 
         self.thread_pauses.points_left = None;
         self.thread_pauses.steps = 0;
-        let end = self.clock.now + self.thread_pauses.duration;
+        let duration = self.thread_pauses.duration;
+        self.control.report(Report::Held { duration });
+
+        let end = self.clock.now + duration;
         self.thread_mut().waiting = Some((Wait::Paused { is_before_call }, Some(end)));
 
         if self.traces {

@@ -42,12 +42,20 @@ pub(crate) enum DiskFault {
 pub(crate) struct NewFaults {
     has_disk_error: bool,
     has_kill: bool,
+    /// The longest slow sync or pause that has begun, in nanoseconds.
+    held_time: i64,
 }
 
 impl NewFaults {
     pub(crate) fn of(reports: &[Report]) -> NewFaults {
         let is_kill = |report: &Report| matches!(report, Report::Killed { .. });
+        let held_times = reports.iter().map(|report| match report {
+            Report::Held { duration } => *duration,
+            _ => 0,
+        });
+
         NewFaults {
+            held_time: held_times.fold(0, i64::max),
             has_disk_error: reports.contains(&Report::DiskFailed),
             has_kill: reports.iter().any(is_kill),
         }
@@ -62,7 +70,7 @@ pub(crate) struct Faults {
     disk_needs_repair: bool,
     /// How long the process has kept running since its last disk error.
     since_disk_error: Option<i64>,
-    /// The total time spent in slow syncs and pauses, which can delay an exit.
+    /// The remaining time of the current slow syncs and pauses, which can delay an exit.
     held_time: i64,
     /// A pending crash, to be triggered by a disk operation.
     planned_crash: Option<Crash>,
@@ -119,7 +127,6 @@ impl Faults {
     /// Makes the next sync take this many nanoseconds.
     pub(crate) fn slow_down_sync(&mut self, duration: i64) {
         self.commands.push(Command::SlowSync { duration });
-        self.held_time += duration;
         self.disk_needs_repair = true;
     }
 
@@ -144,7 +151,6 @@ impl Faults {
     /// Pauses the thread that reaches the given preemption point. The duration is in nanoseconds.
     pub(crate) fn pause_thread(&mut self, point: u16, duration: i64) {
         self.commands.push(Command::PauseThread { point, duration });
-        self.held_time += duration;
         self.has_pause = true;
     }
 
@@ -166,6 +172,9 @@ impl Faults {
     /// Records a run of the process and the nanoseconds since its previous run. That time counts as
     /// preceding this run's faults.
     pub(crate) fn note_run(&mut self, duration: i64, new: NewFaults) {
+        let held = self.held_time.min(duration);
+        self.held_time = new.held_time.max(self.held_time - held);
+
         for (since, is_new) in [
             (&mut self.since_disk_error, new.has_disk_error),
             (&mut self.since_kill, new.has_kill),
@@ -173,7 +182,7 @@ impl Faults {
             if is_new {
                 *since = Some(0);
             } else if let Some(time) = since {
-                *time += duration;
+                *time += duration - held;
             }
         }
     }
@@ -192,8 +201,7 @@ impl Faults {
             reasons.push((time, "the last `kill`"));
         }
 
-        let (time, fault) = reasons.into_iter().min()?;
-        Some((time - self.held_time, fault))
+        reasons.into_iter().min()
     }
 
     /// Returns the kind of crash to treat an exit as, if a fault explains it.

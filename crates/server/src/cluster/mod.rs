@@ -388,7 +388,7 @@ impl Cluster {
                 Report::Lacks { feature } => {
                     lacks_new_feature |= self.missing_features.add(feature)
                 }
-                Report::DiskFailed => {}
+                Report::DiskFailed | Report::Held { .. } => {}
                 Report::CannotStart { message } => self.setup_errors.add_error(message),
                 Report::Unsupported { what, stack } => {
                     self.setup_errors
