@@ -204,17 +204,8 @@ fn a_campaign_does_not_take_a_bug_that_weaker_options_hide_for_fixed() {
     let line = format!("{round} --oracles=none --max-choices=2");
     cluster.run(&line, FAILURE, &[LOST_DATA]);
 
-    for (options, reason) in [
-        ("--oracles=none --max-choices=1", "longer than `--max"),
-        (
-            "--oracles=conformance --max-choices=1",
-            "different `--oracles`",
-        ),
-    ] {
-        // No call can finish within one choice.
-        let line = format!("{round} {options}");
-        cluster.run(&line, UNKNOWN, &["ignored: ", reason]);
-    }
+    let line = format!("{round} --oracles=conformance --max-choices=1");
+    cluster.run(&line, FAILURE, &[LOST_DATA, "--max-choices=2"]);
 }
 
 #[test]
@@ -262,7 +253,7 @@ fn a_campaign_discards_its_evidence_when_a_cluster_file_or_the_api_spec_changes(
 
         let state: Value = cluster.read("night/state.json").parse().unwrap();
         let last = state["rounds"].as_array().unwrap().last().unwrap();
-        state["evidence"]["reached"]["executions"].as_u64() > last["executions"].as_u64()
+        state["evidence"]["ledger"]["executions"].as_u64() > last["executions"].as_u64()
     };
     assert!(!keeps_evidence());
 
@@ -274,9 +265,7 @@ fn a_campaign_discards_its_evidence_when_a_cluster_file_or_the_api_spec_changes(
 
 #[test]
 fn a_campaign_reports_executions_that_were_only_partly_checked() {
-    for (has_decided_history, code, verdict) in
-        [(true, SUCCESS, "passed"), (false, UNKNOWN, "unknown")]
-    {
+    for (held, code, verdict) in [(2, SUCCESS, "passed"), (1, UNKNOWN, "unknown")] {
         let cluster = http_register(HTTP_READ);
         let campaign = "campaign night --max-choices=5 --disable=crash";
         for index in 0..2 {
@@ -291,20 +280,19 @@ fn a_campaign_reports_executions_that_were_only_partly_checked() {
         for worker in fs::read_dir(cluster.0.path().join("night/workers")).unwrap() {
             let path = worker.unwrap().path().join("1.evidence");
             let mut evidence: Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
-            evidence["reached"]["undecided"] = 1.into();
-            evidence["reached"]["unfinished"] = 2.into();
-            evidence["reached"]["has_decided_history"] = has_decided_history.into();
+            let tally = &mut evidence["ledger"]["tallies"]["api"];
+            (tally["undecided"], tally["held"]) = (1.into(), held.into());
             fs::write(path, evidence.to_string()).unwrap();
         }
 
-        let warnings = ["warning: 2 of ", "warning: 4 of "];
+        let warnings = ["undecided in 2 of "];
         cluster.run(&format!("{campaign} --merge"), code, &warnings);
         let page = cluster.read("night/report/index.html");
         assert!(warnings.iter().all(|it| page.contains(it)), "{page}");
 
         let report: Value = cluster.read("night/report/report.json").parse().unwrap();
         let mut rows = report["properties"].as_array().unwrap().iter();
-        let row = rows.find(|row| row["kind"] == "history").unwrap();
+        let row = rows.find(|row| row["name"] == "api").unwrap();
         assert_eq!(row["verdict"], verdict);
     }
 }
@@ -341,7 +329,7 @@ fn the_verdict_is_unknown_if_no_final_test_command_runs() {
 
         let run = "-runs=12 -seed=1 --max-choices=10 --disable=crash";
         let output = cluster.run(run, code, &[]);
-        assert_eq!(output.contains("ran after a driver"), code == UNKNOWN);
+        assert_eq!(output.contains("check `test`"), code == UNKNOWN);
     }
 }
 
@@ -455,7 +443,7 @@ fn with_spec(definition: &str, keys: &str) -> Cluster {
 fn a_run_in_which_no_call_succeeds_has_the_verdict_unknown() {
     // A reply needs a heartbeat, and no time passes in these schedules.
     let run = "-runs=30 -seed=1 --max-choices=1 --oracles=conformance";
-    let parts = ["no reply (", "unknown: no call succeeded in 30 executions"];
+    let parts = ["no reply (", "does not check `calls`"];
     Cluster::new("").run(run, UNKNOWN, &parts);
 }
 
@@ -465,7 +453,7 @@ fn a_system_that_never_serves_a_call_gets_no_verdict() {
     let cluster = Cluster::new("time.per_tick = '1ms'\ncheck.stable_rounds = 1");
     let parts = [
         "the last call received no reply",
-        "unknown: no call succeeded",
+        "no call succeeded, even without faults",
     ];
 
     cluster.run("-runs=1000", UNKNOWN, &parts);
@@ -485,7 +473,7 @@ fn a_cluster_file_can_require_actions() {
     let missing = "modelfuzz: actions that never occurred: Forget\n";
     run("check.require = ['Trust']", SUCCESS, missing);
 
-    let unknown = "unknown: these requirements were never met in 5 executions: \"Forget\"\n";
+    let unknown = "too short to check `require/Forget`\n";
     run("check.require = ['Trust', 'Forget']", UNKNOWN, unknown);
 }
 
@@ -606,7 +594,7 @@ fn broken_register() -> Cluster {
 fn the_verdict_is_unknown_if_known_failures_end_every_execution() {
     let cluster = broken_register();
     let run = "-runs=6 -seed=1 --max-choices=5 --known-failure='linearizability -- a test'";
-    let parts = ["unknown: known failures ended every execution"];
+    let parts = ["a known failure ended it"];
 
     cluster.run(run, UNKNOWN, &parts);
     cluster.run(&format!("{run} --jobs=2"), UNKNOWN, &parts);
@@ -615,7 +603,7 @@ fn the_verdict_is_unknown_if_known_failures_end_every_execution() {
 #[test]
 fn a_run_without_reads_has_the_verdict_unknown() {
     let run = "-runs=5 -seed=1 --disable=crash";
-    let parts = ["unknown: the API spec checked no result"];
+    let parts = ["check `api/read-after-write`"];
     http_register(&format!("{HTTP_READ}\nweight = 0")).run(run, UNKNOWN, &parts);
 
     let cluster = http_register(HTTP_READ);

@@ -63,6 +63,9 @@ pub struct TargetOption {
     /// schedule that the user passes explicitly may set it.
     #[doc(hidden)]
     pub weakens_checks: bool,
+    /// Whether the values are only random seeds, so that a run need not try all of them.
+    #[doc(hidden)]
+    pub is_seed: bool,
     /// The values that a schedule chooses from. Empty unless the option varies.
     pub values: &'static [&'static str],
 }
@@ -78,6 +81,7 @@ impl TargetOption {
             is_list: false,
             is_filter: false,
             weakens_checks: false,
+            is_seed: false,
             values: &[],
         }
     }
@@ -111,6 +115,14 @@ impl TargetOption {
             values,
             ..TargetOption::new(name, Options::ANY, help).allow_in_schedules()
         }
+    }
+
+    /// Sets [`TargetOption::is_seed`].
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn seed(mut self) -> Self {
+        self.is_seed = true;
+        self
     }
 
     /// Returns whether the schedule chooses the value, because `options` does not pin it.

@@ -18,6 +18,7 @@ pub mod interned;
 mod liveness;
 mod lossless;
 pub mod node;
+pub mod obligation;
 pub mod observation;
 pub mod operation;
 pub mod oracle;

@@ -12,4 +12,6 @@ pub struct Liveness {
     pub tolerates_minority: bool,
     /// The names of the operations that must succeed, or `None` for a write and a read.
     pub calls: Option<Vec<String>>,
+    /// Whether these operations must succeed twice.
+    pub repeats_calls: bool,
 }

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use crate::obligation::{Obligation, Waiver};
 use crate::observation::Observe;
 use crate::operation::Operations;
 use crate::schedule::ChoiceKind;
@@ -10,9 +11,9 @@ use crate::{Api, Description, Disabled, KnownFailure, Liveness, TargetOption};
 /// The result of [`Target::profile`](crate::Target::profile).
 #[derive(Clone, Debug, Default)]
 pub struct Profile {
-    /// The text of the cluster file and the files that it extends, if any. A campaign discards its
-    /// verdicts when this changes.
-    pub source_text: String,
+    /// What the target reads at run time: its cluster files with their variables, or its shared library.
+    /// A campaign discards its evidence when this changes.
+    pub source: Vec<u8>,
     /// The node count, if a cluster file sets it.
     pub fixed_nodes: Option<u8>,
     /// The operations that clients can call.
@@ -41,6 +42,10 @@ pub struct Profile {
     pub liveness: Liveness,
     /// The actions and `sometimes` assertions that a run must reach to avoid the verdict "unknown".
     pub required: Vec<String>,
+    /// The obligations of the checks that the system carries out itself.
+    pub obligations: Vec<Obligation>,
+    /// The obligations that a run may leave unchecked.
+    pub waivers: Vec<Waiver>,
     /// The names of all `sometimes` assertions, or `None` if they are only discovered at run time.
     pub sometimes: Option<Vec<&'static str>>,
     /// Whether the spec is modelfuzz's own and only guides the search, in which case a run does not

@@ -63,5 +63,6 @@ pub mod search;
 pub mod state_counter;
 pub mod totals;
 mod unknown_name;
+pub mod verdict;
 
 pub use unknown_name::UnknownName;

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use modelfuzz_core::node::NodeId;
+use modelfuzz_core::obligation::Checked;
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::system::{Applied, Movement};
 use modelfuzz_core::trace::Event;
@@ -85,6 +86,11 @@ pub trait Observer {
         let _ = visit;
     }
 
+    /// Reports what became of an obligation in the stable phase.
+    fn checked(&mut self, obligation: &str, checked: &Checked) {
+        let _ = (obligation, checked);
+    }
+
     /// Reports a state of the API spec.
     fn api_visit(&mut self, visit: ApiVisit<'_>) {
         let _ = visit;
@@ -148,6 +154,11 @@ impl<A: Observer + ?Sized, B: Observer + ?Sized> Observer for (&mut A, &mut B) {
     fn api_visit(&mut self, visit: ApiVisit<'_>) {
         self.0.api_visit(visit);
         self.1.api_visit(visit);
+    }
+
+    fn checked(&mut self, obligation: &str, checked: &Checked) {
+        self.0.checked(obligation, checked);
+        self.1.checked(obligation, checked);
     }
 
     fn rejected(&mut self, visit: Visit<'_>) {

@@ -14,6 +14,7 @@ use crate::features::CoverageSource;
 use crate::minimize::{AppliedChoices, FailedRun};
 use crate::search::Search;
 use crate::totals::Totals;
+use crate::verdict::Ledger;
 use crate::{own_thread, panics};
 
 /// An [`Execution`] that survives panics in the system.
@@ -151,10 +152,22 @@ impl<'a> Runner<'a> {
         totals: &mut Totals,
         observer: &mut dyn Observer,
     ) -> Result<Option<Failure>, SetUpError> {
-        totals.begin(self.execution(), 0..schedule.0.len());
+        // Unlike libFuzzer's first input, an empty schedule counts here.
+        totals.begin(0..schedule.0.len().max(1));
         let failure = self.run(schedule, &mut (&mut *totals, observer))?;
-        totals.end(self.execution_mut());
+        totals.end(self.execution_mut(), &schedule.0, failure.is_none());
         Ok(failure)
+    }
+
+    /// Runs a schedule, and returns what that one execution has checked.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Runner::run`].
+    pub fn evidence(&mut self, schedule: &Schedule) -> Result<Ledger, SetUpError> {
+        let mut totals = self.new_totals();
+        self.run_counted(schedule, &mut totals, &mut ())?;
+        Ok(totals.ledger().clone())
     }
 
     /// Runs a schedule and returns its failure with the choices that had an effect, for the

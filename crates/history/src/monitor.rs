@@ -62,10 +62,12 @@ pub struct Monitor {
     /// The partitions by key number. If there is a `None` entry, it holds every call.
     parts: Map<Option<u64>, Part>,
     successors: Vec<State>,
-    /// The `RequiredActions` of the spec that have not succeeded in any execution.
-    pub missing_actions: Vec<String>,
-    /// Whether the spec constrains results, but no execution has produced such a result.
-    pub lacks_results: bool,
+    /// The spec's `RequiredActions`, and whether each has succeeded in this execution.
+    pub required_actions: Vec<(String, bool)>,
+    /// Whether this execution has changed the spec's state.
+    has_write: bool,
+    /// Whether the spec has constrained a result since then.
+    pub has_read_after_write: bool,
 }
 
 impl Monitor {
@@ -73,8 +75,9 @@ impl Monitor {
     pub fn new(checker: Checker) -> Monitor {
         let required = checker.model.conventions.required.iter();
         Monitor {
-            missing_actions: required.map(ToString::to_string).collect(),
-            lacks_results: checker.joins_transactions() || checker.actions.restrict_results(),
+            required_actions: required.map(|name| (name.to_string(), false)).collect(),
+            has_write: false,
+            has_read_after_write: false,
             checker,
             parts: Map::default(),
             successors: Vec::new(),
@@ -86,6 +89,25 @@ impl Monitor {
         self.parts.clear();
         self.checker.key_numbers.clear();
         self.checker.free_memory();
+
+        // A spec whose only variable is `result` has no state to change.
+        self.has_write =
+            self.checker.joins_transactions() || self.checker.model.spec.variables().len() == 1;
+        self.has_read_after_write = false;
+        for (_, has_succeeded) in &mut self.required_actions {
+            *has_succeeded = false;
+        }
+    }
+
+    /// Returns whether the spec constrains the result of any action.
+    pub fn restricts_results(&self) -> bool {
+        self.checker.joins_transactions() || self.checker.actions.restrict_results()
+    }
+
+    /// Returns whether the spec constrains an operation's result.
+    pub fn restricts_result(&self, operation: &str) -> bool {
+        !self.checker.api().unchecked.contains(operation)
+            && self.checker.restricts_result(operation)
     }
 
     /// Returns the argument by which this execution's calls are partitioned, if any.
@@ -107,8 +129,13 @@ impl Monitor {
         observation: &Observation,
     ) -> Result<Verdict, ApiError> {
         let call = &history.calls[index];
-        if self.lacks_results && self.is_checked_result(call, observation)? {
-            self.lacks_results = false;
+        if !self.has_write {
+            let initial = self.checker.model.initial();
+            let mut states = self.parts.values().filter_map(|part| part.state);
+            self.has_write = states.any(|state| state != initial[0]);
+        }
+        if self.has_write && !self.has_read_after_write {
+            self.has_read_after_write = self.is_checked_result(call, observation)?;
         }
 
         // A commit can change the order of all earlier transactions.
@@ -126,8 +153,9 @@ impl Monitor {
         };
 
         if let Observation::Returned { .. } = observation {
-            self.missing_actions
-                .retain(|name| **name != *operation.success.name);
+            for (name, has_succeeded) in &mut self.required_actions {
+                *has_succeeded |= **name == *operation.success.name;
+            }
         }
 
         // The other calls of this client would have the wrong parameter while they are open.

@@ -16,12 +16,14 @@ use modelfuzz_engine::features::{COUNTERS, Feature};
 use modelfuzz_engine::regression::Recorder;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::search::{Plan, Search};
+use modelfuzz_engine::verdict::Scope;
 use modelfuzz_report::{ExecutionLog, ReproFile};
 use modelfuzz_runner::fuzz::artifacts::Directories;
 use modelfuzz_runner::fuzz::flags::CommandLine;
 use modelfuzz_runner::fuzz::journal::Journal;
 use modelfuzz_runner::fuzz::keep_going::{self, FailureGroups};
 use modelfuzz_runner::fuzz::status::Status;
+use modelfuzz_runner::fuzz::text_seeds::TextSeeds;
 use modelfuzz_runner::fuzz::verdict::Evidence;
 use modelfuzz_runner::fuzz::{jobs, shutdown, verdict};
 use modelfuzz_runner::log::Log;
@@ -67,8 +69,9 @@ pub(crate) struct Driver {
     journal: Option<Journal>,
     /// This job's log, if the process is a job. The parent reads the files next to it.
     job_log: Option<PathBuf>,
-    /// Whether the verdict is "unknown" if the run has checked too little.
-    needs_verdict: bool,
+    /// What the run must check to pass, if anything.
+    scope: Option<Scope>,
+    seeds: TextSeeds,
     status: Status,
     /// The failure signatures, or `None` if the first failure ends the run.
     groups: Option<FailureGroups>,
@@ -99,6 +102,7 @@ impl Driver {
         target: &'static dyn Target,
         line: &CommandLine,
         log: Option<Log>,
+        seeds: TextSeeds,
     ) -> Result<Driver, CommandError> {
         let settings = &line.settings;
         let _activity = line
@@ -139,7 +143,8 @@ impl Driver {
             log,
             journal: line.journal.as_deref().map(Journal::create).transpose()?,
             job_log: line.job_directory.as_ref().and(line.log.clone()),
-            needs_verdict: line.needs_verdict,
+            scope: line.scope,
+            seeds,
             status: Status::new(!line.is_quiet()),
             groups: FailureGroups::new(target, line, &file),
             file,
@@ -169,12 +174,13 @@ impl Driver {
         };
 
         if !std::mem::replace(&mut self.has_skipped_schedule, true) {
-            self.status.clear();
-            print_message(format_args!(
-                "modelfuzz: warning: skipping corpus inputs and dictionary entries with disabled \
-                 choices, such as `{}`\n",
+            let warning = format!(
+                "skipping corpus inputs and dictionary entries with disabled choices, such as `{}`",
                 self.file.text_format.show(choice)
-            ));
+            );
+            self.status.clear();
+            print_message(format_args!("modelfuzz: warning: {warning}\n"));
+            self.seeds.warnings.insert(warning);
         }
         false
     }
@@ -198,6 +204,10 @@ impl Driver {
         let plan = input.take_plan();
         let is_loaded = plan.is_none();
         if is_loaded && !self.loaded.insert(stable128(input.bytes())) && self.is_searching {
+            return Ok(REJECT);
+        }
+
+        if is_loaded && self.seeds.is_text(input.bytes()) {
             return Ok(REJECT);
         }
 
@@ -350,13 +360,14 @@ impl Driver {
 
     /// Returns whether a failure merely reflects that no call has succeeded in the whole run.
     fn has_never_worked(&self, failure: &Failure) -> bool {
-        let is_fuzz_run = self.needs_verdict && DIRECTORIES.get().is_some();
-        is_fuzz_run && failure.is_lack_of_success() && !self.search.totals().reached().has_success
+        let is_fuzz_run = self.scope.is_some() && DIRECTORIES.get().is_some();
+        is_fuzz_run && failure.is_lack_of_success() && !self.search.totals().has_success()
     }
 
     /// Stops a run whose system serves no calls even without faults. This usually indicates a
     /// mistake in the adapter or cluster file rather than a bug.
     fn stop_without_verdict(&mut self, failure: &Failure) -> ! {
+        self.search.totals_mut().rule_out_calls();
         self.report_end();
         print_message(format_args!("{}\n", failure.reason));
         input_recorder::discard();
@@ -472,11 +483,16 @@ impl Driver {
     /// Prints what the run never reached. Returns an explanation if that makes the verdict
     /// "unknown".
     fn report_missing(&self) -> Option<String> {
-        let reached = self.search.totals().reached();
-        if DIRECTORIES.get().is_none() || reached.executions == 0 {
+        let (reached, ledger) = (
+            self.search.totals().reached(),
+            self.search.totals().ledger(),
+        );
+        if ledger.executions == 0 {
             return None;
         }
-        print_message(verdict::missing_text(reached));
+        if DIRECTORIES.get().is_some() {
+            print_message(verdict::missing_text(reached, ledger, self.scope));
+        }
 
         if self.job_log.is_some() {
             self.send_evidence();
@@ -484,10 +500,10 @@ impl Driver {
         }
 
         // An interrupted run's exit code already shows that it is incomplete.
-        if !self.needs_verdict || shutdown::is_requested() {
+        if shutdown::is_requested() {
             return None;
         }
-        reached.unknown()
+        ledger.unknown(self.scope?)
     }
 
     /// Tells the parent process what this job has checked so far.
@@ -496,7 +512,8 @@ impl Driver {
             return;
         };
 
-        let evidence = Evidence::new(&self.file, self.search.totals(), self.runner.execution());
+        let mut evidence = Evidence::new(&self.file, self.search.totals(), self.runner.execution());
+        evidence.skipped_inputs.clone_from(&self.seeds.warnings);
         if let Err(error) = evidence.send(log) {
             print_message(format_args!("modelfuzz: {error}\n"));
         }
@@ -504,6 +521,8 @@ impl Driver {
 
     /// Logs and prints the final statistics.
     fn report_end(&mut self) {
+        self.seeds.copies = None;
+
         let statistics = self.search.statistics();
         if let Some(log) = &mut self.log {
             log.add(statistics);
@@ -546,6 +565,7 @@ pub(crate) fn between_executions() {
 pub(crate) fn plan(input: &Schedule, limit: usize, seed: u64) -> Plan {
     let mut driver = driver().borrow_mut();
     driver.is_searching = true;
+    driver.seeds.copies = None;
     driver.search.plan(&input.0, limit, seed)
 }
 

@@ -12,6 +12,7 @@ use modelfuzz_core::{Owner, Runtime, ScopedTarget, Target};
 use modelfuzz_report::{ReproFile, join_options, split_options};
 use modelfuzz_runner::fuzz::flags::{CommandLine, OPTIONS_VARIABLE, Parsed, timeout_seconds};
 use modelfuzz_runner::fuzz::keep_going::FailureGroups;
+use modelfuzz_runner::fuzz::text_seeds::TextSeeds;
 use modelfuzz_runner::fuzz::{follow_up, jobs, recorded_input, shutdown};
 use modelfuzz_runner::log::Log;
 use modelfuzz_runner::{
@@ -112,7 +113,7 @@ fn dispatch(
     if line.jobs > 1 {
         return run_jobs(target, &line, arguments, console);
     }
-    prepare(target, &line)?;
+    prepare(target, &mut line)?;
     choose_seed(&mut line);
     turn_off_value_profile(&mut line);
     Ok(engine::run(&line.arguments))
@@ -208,7 +209,7 @@ fn run_jobs(
         jobs::Jobs {
             count: line.jobs,
             prefix: line.artifacts.prefix(),
-            needs_verdict: line.needs_verdict,
+            scope: line.scope,
             is_verbose: !line.is_quiet(),
         },
         &file,
@@ -287,8 +288,8 @@ fn reject_mistyped_command(name: &str) -> Result<(), CommandError> {
 }
 
 /// Installs everything that libFuzzer calls.
-fn prepare(target: &'static dyn Target, line: &CommandLine) -> Result<(), CommandError> {
-    let settings = &line.settings;
+fn prepare(target: &'static dyn Target, line: &mut CommandLine) -> Result<(), CommandError> {
+    let settings = &line.settings.clone();
     let log = match &line.log {
         Some(path) => Some(Log::append(&path.to_string_lossy())?),
         None => None,
@@ -314,7 +315,12 @@ fn prepare(target: &'static dyn Target, line: &CommandLine) -> Result<(), Comman
         warn_about_disabled_choices(target, settings);
     }
 
-    let driver = Driver::new(target, line, log)?;
+    let seeds = TextSeeds::convert(target, line)?;
+    for warning in &seeds.warnings {
+        print_message(format_args!("modelfuzz: warning: {warning}\n"));
+    }
+
+    let driver = Driver::new(target, line, log, seeds)?;
     let stops_at_each_failure = driver.stops_at_each_failure();
     let file = driver.file().clone();
     driver::install(driver, line.directories.clone());

@@ -165,7 +165,7 @@ fn the_summary_lists_what_never_happened() {
 #[test]
 fn a_test_in_which_no_call_succeeds_does_not_pass() {
     let text = unknown(simulation(Bug::Refuses).stable_calls(&[]));
-    assert!(text.starts_with("unknown: no call succeeded in 100 executions"));
+    assert!(text.starts_with("unknown: this setup does not check `calls`"));
     assert!(text.contains("no leader"), "{text}");
 }
 
@@ -177,7 +177,7 @@ fn steps_and_successes_after_the_schedule_count() {
             .require(&["Reset"])
     };
     let text = unknown(simulation());
-    assert!(text.contains("no call") && text.contains("\"Reset\""));
+    assert!(text.contains("`calls`"), "{text}");
 
     let healing = simulation().after_healing("the count is high", |cluster| {
         cluster.running().all(|counter| counter.count >= 50)
@@ -191,7 +191,7 @@ fn a_required_action_or_assertion_must_happen() {
         run(simulation(Bug::None).require(&["Add", "the count is two"])).unwrap();
 
         let text = unknown(simulation(Bug::None).require(&["Add", "Reset", "the count is full"]));
-        let expected = r#"were never met in 100 executions: "Reset", "the count is full""#;
+        let expected = "to check `require/Reset`, `require/the count is full`\n";
         assert!(text.contains(expected), "{text}");
     }
 }

@@ -23,6 +23,7 @@ mod quote;
 mod recording;
 mod repro_file;
 mod script_text;
+mod settings_text;
 mod text;
 mod trace_spec;
 

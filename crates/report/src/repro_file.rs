@@ -9,10 +9,12 @@
 //! # target raft_rs
 //! # nodes 5
 //! # options --nodes=5 '--set=name=a b'
+//! # defaults pre-vote=off          the settings that apply unless the schedule configures others
 //! # spec 1:8f3d0c5b7a9e1f24        version of the hash, and XXH3-64 of the modules
 //! # config 1:02a4b1c93d5e6f70      the same for the configuration
 //! # uses program etcd = 1:5c0e...  a dependency of the system, with its version
 //! # finding conformance: ...       the signature of the failure
+//! # obligation restart/get         what else must hold before the failure counts as fixed
 //! # note The leader forgets ...    a description of the bug, which the user adds
 //! #> Event(...)                    an event of the start, or of the choice above
 //! #= 51b0e2f7a3c4d689              XXH3-64 of the spec states that match these events
@@ -26,18 +28,19 @@
 //! The first line distinguishes this format from a libFuzzer input, which may contain arbitrary
 //! bytes. All commands accept both.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
-use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::schedule::text::{TextError, TextFormat};
+use modelfuzz_core::schedule::{Choice, Schedule};
 use modelfuzz_core::{Options, SpecFiles, Target};
 use modelfuzz_engine::failure::Failure;
-use modelfuzz_engine::regression::{FIXED_AT, Script, StoredFailure};
+use modelfuzz_engine::regression::{FIXED_AT, Script, Step, StoredFailure};
 use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
 
 use super::execution_log::{ExecutionLog, LoggedStep};
 use super::quote::{join_options, split_options};
-use super::script_text;
+use super::{script_text, settings_text};
 
 /// The start of the first line, followed by the format version.
 const MAGIC: &str = "# modelfuzz schedule, format ";
@@ -58,6 +61,8 @@ pub struct ReproFile {
     pub options: Vec<String>,
     /// The failure signature.
     pub failure: Option<String>,
+    /// See [`Failure::obligation`].
+    pub obligation: Option<String>,
     /// A description of the bug, which the user has added.
     pub note: Option<String>,
     /// The schedule.
@@ -97,6 +102,8 @@ pub enum ReproFileError {
     OpenQuote,
     /// A line is not a choice.
     Schedule(TextError),
+    /// The target no longer has this value from the `# defaults` line.
+    Setting(String),
 }
 
 impl fmt::Display for ReproFileError {
@@ -109,6 +116,11 @@ impl fmt::Display for ReproFileError {
             ),
             ReproFileError::OpenQuote => f.write_str("unterminated quote in the '# options' line"),
             ReproFileError::Schedule(error) => error.fmt(f),
+            ReproFileError::Setting(setting) => write!(
+                f,
+                "it was recorded with the setting {setting:?}, which the target no longer offers; \
+                 restore that value, or change the '# defaults' line"
+            ),
         }
     }
 }
@@ -164,6 +176,9 @@ impl ReproFile {
         }
         ReproFile {
             steps,
+            obligation: failure
+                .and_then(|it| it.obligation.as_deref())
+                .map(one_line),
             failure: failure.map(|failure| one_line(&failure.signature.to_string())),
             ..self
         }
@@ -184,8 +199,33 @@ impl ReproFile {
             schedule: &self.schedule,
             script: self.script.as_ref()?,
             signature: self.failure.as_deref()?,
+            obligation: self.obligation.as_deref(),
+            successes: self.successes(),
             fixed_at: self.fixed_at,
         })
+    }
+
+    /// Reads [`StoredFailure::successes`] from the recorded events.
+    fn successes(&self) -> Vec<(usize, &str)> {
+        let mut calls = BTreeMap::new();
+        let mut successes = Vec::new();
+
+        let steps = self.steps.iter().skip(1).take(self.schedule.0.len());
+        for (index, step) in steps.enumerate() {
+            for event in &step.events {
+                if let Some(fields) = event.strip_prefix("observe Called(call = ")
+                    && let Some((number, rest)) = fields.split_once(", operation = \"")
+                    && let Some((operation, _)) = rest.split_once('"')
+                {
+                    calls.insert(number, (index, operation));
+                } else if let Some(fields) = event.strip_prefix("observe Returned(call = ")
+                    && let Some((number, _)) = fields.split_once([',', ')'])
+                {
+                    successes.extend(calls.remove(number));
+                }
+            }
+        }
+        successes
     }
 
     /// Returns whether both files record the same failure with the same target, options and
@@ -211,12 +251,36 @@ impl ReproFile {
     /// Returns an error if the schedule is invalid or the format is newer than this version.
     pub fn parse(text: &str, text_format: &TextFormat) -> Result<ReproFile, ReproFileError> {
         let file = ReproFile::parse_comments(text)?;
-        Ok(ReproFile {
+        let mut file = ReproFile {
             schedule: text_format.parse(text).map_err(ReproFileError::Schedule)?,
             script: script_text::parse(text, text_format),
             text_format: text_format.clone(),
             ..file
-        })
+        };
+
+        if let Some(choice) = settings_text::restored(text, text_format) {
+            file.configure(choice.map_err(ReproFileError::Setting)?);
+        }
+        Ok(file)
+    }
+
+    /// Starts the schedule with a `configure` choice, in place of any other.
+    fn configure(&mut self, choice: Choice) {
+        if !matches!(self.schedule.0.first(), Some(Choice::Configure(_))) {
+            self.schedule.0.insert(0, choice);
+            if let Some(script) = &mut self.script {
+                script.0.insert(0, Step::default());
+            }
+            if !self.steps.is_empty() {
+                self.steps
+                    .insert(1, RecordedStep::new(&LoggedStep::default()));
+            }
+        }
+
+        self.schedule.0[0] = choice;
+        if let Some(step) = self.script.as_mut().and_then(|script| script.0.first_mut()) {
+            step.choice = Some(choice);
+        }
     }
 
     /// Parses everything except the schedule, whose valid operations depend on the target and
@@ -266,6 +330,7 @@ impl ReproFile {
             "spec" => self.spec = text,
             "config" => self.config = text,
             "finding" => self.failure = text,
+            "obligation" => self.obligation = text,
             "note" => self.note = text,
             "options" => self.options = split_options(value).ok_or(ReproFileError::OpenQuote)?,
             "uses" => {
@@ -377,6 +442,7 @@ impl ReproFile {
             ("target", &self.target),
             ("nodes", &self.nodes),
             ("options", &options),
+            ("defaults", &settings_text::defaults(&self.text_format)),
             ("spec", &self.spec),
             ("config", &self.config),
         ];
@@ -394,6 +460,12 @@ impl ReproFile {
         }
         if let Some(failure) = &self.failure {
             push_line!(text, "# finding {failure}");
+        }
+        if let Some(name) = &self.obligation {
+            push_line!(text, "# obligation {name}");
+        }
+        if let Some(number) = self.fixed_at {
+            push_line!(text, "{FIXED_AT}{number}");
         }
         if let Some(note) = &self.note {
             push_line!(text, "# note {note}");

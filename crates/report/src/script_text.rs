@@ -22,7 +22,7 @@ use modelfuzz_engine::regression::{Script, Step};
 use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
 
 /// Returns a line without its comment, unless nothing remains.
-fn choice_in(line: &str) -> Option<&str> {
+pub(crate) fn choice_in(line: &str) -> Option<&str> {
     let choice = line.split('#').next()?.trim();
     (!choice.is_empty()).then_some(choice)
 }

@@ -65,5 +65,5 @@ pub(super) fn run(
         let words: Vec<String> = command.iter().map(|word| quoted(word)).collect();
         writeln!(console.out, "  {}", words.join(" "))?;
     }
-    Ok(exit(failure.as_ref(), runner))
+    Ok(exit(failure.as_ref()))
 }

@@ -56,6 +56,7 @@ mod options;
 mod plot;
 mod printed_command;
 mod progress;
+mod property_table;
 mod random;
 mod replay;
 mod schedule_files;

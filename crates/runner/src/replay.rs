@@ -130,7 +130,7 @@ fn render(
     let explanation = explain(input, runner)?;
     write!(console.err, "{}", notes(input, &explanation.failure))?;
 
-    let exit = exit(explanation.failure.as_ref(), runner);
+    let exit = exit(explanation.failure.as_ref());
     Ok((format(&explanation), exit))
 }
 
@@ -139,12 +139,10 @@ fn notes(input: &Input, failure: &Option<Failure>) -> String {
     input.notes(signature, &input.schedule)
 }
 
-/// Returns the exit code for a runner that has run only this schedule.
-pub(super) fn exit(failure: Option<&Failure>, runner: &Runner<'_>) -> Exit {
+/// Returns the exit code for an execution. [`stored_failure::conclude`] still weighs its evidence.
+pub(super) fn exit(failure: Option<&Failure>) -> Exit {
     if failure.is_some() {
         Exit::Failure
-    } else if runner.execution().undecided_histories() > 0 {
-        Exit::Unknown
     } else {
         Exit::Success
     }
@@ -170,7 +168,7 @@ fn print_events(
         log.events().count(),
         log.hash()
     );
-    Ok((text, exit(failure.as_ref(), runner)))
+    Ok((text, exit(failure.as_ref())))
 }
 
 /// Shows the execution step by step. Runs the schedule twice to see whether the system is
@@ -193,7 +191,7 @@ fn print_steps(
         recording,
         failure.clone(),
     );
-    explanation.is_undecided = runner.execution().undecided_histories() > 0;
+    explanation.is_undecided = runner.execution().is_history_undecided();
     let mut text = format(&explanation) + &notes(input, &failure);
 
     // The details of a hang can differ, because real time decides where the system stops.
@@ -203,7 +201,7 @@ fn print_steps(
         return Ok((text, Exit::Differs));
     }
 
-    let exit = exit(failure.as_ref(), runner);
+    let exit = exit(failure.as_ref());
     let Some(then) = &input.recorded else {
         return Ok((text, exit));
     };
@@ -254,7 +252,7 @@ pub(crate) fn explain(input: &Input, runner: &mut Runner<'_>) -> Result<Explanat
 
     let subject = subject(input, runner);
     let mut explanation = Explanation::new(subject, &input.schedule, recording, failure);
-    explanation.is_undecided = runner.execution().undecided_histories() > 0;
+    explanation.is_undecided = runner.execution().is_history_undecided();
     Ok(explanation.with_history(runner.execution().explanation()))
 }
 
@@ -290,5 +288,5 @@ fn write_trace_spec(
          To check it with TLC: cd {} && java -cp tla2tools.jar tlc2.TLC {TRACE_MODULE}",
         quoted(out)
     )?;
-    Ok(exit(explanation.failure.as_ref(), runner))
+    Ok(exit(explanation.failure.as_ref()))
 }

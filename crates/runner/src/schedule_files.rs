@@ -42,6 +42,8 @@ pub(crate) struct Input {
     pub recorded: Option<ReproFile>,
     /// The text file beside a libFuzzer input.
     beside: Option<ReproFile>,
+    /// Whether a text file beside the input records a failure, but with other choices.
+    pub has_outdated_recording: bool,
 }
 
 impl Input {
@@ -91,6 +93,9 @@ impl Input {
         }
 
         Ok(Input {
+            has_outdated_recording: recorded.is_none()
+                && beside.is_none()
+                && head_beside(path).is_some_and(|head| head.failure.is_some()),
             path: path.to_owned(),
             disabled: profile.disabled.describe_in(&schedule.0),
             ignored: KnownFailures::of(&profile),
@@ -314,7 +319,10 @@ fn head_beside_calls(path: &str, bytes: &[u8]) -> Option<ReproFile> {
     {
         return None;
     }
+    head_beside(path)
+}
 
+fn head_beside(path: &str) -> Option<ReproFile> {
     let text = read_bytes(text_path(Path::new(path)).to_str()?).ok()?;
     ReproFile::parse_comments(std::str::from_utf8(&text).ok()?).ok()
 }

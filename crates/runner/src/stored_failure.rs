@@ -1,11 +1,10 @@
 //! Tells `replay` and `minimize` what has become of the failure that a file records.
 
-use modelfuzz_engine::failure::Signature;
 use modelfuzz_engine::regression::{self, Verdict};
 
 use crate::error::sanitize;
 use crate::schedule_files::Input;
-use crate::{CommandError, Console, Exit, Outcome, Runner};
+use crate::{CommandError, Console, Exit, Outcome, ReproFile, Runner};
 
 /// Tries to reproduce the recorded failure, and replaces the input's schedule with the result.
 /// Returns `None` if the schedule is to run as written.
@@ -13,19 +12,18 @@ pub(crate) fn follow(
     input: &mut Input,
     runner: &mut Runner<'_>,
 ) -> Result<Option<regression::Outcome>, CommandError> {
-    let Some(file) = &input.recorded else {
+    // A binary input does not take its options from the text file beside it.
+    let options = input.settings.file_args(runner.target());
+    let applies = |file: &&ReproFile| input.recorded.is_some() || file.options == options;
+    let Some(file) = input.text_file().filter(applies) else {
         return Ok(None);
     };
     let Some(stored) = file.stored_failure() else {
         return Ok(None);
     };
 
-    // A failure that the options cut off or leave unchecked is not fixed.
-    let options = input.settings.file_args(runner.target());
-    if input.schedule != file.schedule
-        || input.disabled.is_some()
-        || selected_checks(&options) != selected_checks(&file.options)
-    {
+    // A failure that the options cut off is not fixed.
+    if input.schedule != file.schedule || input.disabled.is_some() {
         return Ok(None);
     }
 
@@ -33,12 +31,6 @@ pub(crate) fn follow(
     input.schedule = outcome.schedule.clone();
     input.settings.options.max_choices = runner.options().max_choices;
     Ok(Some(outcome))
-}
-
-/// Returns the options that turn checks on or off.
-pub(crate) fn selected_checks(options: &[String]) -> Vec<&String> {
-    let selects = |option: &&String| *option == "--no-model" || option.starts_with("--oracles");
-    options.iter().filter(selects).collect()
 }
 
 /// Prints the verdict after a replay that ended with `exit`, and returns the final exit code.
@@ -49,18 +41,13 @@ pub(crate) fn conclude(
     runner: &mut Runner<'_>,
     console: &mut Console<'_>,
 ) -> Outcome {
-    let Some(then) = input.text_file().filter(|file| file.failure.is_some()) else {
-        return Ok(exit);
-    };
-
-    if exit == Exit::Success && then.failure == Some(Signature::memory_leak().to_string()) {
-        writeln!(
-            console.err,
-            "unknown: the recorded failure is a memory leak, which this command does not check\n\
-             help: pass the input to `cargo fuzz run`"
-        )?;
+    let then = input.text_file().filter(|file| file.failure.is_some());
+    if exit == Exit::Success && outcome.is_none() && lacks_evidence(input, then, runner, console)? {
         return Ok(Exit::Unknown);
     }
+    let Some(then) = then else {
+        return Ok(exit);
+    };
 
     let target = runner.target();
     let system = runner.execution_mut().system_mut();
@@ -80,8 +67,7 @@ pub(crate) fn conclude(
             writeln!(
                 console.err,
                 "note: the recorded failure did not occur, but the bug may remain; modelfuzz can \
-                 only tell from an unedited `.txt` file with a `# choices` line, replayed in full \
-                 with the same checks"
+                 only tell from an unedited `.txt` file with a `# choices` line"
             )?;
         }
         return Ok(exit);
@@ -91,6 +77,7 @@ pub(crate) fn conclude(
         (Verdict::StillFails | Verdict::FailsDifferently, Exit::Failure)
         | (Verdict::Fixed, Exit::Success) => exit,
         (Verdict::NoLongerApplies, Exit::Success) => Exit::Differs,
+        (Verdict::Unchecked, Exit::Success) => Exit::Unknown,
         (_, Exit::Success | Exit::Failure) => {
             writeln!(
                 console.err,
@@ -103,4 +90,35 @@ pub(crate) fn conclude(
     };
     writeln!(console.err, "{}", sanitize(&outcome.text))?;
     Ok(exit)
+}
+
+/// Prints why a schedule that has passed as written proves nothing, and returns whether that is so.
+/// `then` is its recorded failure.
+fn lacks_evidence(
+    input: &Input,
+    then: Option<&ReproFile>,
+    runner: &mut Runner<'_>,
+    console: &mut Console<'_>,
+) -> Result<bool, CommandError> {
+    let is_cut_off = then.is_some_and(|then| {
+        input.schedule.0.len() < then.schedule.0.len() || input.disabled.is_some()
+    });
+
+    let reason = if is_cut_off {
+        Some("unknown: the options keep a part of the recorded schedule from running\n".to_owned())
+    } else if input.has_outdated_recording {
+        let text = "unknown: the input no longer decodes to the schedule that failed\nhelp: replay the text file beside it\n";
+        Some(text.to_owned())
+    } else {
+        let signature = then.and_then(|then| then.failure.as_deref());
+        let obligation = then.and_then(|then| then.obligation.as_deref());
+        runner
+            .evidence(&input.schedule)?
+            .unknown_replay(signature, obligation)
+    };
+
+    if let Some(reason) = &reason {
+        write!(console.err, "{reason}")?;
+    }
+    Ok(reason.is_some())
 }

@@ -67,7 +67,7 @@ use config::settings::Setting;
 pub use config::template::escape_placeholders;
 use config::{ClusterFile, disabled};
 pub use draft::{Containers, Draft, DraftError, to_toml};
-use system::{Servers, comparison, test_commands};
+use system::{Servers, obligations};
 
 /// The `server` target.
 #[derive(Clone, Copy, Debug, Default)]
@@ -124,19 +124,16 @@ impl Target for Server {
             ignored_fields: None,
             observe: Some(declared),
             ignored_events,
-            source_text: file.source.text(),
+            source: file.source.text().into_bytes(),
             message_variable: None,
             liveness: file.liveness(),
             unused: unused_choices(&file),
             has_generic_spec: file.check.spec.is_none(),
             needs_new_threads: false,
             sometimes: None,
-            required: [
-                file.check.require.clone(),
-                comparison::requirements(&file),
-                test_commands::requirements(&file),
-            ]
-            .concat(),
+            required: file.check.require.clone(),
+            obligations: obligations::of(&file, options)?,
+            waivers: file.waivers().collect(),
             disabled: file.disabled,
             known_failures: file.suppressions.entries.clone(),
             directory: file.directory,

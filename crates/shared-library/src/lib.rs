@@ -24,6 +24,7 @@
 use std::path::Path;
 
 use modelfuzz_core::interned::permanent;
+use modelfuzz_core::obligation::Waiver;
 use modelfuzz_core::observation::declared;
 use modelfuzz_core::schedule::ChoiceKind;
 use modelfuzz_core::system::System;
@@ -45,7 +46,7 @@ const LIBRARY: TargetOption = TargetOption::new(
 const SPEC: TargetOption =
     TargetOption::new("spec", "", "root module of the spec, such as Protocol.tla");
 
-const OPTIONS: [TargetOption; 8] = [
+const OPTIONS: [TargetOption; 9] = [
     LIBRARY,
     SPEC,
     TargetOption::new(
@@ -86,6 +87,13 @@ const OPTIONS: [TargetOption; 8] = [
     )
     .list()
     .allow_in_schedules(),
+    TargetOption::new(
+        "waive",
+        "",
+        "obligations that a run may leave unchecked, written as 'NAME -- REASON'",
+    )
+    .list()
+    .filter(),
 ];
 
 impl Target for SharedLibrary {
@@ -119,7 +127,11 @@ impl Target for SharedLibrary {
             name => Some(permanent(name)),
         };
 
+        let path = required_file(options, LIBRARY)?;
+        let code = std::fs::read(path).map_err(|error| format!("{}: {error}", path.display()))?;
+
         Ok(Profile {
+            source: code,
             message_variable,
             operations: declaration.operations(),
             api,
@@ -127,6 +139,7 @@ impl Target for SharedLibrary {
             ignored_events: vec!["DropMessage", "DuplicateMessage"],
             ignored_fields: Some(items(options, "ignore-fields").map(str::to_owned).collect()),
             unused: unused(options)?,
+            waivers: waivers(options)?,
             ..Profile::default()
         })
     }
@@ -199,6 +212,19 @@ fn for_library(options: &Options) -> Result<Vec<(String, String)>, String> {
         pairs.push((key.to_owned(), value.to_owned()));
     }
     Ok(pairs)
+}
+
+fn waivers(options: &Options) -> Result<Vec<Waiver>, String> {
+    let mut waivers = Vec::new();
+    for item in items(options, "waive") {
+        let Some((pattern, reason)) = item.split_once(" -- ") else {
+            return Err(format!(
+                "invalid value `{item}` for `--waive`: expected 'NAME -- REASON', without commas"
+            ));
+        };
+        waivers.push(Waiver::new(pattern, reason));
+    }
+    Ok(waivers)
 }
 
 /// Parses the choice kinds that the system ignores: `--unused=tick,timeout`.

@@ -126,15 +126,10 @@ fn a_worker_loads_text_seeds_with_any_name_and_with_or_without_a_header() {
     directory.write("night/corpus/typo.txt", "timeout nobody");
     directory.write("night/corpus/latin.txt", b"# caf\xe9\nheal");
 
-    let output = campaign(&directory, "--worker=0 --runs=10", SUCCESS);
-    output.reports("skipping a seed: night/corpus/typo.txt");
-    output.reports("skipping a seed: night/corpus/latin.txt");
-
-    let copies = worker_files(&directory, "seed-");
-    assert_eq!(copies.len(), 4);
-    for copy in copies {
-        assert_eq!(fs::read(copy).unwrap(), bytes(FAILING_SCHEDULE));
-    }
+    let output = campaign(&directory, "--workers=1 --runs=1 --inject=panic", FAILURE);
+    output.prints("skipping a seed: night/corpus/typo.txt");
+    output.prints("skipping a seed: night/corpus/latin.txt");
+    assert!(report(&directory)["bugs"][0]["count"].as_u64() >= Some(4));
 }
 
 #[test]
@@ -248,7 +243,7 @@ fn a_schedule_that_starts_to_fail_in_another_way_is_a_new_failure() {
 }
 
 #[test]
-fn a_failure_that_does_not_reproduce_stays_until_the_code_changes() {
+fn a_failure_that_does_not_reproduce_is_never_taken_for_fixed() {
     let directory = Directory::new();
     campaign(&directory, "--worker=0 --runs=10", SUCCESS);
 
@@ -263,9 +258,9 @@ fn a_failure_that_does_not_reproduce_stays_until_the_code_changes() {
     campaign(
         &directory,
         "--workers=1 --runs=10 --max-matching-states=99",
-        SUCCESS,
+        UNKNOWN,
     )
-    .prints("1 no longer seen");
+    .prints("unverified: crash: flaky");
 }
 
 #[test]

@@ -8,7 +8,7 @@ use modelfuzz_core::schedule::Rng;
 use modelfuzz_runner::fuzz::recorded_input::DIRECTORY as RECORDER_DIRECTORY;
 
 use crate::runner::{
-    CRASH, DIFFERS, Directory, FAILING_SCHEDULE, FAILURE, Output, SUCCESS, USAGE, bytes,
+    CRASH, DIFFERS, Directory, FAILING_SCHEDULE, FAILURE, Output, SUCCESS, UNKNOWN, USAGE, bytes,
 };
 
 #[cfg(any(feature = "server", feature = "shared_library"))]
@@ -34,11 +34,12 @@ fn check_options_are_not_used(directory: &Directory, target: &str, options: &str
         output.reports(&format!("add them to your command: {options}\n"));
     }
 
+    directory.run(target, "minimize reports", USAGE);
+
     // These commands do not read the options of a file at all.
     for arguments in [
         "replay reports/crash",
         "minimize reports/crash",
-        "minimize reports",
         "coverage reports",
         "reports/crash",
         "-runs=1 reports",
@@ -240,7 +241,7 @@ fn a_schedule_cannot_inject_code_into_html_reports() {
         report("options --no-model --view=<evil>\n# finding <evil>\n#> <evil>"),
     );
 
-    let output = directory.canary("replay report --format=html", SUCCESS);
+    let output = directory.canary("replay report --format=html", UNKNOWN);
 
     output.prints("&lt;evil&gt;");
     assert!(!output.stdout.contains("<evil"), "{output:#?}");
@@ -253,7 +254,7 @@ fn a_schedule_cannot_send_escape_sequences_to_the_terminal() {
     for (head, code) in [
         ("target ", USAGE),
         ("options --view=", USAGE),
-        ("finding ", SUCCESS),
+        ("finding ", UNKNOWN),
         ("nodes 3\nwrite ", USAGE),
     ] {
         directory.write("report", report(&format!("{head}\x1b[2J")));

@@ -19,10 +19,19 @@ fn a_run_in_which_no_call_succeeds_has_the_verdict_unknown() {
         ("NO_CALLS", "", 20),
     ] {
         let output = run(&library(bug), &format!("-runs=20 {options}"), UNKNOWN);
-        output.reports(&format!(
-            "\nunknown: no call succeeded in {executions} executions"
-        ));
+        output.reports(&format!("modelfuzz: {executions} executions"));
+        output.reports("\nunknown: this setup does not check `calls`");
     }
+}
+
+#[test]
+fn a_shared_library_takes_waivers_on_its_command_line() {
+    let arguments = "-runs=20 --library=libsystem.so --no-model --oracles=none";
+    let directory = library("SILENT");
+    let mut command = directory.command("shared_library", arguments);
+
+    let output = Output::of(command.arg("--waive=calls -- It never replies.")).with_code(SUCCESS);
+    output.reports("waived `calls`: It never replies.");
 }
 
 #[test]

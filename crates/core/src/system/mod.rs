@@ -1,5 +1,6 @@
 //! The interface to a whole system under test.
 
+mod control;
 mod functions;
 mod output;
 mod pending;
@@ -8,6 +9,7 @@ mod stable_check;
 use std::path::Path;
 use std::time::Duration;
 
+pub use control::Control;
 pub use functions::{FunctionCoverage, Package};
 pub use output::log_template;
 pub use pending::{Pending, PendingLinks};
@@ -257,9 +259,27 @@ pub trait Processes {
     }
 
     /// Continues a check in the stable phase, and appends the resulting events to `trace`. It is
-    /// called again after every round, until the check is done or has failed.
-    fn continue_check(&mut self, _: StableCheck, _: Patience, _: &mut Trace) -> Progress {
-        Progress::Done
+    /// called again after every round, until the check is done or has failed. The list has the nodes
+    /// that must serve clients, as far as the spec and the faults are concerned.
+    fn continue_check(
+        &mut self,
+        _: StableCheck,
+        _: Patience,
+        _: &[NodeId],
+        _: &mut Trace,
+    ) -> Progress {
+        Progress::Done(Vec::new())
+    }
+
+    /// Lists the negative controls that the setup's checks should notice.
+    fn controls(&self, has_stable_calls: bool) -> Vec<Control> {
+        let _ = has_stable_calls;
+        Vec::new()
+    }
+
+    /// Plants one of these controls in all executions after the next reset, or removes it.
+    fn set_control(&mut self, control: Option<Control>) {
+        unreachable!("the system does not offer {control:?}");
     }
 
     /// Restarts the servers so that they record which functions run.
@@ -283,6 +303,11 @@ pub trait Processes {
     /// The execution cannot continue afterwards.
     fn report_spinning_thread(&mut self, has_failed: bool) {
         let _ = has_failed;
+    }
+
+    /// Names the part of one of the system's own checks that has failed in this execution, if any.
+    fn violated_obligation(&self) -> Option<&str> {
+        None
     }
 
     /// Returns notes for the failure report, such as the name of a corrupted file.

@@ -1,9 +1,9 @@
 //! The checks that servers undergo in the stable phase without a spec.
 
+use crate::obligation::Checked;
 use crate::schedule::Choice;
 
-/// The event for a finished check. Its fields are `check`, the `operations` that it has covered, and
-/// `is_complete`, which is false if a node did not answer.
+/// The event for a finished check. Its fields are `check`, and the `operations` that it has covered.
 pub const CHECKED: &str = "observe Checked";
 
 /// A check that the system carries out itself, while the stable phase lets time pass.
@@ -11,6 +11,8 @@ pub const CHECKED: &str = "observe Checked";
 pub enum StableCheck {
     /// All replicas give the same answers.
     Replicas,
+    /// Every node answers again.
+    Availability,
     /// The final commands of a test directory succeed.
     Test,
     /// Restarting every node changes no answer.
@@ -22,6 +24,7 @@ impl StableCheck {
     pub const fn name(self) -> &'static str {
         match self {
             StableCheck::Replicas => "replicas",
+            StableCheck::Availability => "availability",
             StableCheck::Test => "test",
             StableCheck::Restart => "restart",
         }
@@ -42,8 +45,8 @@ pub struct Patience {
 /// The state of a check.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Progress {
-    /// The check has passed, or does not apply.
-    Done,
+    /// The check has found no violation. Lists what became of its obligations, by name.
+    Done(Vec<(String, Checked)>),
     /// The check needs these choices, if any, and then another round.
     Waiting(Vec<Choice>),
     /// The check has failed. The first line is the signature, and the others explain it.

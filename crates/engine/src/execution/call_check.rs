@@ -37,9 +37,7 @@ pub(crate) struct CallCheck {
     /// Why the history of this execution was rejected.
     pub explanation: Option<Box<Explanation>>,
     /// Whether a search of this execution has reached its limit.
-    is_undecided: bool,
-    /// The number of executions in which a search has reached its limit.
-    pub undecided: u64,
+    pub is_undecided: bool,
     consistency: Consistency,
     /// Each operation's result types on the healthy cluster.
     healthy_types: BTreeMap<String, ResultTypes>,
@@ -65,7 +63,6 @@ impl CallCheck {
             closed: Vec::new(),
             explanation: None,
             is_undecided: false,
-            undecided: 0,
             consistency: api.consistency,
             healthy_types: BTreeMap::new(),
         })
@@ -112,7 +109,7 @@ impl CallCheck {
                     observer.api_visit(visit);
                 }
             }
-            Ok(Verdict::Unknown) => self.count_undecided(),
+            Ok(Verdict::Unknown) => self.is_undecided = true,
             Ok(Verdict::Rejected(explanation)) => {
                 return Err(self.reject(explanation, observation, event));
             }
@@ -156,7 +153,6 @@ impl CallCheck {
 
     /// Returns the first call whose stream is open and lacks an item.
     pub fn incomplete_stream(&mut self) -> Result<Option<Call>, Failure> {
-        let mut has_reached_limit = false;
         for call in &self.history.calls {
             if !matches!(call.outcome, Outcome::Success(_)) || self.closed.contains(&call.number) {
                 continue;
@@ -167,21 +163,12 @@ impl CallCheck {
                 .check_completeness(&self.history, call, self.now)
             {
                 Ok(Verdict::Accepted) => {}
-                Ok(Verdict::Unknown) => has_reached_limit = true,
+                Ok(Verdict::Unknown) => self.is_undecided = true,
                 Ok(Verdict::Rejected(_)) => return Ok(Some(call.clone())),
                 Err(error) => return Err(Failure::from_setup_error(error.to_string())),
             }
         }
-
-        if has_reached_limit {
-            self.count_undecided();
-        }
         Ok(None)
-    }
-
-    fn count_undecided(&mut self) {
-        self.undecided += u64::from(!self.is_undecided);
-        self.is_undecided = true;
     }
 
     fn reject(
@@ -276,7 +263,7 @@ mod tests {
         let mut run = || {
             check.begin();
             observe(&mut check, events)?;
-            assert_eq!(check.undecided, 0);
+            assert!(!check.is_undecided);
             Ok(())
         };
 
@@ -335,10 +322,10 @@ WatchDone == FALSE /\ UNCHANGED result
         check.monitor = Monitor::new(checker);
 
         observe(&mut check, &events).unwrap();
-        assert_eq!(check.undecided, 0);
+        assert!(!check.is_undecided);
 
         assert!(check.incomplete_stream().unwrap().is_none());
-        assert_eq!(check.undecided, 1);
+        assert!(check.is_undecided);
     }
 
     #[test]

@@ -18,7 +18,8 @@ use crate::model::{MAX_SYMMETRIC_NODES, Model};
 use crate::oracle::Oracles;
 use crate::panics;
 use crate::totals::check_required;
-use call_check::CallCheck;
+use crate::verdict::check_waivers;
+pub(crate) use call_check::CallCheck;
 use checkpoint::Checkpoint;
 use modelfuzz_core::assertion::{self, recording};
 use modelfuzz_core::observation::{Observation, declared};
@@ -132,17 +133,13 @@ pub struct Execution {
     pub(crate) runtime: Runtime,
     text_format: TextFormat,
     selection: Selection,
-    oracles: Oracles,
+    pub(crate) oracles: Oracles,
     /// The positions of the operations that must succeed in the stable phase.
-    stable_operations: Vec<usize>,
+    pub(crate) stable_operations: Vec<usize>,
     /// Whether the target uses a spec by default, even if the options turn the spec off.
     has_spec: bool,
-    /// The number of stable phases that ran out of call numbers.
-    unfinished_stable_phases: u64,
-    /// The number of stable phases that ended without a failure, finished or not.
-    passed_stable_phases: u64,
     /// Checks calls against the API spec.
-    calls: Option<CallCheck>,
+    pub(crate) calls: Option<CallCheck>,
     /// Whether any check needs observations, which take time to compute.
     needs_observations: bool,
     observations: Vec<Observation>,
@@ -189,6 +186,7 @@ impl Execution {
         };
 
         check_required(&profile, model.as_ref().map(Model::spec)).map_err(SetUpError::Options)?;
+        check_waivers(&profile.waivers).map_err(SetUpError::Options)?;
         check_selection(options.oracles, &profile, target.name())?;
         let oracles = Oracles::new(options.oracles);
 
@@ -219,8 +217,6 @@ impl Execution {
             oracles,
             stable_operations: stable_phase::select_operations(&profile)?,
             has_spec: options.model || target.defaults().model,
-            unfinished_stable_phases: 0,
-            passed_stable_phases: 0,
             calls,
             needs_observations,
             profile,
@@ -344,43 +340,14 @@ impl Execution {
         self.calls.as_ref()?.explanation.as_deref()
     }
 
-    /// Returns how many executions have hit the history checker's limit. These may hide failures.
-    pub fn undecided_histories(&self) -> u64 {
-        self.calls.as_ref().map_or(0, |calls| calls.undecided)
-    }
-
-    /// Lists the `RequiredActions` of the API spec that have not succeeded so far.
-    pub(crate) fn missing_calls(&self) -> &[String] {
-        self.calls
-            .as_ref()
-            .map_or(&[], |calls| &calls.monitor.missing_actions)
-    }
-
-    /// Returns whether the API spec constrains results, but has not seen one so far.
-    pub(crate) fn lacks_results(&self) -> bool {
-        self.calls
-            .as_ref()
-            .is_some_and(|calls| calls.monitor.lacks_results)
+    /// Returns whether the last execution hit the history checker's limit, and may hide a failure.
+    pub fn is_history_undecided(&self) -> bool {
+        self.calls.as_ref().is_some_and(|calls| calls.is_undecided)
     }
 
     /// Returns the argument by which the last history was partitioned.
     pub(crate) fn separating_argument(&self) -> Option<&str> {
         self.calls.as_ref()?.monitor.separating_argument()
-    }
-
-    /// Returns how many stable phases were cut short because their schedules had used up the call
-    /// numbers.
-    pub fn unfinished_stable_phases(&self) -> u64 {
-        self.unfinished_stable_phases
-    }
-
-    /// Returns how many stable phases have run to their end without a failure, or `None` if the
-    /// target has no stable phase.
-    pub fn complete_stable_phases(&self) -> Option<u64> {
-        let count = self
-            .passed_stable_phases
-            .saturating_sub(self.unfinished_stable_phases);
-        self.has_stable_phase().then_some(count)
     }
 
     /// Returns the first spec state that matches the events so far.
@@ -531,12 +498,13 @@ impl Execution {
         })
     }
 
-    /// Attaches any of the system's notes that the failure does not already include.
+    /// Attaches the violated obligation, and any notes that the failure does not already include.
     fn with_notes(&mut self, mut failure: Failure) -> Failure {
         let Some(processes) = self.system.processes() else {
             return failure;
         };
 
+        failure.obligation = processes.violated_obligation().map(Into::into);
         for note in processes.notes() {
             if !failure.reason.contains(&note) {
                 failure.reason = format!("{}\nnote: {note}", failure.reason.trim_end());

@@ -236,5 +236,5 @@ fn executions_at_the_limit_are_counted() {
     ]);
 
     let (execution, result) = Recorded::new(built_in("Counter"), events).run(Selection::default());
-    assert_eq!((result, execution.undecided_histories()), (Ok(()), 2));
+    assert_eq!((result, execution.is_history_undecided()), (Ok(()), true));
 }

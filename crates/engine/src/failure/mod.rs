@@ -90,6 +90,9 @@ pub struct Failure {
     /// Whether the failure occurred in the stable phase, in which case `choice` is the schedule's
     /// last choice.
     pub is_in_stable_phase: bool,
+    /// A further obligation that must hold before the failure counts as fixed, because the signature
+    /// only names the whole check.
+    pub obligation: Option<Box<str>>,
     /// The event that the check rejected, as text.
     pub event: String,
     /// An explanation for the user, in one or more lines.
@@ -180,11 +183,19 @@ impl Failure {
     }
 
     /// Creates a failure without a choice. The execution adds the choice.
-    pub fn new(signature: Signature, event: String, reason: String) -> Failure {
+    ///
+    /// The texts may quote the system, so their control characters are replaced.
+    pub fn new(mut signature: Signature, event: String, reason: String) -> Failure {
+        let is_unsafe = |c: char| c.is_control() && c != '\n' && c != '\t';
+        let [detail, event, reason] =
+            [signature.detail, event, reason].map(|text| text.replace(is_unsafe, "\u{fffd}"));
+        signature.detail = detail;
+
         Failure {
             signature,
             choice: None,
             is_in_stable_phase: false,
+            obligation: None,
             event,
             reason,
         }
@@ -250,8 +261,9 @@ fn panic_signature(message: &str, place: Option<(&str, u32)>) -> String {
 pub const LIVENESS: &str = OracleKind::Liveness.name();
 
 /// The oracle names for the checks that servers undergo in the stable phase.
-const STABLE_CHECKS: [&str; 3] = [
+const STABLE_CHECKS: [&str; 4] = [
     StableCheck::Replicas.name(),
+    StableCheck::Availability.name(),
     StableCheck::Test.name(),
     StableCheck::Restart.name(),
 ];

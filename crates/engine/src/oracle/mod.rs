@@ -39,6 +39,9 @@ pub(super) trait Oracle {
     /// Resets for a new execution.
     fn begin(&mut self, nodes: u8);
 
+    /// Returns whether the oracle checks this observation, rather than just remembering or ignoring it.
+    fn checks(&self, observation: &Observation) -> bool;
+
     /// Checks the next observation.
     fn observe(&mut self, observation: &Observation) -> Result<(), Violation>;
 }
@@ -47,6 +50,8 @@ pub(super) trait Oracle {
 #[expect(missing_debug_implementations, reason = "oracles have nothing to show")]
 pub struct Oracles {
     all: Vec<(OracleKind, Box<dyn Oracle>)>,
+    /// The oracles that have checked an observation in this execution.
+    active: Selection,
 }
 
 impl Oracles {
@@ -58,7 +63,10 @@ impl Oracles {
                 all.push((kind, oracle));
             }
         }
-        Oracles { all }
+        Oracles {
+            all,
+            active: Selection::NONE,
+        }
     }
 
     /// Returns whether no oracle is selected.
@@ -66,8 +74,16 @@ impl Oracles {
         self.all.is_empty()
     }
 
+    /// Lists the oracles, each with whether it has checked anything in this execution.
+    pub(crate) fn activity(&self) -> impl Iterator<Item = (OracleKind, bool)> {
+        self.all
+            .iter()
+            .map(|(kind, _)| (*kind, self.active.has(*kind)))
+    }
+
     /// Starts an execution.
     pub fn begin(&mut self, nodes: u8) {
+        self.active = Selection::NONE;
         for (_, oracle) in &mut self.all {
             oracle.begin(nodes);
         }
@@ -82,6 +98,9 @@ impl Oracles {
         for (kind, oracle) in &mut self.all {
             if let Err(violation) = oracle.observe(observation) {
                 return Err(violation.into_failure(*kind, event));
+            }
+            if oracle.checks(observation) {
+                self.active = self.active.with(*kind);
             }
         }
         Ok(())

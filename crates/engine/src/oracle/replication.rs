@@ -14,6 +14,10 @@ const MAX_LOG_LENGTH: u64 = 1 << 20;
 pub(super) struct Leaders(Map<u64, NodeId>);
 
 impl Oracle for Leaders {
+    fn checks(&self, observation: &Observation) -> bool {
+        matches!(observation, Observation::Leader { .. })
+    }
+
     fn begin(&mut self, _: u8) {
         self.0.clear();
     }
@@ -41,6 +45,10 @@ impl Oracle for Leaders {
 pub(super) struct Commit(Map<NodeId, u64>);
 
 impl Oracle for Commit {
+    fn checks(&self, observation: &Observation) -> bool {
+        matches!(observation, Observation::Committed { .. })
+    }
+
     fn begin(&mut self, _: u8) {
         self.0.clear();
     }
@@ -76,6 +84,10 @@ pub(super) struct Agreement {
 }
 
 impl Oracle for Agreement {
+    fn checks(&self, observation: &Observation) -> bool {
+        matches!(observation, Observation::Applied { .. })
+    }
+
     fn begin(&mut self, _: u8) {
         self.agreed.clear();
         self.applied.clear();
@@ -137,6 +149,10 @@ pub(super) struct Quorum {
 }
 
 impl Oracle for Quorum {
+    fn checks(&self, observation: &Observation) -> bool {
+        matches!(observation, Observation::Decided { .. })
+    }
+
     fn begin(&mut self, _: u8) {
         self.logs.clear();
         self.decided = 0;
@@ -215,6 +231,10 @@ pub(super) struct Durability {
 }
 
 impl Oracle for Durability {
+    fn checks(&self, _: &Observation) -> bool {
+        !self.acknowledged.is_empty()
+    }
+
     fn begin(&mut self, nodes: u8) {
         self.logs.clear();
         self.nodes = nodes;

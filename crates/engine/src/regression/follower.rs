@@ -6,6 +6,7 @@ use modelfuzz_core::system::PendingLinks;
 
 use super::script::{Recorder, Script, Step};
 use super::similarity::Words;
+use super::successes::Successes;
 use crate::execution::{Execution, SetUpError};
 use crate::failure::Failure;
 use crate::runner::Runner;
@@ -48,6 +49,8 @@ pub(super) enum Missing {
     Effect,
     /// The choice fell back to another node or link.
     Operand,
+    /// No call to this operation succeeds any more.
+    Success(String),
 }
 
 /// Runs one execution that follows a script, skipping the steps that are impossible.
@@ -55,6 +58,7 @@ pub(super) fn follow(
     runner: &mut Runner<'_>,
     script: &Script,
     manner: Manner,
+    successes: &mut Successes,
 ) -> Result<Attempt, SetUpError> {
     // A server's `reorder` selects a connection, so it cannot be aimed at a message.
     let can_overtake = runner.target().description().runtime != Runtime::Processes;
@@ -72,6 +76,7 @@ pub(super) fn follow(
         let mut follower = Follower {
             execution,
             recorder: &mut recorder,
+            successes,
             recorded: &recorded,
             delivers_unrecorded: manner.delivers_unrecorded,
             can_overtake,
@@ -83,7 +88,7 @@ pub(super) fn follow(
         }
 
         if manner.runs_stable_phase {
-            execution.run_stable_phase(recorder.steps().len(), &mut ())?;
+            execution.run_stable_phase(recorder.steps().len(), successes)?;
         }
         Ok(())
     })?;
@@ -99,6 +104,7 @@ pub(super) fn follow(
 struct Follower<'a> {
     execution: &'a mut Execution,
     recorder: &'a mut Recorder,
+    successes: &'a mut Successes,
     /// All messages in the script.
     recorded: &'a [Words<'a>],
     delivers_unrecorded: bool,
@@ -264,8 +270,9 @@ impl Follower<'_> {
 
     fn apply(&mut self, choice: Choice) -> Result<&Step, Failure> {
         let index = self.recorder.steps().len();
+        let observer = &mut (&mut *self.recorder, &mut *self.successes);
         self.execution
-            .apply(index, choice, self.recorder, Execution::apply_unchecked)?;
+            .apply(index, choice, observer, Execution::apply_unchecked)?;
         Ok(&self.recorder.steps()[index])
     }
 }

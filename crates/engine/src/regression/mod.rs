@@ -6,10 +6,14 @@
 //! 1. the schedule as it is written;
 //! 2. following its [`Script`], which identifies messages by their contents;
 //! 3. following variations of the script.
+//!
+//! If nothing fails, "fixed" still needs evidence: the recorded check has run and held, and the
+//! scenario has taken place, with operations that still succeed.
 
 mod follower;
 mod script;
 mod similarity;
+mod successes;
 mod variations;
 
 use modelfuzz_core::schedule::Schedule;
@@ -21,12 +25,13 @@ use crate::execution::SetUpError;
 use crate::failure::{CRASH, Failure, KnownFailures, LIVENESS};
 use crate::runner::Runner;
 use follower::{Attempt, Gap, Manner, Missing, follow};
+use successes::Successes;
 
 /// The start of the line with which a user sets [`StoredFailure::fixed_at`].
 pub const FIXED_AT: &str = "# fixed at choice ";
 
 /// A failure that an earlier version of the system had.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct StoredFailure<'a> {
     /// The schedule that failed.
     pub schedule: &'a Schedule,
@@ -34,6 +39,10 @@ pub struct StoredFailure<'a> {
     pub script: &'a Script,
     /// The failure signature.
     pub signature: &'a str,
+    /// See [`Failure::obligation`].
+    pub obligation: Option<&'a str>,
+    /// The calls that succeeded, as the index of their choice and the name of their operation.
+    pub successes: Vec<(usize, &'a str)>,
     /// The 1-based number of the choice that, according to the user, a fix has made impossible.
     pub fixed_at: Option<usize>,
 }
@@ -50,6 +59,8 @@ pub enum Verdict {
     /// Nothing fails, but the recorded scenario no longer takes place. Either a fix or an unrelated
     /// change can cause this.
     NoLongerApplies,
+    /// Nothing fails, but the check that found the failure did not run, or reached a limit.
+    Unchecked,
 }
 
 /// The result of [`check`].
@@ -72,7 +83,8 @@ pub struct Outcome {
 /// Fails like [`Runner::run`].
 pub fn check(runner: &mut Runner<'_>, stored: StoredFailure<'_>) -> Result<Outcome, SetUpError> {
     let mut recorder = Recorder::default();
-    let failure = runner.run(stored.schedule, &mut recorder)?;
+    let mut successes = Successes::default();
+    let failure = runner.run(stored.schedule, &mut (&mut recorder, &mut successes))?;
     let now = recorder.into_script(stored.schedule);
     let mut pairs = stored.script.0.iter().zip(&now.0);
     let divergence = pairs.position(|(then, now)| then != now);
@@ -81,10 +93,11 @@ pub fn check(runner: &mut Runner<'_>, stored: StoredFailure<'_>) -> Result<Outco
         known: KnownFailures::of(runner.execution().profile()),
         runner,
         stored,
+        successes,
         other_failures: Vec::new(),
     };
     let plain = Attempt {
-        schedule: stored.schedule.clone(),
+        schedule: check.stored.schedule.clone(),
         failure,
         gap: None,
     };
@@ -97,7 +110,16 @@ pub fn check(runner: &mut Runner<'_>, stored: StoredFailure<'_>) -> Result<Outco
             outcome.text
         );
     }
+
+    let (runner, stored) = (check.runner, check.stored);
     runner.allow_choices(outcome.schedule.0.len());
+    if outcome.verdict == Verdict::Fixed
+        && let Some(text) = runner
+            .evidence(&outcome.schedule)?
+            .unknown_replay(Some(stored.signature), stored.obligation)
+    {
+        (outcome.verdict, outcome.text) = (Verdict::Unchecked, text.trim_end().to_owned());
+    }
     Ok(outcome)
 }
 
@@ -110,6 +132,7 @@ struct Check<'a, 't> {
     runner: &'a mut Runner<'t>,
     stored: StoredFailure<'a>,
     known: KnownFailures,
+    successes: Successes,
     /// The schedules that failed with a signature that is neither the recorded one nor known.
     other_failures: Vec<Schedule>,
 }
@@ -127,7 +150,7 @@ impl Check<'_, '_> {
                     delivers_unrecorded,
                     runs_stable_phase: true,
                 };
-                let attempt = follow(self.runner, self.stored.script, manner)?;
+                let attempt = follow(self.runner, self.stored.script, manner, &mut self.successes)?;
                 if self.reproduces(&attempt) {
                     return Ok(still_fails(
                         attempt,
@@ -165,7 +188,7 @@ impl Check<'_, '_> {
                 delivers_unrecorded: index.is_multiple_of(2),
                 runs_stable_phase,
             };
-            let attempt = follow(self.runner, script, manner)?;
+            let attempt = follow(self.runner, script, manner, &mut self.successes)?;
             if self.reproduces(&attempt) {
                 return Ok(Some(attempt));
             }
@@ -204,7 +227,8 @@ impl Check<'_, '_> {
         }
 
         let searched = format!("the failure does not occur in {variations} variations either");
-        let (verdict, text) = match closest.gap.filter(|gap| !self.is_unresolved_panic(gap)) {
+        let gap = closest.gap.filter(|gap| !self.is_unresolved_panic(gap));
+        let (verdict, text) = match gap.or_else(|| self.lost_success()) {
             None => (
                 Verdict::Fixed,
                 format!("fixed: the recorded scenario passes, and {searched}"),
@@ -231,6 +255,18 @@ impl Check<'_, '_> {
         }
     }
 
+    /// Finds a recorded call whose operation has not succeeded in any attempt. The call itself need not
+    /// succeed again, because many fixes delay or refuse it.
+    fn lost_success(&self) -> Option<Gap> {
+        let mut recorded = self.stored.successes.iter();
+        let (index, name) =
+            recorded.find(|(_, name)| !self.successes.operations.contains(*name))?;
+        Some(Gap {
+            index: *index,
+            missing: Missing::Success((*name).to_owned()),
+        })
+    }
+
     /// Returns whether a gap exists only because the system panicked before it could report which
     /// node the last choice acted on.
     fn is_unresolved_panic(&self, gap: &Gap) -> bool {
@@ -243,6 +279,9 @@ impl Check<'_, '_> {
         let problem = match &gap.missing {
             Missing::Message(message) => format!("finds no message like {message}"),
             Missing::Traffic(link) => format!("no longer delivers any message on {link}"),
+            Missing::Success(name) => {
+                format!("no longer succeeds, nor does any other call to {name}")
+            }
             Missing::Effect | Missing::Operand => "is no longer possible".to_owned(),
         };
 

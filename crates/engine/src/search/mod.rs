@@ -491,8 +491,7 @@ impl Search {
         self.begin(execution, false);
         self.feedback.needs_stable_phase =
             plan.needs_stable_phase || matches!(self.prefix_check, PrefixCheck::Running { .. });
-        self.totals
-            .begin(execution, plan.repeated..plan.schedule.0.len());
+        self.totals.begin(plan.repeated..plan.schedule.0.len());
         if plan.strategy == Strategy::Archive {
             self.used_prefix = plan.repeated;
         }
@@ -556,7 +555,7 @@ impl Search {
 
         let mut choices = schedule.0.clone();
         choices.truncate(self.options.max_choices);
-        self.totals.begin(execution, 0..choices.len());
+        self.totals.begin(0..choices.len());
         let result = self.feedback.run(&mut Run {
             execution,
             choices: &mut choices,
@@ -577,7 +576,7 @@ impl Search {
         choices: &[Choice],
         result: Result<(), Failure>,
     ) -> Result<(), Failure> {
-        self.totals.end(execution);
+        self.totals.end(execution, choices, result.is_ok());
 
         if result.is_ok()
             && let Some(discovery) = self.feedback.archive.discovery()
@@ -623,6 +622,11 @@ impl Search {
     /// Returns the totals of all executions.
     pub fn totals(&self) -> &Totals {
         &self.totals
+    }
+
+    /// Returns the totals, for a caller that has further evidence.
+    pub fn totals_mut(&mut self) -> &mut Totals {
+        &mut self.totals
     }
 
     fn begin(&mut self, execution: &Execution, is_from_corpus: bool) {

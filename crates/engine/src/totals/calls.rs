@@ -1,6 +1,6 @@
 //! Counts the calls of each operation and their outcomes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use modelfuzz_core::oracle::OracleKind;
 use modelfuzz_core::trace::{Event, Fields, Value};
@@ -9,6 +9,7 @@ use modelfuzz_tla::hash::Map;
 
 use super::percent;
 use crate::execution::Execution;
+use crate::verdict::Ledger;
 
 /// The success rate, in per cent, below which an operation triggers a warning.
 const RARE_PERCENT: u64 = 10;
@@ -34,8 +35,8 @@ pub(super) struct CallCounts {
     operations: Vec<Counts>,
     /// The operation index of each counted call that is still pending.
     open: Map<u64, usize>,
-    /// For each check in the stable phase, how often it ran, and how often a node did not answer.
-    checks: BTreeMap<String, (u64, u64)>,
+    /// The checks of the stable phase that have run.
+    checks: BTreeSet<String>,
     /// Whether the table says which checks have covered each operation. Only servers have
     /// checks that differ between operations.
     shows_checks: bool,
@@ -94,14 +95,9 @@ impl CallCounts {
         CallCounts {
             operations: operations.collect(),
             open: Map::default(),
-            checks: BTreeMap::new(),
+            checks: BTreeSet::new(),
             shows_checks: execution.runtime == Runtime::Processes,
         }
-    }
-
-    /// Returns whether no operation is declared and no call was made.
-    pub fn is_empty(&self) -> bool {
-        self.operations.is_empty()
     }
 
     pub fn operations(&self) -> Vec<OperationTotals> {
@@ -114,11 +110,6 @@ impl CallCounts {
             error: counts.most_frequent_error(),
         })
         .collect()
-    }
-
-    pub fn complete_checks(&self) -> impl Iterator<Item = (&str, u64)> {
-        let checks = self.checks.iter();
-        checks.map(|(name, (all, incomplete))| (name.as_str(), all - incomplete))
     }
 
     /// Starts an execution.
@@ -184,13 +175,11 @@ impl CallCounts {
             }
         }
 
-        let (all, incomplete) = self.checks.entry(check).or_default();
-        *all += 1;
-        *incomplete += u64::from(event.field("is_complete") != Some(&Value::Bool(true)));
+        self.checks.insert(check);
     }
 
     /// Returns a table with a row for each operation, or an empty string if there is no operation.
-    pub fn text(&self) -> String {
+    pub fn text(&self, ledger: &Ledger) -> String {
         if self.operations.is_empty() {
             return String::new();
         }
@@ -204,7 +193,7 @@ impl CallCounts {
 
         let names = self.operations.iter().map(|counts| counts.name.len());
         let width = names.fold("operation".len(), usize::max);
-        let checks = self.check_column();
+        let checks = self.check_column(ledger);
         let mut text = format!(
             "{:width$} {:>9} {:>15} {:>9} {:>9}  {}most frequent error\n",
             "operation", "called", "succeeded", "failed", "unknown", checks[0]
@@ -223,21 +212,26 @@ impl CallCounts {
             all.failed,
             all.unknown()
         );
-        for (check, (all, incomplete)) in &self.checks {
-            text += &format!("the `{check}` check ran in {all} executions");
-            if *incomplete > 0 {
-                text += &format!(", but in {incomplete} of them a node did not answer");
+        for check in &self.checks {
+            if let Some(tally) = ledger.tallies.get(check) {
+                text += &format!("the `{check}` check: {}\n", ledger.evidence(tally));
             }
-            text.push('\n');
         }
         text
     }
 
     /// Returns the padded heading and cells of the column with the checks.
-    fn check_column(&self) -> Vec<String> {
+    fn check_column(&self, ledger: &Ledger) -> Vec<String> {
         let mut cells = vec!["checked by".to_owned()];
         for counts in &self.operations {
-            cells.push(match &counts.checks[..] {
+            // A comparison that never saw a write has covered nothing.
+            let mut checks = counts.checks.clone();
+            checks.retain(|check| {
+                let tally = ledger.tallies.get(&format!("{check}/read-after-write"));
+                tally.is_none_or(|tally| tally.held > 0)
+            });
+
+            cells.push(match &checks[..] {
                 [] => "crashes only".to_owned(),
                 checks => checks.join(", "),
             });

@@ -4,46 +4,54 @@
 //! every execution early.
 
 mod calls;
+mod evidence;
 mod reached;
 
 use std::ops::Range;
 
 use modelfuzz_core::assertion::Assertion;
+use modelfuzz_core::obligation::Checked;
 use modelfuzz_core::oracle::OracleKind;
 use modelfuzz_core::schedule::Choice;
+use modelfuzz_core::schedule::fault::FaultTable;
+use modelfuzz_core::state::STATE_EVENT;
 use modelfuzz_core::system::{Applied, CHECKED};
-use modelfuzz_core::trace::{Event, OBSERVATION};
+use modelfuzz_core::trace::{Event, OBSERVATION, SIMULATOR_EVENTS};
 use modelfuzz_core::{Disabled, Options};
-use modelfuzz_tla::hash::Set;
+use modelfuzz_tla::hash::Map;
 
 use crate::execution::Execution;
-use crate::failure::{Failure, KnownFailures};
-use crate::model::{AFTER_HEALING, Model};
+use crate::failure::{Failure, KnownFailures, LIVENESS};
+use crate::model::{AFTER_HEALING, FaultAction, Model};
 use crate::observer::{Observer, Visit};
+use crate::verdict::Ledger;
+use crate::verdict::obligations::{self, ASSERTION_PREFIX, EXECUTIONS};
 use calls::CallCounts;
+use evidence::Current;
 
 pub use calls::OperationTotals;
 pub use reached::Reached;
 pub(crate) use reached::check_required;
 
 /// The minimum number of executions before a high rate or an absence triggers a warning.
-const MIN_EXECUTIONS: u64 = 10;
+pub(crate) const MIN_EXECUTIONS: u64 = 10;
 
-/// An observer that counts calls, undecided histories, known failures and choices that did not
-/// run. It also records which actions and assertions have happened.
+/// An observer that collects the evidence for the verdict. It also counts calls, known failures and
+/// choices that did not run.
 #[derive(Debug)]
 pub struct Totals {
+    ledger: Ledger,
+    current: Current,
     reached: Reached,
-    /// The same names as in [`Reached::taken`]. Each step looks for its name, and a hash set is faster.
-    taken: Set<String>,
+    /// The last execution that took each action in [`Reached::taken`].
+    last_taken: Map<String, u64>,
+    required: Vec<String>,
+    faults: FaultTable,
+    /// Whether the model's objections count as failures.
+    checks_spec: bool,
     uncompared: Option<Vec<String>>,
     has_model: bool,
     calls: CallCounts,
-    /// The execution's own count of undecided histories at the last [`Totals::begin`].
-    undecided_before: u64,
-    /// The execution's own count of unfinished stable phases at the last [`Totals::begin`].
-    unfinished_before: u64,
-    has_api: bool,
     /// The argument by which some histories were partitioned.
     separating_argument: Option<String>,
     known: KnownFailures,
@@ -57,8 +65,6 @@ pub struct Totals {
     new_choices: Range<usize>,
     /// Whether the current choice counts.
     is_new: bool,
-    /// Whether the current execution has applied a choice.
-    has_choice: bool,
     /// The warnings that the search has added.
     search_warnings: Vec<String>,
 }
@@ -71,14 +77,16 @@ impl Totals {
         let has_after_healing = execution.model().is_some_and(Model::has_after_healing);
 
         Totals {
-            reached: Reached::new(options, execution),
+            ledger: Ledger::new(obligations::of(options, execution), &profile.waivers),
+            current: Current::default(),
+            reached: Reached::new(execution),
+            last_taken: Map::default(),
+            required: profile.required.clone(),
+            faults: execution.text_format().faults,
+            checks_spec: options.oracles.has(OracleKind::Conformance),
             uncompared: None,
-            taken: Set::default(),
             has_model: execution.model().is_some(),
             calls: CallCounts::new(execution, options),
-            undecided_before: 0,
-            unfinished_before: 0,
-            has_api: profile.api.is_some(),
             separating_argument: None,
             matches: vec![0; known.entries().len()],
             known,
@@ -89,7 +97,6 @@ impl Totals {
                     && options.oracles.has(OracleKind::Liveness)),
             new_choices: 0..0,
             is_new: false,
-            has_choice: false,
             search_warnings: Vec::new(),
         }
     }
@@ -102,44 +109,32 @@ impl Totals {
     ///
     /// The earlier choices are a prefix that another execution has counted. The later choices
     /// belong to the stable phase, whose calls succeed more often than a schedule's calls.
-    pub fn begin(&mut self, execution: &Execution, new_choices: Range<usize>) {
-        self.reached.executions += 1;
-        self.reached.explored += u64::from(new_choices.end > 0);
-        self.undecided_before = execution.undecided_histories();
-        self.unfinished_before = execution.unfinished_stable_phases();
+    pub fn begin(&mut self, new_choices: Range<usize>) {
+        self.ledger.executions += 1;
+        self.current = Current::default();
         self.calls.begin();
         self.is_new = new_choices.start == 0;
         self.new_choices = new_choices;
-        self.has_choice = false;
     }
 
-    /// Ends an execution.
-    pub fn end(&mut self, execution: &mut Execution) {
+    /// Ends the execution of these choices.
+    pub fn end(&mut self, execution: &mut Execution, choices: &[Choice], has_passed: bool) {
         if let Some(processes) = execution.system_mut().processes() {
             for index in processes.tolerated_failures() {
                 self.matches[index] += 1;
             }
         }
 
-        if execution.undecided_histories() > self.undecided_before {
-            self.reached.undecided += 1;
-        } else if self.new_choices.end > 0 {
-            self.reached.has_decided_history = true;
-        }
-        self.reached.unfinished +=
-            u64::from(execution.unfinished_stable_phases() > self.unfinished_before);
-
-        // A panic replaces the execution, which then forgets its earlier results.
-        self.reached.lacks_results &= execution.lacks_results();
-        let missing = execution.missing_calls();
-        self.reached
-            .missing_calls
-            .retain(|name| missing.contains(name));
         if self.separating_argument.is_none() {
             self.separating_argument = execution.separating_argument().map(str::to_owned);
         }
         if let Some(model) = execution.model() {
             self.add_state_matching(model);
+        }
+
+        self.record_execution(execution);
+        if has_passed {
+            self.record_pass(execution, choices);
         }
     }
 
@@ -167,7 +162,7 @@ impl Totals {
     /// the execution if so.
     pub fn count_if_known(&mut self, failure: &Failure) -> bool {
         // Every execution starts the same way, so the run would check nothing.
-        if failure.choice.is_none() && !self.has_choice {
+        if failure.choice.is_none() && !self.current.has_choice {
             return false;
         }
 
@@ -175,8 +170,10 @@ impl Totals {
             return false;
         };
         self.matches[position] += 1;
-        self.reached.suppressed += 1;
-        self.reached.explored -= u64::from(self.new_choices.end > 0);
+        self.checked(
+            EXECUTIONS,
+            &Checked::Skipped("a known failure ended it".into()),
+        );
         true
     }
 
@@ -185,7 +182,17 @@ impl Totals {
         &self.known
     }
 
-    /// Returns everything that happened at least once, including in stable phases.
+    /// Returns the evidence for the verdict.
+    pub fn ledger(&self) -> &Ledger {
+        &self.ledger
+    }
+
+    /// Returns whether a call has succeeded in the last execution.
+    pub fn has_success(&self) -> bool {
+        self.current.has_success
+    }
+
+    /// Returns the actions that have occurred, including in stable phases.
     pub fn reached(&self) -> &Reached {
         &self.reached
     }
@@ -195,22 +202,22 @@ impl Totals {
         self.calls.operations()
     }
 
-    /// Lists the checks of the stable phase, each with the number of times that it was complete.
-    pub fn complete_checks(&self) -> impl Iterator<Item = (&str, u64)> {
-        self.calls.complete_checks()
-    }
-
     #[inline]
     fn add_step(&mut self, action: &str) {
-        if !self.taken.contains(action) {
-            self.taken.insert(action.to_owned());
+        self.current.has_step = self.current.has_step || FaultAction::from_name(action).is_none();
+
+        if let Some(last) = self.last_taken.get_mut(action) {
+            *last = self.ledger.executions;
+        } else {
+            self.last_taken
+                .insert(action.to_owned(), self.ledger.executions);
             self.reached.taken.insert(action.to_owned());
         }
     }
 
     /// Formats the totals. The result is empty for targets with neither calls nor known failures.
     pub fn text(&self) -> String {
-        let mut text = self.calls.text();
+        let mut text = self.calls.text(&self.ledger);
         if let Some(name) = &self.separating_argument {
             text += &format!("calls with different values of `{name}` were checked separately\n");
         }
@@ -223,7 +230,7 @@ impl Totals {
             };
             text += &format!(
                 "the known failure {:?} {verb} {count} of {} executions: {}\n",
-                entry.pattern, self.reached.executions, entry.reason
+                entry.pattern, self.ledger.executions, entry.reason
             );
         }
         text
@@ -231,29 +238,14 @@ impl Totals {
 
     /// Lists ways in which the run checked less than the user might assume.
     pub fn warnings(&self) -> Vec<String> {
-        let has_enough = self.reached.executions >= MIN_EXECUTIONS;
+        let has_enough = self.ledger.executions >= MIN_EXECUTIONS;
         let mut warnings = self.calls.rare_successes();
         warnings.extend_from_slice(&self.search_warnings);
         if has_enough {
             warnings.extend(self.calls.never_called());
-            warnings.extend(self.reached.doubtful_requirements());
+            warnings.extend(self.doubtful_requirements());
         }
-        if has_enough && self.has_api && self.calls.is_empty() {
-            warnings.push(
-                "the API spec checked nothing, because clients made no calls; declare the \
-                 system's operations"
-                    .to_owned(),
-            );
-        }
-        if self.reached.lacks_results && self.reached.has_success {
-            warnings.push(
-                "the API spec checked no result, so lost writes would go unnoticed; make sure that \
-                 a read operation is enabled, has a weight above 0, and succeeds"
-                    .to_owned(),
-            );
-        }
-
-        warnings.extend(self.reached.warnings());
+        warnings.extend(self.ledger.warnings());
 
         let entries = self.known.entries();
         if entries.iter().any(|entry| entry.pattern.trim().is_empty()) {
@@ -275,15 +267,49 @@ impl Totals {
         }
         warnings
     }
+
+    /// Returns a warning for each required name that may be misspelled.
+    fn doubtful_requirements(&self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        for name in &self.required {
+            let assertion = format!("{ASSERTION_PREFIX}{name}");
+            if !self.reached.is_action(name) && !self.ledger.tallies.contains_key(&assertion) {
+                warnings.push(format!(
+                    "the required name {name:?} is not a spec action, and the system reported no \
+                     event or `sometimes` assertion with that name"
+                ));
+            }
+        }
+        warnings
+    }
 }
 
 impl Observer for Totals {
     #[inline]
     fn choice(&mut self, index: usize, choice: Choice, applied: &Applied) {
-        self.has_choice = true;
+        self.current.has_choice = true;
         self.is_new = self.new_choices.contains(&index);
         if self.is_new && *applied == Applied::Skipped && self.disabled.contains(choice) {
             self.disabled_choices += 1;
+        }
+
+        match applied {
+            Applied::Done(Choice::Deliver { .. }) => self.current.has_activity = true,
+            Applied::Done(Choice::Fault(_)) => {
+                let name = format!("fault/{}", self.faults.word(choice.kind()));
+                self.checked(&name, &Checked::Held);
+            }
+            _ => {}
+        }
+    }
+
+    fn checked(&mut self, obligation: &str, checked: &Checked) {
+        self.current.has_finished_stable_phase |=
+            obligation == LIVENESS && *checked == Checked::Held;
+
+        // libFuzzer always starts with the empty schedule, which must not vouch for the others.
+        if self.new_choices.end > 0 {
+            self.ledger.record(obligation, checked);
         }
     }
 
@@ -291,22 +317,30 @@ impl Observer for Totals {
     fn event(&mut self, event: &Event) {
         match event.name.strip_prefix(OBSERVATION) {
             Some("Called") => {
-                self.reached.has_calls = true;
+                self.current.has_call = true;
                 if self.is_new {
                     self.calls.add_call(event);
                 }
             }
             _ if event.name == CHECKED => self.calls.add_check(event),
             Some(name) => {
-                self.reached.has_success |= name == "Returned";
+                self.current.has_success |= name == "Returned";
                 self.calls.add_outcome(name, event);
-                if let Some(assertion) = Assertion::from_event(event) {
-                    self.reached.add_assertion(&assertion);
+                match Assertion::from_event(event) {
+                    Some(assertion) => self.record_assertion(&assertion),
+                    None => self.current.has_activity = true,
                 }
             }
-            // With a spec, an event counts only if the spec accepts the event.
-            None if self.has_model => {}
-            None => self.add_step(&event.name),
+            None => {
+                // The cluster reports faults and states even if the nodes do nothing.
+                self.current.has_activity = self.current.has_activity
+                    || event.name != STATE_EVENT && !SIMULATOR_EVENTS.contains(&&*event.name);
+
+                // With a spec, an event counts only if the spec accepts the event.
+                if !self.has_model {
+                    self.add_step(&event.name);
+                }
+            }
         }
     }
 
@@ -320,7 +354,7 @@ impl Observer for Totals {
 }
 
 /// Formats a percentage such as `66 %`, rounding down so that `100 %` means all of `whole`.
-fn percent(part: u64, whole: u64) -> String {
+pub(crate) fn percent(part: u64, whole: u64) -> String {
     match (100 * part).checked_div(whole) {
         Some(percent) => format!("{percent} %"),
         None => "-".to_owned(),

@@ -9,6 +9,7 @@ use std::marker::PhantomData;
 use std::ops::RangeInclusive;
 use std::rc::Rc;
 
+use modelfuzz_core::obligation::Waiver;
 use modelfuzz_core::observation::Observe;
 use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::schedule::{ChoiceKind, Configuration};
@@ -69,6 +70,7 @@ pub struct Simulation<N> {
     message_variable: Option<&'static str>,
     known_failures: Vec<KnownFailure>,
     required: Vec<String>,
+    waivers: Vec<Waiver>,
     disabled: Vec<ChoiceKind>,
     unused: Vec<ChoiceKind>,
     liveness: Liveness,
@@ -96,6 +98,7 @@ impl<N> Simulation<N> {
             message_variable: None,
             known_failures: Vec::new(),
             required: Vec::new(),
+            waivers: Vec::new(),
             disabled: Vec::new(),
             unused: Vec::new(),
             liveness: Liveness::default(),
@@ -328,6 +331,20 @@ impl<N> Simulation<N> {
         self
     }
 
+    /// Lets a run pass without evidence for an obligation, which would otherwise make its verdict
+    /// "unknown":
+    ///
+    /// ```ignore
+    /// simulation.waive("api/compare_and_swap", "This version refuses all swaps.")
+    /// ```
+    ///
+    /// A name covers all its parts, and `*` matches any one component. A violation is still a
+    /// failure. Reports list the waiver with its reason, which must not be empty.
+    pub fn waive(mut self, obligation: &str, reason: &str) -> Self {
+        self.waivers.push(Waiver::new(obligation, reason));
+        self
+    }
+
     /// Requires each of these spec actions and [`sometimes` assertions](crate::assert_sometimes) to
     /// occur at least once in a run:
     ///
@@ -388,6 +405,7 @@ impl<N> Target for Simulation<N> {
         profile.message_variable = self.message_variable;
         profile.known_failures = self.known_failures.clone();
         profile.required = self.required.clone();
+        profile.waivers = self.waivers.clone();
         profile.disabled.kinds.extend(&self.disabled);
         profile.unused.extend(&self.unused);
         profile.liveness = Liveness {

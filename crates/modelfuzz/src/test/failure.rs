@@ -10,7 +10,7 @@ use modelfuzz_engine::regression::Recorder;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_report::{Explanation, Recording, ReproFile, Subject, file_name, html, text};
 
-use super::sanity::DETERMINISM_HELP;
+use super::determinism::DETERMINISM_HELP;
 use super::{TestError, stored};
 
 /// A failure found by the search.

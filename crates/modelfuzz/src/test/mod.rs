@@ -1,7 +1,7 @@
 //! Searches for failures under `cargo test`.
 
+mod determinism;
 mod failure;
-mod sanity;
 mod stored;
 
 use std::fmt;
@@ -13,10 +13,10 @@ use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::search::Search;
+use modelfuzz_engine::verdict::Scope;
 use modelfuzz_report::print_message;
 
 use crate::Simulation;
-use sanity::SanityChecks;
 
 const DEFAULT_RUNS: u64 = 1000;
 
@@ -93,7 +93,7 @@ pub struct Summary {
     /// Signs that the test checked less than it appears to, such as an operation that almost never
     /// succeeds.
     pub warnings: Vec<String>,
-    /// Up to two lines, listing any actions that never occurred and any assertions that never held.
+    /// Lines that list the actions that never occurred, the assertions that never held, and the waivers.
     pub missing: Vec<String>,
 }
 
@@ -263,7 +263,7 @@ impl Test<'_> {
         }
 
         let totals = search.totals();
-        let summary = Summary {
+        let mut summary = Summary {
             replayed: replayed.count,
             fixed: replayed.fixed,
             executions: statistics.executions,
@@ -278,11 +278,9 @@ impl Test<'_> {
             return Ok(summary);
         }
 
-        let summary = Summary {
-            missing: totals.reached().missing_lines(),
-            ..summary
-        };
-        match totals.reached().unknown() {
+        summary.missing.extend(totals.reached().missing_line());
+        summary.missing.extend(totals.ledger().notes());
+        match totals.ledger().unknown(Scope::Search) {
             Some(reason) => Err(TestError::unknown(&reason, &summary)),
             None => Ok(summary),
         }
@@ -294,7 +292,6 @@ impl Test<'_> {
         let options = runner.options().clone();
         let mut search = runner.new_search(CoverageSource::default());
         search.skip_views();
-        let mut sanity = SanityChecks::new(runner.execution().profile(), &options);
 
         // Without this factor, seed 1 would repeat most schedules of seed 0.
         let first_seed = self.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
@@ -310,8 +307,8 @@ impl Test<'_> {
             let mut plan = search.plan(&[], options.max_choices, first_seed.wrapping_add(run));
             let mut failure =
                 runner.run_with(|execution| search.run(execution, &mut plan, &mut |_, _| {}))?;
-            if failure.is_none() {
-                failure = sanity.check(runner, plan.schedule())?;
+            if failure.is_none() && run < determinism::REPEATED_SCHEDULES {
+                failure = determinism::check(runner, plan.schedule())?;
             }
 
             if let Some(failure) = failure
@@ -330,7 +327,6 @@ impl Test<'_> {
             }
         }
 
-        sanity.finish()?;
         Ok(search)
     }
 

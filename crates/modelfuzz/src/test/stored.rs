@@ -11,7 +11,7 @@ use modelfuzz_engine::regression::{self, Verdict};
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_report::{ReproFile, file_name, printable};
 
-use super::sanity::DETERMINISM_HELP;
+use super::determinism::DETERMINISM_HELP;
 use super::{TestError, failure};
 
 /// Writes a schedule to a new file in a directory, and returns its path.
@@ -42,7 +42,8 @@ enum Status {
     Fixed,
     /// The bug may remain, for this reason.
     Unverified(&'static str),
-    NoLongerApplies(String),
+    /// The schedule proves nothing, as these lines explain.
+    Unknown(String),
 }
 
 /// Replays every schedule in a directory. The directory need not exist.
@@ -69,7 +70,7 @@ pub fn replay_all(target: &dyn Target, directory: &Path) -> Result<Replayed, Tes
                 "cannot tell whether the failure in {} is fixed: {reason}",
                 path.display()
             )),
-            Status::NoLongerApplies(text) => {
+            Status::Unknown(text) => {
                 outdated.push(format!("{text}schedule: {}", path.display()));
             }
         }
@@ -121,18 +122,26 @@ fn replay(target: &dyn Target, path: &Path) -> Result<Status, TestError> {
     }
 
     let passes = explanation.failure.is_none();
+    if passes
+        && verdict.is_none()
+        && let Some(text) = runner
+            .evidence(&schedule)?
+            .unknown_replay(file.failure.as_deref(), file.obligation.as_deref())
+    {
+        return Ok(Status::Unknown(text));
+    }
+
     Ok(match verdict {
         Some(Verdict::StillFails | Verdict::FailsDifferently) if passes => {
             return Err(unusable(format!(
                 "the same schedule both passed and failed\n{DETERMINISM_HELP}"
             )));
         }
-        Some(Verdict::FailsDifferently) => Status::Unverified("a known failure ends the execution"),
-        Some(Verdict::Fixed) if runner.execution().undecided_histories() > 0 => {
-            Status::Unverified("the history checker reached its limit")
+        Some(Verdict::FailsDifferently) => {
+            Status::Unknown("unknown: a known failure now hides the recorded one\n".to_owned())
         }
         Some(Verdict::Fixed) => Status::Fixed,
-        Some(Verdict::NoLongerApplies) => Status::NoLongerApplies(text),
+        Some(Verdict::NoLongerApplies | Verdict::Unchecked) => Status::Unknown(text),
         None if passes && file.failure.is_some() => Status::Unverified(
             "the file was edited, or does not record what its choices acted on; remove its \
              `# finding` line to keep it as a plain schedule",

@@ -47,7 +47,8 @@ pub(super) const RANDOM: TargetOption = TargetOption::varying(
         "0", "1", "2", "3", "4", "5", "6", "7", "8", "9", "10", "11", "12", "13", "14", "15",
     ],
     "seed for `HashMap`, `rand` and `select!` in the nodes",
-);
+)
+.seed();
 
 type Task<T> = Pin<Box<dyn Future<Output = Result<T, Error>>>>;
 

@@ -214,23 +214,20 @@ fn an_api_spec_without_operations_has_the_verdict_unknown() {
 
     let error = modelfuzz::test(&simulation).runs(10).try_run().unwrap_err();
     let text = error.to_string();
-    assert!(
-        text.starts_with("unknown: the API spec checked no result"),
-        "{text}"
-    );
-    assert!(text.contains("clients made no calls"), "{text}");
+    assert!(text.contains("`api/read-after-write`"), "{text}");
 }
 
 #[test]
 fn a_run_without_a_required_call_has_the_verdict_unknown() {
     let directory = tempdir().unwrap();
-    let with = |name| simulation([Operation::new(name)]).api(ApiSpec::built_in("EventualSet"));
+    let with = |name| {
+        simulation([Operation::new(name)])
+            .api(ApiSpec::built_in("EventualSet"))
+            .waive("api/read-after-write", "The nodes store nothing.")
+    };
 
     let text = error(&with("read"), directory.path()).to_string();
-    assert!(
-        text.contains("unknown: no call to the `FinalRead` action succeeded"),
-        "{text}"
-    );
+    assert!(text.contains("`api/FinalRead`"), "{text}");
 
     modelfuzz::test(&with("final_read"))
         .runs(10)
@@ -242,7 +239,9 @@ fn a_run_without_a_required_call_has_the_verdict_unknown() {
 fn the_summary_says_if_the_keys_were_checked_separately() {
     for keys in [1, 2] {
         let read = Operation::new("read").with("key", Domain::keys(keys));
-        let simulation = simulation([read]).api(ApiSpec::built_in("Log"));
+        let simulation = simulation([read])
+            .api(ApiSpec::built_in("Log"))
+            .waive("api/read-after-write", "The nodes store nothing.");
 
         let summary = modelfuzz::test(&simulation).runs(10).try_run().unwrap();
         assert_eq!(

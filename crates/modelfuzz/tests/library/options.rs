@@ -90,7 +90,7 @@ fn the_search_continues_after_a_known_failure() {
     // Only short schedules can avoid a second timeout.
     let known = || simulation().known_failure("below two", "not fixed yet");
     let error = run(known()).unwrap_err().to_string();
-    assert!(error.contains("ended every execution"), "{error}");
+    assert!(error.contains("does not check `executions`"), "{error}");
 
     let summary = run(known().max_choices(5)).unwrap();
     assert!(

@@ -351,8 +351,10 @@ fn a_test_that_checks_nothing_does_not_pass() {
     setup_error(test.time(Duration::ZERO).try_run());
 
     let idle = Simulation::with_options("idle", Bug::Silent).operation(Operation::write());
-    let message = setup_error(run(&idle.stable_calls(&[]), directory.path(), 20));
-    assert!(message.starts_with("no node sent a message"), "{message}");
+    let message = run(&idle.stable_calls(&[]), directory.path(), 20)
+        .unwrap_err()
+        .to_string();
+    assert!(message.contains("does not check `activity`"), "{message}");
 
     let module = "---- MODULE S ----\nVARIABLE x\nInit == x = 0\nNext == x' = x\n====";
     let spec = SpecFiles::new(
@@ -363,8 +365,11 @@ fn a_test_that_checks_nothing_does_not_pass() {
     let silent = simulation(Bug::None)
         .spec(move |_| Ok(spec.clone()))
         .ignore_events(&["Crash"]);
-    let message = setup_error(run(&silent, directory.path(), 20));
-    assert!(message.starts_with("the spec checked nothing"), "{message}");
+    let message = run(&silent, directory.path(), 20).unwrap_err().to_string();
+    assert!(
+        message.contains("does not check `conformance/step`"),
+        "{message}"
+    );
 }
 
 #[test]

@@ -115,7 +115,8 @@ pub(super) fn store<'a>(
         turns: 0,
         cause: None,
         reproduces: true,
-        may_be_fixed: false,
+        doubt: None,
+        fixed_in: None,
     };
 
     directory.write(&failure.file(), file.text().as_bytes())?;
@@ -138,7 +139,7 @@ pub(super) fn store_other_symptom(
     let signature = file.failure.as_ref().expect("the file has a signature");
     if state
         .with_signature(signature)
-        .any(StoredFailure::is_confirmed)
+        .any(|stored| stored.reproduces)
     {
         return Ok(());
     }
@@ -177,7 +178,7 @@ pub(super) fn replay_all(campaign: &Campaign<'_>, state: &mut State) -> Result<(
     for (failure, file) in state.failures.iter_mut().zip(stored) {
         let Some(file) = file else {
             failure.reproduces = false;
-            failure.may_be_fixed = false;
+            failure.doubt = Some("its file is invalid for this setup".to_owned());
             continue;
         };
         let outcome = outcomes.next().expect("every schedule has an outcome");
@@ -185,15 +186,14 @@ pub(super) fn replay_all(campaign: &Campaign<'_>, state: &mut State) -> Result<(
             continue;
         }
 
-        // An unrelated change can make a schedule miss its bug, so triage follows the recording.
-        failure.may_be_fixed =
-            failure.reproduces && outcome.failure.is_none() && file.script.is_some();
-        if failure.may_be_fixed {
-            continue;
-        }
-
         let signature = outcome.failure.map(|failed| failed.signature.to_string());
         failure.reproduces = signature.as_ref() == Some(&failure.signature);
+
+        // An unrelated change can make a schedule miss its bug, so only `replay` can tell.
+        let is_fixed = failure.fixed_in.as_ref() == Some(&state.version) && !state.is_outdated;
+        failure.doubt = (!failure.reproduces && !is_fixed)
+            .then(|| "the next `--merge` will check whether it is fixed".to_owned());
+
         if let Some(signature) = signature.filter(|_| !failure.reproduces) {
             let file = template(campaign).with_schedule(file.schedule);
             other_symptoms.push(file.with_signature(&signature));

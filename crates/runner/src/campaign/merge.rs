@@ -6,14 +6,16 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use modelfuzz_core::Runtime;
 use modelfuzz_report::{counted, join_options};
 
 use super::corpus::CorpusMerge;
 use super::directory::{CORPUS, DRAFTS, WORKERS, try_lock};
 use super::state::{LostWorker, Round, State};
-use super::worker_directory::{Setup, WorkerDirectory};
+use super::worker_directory::{Setup, WorkerDirectory, hash_binary};
 use super::{Campaign, failures, report, triage};
 use crate::fuzz::shutdown;
+use crate::fuzz::verdict::hash_setup;
 use crate::{Activity, CommandError, Console, log};
 
 /// Merges a round with `expected` workers, minimises for at most `limit`, and writes the report.
@@ -48,14 +50,15 @@ pub(super) fn run(
 
     // Repeating a merge adds no round, but an earlier round must not pass for the expected one.
     state.lacks_results = dead.is_empty() && expected.is_some();
-    if dead.is_empty() {
-        state.write(directory)?;
-    } else {
+    if !dead.is_empty() {
         let _activity = Activity::start("merging");
         check_options(campaign, &dead)?;
         add_lost_workers(&mut state, &dead, &alive, expected.unwrap_or(0));
         add_round(campaign, &mut state, &dead)?;
     }
+
+    state.is_outdated = is_outdated(campaign, &state)?;
+    state.write(directory)?;
 
     // Minimising takes long, and the user should not have to wait for a first report.
     report::write(campaign, &state)?;
@@ -63,6 +66,27 @@ pub(super) fn run(
     report::write(campaign, &state)?;
     result?;
     clean_up(campaign, &state)
+}
+
+/// Returns whether the evidence is about other code than a worker would test now.
+fn is_outdated(campaign: &Campaign<'_>, state: &State) -> Result<bool, CommandError> {
+    let Some(evidence) = &state.evidence else {
+        return Ok(false);
+    };
+    let Campaign {
+        target, settings, ..
+    } = campaign;
+
+    // Only a running server shows which programs it uses.
+    let mut file = failures::template(campaign);
+    if target.description().runtime == Runtime::Processes {
+        let system = target.system(&settings.options);
+        let mut system = system.map_err(|error| CommandError::usage(error.to_string()))?;
+        file = settings.repro_file(*target, &mut *system, &file.schedule);
+    }
+
+    let binary = hash_binary().map_err(|error| CommandError::Internal(error.to_string()))?;
+    Ok(binary != state.setup.binary || hash_setup(&file, &campaign.profile) != evidence.setup)
 }
 
 /// Removes what the last merge has committed or abandoned.
@@ -137,6 +161,10 @@ fn add_round(
     {
         start_version(state, version, setup);
         corpus.forget_features();
+    }
+
+    if let Some(evidence) = &mut state.evidence {
+        evidence.skipped_inputs.clear();
     }
 
     let mut is_uniform = true;

@@ -25,6 +25,9 @@ pub(super) struct State {
     pub lacks_results: bool,
     /// A hash of the code and the options in the last round.
     pub version: String,
+    /// Whether the last merge has found other code than the last round has tested.
+    #[serde(default)]
+    pub is_outdated: bool,
     /// The setup of the workers with this version.
     pub setup: Setup,
     /// The corpus files that merges have added since the options last changed. Only these may be
@@ -89,10 +92,12 @@ pub(super) struct StoredFailure {
     pub cause: Option<Cause>,
     /// Whether the schedule failed with its signature when it last ran.
     pub reproduces: bool,
-    /// Whether the schedule now passes, but its variations have not been tried yet. Until then,
-    /// `reproduces` stays true.
+    /// Why the failure may remain although its schedule does not reproduce it.
     #[serde(default)]
-    pub may_be_fixed: bool,
+    pub doubt: Option<String>,
+    /// The version in which `replay` has found it fixed.
+    #[serde(default)]
+    pub fixed_in: Option<String>,
 }
 
 /// A worker that did not finish its round. The field names are also the keys in the JSON report.
@@ -145,11 +150,6 @@ impl State {
 }
 
 impl StoredFailure {
-    /// Returns whether the schedule fails as it is stored, so that it can stand in for others.
-    pub(super) fn is_confirmed(&self) -> bool {
-        self.reproduces && !self.may_be_fixed
-    }
-
     /// Returns the path of the schedule in the campaign's directory.
     pub(super) fn file(&self) -> String {
         format!("{FAILURES}/{}.txt", self.id)

@@ -39,6 +39,7 @@ pub(super) fn run(
     let triage = Triage {
         directory: &campaign.directory,
         options: campaign.settings.replay_args(campaign.target),
+        max_choices: campaign.settings.options.max_choices,
         template: template(campaign),
         deadline: Instant::now() + limit,
     };
@@ -59,12 +60,12 @@ enum Task {
 
 fn recheck_tasks(state: &State) -> Vec<StoredFailure> {
     let failures = state.failures.iter();
-    failures.filter(|it| it.may_be_fixed).cloned().collect()
+    failures.filter(|it| it.doubt.is_some()).cloned().collect()
 }
 
 fn stored_tasks(state: &State) -> Vec<Task> {
     let mut failures = state.failures.clone();
-    failures.retain(|failure| failure.is_confirmed() && failure.cause.is_none());
+    failures.retain(|failure| failure.reproduces && failure.cause.is_none());
     failures.sort_by_key(|failure| failure.turns);
     failures.into_iter().map(Task::Stored).collect()
 }
@@ -81,6 +82,23 @@ fn waiting_tasks(state: &State) -> Vec<Task> {
     tasks
 }
 
+/// Translates the exit code of `replay` for [`StoredFailure::doubt`].
+fn doubt(file: &ReproFile, replay: &subcommand::Finished) -> Option<&'static str> {
+    if replay.exited_with(Exit::Success) {
+        file.script
+            .is_none()
+            .then_some("its schedule passes, but has no recording to follow")
+    } else if replay.exited_with(Exit::Failure) {
+        Some("its schedule now fails in another way")
+    } else if replay.exited_with(Exit::Differs) {
+        Some("its scenario no longer takes place")
+    } else if replay.exited_with(Exit::Unknown) {
+        Some("the check that found it does not run")
+    } else {
+        Some("its schedule could not be replayed")
+    }
+}
+
 /// The result of `minimize`.
 struct Minimized {
     file: ReproFile,
@@ -91,6 +109,7 @@ struct Minimized {
 struct Triage<'a> {
     directory: &'a Directory,
     options: Vec<String>,
+    max_choices: usize,
     template: ReproFile,
     deadline: Instant,
 }
@@ -134,7 +153,7 @@ impl Triage<'_> {
         })
     }
 
-    /// Follows the recording of a schedule that passes, and tries variations of it, as `replay` does.
+    /// Asks `replay` whether a failure is fixed.
     /// A variation that still fails replaces the schedule.
     fn recheck(
         &self,
@@ -150,27 +169,29 @@ impl Triage<'_> {
         self.directory.write(&input, file.text().as_bytes())?;
 
         // This search cannot be resumed, so with a deadline it might never finish on a slow server.
-        let out = format!("{input}.txt");
-        let option = format!("--out={}", self.directory.argument(&out));
-        let arguments = ["minimize", "--runs=1", &option];
-        let child = self.run_child(&arguments, &input, &shutdown::is_requested)?;
+        let arguments = ["replay", "--format=events"];
+        let replay = self.run_child(&arguments, &input, &shutdown::is_requested)?;
 
-        let found = self.take_result(&child, &out)?;
-        if shutdown::is_requested() {
-            return Ok(());
+        let mut found = None;
+        if replay.exited_with(Exit::Failure) {
+            let out = format!("{input}.txt");
+            let option = format!("--out={}", self.directory.argument(&out));
+            let arguments = ["minimize", "--runs=1", &option];
+            let child = self.run_child(&arguments, &input, &shutdown::is_requested)?;
+            found = self.take_result(&child, &out)?;
         }
-        if found.is_none() && !child.output.contains(DOES_NOT_FAIL) {
-            let output = printable(child.output.trim_end());
-            print_message(format_args!(
-                "warning: could not tell whether {} is fixed\n{output}\n",
-                self.directory.argument(&failure.file())
-            ));
+        if shutdown::is_requested() {
             return Ok(());
         }
 
         let mut state = state.lock().expect("no thread panics");
+        let doubt = doubt(&file, &replay);
+        let is_fixed = doubt.is_none() && !state.is_outdated;
+        let fixed_in = is_fixed.then(|| state.version.clone());
+
         let stored = state.failure_mut(failure.id);
-        stored.may_be_fixed = false;
+        stored.fixed_in = fixed_in;
+        stored.doubt = doubt.map(str::to_owned);
         stored.reproduces = found
             .as_ref()
             .is_some_and(|file| file.failure.as_ref() == Some(&failure.signature));
@@ -260,12 +281,20 @@ impl Triage<'_> {
         input: &str,
         must_stop: &dyn Fn() -> bool,
     ) -> Result<subcommand::Finished, CommandError> {
+        // A stored schedule may be longer than those that workers try now.
+        let length = self.read(input).map_or(0, |file| file.schedule.0.len());
+        let mut options = self.options.clone();
+        if length > self.max_choices {
+            options.retain(|option| !option.starts_with("--max-choices="));
+            options.push(format!("--max-choices={length}"));
+        }
+
         let input = self.directory.argument(input);
         let failed = |reason| {
             CommandError::Internal(format!("`{}` of {input} failed: {reason}", arguments[0]))
         };
 
-        match subcommand::run(arguments, &self.options, &input, must_stop) {
+        match subcommand::run(arguments, &options, &input, must_stop) {
             Ok(child) if child.exited_with(Exit::Internal) => Err(failed(child.output)),
             Ok(child) => Ok(child),
             Err(error) => Err(failed(error.to_string())),
@@ -310,7 +339,7 @@ impl Triage<'_> {
         }
 
         let is_duplicate = state.with_signature(signature).any(|stored| {
-            stored.is_confirmed()
+            stored.reproduces
                 && (stored.cause == cause || failing.needs.is_explained_by(&stored.needs))
         });
         if is_duplicate {

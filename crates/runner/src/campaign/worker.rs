@@ -19,8 +19,8 @@ use crate::fuzz::jobs::{self, Job};
 use crate::fuzz::keep_going::Failing;
 use crate::fuzz::keep_going::shared::{self, Message};
 use crate::fuzz::shutdown;
-use crate::schedule_files::{files_in, has_text_name, parse_text, read_bytes};
-use crate::{CommandError, Console, Exit, Outcome, print_message};
+use crate::schedule_files::{files_in, parse_text};
+use crate::{CommandError, Console, Exit, Outcome};
 
 /// A worker spends at most this fraction of a round on loading the corpus.
 const LOAD_SHARE: f64 = 0.25;
@@ -54,7 +54,6 @@ pub(super) fn run(campaign: &Campaign<'_>, index: u32, console: &mut Console<'_>
             seeds,
             rng,
         };
-        worker.convert_text_seeds()?;
         worker.search()
     });
     result.inspect_err(|error| directory.end_with_error(error))?;
@@ -84,12 +83,18 @@ fn select_seeds(
         }
     }
 
+    // Searches name their schedules by their SHA-1 hashes. The user's own schedules always run.
+    let is_hash = |name: String| name.len() == 40 && name.bytes().all(|it| it.is_ascii_hexdigit());
+    let (mut seeds, own): (Vec<_>, Vec<_>) = seeds
+        .into_iter()
+        .partition(|path| is_hash(crate::name(path.as_ref())));
+
     let micros = f64::from(campaign.args.seconds) * 1e6 * LOAD_SHARE;
     let limit = (micros / state.load_micros as f64).max(1.0) as usize;
     while seeds.len() > limit {
         seeds.swap_remove(rng.below(seeds.len()));
     }
-    Ok(seeds)
+    Ok([own, seeds].concat())
 }
 
 struct Worker<'a> {
@@ -100,30 +105,6 @@ struct Worker<'a> {
 }
 
 impl Worker<'_> {
-    /// Replaces text schedules with binary copies. libFuzzer would decode them as unrelated choices.
-    fn convert_text_seeds(&mut self) -> Result<(), CommandError> {
-        for (position, seed) in std::mem::take(&mut self.seeds).into_iter().enumerate() {
-            let format = &self.campaign.format;
-            match read_bytes(&seed).and_then(|bytes| parse_text(&seed, &bytes, format)) {
-                Ok(None) if has_text_name(&seed) => print_message(format_args!(
-                    "warning: skipping a seed: {seed} has no choices, or is not valid UTF-8\n"
-                )),
-                Ok(None) => self.seeds.push(seed),
-                Ok(Some(file)) => {
-                    let copy = self.directory.path.join(format!("seed-{position}"));
-                    fs::write(&copy, file.schedule.to_bytes())
-                        .map_err(|error| CommandError::unwritable(&copy, error))?;
-                    self.seeds.push(copy.display().to_string());
-                }
-                Err(error) => {
-                    let reason = printable(&error.to_string());
-                    print_message(format_args!("warning: skipping a seed: {reason}\n"));
-                }
-            }
-        }
-        Ok(())
-    }
-
     /// Runs jobs until the time is up.
     #[expect(clippy::disallowed_methods, reason = "the user limits the time")]
     fn search(&mut self) -> Result<(), CommandError> {
@@ -222,8 +203,12 @@ impl Worker<'_> {
         };
 
         // The next job would otherwise end on the same seed.
-        self.seeds
-            .retain(|seed| fs::read(seed).is_ok_and(|bytes| bytes != input));
+        self.seeds.retain(|seed| {
+            fs::read(seed).is_ok_and(|bytes| match parse_text(seed, &bytes, format) {
+                Ok(Some(file)) => file.schedule.to_bytes() != input,
+                _ => bytes != input,
+            })
+        });
         shared::send(&self.directory.path, number.into(), &message)
     }
 

@@ -9,6 +9,7 @@ use std::time::SystemTime;
 
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_report::file_name;
+use modelfuzz_tla::hash::stable128;
 use serde::{Deserialize, Serialize};
 
 use super::Campaign;
@@ -40,10 +41,14 @@ const ERROR: &str = "error";
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Setup {
     /// A hash of the target's binary.
-    binary: String,
+    pub binary: String,
     pub options: Vec<String>,
     /// The options that affect executions and their checks.
     pub replay_options: Vec<String>,
+}
+
+pub(super) fn hash_binary() -> std::io::Result<String> {
+    Ok(format!("{:032x}", stable128(&fs::read("/proc/self/exe")?)))
 }
 
 #[derive(Debug)]
@@ -70,7 +75,7 @@ impl WorkerDirectory {
                 .tempdir_in(&workers)?;
 
             let setup = Setup {
-                binary: file_name(&fs::read("/proc/self/exe")?),
+                binary: hash_binary()?,
                 options: campaign.settings.to_args(campaign.target),
                 replay_options: campaign.settings.replay_args(campaign.target),
             };

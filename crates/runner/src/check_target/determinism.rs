@@ -188,9 +188,6 @@ fn check_totals(totals: &Totals) -> Option<CheckResult> {
     );
     result.table = totals.text();
     result.notes = totals.warnings();
-    result
-        .notes
-        .extend(totals.reached().missing_assertions_line());
 
     let is_empty = result.table.is_empty() && result.notes.is_empty();
     (!is_empty).then_some(result)

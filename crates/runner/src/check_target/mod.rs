@@ -1,8 +1,9 @@
 //! `check-target`: checks that a target is deterministic and matches its spec.
 //!
-//! Exits with 3 on nondeterminism, 1 on other problems or failures, and 0 otherwise. Notes flag
-//! behaviour that may be intentional and do not affect the exit code.
+//! Exits with 3 on nondeterminism, 1 on other problems or failures, 5 if the setup cannot meet an
+//! obligation, and 0 otherwise. Notes flag behaviour that may be intentional and do not affect the exit code.
 
+mod controls;
 mod determinism;
 mod restarts;
 mod spec;
@@ -11,8 +12,10 @@ use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::failure::Failure;
+use modelfuzz_engine::verdict::{Ledger, Scope, Verdict};
 use modelfuzz_tla::shorten;
 
+use self::controls::{check_control, controls_of};
 use self::determinism::{Observations, check_other_process, check_repetition, print_observations};
 use self::restarts::check_restarts;
 use self::spec::check_spec;
@@ -22,11 +25,16 @@ use crate::{
     Activity, CheckTargetArgs, CommandError, Console, ExecutionLog, Exit, Outcome, Runner, Settings,
 };
 
+/// The [`CheckResult::problem`] of a setup that cannot meet an obligation.
+const UNKNOWN: &str = "UNKNOWN";
+
 /// The result of one check.
 struct CheckResult {
     name: &'static str,
     /// The first word of the result if there are problems.
     problem: &'static str,
+    /// The first word if there are none.
+    otherwise: &'static str,
     /// A description of what was checked.
     checked: String,
     /// A table of measurements.
@@ -44,6 +52,7 @@ impl CheckResult {
         CheckResult {
             name,
             problem: "PROBLEM",
+            otherwise: "ok",
             checked,
             table: String::new(),
             problems: Vec::new(),
@@ -68,7 +77,7 @@ impl CheckResult {
 
     fn print(&self, console: &mut Console<'_>) -> Result<(), CommandError> {
         let word = if self.problems.is_empty() {
-            "ok"
+            self.otherwise
         } else {
             self.problem
         };
@@ -104,27 +113,72 @@ pub(super) fn run(
     }
 
     let mut counts = Counts::default();
-    let (mut results, observations, totals) =
+    let (repetition, observations, totals) =
         check_repetition(target, &settings, &schedules, &mut counts)?;
-    results.push(check_other_process(target, &settings, args, &observations)?);
-    results.push(check_restarts(target, &settings, &schedules)?);
 
-    let _activity = Activity::start("checking the spec and settings");
+    // The later checks can take minutes, so each result is printed when it is known.
+    let mut results = Vec::new();
+    let mut report = |new: Vec<CheckResult>| {
+        for result in new {
+            result.print(console)?;
+            results.push(result);
+        }
+        Ok::<(), CommandError>(())
+    };
+
+    report(repetition)?;
+    report(vec![check_obligations(totals.ledger())])?;
+    report(vec![check_other_process(
+        target,
+        &settings,
+        args,
+        &observations,
+    )?])?;
+    report(vec![check_restarts(target, &settings, &schedules)?])?;
+
+    let activity = Activity::start("checking the spec and settings");
     let mut runner = Runner::new(target, &settings.options)?;
-    results.extend(check_spec(target, &settings, &counts, &totals, &mut runner));
-    results.extend(propose_settings(&mut runner));
+    let controls = controls_of(&mut runner);
+    report(check_spec(target, &settings, &counts, &totals, &mut runner))?;
+    report(Vec::from_iter(propose_settings(&mut runner)))?;
+    drop((runner, activity));
 
-    for result in &results {
-        result.print(console)?;
+    for control in controls {
+        report(vec![check_control(target, &settings, control, &schedules)?])?;
     }
 
+    results.retain(|result| !result.problems.is_empty());
     Ok(if results.iter().any(|result| result.differs) {
         Exit::Differs
-    } else if results.iter().any(|result| !result.problems.is_empty()) {
+    } else if results.iter().any(|result| result.problem != UNKNOWN) {
         Exit::Failure
+    } else if !results.is_empty() {
+        Exit::Unknown
     } else {
         Exit::Success
     })
+}
+
+fn check_obligations(ledger: &Ledger) -> CheckResult {
+    let tallies = ledger.tallies.values();
+    let passed = tallies.filter(|it| it.verdict() == Verdict::Passed).count();
+
+    let checked = format!("{passed} of {} have evidence", ledger.tallies.len());
+    let mut result = CheckResult::new("obligations", checked);
+    result.problem = UNKNOWN;
+    for line in ledger
+        .unknown(Scope::Sample)
+        .iter()
+        .flat_map(|it| it.lines())
+    {
+        result.problems.push(line.to_owned());
+    }
+
+    result.notes = ledger.notes();
+    if result.problems.is_empty() {
+        result.notes.extend(ledger.remaining());
+    }
+    result
 }
 
 /// Asks the system to suggest settings by experiment. Only servers support this.

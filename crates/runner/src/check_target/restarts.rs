@@ -58,7 +58,7 @@ pub(super) fn check_restarts(
         }
     }
 
-    result.checked = format!("{restarted} nodes crashed and restarted twice without losing writes");
+    result.checked = format!("{restarted} nodes crashed and restarted twice");
     if restarted == 0 {
         result
             .notes

@@ -5,7 +5,7 @@ use modelfuzz_core::schedule::ChoiceKind;
 use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::trace::SIMULATOR_EVENTS;
 use modelfuzz_core::{Profile, Target};
-use modelfuzz_engine::model::{Model, Property, PropertyStatus};
+use modelfuzz_engine::model::Model;
 use modelfuzz_engine::totals::{Reached, Totals};
 use modelfuzz_simulator::NODES;
 use modelfuzz_tla::Spec;
@@ -54,7 +54,6 @@ pub(super) fn check_spec(
         }
         results.push(check_variables(uncompared));
         results.push(check_actions(totals.reached()));
-        results.push(check_properties(&model.properties()));
 
         // A system that sets its own node count may have several roles. For example, the Sentinel
         // spec describes the sentinels but not the servers they monitor.
@@ -122,34 +121,6 @@ fn check_actions(reached: &Reached) -> CheckResult {
     }
 
     actions
-}
-
-/// Lists the invariants and properties that no execution has checked.
-fn check_properties(properties: &[Property]) -> CheckResult {
-    let mut notes = Vec::new();
-    for Property { name, kind, status } in properties {
-        match status {
-            PropertyStatus::Unchecked(reason) => {
-                notes.push(format!("the {kind} {name} is not checked: {reason}"))
-            }
-            PropertyStatus::Evaluated(0) => {
-                notes.push(format!("the {kind} {name} was never evaluated"))
-            }
-            PropertyStatus::Evaluated(_) => {}
-        }
-    }
-
-    let checked = if properties.is_empty() {
-        "the configuration has no invariants or properties"
-    } else if notes.is_empty() {
-        "every invariant and property was evaluated"
-    } else {
-        "some properties were not evaluated"
-    };
-    CheckResult {
-        notes,
-        ..CheckResult::new("properties", checked.to_owned())
-    }
 }
 
 /// Describes conditions such as `m \in msgs` that the next-state relation imposes but an event's
@@ -298,7 +269,6 @@ fn check_constants(spec: &Spec, nodes: u8, may_lack_nodes: bool) -> CheckResult 
 mod tests {
     use modelfuzz_core::schedule::Choice;
     use modelfuzz_core::system::Applied;
-    use modelfuzz_engine::model::PropertyKind;
     use modelfuzz_engine::observer::Observer;
     use modelfuzz_tla::loader::Memory;
 
@@ -344,31 +314,6 @@ ReceiveEvent(i, m) == m \in msgs /\ Receive(i, m)";
             let result = check_choices(FaultTable::default(), &[], &counts, is_server);
             assert_eq!(result.problems.len(), problems);
         }
-    }
-
-    #[test]
-    fn unchecked_properties_are_listed() {
-        let properties = [
-            (PropertyKind::Initial, PropertyStatus::Evaluated(1)),
-            (PropertyKind::Action, PropertyStatus::Evaluated(0)),
-            (
-                PropertyKind::Liveness,
-                PropertyStatus::Unchecked("disabled"),
-            ),
-        ];
-        let properties = properties.map(|(kind, status)| Property {
-            name: "P".to_owned(),
-            kind,
-            status,
-        });
-
-        assert_eq!(
-            check_properties(&properties).notes,
-            [
-                "the action property P was never evaluated",
-                "the liveness property P is not checked: disabled"
-            ]
-        );
     }
 
     #[test]

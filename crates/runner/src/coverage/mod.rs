@@ -4,8 +4,8 @@ mod functions;
 mod report;
 mod source;
 mod statistics;
-pub(crate) mod verdicts;
 
+use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::Path;
 
@@ -13,13 +13,12 @@ use functions::Functions;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::{Profile, Runtime, Target};
 use modelfuzz_engine::execution::Execution;
-use modelfuzz_engine::failure::Failure;
+use modelfuzz_engine::failure::{Failure, Signature};
 use modelfuzz_engine::search::Search;
 use modelfuzz_tla::fast::BranchCounts;
 use report::Report;
 pub(super) use statistics::Counts;
 use statistics::SpecCoverage;
-use verdicts::Verdicts;
 
 use super::random::RandomSchedules;
 use super::{Runner, schedule_files as files};
@@ -140,7 +139,7 @@ impl Inputs {
 struct Measurements {
     counts: Counts,
     coverage: SpecCoverage,
-    verdicts: Verdicts,
+    failures: BTreeMap<Signature, u64>,
     branches: BranchCounts,
     /// Coverage growth, as `[executions, features]` samples.
     growth: Vec<[u64; 2]>,
@@ -154,26 +153,19 @@ impl Measurements {
         execution: &mut Execution,
         schedule: &Schedule,
     ) -> Result<(), Failure> {
-        let mut properties = Vec::new();
         if let Some(model) = execution.model_mut() {
             model.compute_views();
             model.record_steps();
-            properties = model.properties();
         }
 
         // The runner replaces the model after a panic, so its steps must be counted first.
         let outcome = catch_unwind(AssertUnwindSafe(|| {
-            let observer = &mut (
-                &mut self.counts,
-                &mut (&mut self.coverage, &mut self.verdicts),
-            );
+            let observer = &mut (&mut self.counts, &mut self.coverage);
             search.add_observed(execution, schedule, &mut |_, _| {}, observer)
         }));
 
         if let Some(model) = execution.model_mut() {
             model.count_branches(&mut self.branches);
-            self.verdicts
-                .add_evaluations(&properties, model.properties());
         }
         outcome.unwrap_or_else(|panic| resume_unwind(panic))
     }
@@ -198,7 +190,7 @@ fn measure(
     let mut measured = Measurements {
         counts: Counts::default(),
         coverage: SpecCoverage::new(variables.iter().map(ToString::to_string).collect()),
-        verdicts: Verdicts::new(runner.options(), search.totals().reached()),
+        failures: BTreeMap::new(),
         branches: BranchCounts::default(),
         growth: Vec::new(),
     };
@@ -209,9 +201,9 @@ fn measure(
         let failure =
             runner.run_with(|execution| measured.run(&mut search, execution, &schedule))?;
         measured.coverage.end_execution();
-        measured
-            .verdicts
-            .end_execution(failure.map(|failure| failure.signature));
+        if let Some(failure) = failure {
+            *measured.failures.entry(failure.signature).or_default() += 1;
+        }
 
         // The points are evenly spaced on a logarithmic axis.
         if done == next_point || done == inputs.count {
@@ -231,7 +223,8 @@ fn measure(
         model.include_branches(&actions, &mut measured.branches);
     }
 
-    let mut report = Report::new(target, inputs, runner.execution().model(), measured);
+    let ledger = search.totals().ledger().clone();
+    let mut report = Report::new(target, inputs, runner.execution().model(), measured, ledger);
     if let Some(processes) = runner.execution_mut().system_mut().processes() {
         report.functions = Functions(processes.function_coverage());
     }

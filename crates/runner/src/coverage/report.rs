@@ -5,15 +5,17 @@ use std::collections::BTreeMap;
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::ChoiceKind;
 use modelfuzz_engine::model::Model;
+use modelfuzz_engine::verdict::Ledger;
 use modelfuzz_report::{Block, Document};
 use serde::Serialize;
 
 use super::functions::Functions;
 use super::source::SourceCoverage;
 use super::statistics::{Counts, Estimate, Variable};
-use super::{Inputs, Measurements, verdicts};
+use super::{Inputs, Measurements};
 use crate::log::Sample;
 use crate::plot::{Curve, Plot};
+use crate::property_table;
 
 /// A coverage report. The field names are also the JSON keys.
 #[derive(Debug, Serialize)]
@@ -27,7 +29,7 @@ pub(crate) struct Report {
     /// The number of executions.
     pub executions: u64,
     /// The verdicts on properties and assertions.
-    pub properties: Vec<verdicts::Row>,
+    pub properties: Vec<property_table::Row>,
     /// Failure counts by signature.
     pub failures: BTreeMap<String, u64>,
     /// The steps per action and branch, unless the target has only an API spec.
@@ -74,15 +76,19 @@ impl Report {
         inputs: &Inputs,
         model: Option<&Model>,
         measured: Measurements,
+        mut ledger: Ledger,
     ) -> Report {
         let Measurements {
             counts,
             coverage,
-            verdicts,
+            failures,
             branches,
             growth,
         } = measured;
-        let failures = verdicts.failures.iter();
+        for (signature, count) in &failures {
+            ledger.add_failures(signature, *count);
+        }
+
         let faults = target.description().faults;
         let choices = |kind: ChoiceKind| (faults.word(kind).to_owned(), counts.choices(kind));
         Report {
@@ -90,7 +96,7 @@ impl Report {
             options: inputs.settings.to_args(target),
             random: inputs.files.is_empty(),
             executions: inputs.count,
-            properties: verdicts.rows(model.map(|_| (branches.total, "step"))),
+            properties: property_table::rows(&ledger),
             spec: model.map(|model| SourceCoverage::new(&branches, model.spec().sources())),
             functions: Functions::default(),
             gaps: Gaps::new(target, inputs, &counts),
@@ -106,6 +112,7 @@ impl Report {
             api_states: coverage.api_states.estimate(),
             features: growth.last().map_or(0, |[_, features]| *features),
             failures: failures
+                .iter()
                 .map(|(signature, count)| (signature.to_string(), *count))
                 .collect(),
             variables: coverage.variables,
@@ -135,7 +142,7 @@ impl Report {
             blocks: Vec::new(),
         };
 
-        verdicts::add_table(&self.properties, &mut document);
+        property_table::add(&self.properties, &mut document);
         if !self.failures.is_empty() {
             document.heading("Failures");
             add_counts(["signature", "executions"], &self.failures, &mut document);

@@ -152,7 +152,7 @@ pub fn missing_path(arguments: &[OsString], artifacts: &Artifacts) -> Option<Pat
 }
 
 /// Returns the arguments that are not flags: corpora and files.
-fn inputs(arguments: &[OsString]) -> impl Iterator<Item = &Path> {
+pub(super) fn inputs(arguments: &[OsString]) -> impl Iterator<Item = &Path> {
     arguments
         .iter()
         .filter(|argument| !argument.to_string_lossy().starts_with('-'))

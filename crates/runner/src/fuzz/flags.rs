@@ -11,11 +11,13 @@ use clap::builder::StyledStr;
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::codec::CHOICE_BYTES;
 use modelfuzz_engine::features::CoverageSource;
-use modelfuzz_report::{ReproFile, quoted, split_options};
+use modelfuzz_engine::verdict::Scope;
+use modelfuzz_report::{quoted, split_options};
 
 use crate::fuzz::artifacts::{Artifacts, Directories, missing_path};
 use crate::fuzz::options_file::{OptionsFile, add_options_of_input};
-use crate::schedule_files::{has_text_name, read_bytes};
+use crate::fuzz::text_seeds;
+use crate::schedule_files::{has_text_name, parse_text, read_bytes};
 use crate::{CommandError, FuzzArgs, SearchArgs, Settings, add_own_options, help, parse_options};
 
 /// The environment variable that passes options to child processes. libFuzzer forwards only its own
@@ -53,8 +55,10 @@ pub struct CommandLine {
     pub job_directory: Option<PathBuf>,
     /// Whether libFuzzer runs the inputs in child processes.
     pub has_children: bool,
-    /// Whether the verdict is "unknown" if the run has checked too little.
-    pub needs_verdict: bool,
+    /// What the run must check to pass, or `None` if the exit code "unknown" would confuse its caller.
+    pub scope: Option<Scope>,
+    /// The corpus directories and the files in `-seed_inputs`.
+    pub seeds: Vec<PathBuf>,
     /// libFuzzer's arguments, starting with the program name.
     pub arguments: Vec<CString>,
     /// Where libFuzzer saves failing inputs.
@@ -140,14 +144,15 @@ impl CommandLine {
         let program = arguments[..1].to_vec();
         let defaults = default_flags(target, &settings, &flags);
         let artifacts = Artifacts::from_arguments(&flags);
-        check_binary_files(&artifacts)?;
+        check_binary_files(target, &artifacts)?;
 
         let directories = Directories::from_arguments(&flags, &artifacts);
         Ok(Parsed::Run(Box::new(CommandLine {
             follows_up: args.project.is_some()
                 && directories.is_some()
                 && artifacts.exact().is_none(),
-            needs_verdict: directories.is_some() && needs_verdict(&flags),
+            scope: scope(&flags, directories.is_some(), args.project.is_some()),
+            seeds: text_seeds::sources(&flags)?,
             directories,
             has_children: child_mode(&flags).is_some(),
             dictionary: flag_value(&flags, "dict").map(PathBuf::from),
@@ -201,7 +206,7 @@ fn equivalent_flags(args: &FuzzArgs) -> Vec<OsString> {
 
 /// Rejects text files where libFuzzer reads or writes binary schedules. It would decode a failing
 /// text schedule as unrelated choices, and report success.
-fn check_binary_files(artifacts: &Artifacts) -> Result<(), CommandError> {
+fn check_binary_files(target: &dyn Target, artifacts: &Artifacts) -> Result<(), CommandError> {
     if let Some(path) = artifacts.exact()
         && has_text_name(path)
     {
@@ -211,9 +216,12 @@ fn check_binary_files(artifacts: &Artifacts) -> Result<(), CommandError> {
         )));
     }
 
+    let format = target.description().faults.into();
     for file in artifacts.files() {
         let path = file.to_string_lossy();
-        if read_bytes(&path).is_ok_and(|bytes| ReproFile::is_text(&bytes)) {
+        if read_bytes(&path)
+            .is_ok_and(|bytes| !matches!(parse_text(&path, &bytes, &format), Ok(None)))
+        {
             return Err(CommandError::usage(format!(
                 "{path} is a text schedule, but libFuzzer only reads binary ones\n\
                  help: use `modelfuzz replay`"
@@ -306,8 +314,8 @@ pub fn is_flag_on(arguments: &[OsString], name: &str) -> bool {
     flag_value(arguments, name).is_some_and(|value| value != "0")
 }
 
-/// Returns whether a fuzz run is expected to reach a verdict on the system.
-fn needs_verdict(flags: &[OsString]) -> bool {
+/// Returns [`CommandLine::scope`]. Without a project, a continuous fuzzing service may be the caller.
+fn scope(flags: &[OsString], is_search: bool, has_project: bool) -> Option<Scope> {
     let runs = flag_value(flags, "runs").and_then(|runs| runs.parse::<u64>().ok());
     let is_start_test = runs.is_some_and(|runs| runs <= START_TEST_RUNS);
 
@@ -315,7 +323,15 @@ fn needs_verdict(flags: &[OsString]) -> bool {
     // the exit code for a crash.
     let is_fork_child = is_flag_on(flags, "stop_file") && is_flag_on(flags, "features_dir");
 
-    !is_start_test && !is_fork_child
+    if is_fork_child || !has_project && (is_start_test || !is_search) {
+        None
+    } else if !is_search {
+        Some(Scope::Schedules)
+    } else if is_start_test || !has_project && is_flag_on(flags, "max_total_time") {
+        Some(Scope::Sample)
+    } else {
+        Some(Scope::Search)
+    }
 }
 
 /// Returns the flag that makes libFuzzer spawn child processes, if any.

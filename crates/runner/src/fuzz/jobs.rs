@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use modelfuzz_engine::panics::BUG_NOTICE;
 use modelfuzz_engine::search::Statistics;
-use modelfuzz_engine::totals::Reached;
+use modelfuzz_engine::verdict::Scope;
 use modelfuzz_report::ReproFile;
 
 use crate::fuzz::job_warnings::Output;
@@ -51,8 +51,8 @@ pub struct Jobs<'a> {
     pub count: u16,
     /// The artifact prefix. Job output and logs go to a new directory next to the artifacts.
     pub prefix: &'a str,
-    /// Whether the verdict is "unknown" if all jobs together have checked too little.
-    pub needs_verdict: bool,
+    /// What all jobs together must check, if anything.
+    pub scope: Option<Scope>,
     /// Whether to print counter statistics.
     pub is_verbose: bool,
 }
@@ -99,9 +99,15 @@ pub fn run(
     )?;
 
     let evidence = Evidence::receive(jobs.iter().map(|job| &*job.log));
-    let reached = evidence.map(|evidence| evidence.reached);
-    if let Some(reached) = &reached {
-        write!(console.err, "{}", verdict::missing_text(reached))?;
+    if let Some(Evidence {
+        reached, ledger, ..
+    }) = &evidence
+    {
+        write!(
+            console.err,
+            "{}",
+            verdict::missing_text(reached, ledger, settings.scope)
+        )?;
     }
     status.finish(statistics(&jobs));
     let failure_code = keep_going::print_summary(false);
@@ -110,8 +116,7 @@ pub fn run(
         let code = match failure_code {
             Some(code) => code,
             None if shutdown::is_requested() => shutdown::EXIT_CODE,
-            None if settings.needs_verdict => conclude(reached, console)? as i32,
-            None => 0,
+            None => conclude(evidence, settings.scope, console)? as i32,
         };
         return Ok(ExitCode::from(code as u8));
     };
@@ -127,10 +132,17 @@ pub fn run(
 }
 
 /// Returns the exit code when no job found a failure.
-fn conclude(reached: Option<Reached>, console: &mut Console<'_>) -> Result<Exit, CommandError> {
-    let reason = match reached {
-        Some(reached) => reached.unknown(),
-        None => Some("unknown: no job has reported its executions; see their output\n".to_owned()),
+fn conclude(
+    evidence: Option<Evidence>,
+    scope: Option<Scope>,
+    console: &mut Console<'_>,
+) -> Result<Exit, CommandError> {
+    let reason = match (evidence, scope) {
+        (_, None) => None,
+        (Some(evidence), Some(scope)) => evidence.ledger.unknown(scope),
+        (None, Some(_)) => {
+            Some("unknown: no job has reported its executions; see their output\n".to_owned())
+        }
     };
 
     let Some(reason) = reason else {
@@ -436,7 +448,7 @@ mod tests {
             Jobs {
                 count: 2,
                 prefix: &prefix,
-                needs_verdict: true,
+                scope: Some(Scope::Search),
                 is_verbose: false,
             },
             &ReproFile::default(),

@@ -14,4 +14,5 @@ pub mod shutdown;
 pub mod signals;
 pub mod status;
 pub(crate) mod subcommand;
+pub mod text_seeds;
 pub mod verdict;

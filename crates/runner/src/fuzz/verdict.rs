@@ -7,14 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
-use modelfuzz_core::interned::permanent;
+use modelfuzz_core::obligation::{Need, Obligation};
 use modelfuzz_core::{ApiSpec, Profile};
 use modelfuzz_engine::execution::Execution;
-use modelfuzz_engine::failure::LIVENESS;
-use modelfuzz_engine::model::{Model, Property, PropertyKind, PropertyStatus};
 use modelfuzz_engine::totals::{Reached, Totals};
+use modelfuzz_engine::verdict::{Ledger, Scope, Tally};
 use modelfuzz_report::{ReproFile, file_name};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::CommandError;
 
@@ -24,14 +23,16 @@ const EXTENSION: &str = "evidence";
 /// What one or more jobs have checked.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Evidence {
-    /// A hash of the options, the cluster file, the specs and the programs under test.
+    /// A hash of the cluster file, the specs and the programs under test.
     pub(crate) setup: String,
     #[serde(with = "ReachedFields")]
     pub(crate) reached: Reached,
     pub(crate) operations: BTreeMap<String, Calls>,
-    /// How often each check of the stable phase was complete.
-    pub(crate) checks: BTreeMap<String, u64>,
-    properties: Vec<Evaluations>,
+    #[serde(with = "LedgerFields", default)]
+    pub(crate) ledger: Ledger,
+    /// The warnings about inputs that did not run.
+    #[serde(default)]
+    pub skipped_inputs: BTreeSet<String>,
 }
 
 /// The calls of one operation.
@@ -43,66 +44,103 @@ pub(crate) struct Calls {
     pub error: Option<String>,
 }
 
-/// Mirrors [`Property`].
-#[derive(Clone, Debug, Serialize, Deserialize)]
-struct Evaluations {
-    name: String,
-    #[serde(with = "Kind")]
-    kind: PropertyKind,
-    /// The number of evaluations, or the reason why there are none.
-    count: Result<u64, String>,
-}
-
-#[derive(Serialize, Deserialize)]
-#[serde(remote = "PropertyKind")]
-enum Kind {
-    Invariant,
-    Initial,
-    Always,
-    Action,
-    Liveness,
-}
-
 /// Mirrors [`Reached`]. The engine avoids depending on serde so that tests compile faster.
 #[derive(Serialize, Deserialize)]
 #[serde(remote = "Reached")]
 struct ReachedFields {
-    executions: u64,
-    suppressed: u64,
-    explored: u64,
-    // An older campaign's state lacks these three fields.
-    #[serde(default)]
-    undecided: u64,
-    #[serde(default)]
-    has_decided_history: bool,
-    #[serde(default)]
-    unfinished: u64,
-    has_calls: bool,
-    has_success: bool,
-    lacks_results: bool,
-    missing_calls: Vec<String>,
     actions: Vec<(String, Vec<String>)>,
     inferable: BTreeSet<String>,
-    needs_steps: bool,
     hides_actions: bool,
     taken: BTreeSet<String>,
-    sometimes: BTreeMap<String, bool>,
-    required: Vec<String>,
 }
 
-/// Lists the actions that never occurred and the assertions that never held.
-pub fn missing_text(reached: &Reached) -> String {
-    let lines = reached.missing_lines().into_iter();
-    lines.map(|line| format!("modelfuzz: {line}\n")).collect()
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "Ledger")]
+struct LedgerFields {
+    executions: u64,
+    #[serde(serialize_with = "write_tallies", deserialize_with = "read_tallies")]
+    tallies: BTreeMap<String, Tally>,
+    waivers: BTreeMap<String, String>,
 }
 
-fn hash_setup(file: &ReproFile, profile: &Profile) -> String {
-    // The workers of one campaign may have different processors.
+#[derive(Serialize, Deserialize)]
+struct TallyEntry(#[serde(with = "TallyFields")] Tally);
+
+fn write_tallies<S: Serializer>(
+    tallies: &BTreeMap<String, Tally>,
+    out: S,
+) -> Result<S::Ok, S::Error> {
+    out.collect_map(
+        tallies
+            .iter()
+            .map(|(name, tally)| (name, TallyEntry(tally.clone()))),
+    )
+}
+
+fn read_tallies<'a, D: Deserializer<'a>>(input: D) -> Result<BTreeMap<String, Tally>, D::Error> {
+    let entries = BTreeMap::<String, TallyEntry>::deserialize(input)?;
+    Ok(entries
+        .into_iter()
+        .map(|(name, entry)| (name, entry.0))
+        .collect())
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "Tally")]
+struct TallyFields {
+    #[serde(with = "ObligationFields")]
+    obligation: Obligation,
+    waiver: Option<String>,
+    held: u64,
+    skipped: u64,
+    undecided: u64,
+    violated: u64,
+    reason: String,
+    last_execution: u64,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "Obligation")]
+struct ObligationFields {
+    name: String,
+    claim: String,
+    help: String,
+    #[serde(with = "NeedNames")]
+    need: Need,
+    obstacle: Option<String>,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "Need")]
+enum NeedNames {
+    Soon,
+    Eventually,
+    Optional,
+}
+
+/// Lists what never happened and what is waived. A run that may pass with gaps also lists those.
+pub fn missing_text(reached: &Reached, ledger: &Ledger, scope: Option<Scope>) -> String {
+    let mut lines = Vec::from_iter(reached.missing_line());
+    lines.extend(ledger.notes());
+    if scope != Some(Scope::Search) {
+        lines.extend(ledger.remaining());
+    }
+    lines
+        .iter()
+        .map(|line| format!("modelfuzz: {line}\n"))
+        .collect()
+}
+
+/// Returns the value of [`Evidence::setup`].
+pub(crate) fn hash_setup(file: &ReproFile, profile: &Profile) -> String {
+    // The options are compared separately, and workers may have different processors.
+    let mut file = file.clone();
+    (file.options, file.nodes) = (Vec::new(), None);
     let header = file.text();
     let lines = header.lines();
     let mut text = String::from_iter(lines.filter(|it| !it.starts_with("# uses processor")));
 
-    text += &profile.source_text;
+    text += &file_name(&profile.source);
     if let Some(api) = &profile.api
         && let ApiSpec::Files(spec) = &api.spec
     {
@@ -126,29 +164,12 @@ impl Evidence {
             operations.insert(operation.name, calls);
         }
 
-        let properties = execution.model().map(Model::properties);
-        let properties = properties
-            .unwrap_or_default()
-            .into_iter()
-            .map(|property| Evaluations {
-                name: property.name,
-                kind: property.kind,
-                count: match property.status {
-                    PropertyStatus::Evaluated(count) => Ok(count),
-                    PropertyStatus::Unchecked(reason) => Err(reason.to_owned()),
-                },
-            });
-
-        let liveness = execution.complete_stable_phases();
-        let checks = totals
-            .complete_checks()
-            .chain(liveness.map(|count| (LIVENESS, count)));
         Evidence {
             setup: hash_setup(file, execution.profile()),
             reached: totals.reached().clone(),
             operations,
-            checks: checks.map(|(name, count)| (name.into(), count)).collect(),
-            properties: properties.collect(),
+            ledger: totals.ledger().clone(),
+            skipped_inputs: BTreeSet::new(),
         }
     }
 
@@ -186,6 +207,8 @@ impl Evidence {
     /// Adds the evidence of other jobs with the same setup.
     pub(crate) fn merge(&mut self, other: Evidence) {
         self.reached.merge(other.reached);
+        self.ledger.merge(other.ledger);
+        self.skipped_inputs.extend(other.skipped_inputs);
 
         for (name, calls) in other.operations {
             let all = self.operations.entry(name).or_default();
@@ -193,26 +216,5 @@ impl Evidence {
             all.succeeded += calls.succeeded;
             all.error = all.error.take().or(calls.error);
         }
-        for (name, count) in other.checks {
-            *self.checks.entry(name).or_default() += count;
-        }
-        for (own, other) in self.properties.iter_mut().zip(other.properties) {
-            if let (Ok(total), Ok(count)) = (&mut own.count, other.count) {
-                *total += count;
-            }
-        }
-    }
-
-    /// Returns the spec's invariants and properties.
-    pub(crate) fn properties(&self) -> Vec<Property> {
-        let properties = self.properties.iter().map(|property| Property {
-            name: property.name.clone(),
-            kind: property.kind,
-            status: match &property.count {
-                Ok(count) => PropertyStatus::Evaluated(*count),
-                Err(reason) => PropertyStatus::Unchecked(permanent(reason)),
-            },
-        });
-        properties.collect()
     }
 }

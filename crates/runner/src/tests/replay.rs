@@ -171,7 +171,7 @@ fn text_files_contain_their_options_and_show_later_changes() {
 }
 
 #[test]
-fn a_recorded_failure_that_does_not_happen_gets_a_note() {
+fn a_recorded_failure_whose_check_is_off_is_unknown() {
     let directory = Directory::new();
     let text = "# modelfuzz schedule, format 1\n\
                 # target toy\n\
@@ -185,9 +185,9 @@ fn a_recorded_failure_that_does_not_happen_gets_a_note() {
         directory.file("old.txt", text.as_bytes())
     ));
     // Without the model, the failure goes undetected.
-    assert_eq!(exit, Exit::Success, "{out}");
+    assert_eq!(exit, Exit::Unknown, "{out}");
     assert!(
-        err.contains("the bug may remain") && !err.contains("fixed"),
+        err.contains("`conformance` was not checked") && !err.contains("fixed"),
         "{err}"
     );
 
@@ -225,11 +225,8 @@ fn options_that_hide_a_failure_do_not_fix_it() {
     let file = directory.file("old.txt", stored_failure(&directory).as_bytes());
 
     for option in ["--no-model", "--oracles=none", "--max-choices=2"] {
-        let (_, err, _) = run_line(&format!("replay {file} {option}"));
-        assert!(
-            err.contains("did not occur, but the bug may remain"),
-            "{err}"
-        );
+        let (_, err, exit) = run_line(&format!("replay {file} {option}"));
+        assert_eq!(exit, Exit::Unknown, "{err}");
     }
 }
 

@@ -186,10 +186,7 @@ Grows == [][x' > x]_x";
 fn guesses_and_rejected_events_are_not_counted() {
     let target = Scripted::new(GUESS, &["Guess", "Show", "Show"]);
     assert_eq!(target.counts(), "1 0 1 | 1 | 0 0 0");
-    assert_contains(
-        &target.report(""),
-        &["| VIOLATED | the spec allows every step |"],
-    );
+    assert_contains(&target.report(""), &["| VIOLATED | conformance |"]);
 }
 
 #[test]
@@ -219,10 +216,7 @@ fn the_steps_before_a_panic_are_counted() {
     assert_eq!(target.counts(), "1 0 1 | 1 | 0 0 0");
     assert_contains(
         &target.report(""),
-        &[
-            "| passed | Natural | invariant | 4 evaluations |",
-            "| crash: ",
-        ],
+        &["| VIOLATED | executions |", "| crash: "],
     );
 }
 
@@ -260,10 +254,10 @@ fn a_liveness_property_has_a_verdict() {
     );
     target.config = "PROPERTY Ends";
 
-    assert_contains(&target.report(""), &["| VIOLATED | Ends |"]);
+    assert_contains(&target.report(""), &["| VIOLATED | liveness/Ends |"]);
     assert_contains(
         &target.report("--oracles=conformance"),
-        &["| UNKNOWN | Ends |"],
+        &["| NEVER HELD | liveness/Ends |"],
     );
 }
 
@@ -282,23 +276,17 @@ fn the_report_starts_with_the_most_urgent_verdicts() {
             .insert(0, Assertion { claim, name, holds }.to_event());
     }
 
-    let table = "corpus schedules
-
-## Properties
-
-| verdict | property | kind | evidence |
-| --- | --- | --- | --- |
-| VIOLATED | Small | invariant | in 1 of 1 executions |
-| NEVER HELD | rare | sometimes assertion | reached in 1 of 1 executions |
-| UNKNOWN | dead | always assertion | never reached |
-| passed | the spec allows every step | conformance | 1 step |
-| passed | Grows | action property | 2 evaluations |
-| passed | Natural | invariant | 4 evaluations |
-| passed | sound | always assertion | true in 1 of 1 executions |
-";
-    assert_contains(&target.report(""), &[table]);
+    let report = target.report("");
+    let positions = [
+        "| VIOLATED | property/Small | the property holds | failed in the only execution |",
+        "| UNKNOWN | assertion/dead |",
+        "| NEVER HELD | assertion/rare |",
+        "| passed | assertion/sound |",
+    ]
+    .map(|row| report.find(row).expect(row));
+    assert!(positions.is_sorted(), "{report}");
 
     // Without this oracle, a violation is not a failure.
-    let unchecked = "| UNKNOWN | Small | invariant | the `conformance` oracle is not enabled |";
+    let unchecked = "| NEVER HELD | property/Small | the property holds | the `conformance` oracle is not enabled |";
     assert_contains(&target.report("--oracles=liveness"), &[unchecked]);
 }

@@ -11,6 +11,7 @@ use modelfuzz_core::{
     Variant,
 };
 use modelfuzz_engine::features::CoverageSource;
+use modelfuzz_engine::verdict::Scope;
 
 use super::*;
 
@@ -250,7 +251,7 @@ fn a_history_without_a_verdict_gets_a_warning() {
     let mut totals = runner.new_totals();
     let mut search = runner.new_search(CoverageSource::Events);
 
-    for schedule in ["fault 0 n1 0 0", "heal"] {
+    for schedule in ["fault 0 n1 0 0", "heal", "heal"] {
         let schedule = schedule.parse().unwrap();
         runner.run_counted(&schedule, &mut totals, &mut ()).unwrap();
         let failure = runner.run_with(|execution| search.add(execution, &schedule, &mut |_, _| {}));
@@ -260,14 +261,14 @@ fn a_history_without_a_verdict_gets_a_warning() {
     for totals in [&totals, search.totals()] {
         let warnings = totals.warnings().join("\n");
         assert!(
-            warnings.contains("1 of 2 histories got the verdict \"unknown\""),
+            warnings.contains("undecided in 1 of 3 executions"),
             "{warnings}"
         );
     }
 }
 
 #[test]
-fn the_verdict_is_unknown_if_only_the_empty_schedule_has_a_decided_history() {
+fn histories_without_results_do_not_outvote_an_undecided_one() {
     let store = Store::default();
     let options = Options {
         oracles: "linearizability".parse().unwrap(),
@@ -276,13 +277,14 @@ fn the_verdict_is_unknown_if_only_the_empty_schedule_has_a_decided_history() {
     let mut runner = Runner::new(&store, &options).unwrap();
     let mut totals = runner.new_totals();
 
-    for (text, is_unknown) in [("", false), ("fault 0 n1 0 0", true), ("heal", false)] {
-        let schedule = text.parse().unwrap();
-        runner.run_counted(&schedule, &mut totals, &mut ()).unwrap();
-
-        let reason = totals.reached().unknown().unwrap_or_default();
-        assert_eq!(reason.contains("reached its limit"), is_unknown, "{text}");
+    for text in ["heal", "fault 0 n1 0 0", "heal"] {
+        runner
+            .run_counted(&text.parse().unwrap(), &mut totals, &mut ())
+            .unwrap();
     }
+
+    let reason = totals.ledger().unknown(Scope::Search).unwrap();
+    assert!(reason.contains("reached its limit"), "{reason}");
 }
 
 #[test]
@@ -348,16 +350,20 @@ fn an_ignored_failure_ends_its_execution_without_a_failure() {
 fn the_empty_schedule_does_not_make_up_for_known_failures() {
     let store = ignoring(&["data is lost"]);
     let mut runner = Runner::new(&store, &store.defaults()).unwrap();
-    let mut totals = runner.new_totals();
+    let mut search = runner.new_search(CoverageSource::None);
 
-    for (text, is_unknown) in [("", false), ("crash n1 lose", true), ("heal", false)] {
-        let failure = runner.run_counted(&text.parse().unwrap(), &mut totals, &mut ());
+    for (text, has_passed) in [("", false), ("crash n1 lose", false), ("heal", true)] {
+        let schedule = text.parse().unwrap();
+        let failure = runner.run_with(|execution| search.add(execution, &schedule, &mut |_, _| {}));
         if let Some(failure) = failure.unwrap() {
-            assert!(totals.count_if_known(&failure));
+            assert!(search.count_if_known(&failure));
         }
 
-        let reason = totals.reached().unknown().unwrap_or_default();
-        assert_eq!(reason.contains("known failures"), is_unknown, "{text}");
+        assert_eq!(
+            search.totals().ledger().has_passed("executions"),
+            has_passed,
+            "{text}"
+        );
     }
 }
 

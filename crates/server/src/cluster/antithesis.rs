@@ -105,6 +105,8 @@ impl SdkAssertion {
         }
 
         let (claim, holds) = match self.assert_type {
+            // `AlwaysOrUnreachable` claims nothing until it is reached.
+            AssertType::Always if !self.hit && !self.must_hit => return None,
             AssertType::Always => (Claim::Always, self.condition),
             AssertType::Sometimes => (Claim::Sometimes, self.condition),
             AssertType::Reachability if self.must_hit => (Claim::Sometimes, true),

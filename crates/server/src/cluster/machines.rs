@@ -94,6 +94,11 @@ impl Cluster {
         self.note_damage(id, "the disk was replaced", trace);
     }
 
+    /// Gives a stopped node another disk, without excusing the consequences.
+    pub(crate) fn set_disk(&mut self, id: NodeId, disk: Disk) {
+        self.nodes[id.index()].disk = Some(disk);
+    }
+
     fn note_damage(&mut self, id: NodeId, what: &str, trace: &mut Trace) {
         self.nodes[id.index()].is_damaged = true;
         self.notes

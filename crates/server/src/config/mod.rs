@@ -26,6 +26,8 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use modelfuzz_core::node::{MAX_NODES, NodeId};
+use modelfuzz_core::obligation::Waiver;
+use modelfuzz_core::operation::Operation;
 use modelfuzz_core::schedule::ChoiceKind;
 use modelfuzz_core::{Api, ApiSpec, Consistency, Disabled, Liveness, SpecFiles};
 use modelfuzz_grpc::Services;
@@ -189,12 +191,39 @@ impl ClusterFile {
         }
     }
 
+    pub(crate) fn waivers(&self) -> impl Iterator<Item = Waiver> {
+        let waivers = self.waivers.iter();
+        waivers.map(|(pattern, reason)| Waiver::new(pattern, reason))
+    }
+
+    /// Returns whether a waiver allows this kind of silence. That hides failures, so a wildcard for
+    /// all checks is not enough.
+    pub(crate) fn allows_silence(&self, obligation: &str) -> bool {
+        self.waivers()
+            .any(|it| it.covers(obligation) && !it.pattern.starts_with('*'))
+    }
+
+    /// Returns whether `faults.disable` names an operation or its group.
+    pub(crate) fn disables(&self, operation: &Operation) -> bool {
+        let mut entries = self.faults.disable.iter();
+        entries.any(|entry| *entry == operation.name || operation.group.as_deref() == Some(entry))
+    }
+
     pub(crate) fn liveness(&self) -> Liveness {
+        let mut calls = self.check.stable_calls.clone();
+        for operation in self.plans.operations.iter().filter(|it| self.disables(it)) {
+            if let Some(names) = &mut calls {
+                names.retain(|name| *name != operation.name);
+            }
+        }
+
         Liveness {
             has_conditions: self.compares() || self.tests.is_some(),
             rounds: self.check.stable_rounds.map(NonZeroUsize::get),
             tolerates_minority: self.check.tolerates_minority,
-            calls: self.check.stable_calls.clone(),
+            calls,
+            // A server that syncs once a second does so at once for the first write after a pause.
+            repeats_calls: matches!(self.check.restart, Some(Restart::PowerFailure)),
         }
     }
 

@@ -26,6 +26,8 @@ pub(crate) struct Source {
     files: Vec<File>,
     /// The position of every value, by its dotted key.
     positions: BTreeMap<String, usize>,
+    /// The string values that had variables, after their expansion.
+    expansions: Vec<String>,
 }
 
 #[derive(Clone, Debug)]
@@ -54,7 +56,7 @@ pub(super) fn read(
     let files = read_chain(path, surroundings)?;
     let mut source = Source {
         files: files.clone(),
-        positions: BTreeMap::new(),
+        ..Source::default()
     };
 
     let mut merged = DeTable::new();
@@ -87,12 +89,10 @@ impl Source {
         &self.files.last().expect("a source has a file").name
     }
 
-    /// Concatenates all files.
+    /// Concatenates all files, and the values that their variables have produced.
     pub(crate) fn text(&self) -> String {
-        self.files
-            .iter()
-            .map(|file| file.text.trim_start())
-            .collect()
+        let files = self.files.iter().map(|file| file.text.trim_start());
+        String::from_iter(files) + &self.expansions.join("\n")
     }
 
     /// Returns the file and line of a position, such as `cluster.toml:7`.
@@ -225,7 +225,11 @@ impl Source {
             }
             DeValue::String(text) => {
                 let expanded = variables.expand(text, key, false);
-                *text = expanded.map_err(|error| self.error(key, error))?.into();
+                let expanded = expanded.map_err(|error| self.error(key, error))?;
+                if *text != expanded {
+                    self.expansions.push(expanded.clone());
+                    *text = expanded.into();
+                }
             }
             _ => {}
         }

@@ -110,6 +110,12 @@ pub(crate) struct ClusterFile {
     /// Example: `known_failures.empty_log = { signature = "EOFException", reason = "ZOOKEEPER-2332" }`
     pub known_failures: BTreeMap<String, KnownFailureTable>,
 
+    /// Obligations that a run may leave unchecked, each with the reason. A name covers all its
+    /// parts, and `*` matches any one component.
+    ///
+    /// Example: `waivers."replicas/*/n3" = "n3 is a witness, and stores no data."`
+    pub waivers: BTreeMap<String, String>,
+
     /// The choices that `faults.disable` rules out.
     #[serde(skip)]
     pub disabled: Disabled,

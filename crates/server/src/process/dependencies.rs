@@ -3,6 +3,7 @@
 use std::cell::OnceCell;
 use std::fs::{self, File};
 use std::io::{self, Read};
+use std::path::Path;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
@@ -50,6 +51,12 @@ impl Dependencies {
     fn compute(&self, cluster: &ClusterFile, nodes: u8) -> Vec<(String, String)> {
         let mut list = Vec::new();
         let mut others = hash_copied_files(cluster, nodes);
+
+        // Test commands only run after the bootstrap.
+        if let Some(tests) = &cluster.tests {
+            others.push(Some(hash_directory(&tests.path)));
+        }
+
         for file in &self.files {
             let hash = hash_file(file).ok().filter(|_| !file.has_changed());
             match file.path.file_name() {
@@ -96,6 +103,25 @@ fn hash_file(file: &UsedFile) -> io::Result<u64> {
         block.clear();
     }
     Ok(combine(&hashes))
+}
+
+/// Hashes the names in a directory, and the contents of everything that a command could read.
+fn hash_directory(directory: &Path) -> u64 {
+    let mut entries = Vec::from_iter(directory.read_dir().into_iter().flatten().flatten());
+    entries.sort_by_key(fs::DirEntry::file_name);
+
+    let mut hashes = Vec::new();
+    for entry in entries {
+        let path = entry.path();
+        hashes.push(stable64(entry.file_name().as_encoded_bytes()));
+
+        if path.is_file() {
+            hashes.extend(fs::read(path).map(|bytes| stable64(&bytes)));
+        } else if !path.is_symlink() {
+            hashes.push(hash_directory(&path));
+        }
+    }
+    combine(&hashes)
 }
 
 /// Returns the hashes of the files that `server.files` copies to the nodes.

@@ -196,6 +196,10 @@ impl Servers {
         // In the trace, the restart must come before the events of the new process.
         trace.push(Event::new("Restart").with("i", Value::Node(id)));
 
+        if let Err(error) = self.wipe_if_due() {
+            return self.setup_errors.add_lost_control(error);
+        }
+
         // In the restart check, an outdated clock reading could hide a difference or cause one.
         let is_cold = self.file.server.cold_restart || self.reference.is_some();
         if let Err(error) = self

@@ -9,8 +9,8 @@ use std::time::Duration;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, Configuration};
 use modelfuzz_core::system::{
-    Applied, FunctionCoverage, Movement, Patience, PendingLinks, Processes, Progress, StableCheck,
-    Status, System, Time,
+    Applied, Control, FunctionCoverage, Movement, Patience, PendingLinks, Processes, Progress,
+    StableCheck, Status, System, Time,
 };
 use modelfuzz_core::trace::{Trace, Value};
 use modelfuzz_core::{CheckError, TargetError};
@@ -22,18 +22,21 @@ use crate::config::ClusterFile;
 use crate::functions::Executables;
 use crate::process::affinity::Affinity;
 use crate::process::dependencies::Dependencies;
+use crate::system::comparison::FirstAnswers;
 use crate::system::configurations::Configurations;
 use crate::system::start::Start;
 use crate::system::trial_requests::check_requests;
 
 mod bootstrap;
 mod choices;
-pub(crate) mod comparison;
+mod comparison;
 mod configurations;
+mod controls;
 mod fault_draws;
 mod fault_table;
+pub(crate) mod obligations;
 pub(crate) mod start;
-pub(crate) mod test_commands;
+mod test_commands;
 mod times;
 mod trial_requests;
 
@@ -55,6 +58,8 @@ pub(crate) struct Servers {
     snapshot: Option<Cluster>,
     /// The copy that keeps running while the restart check restarts the cluster.
     reference: Option<Cluster>,
+    first_answers: FirstAnswers,
+    control: Option<Control>,
     start: Start,
     configurations: Configurations,
     /// The executables whose functions are traced.
@@ -97,6 +102,8 @@ impl Servers {
             cluster,
             snapshot: None,
             reference: None,
+            control: None,
+            first_answers: FirstAnswers::default(),
             start,
             configurations,
             executables: Executables::default(),
@@ -149,6 +156,7 @@ impl System for Servers {
             Err(error) => return self.setup_errors.add_lost_control(error),
         }
         self.watch_messages(watches_messages);
+        self.plant_control();
 
         // The spec starts in its initial state, so it needs the events that formed the cluster.
         trace.extend(self.start.events.iter().cloned());
@@ -283,13 +291,23 @@ impl Processes for Servers {
         &mut self,
         check: StableCheck,
         patience: Patience,
+        serving: &[NodeId],
         trace: &mut Trace,
     ) -> Progress {
         match check {
             StableCheck::Replicas => self.continue_replica_check(patience, trace),
+            StableCheck::Availability => self.continue_availability_check(patience, serving, trace),
             StableCheck::Test => self.continue_tests(patience, trace),
             StableCheck::Restart => self.continue_restart_check(patience, trace),
         }
+    }
+
+    fn controls(&self, has_stable_calls: bool) -> Vec<Control> {
+        self.applicable_controls(has_stable_calls)
+    }
+
+    fn set_control(&mut self, control: Option<Control>) {
+        self.control = control;
     }
 
     fn trace_functions(&mut self) -> Result<(), TargetError> {
@@ -332,6 +350,10 @@ impl Processes for Servers {
             Ok(None) => {}
             Err(error) => self.setup_errors.add_lost_control(error),
         }
+    }
+
+    fn violated_obligation(&self) -> Option<&str> {
+        self.cluster.clients.violated.as_deref()
     }
 
     fn notes(&self) -> Vec<String> {

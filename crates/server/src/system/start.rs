@@ -41,6 +41,8 @@ pub(crate) struct Start {
     pub restarts: Restarts,
     /// Each node's disk before its first start.
     pub first_disks: Vec<Disk>,
+    /// Whether a node of `formed` answers a read, for those that have been tried.
+    pub answered_reads: BTreeMap<(NodeId, String), bool>,
 }
 
 /// Starts the servers and forms the cluster. Returns a message for the user if this fails.
@@ -151,6 +153,7 @@ pub(crate) fn start(
             .map_err(describe_lost_control)?;
     }
     Ok(Start {
+        answered_reads: BTreeMap::new(),
         formed,
         events,
         output,

@@ -1,40 +1,17 @@
 //! Runs the commands of a test directory that come before and after the schedule.
 
-use modelfuzz_core::assertion::{Assertion, Claim};
+use modelfuzz_core::obligation::Checked;
 use modelfuzz_core::system::{Patience, Progress, StableCheck};
 use modelfuzz_core::trace::Trace;
 use modelfuzz_loader::protocol::SECOND;
 
-use super::Servers;
+use super::{Servers, obligations};
 use crate::cluster::Cluster;
 use crate::cluster::setup_errors::SetupErrors;
-use crate::config::ClusterFile;
 use crate::workload::test_directory::Role;
 
 /// The time limit for a `first_` command.
 const TIMEOUT: i64 = 300 * SECOND;
-
-/// The `sometimes` assertions that a `finally_` and an `eventually_` command have started.
-const RAN_FINALLY: &str = "a `finally_` command ran after a driver had finished";
-const RAN_EVENTUALLY: &str = "an `eventually_` command ran after a driver had started";
-
-/// Lists the assertions without which a run has skipped the test directory's final commands.
-pub(crate) fn requirements(file: &ClusterFile) -> Vec<String> {
-    let Some(tests) = &file.tests else {
-        return Vec::new();
-    };
-
-    let mut names = Vec::new();
-    for (role, name) in [
-        (Role::Finally, RAN_FINALLY),
-        (Role::Eventually, RAN_EVENTUALLY),
-    ] {
-        if tests.commands.iter().any(|command| command.role == role) {
-            names.push(name.to_owned());
-        }
-    }
-    names
-}
 
 /// Runs the selected `first_` command as the last step of the bootstrap.
 pub(super) fn run_first(
@@ -64,6 +41,39 @@ pub(super) fn run_first(
 }
 
 impl Servers {
+    /// Says which of the selected commands have run. The whole check holds if no final command was
+    /// left out.
+    fn test_evidence(&self) -> Vec<(String, Checked)> {
+        let progress = &self.cluster.clients.tests;
+        let mut results = Vec::new();
+        let mut whole = Checked::Held;
+
+        let commands = self.file.tests.iter().flat_map(|tests| &tests.commands);
+        for command in commands.filter(|it| it.is_selected(&self.file.values)) {
+            let is_final = command.role.is_final();
+            let reason = if !is_final {
+                "the command was not called, or did not exit"
+            } else if progress.has_run_driver() {
+                "a driver did not finish, so the `finally_` commands did not run"
+            } else {
+                "no driver ran, so the final commands did not run"
+            };
+
+            let checked = Checked::held_if(progress.passed.contains(&command.name), reason);
+            if is_final && checked != Checked::Held {
+                whole = checked.clone();
+            }
+            results.push((obligations::test_exit(command), checked));
+
+            if progress.started.contains(&command.name) {
+                results.push((obligations::test_command(command), Checked::Held));
+            }
+        }
+
+        results.push((StableCheck::Test.name().to_owned(), whole));
+        results
+    }
+
     /// Waits for the drivers, and then runs the `finally_` and `eventually_` commands one by one.
     /// Drivers that take longer than a recovery should are killed, and `finally_` is skipped.
     pub(super) fn continue_tests(&mut self, patience: Patience, trace: &mut Trace) -> Progress {
@@ -82,7 +92,7 @@ impl Servers {
 
         // A final command may rely on the data of a driver.
         if !clients.tests.has_run_driver() {
-            return Progress::Done;
+            return Progress::Done(self.test_evidence());
         }
 
         while self.cluster.clients.running_tests().is_empty()
@@ -91,21 +101,9 @@ impl Servers {
             let clients = &mut self.cluster.clients;
             let Some(plan) = commands.get(clients.tests.final_commands) else {
                 let covered = clients.called_tests();
-                self.report_check(StableCheck::Test, covered, true, trace);
-                return Progress::Done;
+                self.report_check(StableCheck::Test, covered, trace);
+                return Progress::Done(self.test_evidence());
             };
-
-            let name = if clients.tests.final_commands < finally.len() {
-                RAN_FINALLY
-            } else {
-                RAN_EVENTUALLY
-            };
-            let assertion = Assertion {
-                claim: Claim::Sometimes,
-                name: name.into(),
-                holds: Some(true),
-            };
-            trace.push(assertion.to_event());
 
             clients.tests.final_commands += 1;
             clients.start_test(plan, trace);
@@ -116,6 +114,7 @@ impl Servers {
             return Progress::Waiting(Vec::new());
         }
         let plan = &commands[self.cluster.clients.tests.final_commands - 1];
+        self.cluster.clients.violated = plan.test.as_ref().map(obligations::test_exit);
         Progress::Failed(format!(
             "{} does not exit\nhelp: if it needs more time, increase `check.stable_rounds`",
             plan.place

@@ -118,7 +118,7 @@ impl Plans {
         }
         for command in file.tests.iter().flat_map(|tests| &tests.commands) {
             let (mut operation, plan) = command.operation();
-            operation.weight *= u32::from(!reader.is_disabled(&operation));
+            operation.weight *= u32::from(!file.disables(&operation));
             operations.push(operation);
             plans.calls.push(Rc::new(plan));
         }
@@ -244,7 +244,7 @@ impl Reader<'_> {
         let mut operation = Operation::new(name.to_owned());
         operation.weight = table.weight;
         operation.group = table.group.clone().map(Into::into);
-        if self.is_disabled(&operation) {
+        if self.file.disables(&operation) {
             operation.weight = 0;
         }
         for name in self.argument_names(&table, &steps)? {
@@ -262,7 +262,7 @@ impl Reader<'_> {
         if table.stream.is_some() && plan.steps.last().is_some_and(|step| step.is_command) {
             return Err("a shell command has a single reply: remove `stream`".to_owned());
         }
-        if table.compare && !self.is_disabled(&operation) {
+        if table.compare && !self.file.disables(&operation) {
             plan.reads = reads::calls(&operation, position, &typical, table.stream.is_some())?;
         }
         plan.name = name.to_owned();
@@ -279,11 +279,6 @@ impl Reader<'_> {
             is_linearizable: table.linearizable,
         };
         Ok((operation, plan))
-    }
-
-    fn is_disabled(&self, operation: &Operation) -> bool {
-        let mut entries = self.file.faults.disable.iter();
-        entries.any(|entry| *entry == operation.name || operation.group.as_deref() == Some(entry))
     }
 
     /// Combines the requests of an operation whose other arguments are complete.

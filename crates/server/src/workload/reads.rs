@@ -3,14 +3,17 @@
 
 use modelfuzz_core::operation::{Domain, Habits, Operation};
 use modelfuzz_core::schedule::{Call, Rng};
-use modelfuzz_core::trace::Value;
+use modelfuzz_core::trace::{Text, Value};
 
 use super::Plans;
 use super::protocol::Protocol;
 use crate::config::{ClusterFile, REPLICAS, RESTART, suggestion};
 
-/// The maximum number of values of a read's first argument that a comparison tries.
+/// The maximum number of values that a comparison tries for each of a read's arguments.
 const MAX_KEYS: usize = 8;
+
+/// The maximum number of combinations of these values.
+const MAX_COMBINATIONS: usize = 32;
 
 /// The number of further requests that are drawn from a read's grammar.
 const DRAWN_REQUESTS: usize = 2;
@@ -29,10 +32,22 @@ pub(super) fn calls(
         return Err("`compare` needs a read with a single reply and no fresh argument".to_owned());
     }
 
-    let keys = match operation.chosen_arguments().next() {
-        Some((.., Domain::OneOf(values))) => values.len().min(MAX_KEYS),
-        _ => 1,
-    };
+    let mut combinations = vec![Call::of(position)];
+    for (bytes, _, domain) in operation.chosen_arguments() {
+        let Domain::OneOf(values) = domain else {
+            continue;
+        };
+
+        let earlier = combinations.clone();
+        for index in 1..values.len().min(MAX_KEYS) {
+            for mut call in earlier.iter().copied() {
+                call.set_argument(&bytes, index as u128);
+                combinations.push(call);
+            }
+        }
+        combinations.truncate(MAX_COMBINATIONS);
+    }
+
     let mut requests = Vec::from_iter(typical.iter().copied().take(MAX_KEYS));
     if let Some((_, grammar)) = operation.grammar() {
         let rng = &mut Rng::new(0);
@@ -40,10 +55,7 @@ pub(super) fn calls(
     }
 
     let mut calls = Vec::new();
-    for key in 0..keys {
-        let mut call = Call::of(position);
-        call.arguments[0] = key as u8;
-
+    for mut call in combinations {
         match operation.grammar() {
             Some((bytes, _)) => calls.extend(requests.iter().map(|request| {
                 call.set_argument(&bytes, *request);
@@ -167,7 +179,9 @@ impl Tolerances {
                     [Value::Str(name), value] => (name.clone(), value.clone()),
                     _ => unreachable!("the list is a map"),
                 });
-                self.normalise(operation, Value::Record(pairs.collect()), path)
+
+                // It may be an ordinary list after all, so its order counts.
+                Value::Record(self.normalise_fields(operation, pairs.collect(), path))
             }
             Value::Seq(items) | Value::Set(items) => {
                 let path = format!("{path}[]");
@@ -180,19 +194,29 @@ impl Tolerances {
                 Value::Seq(items)
             }
             Value::Record(fields) => {
-                // An ignored field may also be absent, as protobuf's default values are.
-                let mut kept = Vec::new();
-                for (name, field) in fields {
-                    let path = format!("{path}.{name}");
-                    if !has(&self.ignore, &path) {
-                        kept.push((name, self.normalise(operation, field, &path)));
-                    }
-                }
+                let mut kept = self.normalise_fields(operation, fields, path);
                 kept.sort_by(|one, other| one.0.cmp(&other.0));
                 Value::Record(kept)
             }
             other => other,
         }
+    }
+
+    fn normalise_fields(
+        &self,
+        operation: &str,
+        fields: Vec<(Text, Value)>,
+        path: &str,
+    ) -> Vec<(Text, Value)> {
+        // An ignored field may also be absent, as protobuf's default values are.
+        let mut kept = Vec::new();
+        for (name, field) in fields {
+            let path = format!("{path}.{name}");
+            if !self.ignore.iter().any(|it| it.matches(operation, &path)) {
+                kept.push((name, self.normalise(operation, field, &path)));
+            }
+        }
+        kept
     }
 }
 
@@ -259,6 +283,17 @@ mod tests {
             normalised(&["..idle"], &[], answer),
             r#"[{"name":"c"},["abc",1,"abc",2]]"#
         );
+    }
+
+    #[test]
+    fn a_list_of_names_and_values_keeps_its_order() {
+        let tolerances = Tolerances {
+            has_flat_maps: true,
+            ..Tolerances::default()
+        };
+        let [one, other] = [r#"["foo",1,"bar",2]"#, r#"["bar",2,"foo",1]"#]
+            .map(|answer| tolerances.normalise("list", parse_json(answer).unwrap(), ""));
+        assert_ne!(one, other);
     }
 
     #[test]

@@ -57,6 +57,10 @@ const PREFIXES: [(&str, Role); 7] = [
 ];
 
 impl Role {
+    pub(crate) fn is_final(self) -> bool {
+        matches!(self, Role::Finally | Role::Eventually)
+    }
+
     pub(crate) fn is_driver(self) -> bool {
         matches!(self, Role::Parallel | Role::Serial | Role::Singleton)
     }
@@ -65,7 +69,7 @@ impl Role {
 #[derive(Debug)]
 pub(crate) struct TestDirectory {
     /// The directory on the host, and the path at which commands see it.
-    path: PathBuf,
+    pub path: PathBuf,
     mount: String,
     /// The commands of all templates, ordered by name.
     pub commands: Vec<TestCommand>,
@@ -170,7 +174,7 @@ impl TestCommand {
         }
     }
 
-    pub(super) fn operation(&self) -> (Operation, Plan) {
+    pub(crate) fn operation(&self) -> (Operation, Plan) {
         let mut operation = Operation::new(self.name.clone());
         operation.group = Some(self.template.clone().into());
         if !self.role.is_driver() && self.role != Role::Anytime {

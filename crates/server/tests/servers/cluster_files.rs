@@ -374,11 +374,11 @@ fn a_run_counts_tolerated_exits_and_gives_their_reason() {
     let mut totals = Totals::new(&setup.options, &execution);
 
     for schedule in ["call n1 read", "call n1 write"] {
-        totals.begin(&execution, 0..1);
+        totals.begin(0..1);
         execution
             .begin_with(&choices(schedule), &mut totals)
             .unwrap();
-        totals.end(&mut execution);
+        totals.end(&mut execution, &choices(schedule), true);
     }
     assert_contains(
         &totals.text(),

@@ -48,6 +48,7 @@ pub const NAMES: &[(&str, &str)] = &[
         "the system reads past an allocation, which only a sanitizer detects",
     ),
     ("exit", "the system terminates the process"),
+    ("mute", "the system reports no events except faults"),
     ("nondeterminism", "every second execution is different"),
     (
         "random-map",
@@ -66,6 +67,8 @@ pub enum Bug {
     Fatal(fn()),
     /// The system has the bugs `Forbidden` and `Fatal`.
     Both(fn()),
+    /// The registers never change, so the spec has nothing to check.
+    Mute,
     /// The same schedule produces different executions.
     Nondeterminism,
     /// This function, which does not depend on the schedule alone, selects one of the registers.
@@ -97,6 +100,7 @@ impl Bug {
             "leak" => Bug::Fatal(leak),
             "heap-overflow" => Bug::Fatal(heap_overflow),
             "exit" => Bug::Fatal(exit),
+            "mute" => Bug::Mute,
             "nondeterminism" => Bug::Nondeterminism,
             "random-map" => Bug::Picked(by_map),
             "clock" => Bug::Picked(by_clock),

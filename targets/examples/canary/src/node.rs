@@ -35,6 +35,7 @@ impl Registers {
                 self.picks += 1;
                 NodeId(pick(NODES, self.picks))
             }
+            Some(Bug::Mute) => return,
             _ => node,
         };
 
@@ -101,6 +102,9 @@ impl Node for Register {
 
     fn receive(&mut self, from: NodeId, (): (), cx: &mut Context<'_, Self>) {
         let mut all = self.0.borrow_mut();
+        if matches!(all.bug, Some(Bug::Mute)) {
+            return;
+        }
         let (i, j) = (from.index(), cx.id().index());
 
         // The bug needs a certain value, so the fuzzer has to search for it.

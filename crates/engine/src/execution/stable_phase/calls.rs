@@ -14,7 +14,7 @@ use modelfuzz_tla::shorten;
 
 use super::StablePhase;
 use crate::execution::Execution;
-use crate::failure::{Failure, LIVENESS, one_line};
+use crate::failure::{Failure, LIVENESS, Signature, one_line};
 use crate::observer::Observer;
 
 /// The names of the operations that count as reads.
@@ -32,6 +32,18 @@ const CALLS_WITH_LONGEST_DELAY: usize = 8;
 /// Signature prefixes for an operation that never succeeded.
 const NOT_ACCEPTED: &str = "no node accepts a call of ";
 const NO_SUCCESS: &str = "no call of ";
+
+/// The signature prefix for an operation that succeeded only on other nodes.
+const NOT_SERVED: &str = "a node does not serve ";
+
+impl Signature {
+    /// Returns the operation, if the failure is about a call in the stable phase.
+    pub(crate) fn stable_operation(&self) -> Option<&str> {
+        let mut prefixes = [NOT_ACCEPTED, NO_SUCCESS, NOT_SERVED].into_iter();
+        let rest = prefixes.find_map(|prefix| self.detail.strip_prefix(prefix))?;
+        rest.split(' ').next().filter(|_| self.oracle == LIVENESS)
+    }
+}
 
 impl Failure {
     /// Returns whether this failure reports an operation that never succeeded in the stable phase.
@@ -90,16 +102,18 @@ pub(in crate::execution) fn select_operations(
         }
     } else {
         positions.extend(find_write(operations));
-        positions.extend(find_read(operations));
+        positions.extend(find_read(operations).filter(|read| operations[*read].weight > 0));
     }
 
     // The user has turned these operations off.
     positions.retain(|position| {
         let choice = call(*position, NodeId(0), 0);
-        operations[*position].weight > 0
-            && !profile.disabled.contains(choice)
-            && !profile.unused.contains(&choice.kind())
+        !profile.disabled.contains(choice) && !profile.unused.contains(&choice.kind())
     });
+
+    if profile.liveness.repeats_calls {
+        positions.extend_from_within(..);
+    }
     Ok(positions)
 }
 
@@ -166,6 +180,10 @@ impl Attempts {
             operation,
             ..Attempts::default()
         }
+    }
+
+    pub fn has_success(&self) -> bool {
+        self.first_success.is_some()
     }
 
     /// Returns whether a node has served the operation, or refused it after another node served it.
@@ -371,7 +389,7 @@ impl StablePhase<'_> {
             Missing::Answer(node) => {
                 attempts.retain(|attempt| attempt.node == node);
                 (
-                    format!("a node does not serve {name}"),
+                    format!("{NOT_SERVED}{name}"),
                     format!("{wait}, and {name} succeeded on another node, but not on {node}\n"),
                 )
             }

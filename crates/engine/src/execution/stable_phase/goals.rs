@@ -3,7 +3,7 @@
 use modelfuzz_core::CheckError;
 use modelfuzz_core::system::Time;
 
-use super::{StablePhase, Waited};
+use super::StablePhase;
 use crate::failure::Failure;
 use crate::model::Model;
 use modelfuzz_history::Call;
@@ -155,7 +155,7 @@ impl Goals {
         phase: &mut StablePhase<'_>,
         unmet: Unmet,
         wait: &str,
-    ) -> Result<Waited, Failure> {
+    ) -> Result<(), Failure> {
         // A fair action that never happens is the likely cause of all other unmet goals.
         let mut suspects = Vec::new();
         let mut property = None;
@@ -185,7 +185,7 @@ impl Goals {
         let fairness = suspects.into_iter().next().map(|(_, failure)| failure);
         match fairness.or(other) {
             Some(failure) => Err(failure),
-            None => Ok(Waited::Excused),
+            None => Ok(()),
         }
     }
 }

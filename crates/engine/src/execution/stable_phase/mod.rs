@@ -10,7 +10,7 @@
 //! 3. The conditions hold again, no fair action stays enabled, and streams have all their items.
 //!
 //! In the final stage, servers also undergo their [checks without a spec](system_checks): they
-//! compare their replicas before the calls, and restart at the very end.
+//! compare their replicas before the calls, must answer after them, and restart at the very end.
 
 mod calls;
 mod goals;
@@ -19,14 +19,17 @@ mod rounds;
 mod system_checks;
 mod withheld;
 
+use modelfuzz_core::obligation::Checked;
 use modelfuzz_core::oracle::OracleKind;
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::system::{PendingLinks, StableCheck, Time};
+use modelfuzz_core::trace::Text;
 use modelfuzz_core::{Disabled, Runtime};
 
 use super::{Execution, Observer};
-use crate::failure::Failure;
+use crate::failure::{Failure, LIVENESS};
 use crate::model::Model;
+use crate::verdict::obligations::stable_call;
 use calls::Attempts;
 use goals::{Goals, Moment};
 use outage::Outage;
@@ -44,14 +47,10 @@ const ROUNDS_OF_TIMERS: usize = 500;
 /// One minute at a cluster file's default tick length.
 const ROUNDS_OF_SERVERS: usize = 15;
 
-/// How a wait ended, if it did not fail.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Waited {
-    Reached,
-    /// The rest of the stage would prove nothing, for example because the system no longer
-    /// tolerates the outage.
-    Excused,
-}
+/// The result of a wait that would prove nothing, and of the rest of its stage.
+const EXCUSED: Checked = Checked::Skipped(Text::Borrowed(
+    "the system does not promise progress after the schedule's faults",
+));
 
 /// Makes and checks the choices that follow the schedule.
 struct StablePhase<'a> {
@@ -81,6 +80,11 @@ impl Execution {
                 .is_some_and(|calls| calls.awaits_streams)
             || self.checked_model().is_some_and(Model::has_liveness);
         has_goal && self.selection.has(OracleKind::Liveness)
+    }
+
+    /// Returns whether some operation must succeed after healing.
+    pub fn has_stable_calls(&self) -> bool {
+        self.has_stable_phase() && !self.stable_operations.is_empty()
     }
 
     /// Returns whether a search may skip some stable phases.
@@ -119,14 +123,16 @@ impl Execution {
             processes.report_spinning_thread(result.is_err());
         }
 
-        // Failures name the last choice of the schedule, because the later choices are not stored.
-        result.map_err(|failure| Failure {
-            choice: count.checked_sub(1),
-            is_in_stable_phase: true,
-            ..phase.execution.with_notes(failure)
-        })?;
+        if let Err(failure) = result {
+            let mut failure = phase.execution.with_notes(failure);
+            if !failure.signature.needs_stable_phase() {
+                failure.obligation.get_or_insert(LIVENESS.into());
+            }
 
-        phase.execution.passed_stable_phases += 1;
+            // Failures name the last choice of the schedule, because the later choices are not stored.
+            (failure.choice, failure.is_in_stable_phase) = (count.checked_sub(1), true);
+            return Err(failure);
+        }
         Ok(phase.index - count)
     }
 
@@ -159,20 +165,22 @@ impl StablePhase<'_> {
         if !outage.is_empty() {
             self.run_stage(outage)?;
         }
-        self.run_stage(Outage::default())?;
+        let checked = self.run_stage(Outage::default())?;
+        self.observer.checked(LIVENESS, &checked);
 
+        self.wait_for_check(StableCheck::Availability)?;
         self.wait_for_check(StableCheck::Test)?;
         self.wait_for_check(StableCheck::Restart)
     }
 
-    fn run_stage(&mut self, outage: Outage) -> Result<(), Failure> {
+    fn run_stage(&mut self, outage: Outage) -> Result<Checked, Failure> {
         self.outage = outage;
         self.rounds = Rounds::default();
         self.repair()?;
 
         let operations = self.execution.stable_operations.clone();
-        if !operations.is_empty() && self.wait_for_goals(Moment::BeforeCalls)? == Waited::Excused {
-            return Ok(());
+        if !operations.is_empty() && self.wait_for_goals(Moment::BeforeCalls)? == EXCUSED {
+            return Ok(EXCUSED);
         }
 
         if self.outage.is_empty() {
@@ -180,12 +188,20 @@ impl StablePhase<'_> {
         }
 
         for operation in operations {
-            if self.wait_for_calls(operation)? == Waited::Excused {
-                return Ok(());
+            let checked = self.wait_for_calls(operation)?;
+            if checked != Checked::Held {
+                return Ok(checked);
+            }
+
+            if self.outage.is_empty() {
+                let name = stable_call(&self.execution.operations()[operation].name);
+                let reason = "`ServingNodes` is empty";
+                let checked = Checked::held_if(self.attempts.has_success(), reason);
+                self.observer.checked(&name, &checked);
             }
         }
 
-        self.wait_for_goals(Moment::AtEnd).map(drop)
+        self.wait_for_goals(Moment::AtEnd)
     }
 
     /// Lets the cluster run until all goals are met.
@@ -194,7 +210,7 @@ impl StablePhase<'_> {
     ///
     /// Fails if a goal is still open at the limit or when the nodes are idle, or if another check
     /// fails before that.
-    fn wait_for_goals(&mut self, moment: Moment) -> Result<Waited, Failure> {
+    fn wait_for_goals(&mut self, moment: Moment) -> Result<Checked, Failure> {
         let start = self.now();
         let mut goals = Goals::new(self, moment);
 
@@ -205,25 +221,25 @@ impl StablePhase<'_> {
 
             let is_over = round >= self.limit || self.rounds.is_idle();
             if self.is_excused(round, is_over)? {
-                return Ok(Waited::Excused);
+                return Ok(EXCUSED);
             }
             if is_over {
-                return goals.blame(self, unmet, &self.describe_wait(start));
+                goals.blame(self, unmet, &self.describe_wait(start))?;
+                break;
             }
             self.pass_round()?;
         }
-        Ok(Waited::Reached)
+        Ok(Checked::Held)
     }
 
     /// Retries an operation on all reachable nodes until it succeeds.
-    fn wait_for_calls(&mut self, operation: usize) -> Result<Waited, Failure> {
+    fn wait_for_calls(&mut self, operation: usize) -> Result<Checked, Failure> {
         let start = self.now();
         self.attempts = Attempts::new(operation);
 
         for round in 0.. {
             if !self.make_due_calls(round)? {
-                self.execution.unfinished_stable_phases += 1;
-                return Ok(Waited::Excused);
+                return Ok(Checked::Undecided("the execution ran out of call numbers"));
             }
             let Some(missing) = self.missing_call()? else {
                 break;
@@ -231,14 +247,14 @@ impl StablePhase<'_> {
 
             let is_over = round >= self.limit;
             if self.is_excused(round, is_over)? {
-                return Ok(Waited::Excused);
+                return Ok(EXCUSED);
             }
             if is_over {
                 return Err(self.explain_missing_call(missing, &self.describe_wait(start)));
             }
             self.pass_round()?;
         }
-        Ok(Waited::Reached)
+        Ok(Checked::Held)
     }
 
     /// Returns whether the system no longer guarantees progress. Evaluating the spec is slow, so

@@ -12,7 +12,6 @@ use crate::campaign::directory::REPORT;
 use crate::campaign::state::{State, StoredFailure};
 use crate::printed_command::shell_command;
 use crate::schedule_files::read_repro_file;
-use crate::stored_failure::selected_checks;
 
 /// What the user should do about a bug, in order of urgency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -21,9 +20,11 @@ pub(super) enum Status {
     New,
     /// The `findings` directory explains the failure.
     Known,
-    /// The options suppress the failure, or keep its schedule from running.
+    /// The schedule no longer shows the failure, but there is no evidence of a fix.
+    Unverified,
+    /// The user has suppressed the failure, disabled one of its choices, or removed its file.
     Ignored,
-    /// The schedule no longer fails in this way, and no worker has seen that with the current code.
+    /// `replay` finds the failure fixed, and no worker has seen it with the current code.
     NoLongerSeen,
 }
 
@@ -37,6 +38,7 @@ impl Status {
         match self {
             Status::New => "new",
             Status::Known => "known",
+            Status::Unverified => "unverified",
             Status::Ignored => "ignored",
             Status::NoLongerSeen => "no longer seen",
         }
@@ -68,12 +70,10 @@ pub(super) struct Bug {
 pub(super) struct Failure {
     pub signature: String,
     pub status: Status,
-    /// Why the failure is ignored, or else the comparison with the known bugs.
+    /// Why the failure is ignored or unverified, or else the comparison with the known bugs.
     pub notes: Vec<String>,
     pub is_minimized: bool,
     pub reproduces: bool,
-    /// Whether the schedule passes, but its variations have not been tried yet.
-    pub may_be_fixed: bool,
     /// The choices, as text.
     pub schedule: Vec<String>,
     /// The path of the schedule file.
@@ -166,8 +166,14 @@ impl Reader<'_> {
         let explanation = self
             .known_bugs
             .explanation(&stored.signature, &stored.needs);
+        let doubt = stored
+            .doubt
+            .clone()
+            .filter(|_| !self.state.is_present(stored));
         let status = if reason.is_some() {
             Status::Ignored
+        } else if doubt.is_some() {
+            Status::Unverified
         } else if !self.state.is_present(stored) {
             Status::NoLongerSeen
         } else if is_minimized && explanation.is_some() {
@@ -176,11 +182,13 @@ impl Reader<'_> {
             Status::New
         };
 
-        let notes = match reason {
+        let notes = match reason.or(doubt) {
             Some(reason) => vec![reason],
             None => self.known_bugs.notes(&stored.signature, &stored.needs),
         };
         let choices = recorded.unwrap_or_default().schedule.0.into_iter();
+        let mut settings = settings.clone();
+        settings.options.max_choices = settings.options.max_choices.max(choices.len());
         let page = stored.replay_page();
 
         Failure {
@@ -189,7 +197,6 @@ impl Reader<'_> {
             notes,
             is_minimized,
             reproduces: stored.reproduces,
-            may_be_fixed: stored.may_be_fixed,
             schedule: choices.map(|choice| format.show(choice)).collect(),
             replay: shell_command(
                 "replay",
@@ -209,8 +216,7 @@ impl Reader<'_> {
         recorded: Option<&ReproFile>,
     ) -> Option<String> {
         let Campaign {
-            target,
-            settings,
+            directory,
             profile,
             format,
             ..
@@ -224,18 +230,11 @@ impl Reader<'_> {
             return None;
         }
 
-        let Some(recorded) = recorded else {
-            return Some("its file is missing, or invalid with these options".to_owned());
-        };
-        if selected_checks(&recorded.options) != selected_checks(&settings.file_args(*target)) {
-            return Some("it was found with different `--oracles` or `--no-model`".to_owned());
+        if !directory.path(stored.file()).exists() {
+            return Some("its file was removed".to_owned());
         }
 
-        let choices = &recorded.schedule.0;
-        if choices.len() > settings.options.max_choices {
-            return Some("its schedule is longer than `--max-choices`".to_owned());
-        }
-
+        let choices = &recorded?.schedule.0;
         let disabled = choices.iter().find(|it| profile.disabled.contains(**it))?;
         Some(format!(
             "its schedule has the disabled choice `{}`",
@@ -247,10 +246,6 @@ impl Reader<'_> {
 impl Bug {
     /// Returns a phrase such as `needs crash, put`.
     pub(super) fn needs_text(&self) -> String {
-        if self.failures.iter().all(|failure| failure.may_be_fixed) {
-            return "possibly fixed, which the next `--merge` will check".to_owned();
-        }
-
         match &self.needs {
             Some(needs) => format!("needs {}", crate::needs::list(needs)),
             None if self.failures[0].reproduces => "not minimised yet".to_owned(),

@@ -1,10 +1,10 @@
 //! The report in the JUnit XML format that CI services display.
 
+use modelfuzz_engine::verdict::Verdict;
 use modelfuzz_report::escape;
 
 use super::Report;
 use super::bugs::Status;
-use crate::coverage::verdicts::Verdict;
 
 /// A test case. `problem` holds the element that says why it did not pass, a message and details.
 struct Case {
@@ -24,7 +24,7 @@ pub(super) fn xml(report: &Report) -> String {
     let properties = report.properties.iter().map(|row| {
         let element = match row.verdict {
             Verdict::Violated => Some("failure"),
-            Verdict::NeverHeld | Verdict::Unknown => Some("skipped"),
+            Verdict::NeverHeld | Verdict::Waived | Verdict::Unknown => Some("skipped"),
             Verdict::Passed => None,
         };
         Case {
@@ -39,7 +39,7 @@ pub(super) fn xml(report: &Report) -> String {
         let details = [&failure.schedule[..], std::slice::from_ref(&failure.replay)].concat();
         let element = match bug.status {
             Status::New | Status::Known => Some("failure"),
-            Status::Ignored => Some("skipped"),
+            Status::Unverified | Status::Ignored => Some("skipped"),
             Status::NoLongerSeen => None,
         };
         Case {

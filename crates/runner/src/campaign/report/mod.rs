@@ -3,8 +3,11 @@
 mod bugs;
 mod junit;
 mod pages;
-mod properties;
 
+use std::collections::{BTreeMap, BTreeSet};
+
+use modelfuzz_engine::failure::Signature;
+use modelfuzz_engine::verdict::Scope;
 use modelfuzz_report::{counted, join_options, printable};
 use modelfuzz_tla::shorten;
 use serde::Serialize;
@@ -12,8 +15,8 @@ use serde::Serialize;
 use super::Campaign;
 use super::directory::REPORT;
 use super::state::{LostWorker, Round, State};
-use crate::coverage::verdicts::Row;
 use crate::fuzz::shutdown;
+use crate::property_table::{self, Row};
 use crate::{CommandError, Console, Exit, Outcome};
 use bugs::{Bug, Status};
 
@@ -36,6 +39,8 @@ struct Report {
     doubts: Vec<String>,
     /// Warnings about executions that were only partly checked.
     warnings: Vec<String>,
+    /// The reason for each waiver, by its pattern.
+    waivers: BTreeMap<String, String>,
     properties: Vec<Row>,
     bugs: Vec<Bug>,
     /// The number of failing schedules that may show further bugs once they are minimised.
@@ -59,7 +64,7 @@ struct Operation {
 impl Report {
     fn new(campaign: &Campaign<'_>, state: &State) -> Report {
         let bugs = bugs::group(campaign, state);
-        let doubts = doubts(campaign, state);
+        let doubts = doubts(campaign, state, &bugs);
         let verdict = if bugs.iter().any(|bug| bug.status.is_failure()) {
             Verdict::Failed
         } else if doubts.is_empty() {
@@ -71,8 +76,11 @@ impl Report {
         let mut operations = Vec::new();
         let mut actions = Vec::new();
         let mut warnings = Vec::new();
+        let mut waivers = BTreeMap::new();
         if let Some(evidence) = &state.evidence {
-            warnings = evidence.reached.warnings();
+            warnings = evidence.ledger.warnings();
+            warnings.extend(evidence.skipped_inputs.iter().cloned());
+            waivers = evidence.ledger.waivers.clone();
             for (name, calls) in evidence.operations.iter().filter(|it| it.1.succeeded == 0) {
                 operations.push(Operation {
                     name: name.clone(),
@@ -91,7 +99,8 @@ impl Report {
             verdict,
             doubts,
             warnings,
-            properties: properties::rows(campaign, state, &bugs),
+            waivers,
+            properties: properties(state, &bugs),
             bugs,
             unexamined_schedules: state.signatures.values().map(|it| it.waiting.len()).sum(),
             growth: state.growth.clone(),
@@ -115,13 +124,15 @@ impl Report {
         };
         let executions: u64 = self.rounds.iter().map(|round| round.executions).sum();
 
-        let ignored = match self.count(Status::Ignored) {
-            0 => String::new(),
-            count => format!(", {count} ignored"),
-        };
+        let mut others = String::new();
+        for status in [Status::Unverified, Status::Ignored] {
+            if self.count(status) > 0 {
+                others += &format!(", {} {}", self.count(status), status.label());
+            }
+        }
 
         format!(
-            "{verdict}: {}, {} known{ignored} and {} no longer seen, after {} in {}",
+            "{verdict}: {}, {} known{others} and {} no longer seen, after {} in {}",
             counted(self.count(Status::New), "new bug"),
             self.count(Status::Known),
             self.count(Status::NoLongerSeen),
@@ -131,8 +142,30 @@ impl Report {
     }
 }
 
+/// Returns the verdict on each obligation, given the failures that are still present.
+fn properties(state: &State, bugs: &[Bug]) -> Vec<Row> {
+    let evidence = state.evidence.as_ref().filter(|_| !state.is_outdated);
+    let Some(mut ledger) = evidence.map(|it| it.ledger.clone()) else {
+        return Vec::new();
+    };
+
+    let failures = bugs.iter().flat_map(|bug| &bug.failures);
+    let present = failures.filter(|it| it.status.is_failure());
+    for signature in BTreeSet::from_iter(present.map(|it| &it.signature)) {
+        // A failure from an earlier version still counts if its schedule reproduces it.
+        let count = state
+            .signatures
+            .get(signature)
+            .map_or(1, |it| it.recent_count.max(1));
+        if let Some(signature) = Signature::parse(signature) {
+            ledger.add_failures(&signature, count);
+        }
+    }
+    property_table::rows(&ledger)
+}
+
 /// Lists the reasons why a campaign without failures does not pass.
-fn doubts(campaign: &Campaign<'_>, state: &State) -> Vec<String> {
+fn doubts(campaign: &Campaign<'_>, state: &State, bugs: &[Bug]) -> Vec<String> {
     let mut reasons = Vec::new();
     if state.lacks_results {
         reasons.push(
@@ -149,6 +182,15 @@ fn doubts(campaign: &Campaign<'_>, state: &State) -> Vec<String> {
         ));
     }
 
+    for failure in bugs.iter().flat_map(|bug| &bug.failures) {
+        if failure.status == Status::Unverified {
+            reasons.push(format!(
+                "{} may not be fixed; replay it to see why, or remove the file",
+                failure.file
+            ));
+        }
+    }
+
     // Earlier rounds may have tested other code, so they cannot make up for the last one.
     let last = state.rounds.last().cloned().unwrap_or_default();
     let evidence = state.evidence.as_ref().filter(|_| last.has_evidence);
@@ -162,11 +204,14 @@ fn doubts(campaign: &Campaign<'_>, state: &State) -> Vec<String> {
     } else if state.setup.replay_options != campaign.settings.replay_args(campaign.target) {
         let options = join_options(&state.setup.options);
         reasons.push(format!("the workers ran with other options: `{options}`"));
+    } else if state.is_outdated {
+        reasons
+            .push("the code or the setup has changed since the last round; run another".to_owned());
     } else if last.new_executions == 0 {
         reasons.push("the last round tried no new schedule".to_owned());
     }
 
-    let text = evidence.and_then(|it| it.reached.unknown());
+    let text = evidence.and_then(|it| it.ledger.unknown(Scope::Search));
     let mut lines = Vec::from_iter(reasons.iter().map(|reason| format!("unknown: {reason}")));
     lines.extend(text.unwrap_or_default().lines().map(str::to_owned));
     lines
@@ -209,7 +254,7 @@ pub(super) fn conclude(campaign: &Campaign<'_>, console: &mut Console<'_>) -> Ou
     for bug in &report.bugs {
         push_line!(text, "{}: {}", bug.status.label(), shorten(&bug.title));
         push_line!(text, "  {}; {}", bug.needs_text(), bug.count_text());
-        if bug.status == Status::Ignored {
+        if matches!(bug.status, Status::Ignored | Status::Unverified) {
             push_line!(text, "  {}", bug.failures[0].notes[0]);
         }
         push_line!(text, "  replay: {}", bug.failures[0].replay);
@@ -225,6 +270,9 @@ pub(super) fn conclude(campaign: &Campaign<'_>, console: &mut Console<'_>) -> Ou
     }
     for warning in &report.warnings {
         push_line!(text, "warning: {warning}");
+    }
+    for (pattern, reason) in &report.waivers {
+        push_line!(text, "waived `{pattern}`: {reason}");
     }
     for line in report.doubts.iter().chain(&report.unfinished_text()) {
         push_line!(text, "{line}");

@@ -5,8 +5,8 @@ use modelfuzz_tla::shorten;
 
 use super::Report;
 use super::bugs::{Bug, Status};
-use crate::coverage::verdicts;
 use crate::plot::{Curve, Plot};
+use crate::property_table;
 
 /// The number of lost workers that the page lists. The JSON report has all.
 const MAX_LOST_WORKERS: usize = 100;
@@ -25,7 +25,7 @@ pub(super) fn index(report: &Report) -> Document {
         document.blocks.push(Block::Line(line));
     }
 
-    verdicts::add_table(&report.properties, &mut document);
+    property_table::add(&report.properties, &mut document);
     add_bugs(report, &mut document);
     add_coverage(report, &mut document);
     add_gaps(report, &mut document);

@@ -79,6 +79,8 @@ pub(crate) struct Network {
     powered_off: BTreeSet<NodeId>,
     /// The host that is suspended. Packets for it wait.
     pub suspended: Option<NodeId>,
+    /// The node that a negative control cuts off.
+    pub frozen: Option<NodeId>,
     /// The packets in flight, by sender.
     streams: BTreeMap<End, Stream>,
     /// The nodes that have ever listened on a port, keyed by (port, is UDP).
@@ -113,6 +115,9 @@ impl Network {
     pub(crate) fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
         if from.max(to).0 >= self.servers {
             return false;
+        }
+        if from != to && [Some(from), Some(to)].contains(&self.frozen) {
+            return true;
         }
         if self.cut_links.contains(&(from, to)) || self.powered_off.contains(&to) {
             return true;

@@ -1,6 +1,7 @@
 //! Sends the same reads to every node, and collects the answers.
 
 use std::collections::BTreeMap;
+use std::io;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Call, Choice};
@@ -8,7 +9,11 @@ use modelfuzz_core::trace::{Trace, Value};
 
 use crate::cluster::Cluster;
 use crate::config::ClusterFile;
+use crate::system::start::Start;
 use crate::workload::client::{Answer, Read};
+
+/// How often a healthy node is asked, since it may still be electing a leader.
+const HEALTHY_ATTEMPTS: usize = 3;
 
 /// The answers of all nodes that should have the data.
 #[derive(Debug, Default)]
@@ -22,10 +27,11 @@ pub(super) struct Answers {
 impl Answers {
     pub(super) fn collect(
         cluster: &mut Cluster,
+        start: &mut Start,
         file: &ClusterFile,
         reads: &[Read],
         trace: &mut Trace,
-    ) -> Answers {
+    ) -> io::Result<Answers> {
         let refusing = cluster.refusing_nodes();
         let mut nodes = Vec::from_iter(cluster.ids());
         nodes.retain(|id| !cluster.is_absent(*id) && !refusing.contains(id));
@@ -44,7 +50,14 @@ impl Answers {
 
         answers.by_node = nodes.iter().map(|id| (*id, Vec::new())).collect();
         for read in reads {
-            for (id, answer) in ask(cluster, file, read, &nodes, trace) {
+            for (id, mut answer) in ask(cluster, file, read, &nodes, trace) {
+                // For example, the read may be a long poll.
+                if let Answer::None(reason) = &answer
+                    && !answers_when_healthy(start, file, read, id)?
+                {
+                    answer = Answer::Unserved(format!("{reason}, even without faults"));
+                }
+
                 // Waiting for a silent node once for every read would take minutes.
                 nodes.retain(|other| *other != id || !matches!(answer, Answer::None(_)));
 
@@ -59,7 +72,7 @@ impl Answers {
         }
 
         cluster.ask_status(trace);
-        answers
+        Ok(answers)
     }
 
     /// Returns a node's answer to the read at this index.
@@ -78,6 +91,23 @@ impl Answers {
             has_shard && !matches!(answers.last(), Some(Answer::None(_)))
         });
         nodes.map(|(id, _)| *id)
+    }
+
+    /// Lists the nodes that have not answered, each with the request and the reason.
+    pub(super) fn silent<'a>(&'a self, reads: &'a [Read]) -> Vec<(NodeId, &'a str, &'a str)> {
+        let mut silent = Vec::new();
+        for (id, answers) in &self.by_node {
+            match (self.shards.get(id), answers.last()) {
+                // The node says that it holds no data.
+                (Some(Answer::Result(shard)), _) if *shard == Value::NIL => {}
+                (_, Some(Answer::None(reason))) => {
+                    silent.push((*id, &*reads[answers.len() - 1].text, &**reason));
+                }
+                (Some(Answer::None(reason)), _) => silent.push((*id, "`check.shard`", reason)),
+                _ => {}
+            }
+        }
+        silent
     }
 
     pub(super) fn is_complete(&self) -> bool {
@@ -102,6 +132,48 @@ impl Answers {
     }
 }
 
+/// Returns whether a node answers a read in a cluster that has just been formed.
+fn answers_when_healthy(
+    start: &mut Start,
+    file: &ClusterFile,
+    read: &Read,
+    node: NodeId,
+) -> io::Result<bool> {
+    // A spare node does not run yet, but should behave like the others.
+    let node = if start.formed.is_absent(node) {
+        NodeId(0)
+    } else {
+        node
+    };
+    let key = (node, read.text.clone());
+    if let Some(answers) = start.answered_reads.get(&key) {
+        return Ok(*answers);
+    }
+
+    let (mut cluster, trace) = (start.formed.copy()?, &mut Trace::new());
+    cluster.send_start_requests(trace);
+
+    let mut answers = false;
+    for _ in 0..HEALTHY_ATTEMPTS {
+        answers = !matches!(
+            ask(&mut cluster, file, read, &[node], trace)[&node],
+            Answer::None(_)
+        );
+        if answers {
+            break;
+        }
+        cluster.operate(round(file), trace);
+    }
+
+    start.answered_reads.insert(key, answers);
+    Ok(answers)
+}
+
+/// Returns the length of a round of the stable phase, in nanoseconds.
+fn round(file: &ClusterFile) -> i64 {
+    i64::from(Choice::MAX_COUNT) * file.time.per_tick.nanoseconds()
+}
+
 /// Sends a read to some nodes, and waits for up to one round of the stable phase.
 fn ask(
     cluster: &mut Cluster,
@@ -114,9 +186,8 @@ fn ask(
     listening.retain(|id| cluster.accepts_clients(*id));
     cluster.clients.start_read(read, &listening, trace);
 
-    let timeout = i64::from(Choice::MAX_COUNT) * file.time.per_tick.nanoseconds();
     let is_done = |cluster: &Cluster| cluster.clients.answers.len() == listening.len();
-    cluster.operate_until(timeout, is_done, trace);
+    cluster.operate_until(round(file), is_done, trace);
     cluster.clients.abandon_reads();
 
     let mut answers = std::mem::take(&mut cluster.clients.answers);

@@ -110,6 +110,9 @@ impl Disagreement {
         if others > 0 {
             text += &format!("the answers to {others} more of the reads differ as well\n");
         }
+        if self.read.has_token {
+            text += "help: if a reply only rejects the token, match it with `indefinite_errors`\n";
+        }
         if check == StableCheck::Restart {
             text += "help: `check.restart` must be a restart that the system promises to survive\n";
         }
@@ -129,7 +132,9 @@ fn show_answer(answer: &Answer) -> String {
     match answer {
         Answer::Result(value) => show_value(Some(value)),
         Answer::Refused(error) => format!("error: {error}"),
-        Answer::None(reason) => format!("no answer: {reason}"),
+        Answer::Unauthenticated(reason) | Answer::Unserved(reason) | Answer::None(reason) => {
+            format!("no answer: {reason}")
+        }
     }
 }
 
@@ -150,6 +155,20 @@ fn compare(values: [Option<&Value>; 2], place: &str, path: &str, found: &mut Vec
 
     match values {
         [one, other] if one == other => {}
+        // Only a Redis list that looks like names and values keeps the order of its fields.
+        [Some(Value::Record(one)), Some(Value::Record(other))]
+            if one.len() == other.len() && one.iter().all(|field| other.contains(field)) =>
+        {
+            let [one, other] = [one, other].map(|fields| {
+                let pairs = fields.iter().cloned();
+                Value::Seq(
+                    pairs
+                        .flat_map(|(name, value)| [Value::Str(name), value])
+                        .collect(),
+                )
+            });
+            compare([Some(&one), Some(&other)], place, path, found);
+        }
         [Some(Value::Record(one)), Some(Value::Record(other))] => {
             for name in BTreeSet::from_iter(one.iter().chain(other).map(|(name, _)| name)) {
                 let fields = [one, other].map(|fields| Fields(fields).get(name));

@@ -7,36 +7,27 @@
 //! the same simulated time, so keys that expire in the meantime make no difference.
 
 mod answers;
+mod availability;
 mod difference;
+mod evidence;
 mod proposals;
 
 use std::collections::BTreeSet;
+use std::io;
 
-use modelfuzz_core::assertion::{Assertion, Claim};
 use modelfuzz_core::node::NodeId;
+use modelfuzz_core::obligation::Checked;
 use modelfuzz_core::schedule::{Choice, NodeRef, Unsynced};
 use modelfuzz_core::system::{CHECKED, Patience, Progress, StableCheck};
 use modelfuzz_core::trace::{Event, Trace, Value};
 
-use super::{Servers, fault_table};
-use crate::config::{ClusterFile, Restart};
-use crate::workload::client::{ClientFault, Read};
+use super::{Servers, fault_table, obligations};
+use crate::config::Restart;
+use crate::workload::client::{Answer, ClientFault, Read};
 use answers::Answers;
 use difference::Disagreement;
+pub(super) use evidence::FirstAnswers;
 pub(super) use proposals::propose_tolerances;
-
-/// Lists the `sometimes` assertions without which a run has not compared anything.
-pub(crate) fn requirements(file: &ClusterFile) -> Vec<String> {
-    let checks = [
-        file.check.replicas.then_some(StableCheck::Replicas),
-        file.check.restart.map(|_| StableCheck::Restart),
-    ];
-    checks.into_iter().flatten().map(requirement).collect()
-}
-
-fn requirement(check: StableCheck) -> String {
-    format!("the {} check compared results", check.name())
-}
 
 /// Returns whether to read in this round. Reading is slower than waiting.
 fn is_due(patience: Patience) -> bool {
@@ -54,8 +45,8 @@ struct Comparison {
     disagreements: Vec<Disagreement>,
     /// Whether every node that should answer has done so.
     is_complete: bool,
-    /// Whether two answers that are not errors were compared.
-    has_results: bool,
+    /// The answers that agreed or were incomparable, each with the index of its read.
+    answers: Vec<(usize, NodeId, Answer)>,
 }
 
 impl Servers {
@@ -65,13 +56,14 @@ impl Servers {
         trace: &mut Trace,
     ) -> Progress {
         if !self.file.check.replicas {
-            return Progress::Done;
+            return Progress::Done(Vec::new());
         }
         if !is_due(patience) {
             return Progress::Waiting(Vec::new());
         }
 
         let comparison = self.compare_replicas(trace);
+        self.cluster.clients.have_nodes_answered = comparison.is_complete;
         self.conclude(StableCheck::Replicas, comparison, patience, trace)
     }
 
@@ -80,17 +72,30 @@ impl Servers {
         patience: Patience,
         trace: &mut Trace,
     ) -> Progress {
-        // A server may refuse to start from corrupted files at any time.
-        if self.file.check.restart.is_none() || !self.cluster.damaged_nodes().is_empty() {
-            return Progress::Done;
+        if self.file.check.restart.is_none() {
+            return Progress::Done(Vec::new());
+        }
+        if !self.cluster.damaged_nodes().is_empty() {
+            let checked =
+                Checked::Skipped("a server may refuse to start from corrupted files".into());
+            return Progress::Done(vec![(StableCheck::Restart.name().to_owned(), checked)]);
         }
 
         match patience.round {
             0 => {
+                // Pending calls need a round to settle. Without any, cut the power at once, or a
+                // server that syncs every second would never lose a write.
+                let is_urgent = matches!(self.file.check.restart, Some(Restart::PowerFailure))
+                    && self.cluster.clients.is_settled();
+
                 self.disconnect_clients(trace);
-                Progress::Waiting(Vec::new())
+                Progress::Waiting(if is_urgent {
+                    self.prepare_restart()
+                } else {
+                    Vec::new()
+                })
             }
-            1 => Progress::Waiting(self.prepare_restart()),
+            1 if self.reference.is_none() => Progress::Waiting(self.prepare_restart()),
             _ if is_due(patience) => {
                 let comparison = self.compare_with_reference(trace);
                 self.conclude(StableCheck::Restart, comparison, patience, trace)
@@ -107,31 +112,34 @@ impl Servers {
         trace: &mut Trace,
     ) -> Progress {
         if self.cluster.failure.is_some() {
-            return Progress::Done;
+            return Progress::Done(Vec::new());
         }
         if let Some(first) = comparison.disagreements.first() {
             if patience.round < patience.limit {
                 return Progress::Waiting(Vec::new());
             }
+
+            self.cluster.clients.violated = Some(obligations::read(check, &first.read.name));
             return Progress::Failed(first.describe(check, comparison.disagreements.len() - 1));
         }
 
-        // A node may be silent for good reason: the schedule may have removed it from the cluster.
+        // The availability check decides whether a node may stay silent.
         if !comparison.is_complete && patience.round < patience.expected {
             return Progress::Waiting(Vec::new());
         }
 
-        let assertion = Assertion {
-            claim: Claim::Sometimes,
-            name: requirement(check).into(),
-            holds: Some(comparison.has_results),
-        };
-        trace.push(assertion.to_event());
+        let results = comparison
+            .answers
+            .iter()
+            .filter(|(.., answer)| answer.is_result());
+        let reads = Vec::from_iter(results.map(|(index, ..)| &comparison.reads[*index]));
+        self.report_check(
+            check,
+            self.cluster.clients.covered_operations(&reads),
+            trace,
+        );
 
-        let mut covered = self.cluster.clients.covered_operations(&comparison.reads);
-        covered.retain(|_| comparison.has_results);
-        self.report_check(check, covered, comparison.is_complete, trace);
-        Progress::Done
+        Progress::Done(self.evidence(check, &comparison))
     }
 
     /// Appends the event for a finished check. `covered` has the positions of its operations.
@@ -139,7 +147,6 @@ impl Servers {
         &self,
         check: StableCheck,
         covered: BTreeSet<usize>,
-        is_complete: bool,
         trace: &mut Trace,
     ) {
         let operations = &self.file.plans.operations;
@@ -147,19 +154,34 @@ impl Servers {
             .into_iter()
             .map(|position| Value::Str(operations[position].name.clone()));
 
-        let event = Event::new(CHECKED)
-            .with("check", check.name())
-            .with("is_complete", is_complete);
+        let event = Event::new(CHECKED).with("check", check.name());
         trace.push(event.with("operations", Value::Seq(names.collect())));
+    }
+
+    fn collect_answers(&mut self, reads: &[Read], trace: &mut Trace) -> Answers {
+        let answers =
+            Answers::collect(&mut self.cluster, &mut self.start, &self.file, reads, trace);
+        self.or_setup_error(answers)
+    }
+
+    /// The setup error ends the execution before the empty answers can count.
+    fn or_setup_error(&self, answers: io::Result<Answers>) -> Answers {
+        answers.unwrap_or_else(|error| {
+            self.setup_errors.add_lost_control(error);
+            Answers::default()
+        })
     }
 
     fn compare_replicas(&mut self, trace: &mut Trace) -> Comparison {
         let reads = self.cluster.clients.reads();
-        let answers = Answers::collect(&mut self.cluster, &self.file, &reads, trace);
+        let answers = self.collect_answers(&reads, trace);
 
+        // Compare all pairs, because any one node's answer may be incomparable.
         let mut pairs = Vec::new();
         for shard in answers.shards() {
-            pairs.extend(shard[1..].iter().map(|other| (shard[0], *other)));
+            for (index, one) in shard.iter().enumerate() {
+                pairs.extend(shard[index + 1..].iter().map(|other| (*one, *other)));
+            }
         }
         Comparison::new(reads, [&answers, &answers], &pairs)
     }
@@ -207,10 +229,19 @@ impl Servers {
         self.cluster.operate(now - self.cluster.now(), trace);
 
         let reads = self.cluster.clients.reads();
-        let before = Answers::collect(reference, &self.file, &reads, &mut Trace::new());
-        let after = Answers::collect(&mut self.cluster, &self.file, &reads, trace);
+        let before = Answers::collect(
+            reference,
+            &mut self.start,
+            &self.file,
+            &reads,
+            &mut Trace::new(),
+        );
+        let failure = reference.failure.take();
+
+        let before = self.or_setup_error(before);
+        let after = self.collect_answers(&reads, trace);
         if self.cluster.failure.is_none() {
-            self.cluster.failure = reference.failure.take();
+            self.cluster.failure = failure;
         }
 
         let pairs = Vec::from_iter(before.responsive().map(|node| (node, node)));
@@ -225,7 +256,7 @@ impl Comparison {
             reads: Vec::new(),
             disagreements: Vec::new(),
             is_complete: answers[0].is_complete(),
-            has_results: false,
+            answers: Vec::new(),
         };
 
         for (index, read) in reads.iter().enumerate() {
@@ -234,11 +265,24 @@ impl Comparison {
                     (one, answers[0].get(one, index)),
                     (other, answers[1].get(other, index)),
                 ];
-                comparison.has_results |= sides[0].1.is_result();
 
-                if let Some(disagreement) = Disagreement::find(read, sides) {
-                    comparison.disagreements.push(disagreement);
-                    break;
+                let mut kept = sides.to_vec();
+                kept.retain(|(_, answer)| match answer {
+                    Answer::Unauthenticated(_) => true,
+                    // The read may be waiting for data that the restart has lost.
+                    Answer::Unserved(_) => one != other || !sides[0].1.is_result(),
+                    _ => false,
+                });
+                if kept.is_empty() {
+                    kept = sides.to_vec();
+                    if let Some(disagreement) = Disagreement::find(read, sides) {
+                        comparison.disagreements.push(disagreement);
+                        break;
+                    }
+                }
+
+                for (node, answer) in kept {
+                    comparison.answers.push((index, node, answer));
                 }
             }
         }

@@ -20,6 +20,7 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::{REQUEST, Workload};
 use modelfuzz_core::payload::excerpt;
 use modelfuzz_core::schedule::Call;
+use modelfuzz_core::system::Control;
 use modelfuzz_core::trace::{Fields, Text, Trace, Value};
 use modelfuzz_loader::protocol::{Command, Connection, STANDARD_INPUT, STANDARD_OUTPUT};
 
@@ -91,7 +92,18 @@ pub(crate) struct Clients {
     called: Vec<Call>,
     /// The answer of each node to the current read.
     pub answers: BTreeMap<NodeId, Answer>,
+    /// Whether the current read sends the headers that need values from earlier replies.
+    read_has_token: bool,
+    /// Whether every node has answered the replica check.
+    pub have_nodes_answered: bool,
     pub tests: TestsInProgress,
+    /// The obligation of the compared read or test command that has failed.
+    pub violated: Option<String>,
+    /// Whether an operation other than a compared read has succeeded.
+    pub has_write: bool,
+    /// Whether a call has had an unknown outcome since the last such success.
+    has_doubtful_call: bool,
+    pub control: Option<Control>,
     pub statuses: Statuses,
     /// The outcome of the last bootstrap step.
     pub form_outcome: Option<Outcome>,
@@ -141,8 +153,14 @@ impl Clients {
             recent_values: RecentValues::default(),
             called: Vec::new(),
             answers: BTreeMap::new(),
+            read_has_token: false,
+            have_nodes_answered: false,
             tests: TestsInProgress::default(),
             statuses,
+            violated: None,
+            has_write: false,
+            has_doubtful_call: false,
+            control: None,
             form_outcome: None,
             records: Recorder::default(),
             messages: None,
@@ -226,6 +244,11 @@ impl Clients {
         tasks.filter(|task| Rc::ptr_eq(&task.plan, plan)).count()
     }
 
+    /// Returns whether the servers have no unacknowledged work that the clients know of.
+    pub(crate) fn is_settled(&self) -> bool {
+        self.tasks.is_empty() && !self.has_doubtful_call
+    }
+
     /// Returns whether a task is still waiting for its outcome.
     pub(crate) fn is_waiting(&self) -> bool {
         let has_lines = self
@@ -307,7 +330,9 @@ impl Clients {
 
         let template = task.drawn.get(task.step).unwrap_or(&step.request);
         let sent = template.fill(&scope).and_then(|request| {
-            if step.is_command {
+            if self.must_fail(&plan) {
+                self.run_command(id, &format!("{request}; exit 1"));
+            } else if step.is_command {
                 self.run_command(id, &request);
             } else if self.plans.has_program {
                 let (operation, arguments) = program::split_request(&request)?;
@@ -384,7 +409,8 @@ impl Clients {
         }
 
         // A token from an earlier reply may be valid on only one node, and only until it restarts.
-        let has_values = matches!(task.purpose, Purpose::Call(_));
+        let has_values = matches!(task.purpose, Purpose::Call(_))
+            || task.purpose == Purpose::Read && self.read_has_token;
         let envelope = Envelope {
             port: self.saved.port(node),
             headers: self.recent_values.headers(&self.plans, has_values),

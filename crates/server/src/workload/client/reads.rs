@@ -22,6 +22,8 @@ pub(crate) struct Read {
     /// The operation and its arguments, for messages.
     pub text: String,
     variables: Vec<(Text, Value)>,
+    /// Whether to send the headers that need values from earlier replies.
+    pub has_token: bool,
 }
 
 /// What a node has answered to a read.
@@ -30,11 +32,26 @@ pub(crate) enum Answer {
     Result(Value),
     /// An error that says something about the data, such as "no such key".
     Refused(String),
+    /// The node has rejected the read's token.
+    Unauthenticated(String),
+    /// There is no answer, but the node does not give one in a fresh cluster either.
+    Unserved(String),
     /// The node could not answer, for this reason.
     None(String),
 }
 
 impl Answer {
+    /// Says why there is no result.
+    pub(crate) fn error(&self) -> Option<&str> {
+        match self {
+            Answer::Result(_) => None,
+            Answer::Refused(text)
+            | Answer::Unauthenticated(text)
+            | Answer::Unserved(text)
+            | Answer::None(text) => Some(text),
+        }
+    }
+
     pub(crate) fn is_result(&self) -> bool {
         matches!(self, Answer::Result(_))
     }
@@ -76,12 +93,29 @@ impl Clients {
                 reads.push(read);
             }
         }
+
+        // After a login, a client may see more.
+        if self.recent_values.headers(plans, true) != self.recent_values.headers(plans, false) {
+            for read in reads.clone() {
+                reads.push(Read {
+                    text: format!("{} with a token", read.text),
+                    has_token: true,
+                    ..read
+                });
+            }
+        }
         reads
+    }
+
+    /// Lists the names of the operations that have been called.
+    pub(crate) fn called_operations(&self) -> impl Iterator<Item = &str> {
+        let calls = self.called.iter();
+        calls.map(|call| &*self.plans.calls[usize::from(call.operation)].name)
     }
 
     /// Lists the operations that some reads cover: themselves, and the calls so far whose effects
     /// they can show.
-    pub(crate) fn covered_operations(&self, reads: &[Read]) -> BTreeSet<usize> {
+    pub(crate) fn covered_operations(&self, reads: &[&Read]) -> BTreeSet<usize> {
         let operations = &self.plans.operations;
         let groups =
             BTreeSet::from_iter(reads.iter().map(|read| &operations[read.operation].group));
@@ -119,12 +153,14 @@ impl Clients {
             name: request.operation,
             text,
             variables: [request.arguments, recent].concat(),
+            has_token: false,
         })
     }
 
     /// Sends a read to some nodes. Their answers will be in [`Clients::answers`].
     pub(crate) fn start_read(&mut self, read: &Read, nodes: &[NodeId], trace: &mut Trace) {
         self.answers.clear();
+        self.read_has_token = read.has_token;
         for node in nodes {
             let plan = self.plans.calls[read.operation].clone();
             self.begin(Purpose::Read, plan, *node, read.variables.clone(), trace);

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::payload::excerpt;
+use modelfuzz_core::system::Control;
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_jq::{Context, Filter, Hits};
 use modelfuzz_loader::protocol::{Connection, MAX_REPLY_BYTES};
@@ -227,6 +228,13 @@ impl Clients {
         client: Option<Value>,
         trace: &mut Trace,
     ) {
+        let task = &self.tasks[&id];
+        if self.control == Some(Control::Mute(task.node))
+            && matches!(task.purpose, Purpose::Call(_) | Purpose::Read)
+        {
+            return self.fail(id, "the reply was lost".to_owned(), false, trace);
+        }
+
         let task = self.task_mut(id);
         if std::mem::take(&mut task.awaits_preface) {
             return;
@@ -246,8 +254,17 @@ impl Clients {
             }
             let is_definite = matches(&plan.failed);
             let is_classified = is_definite || matches(&plan.unknown);
-            if is_read && reply.is_error && !reply.is_unavailable() && !matches(&plan.unknown) {
-                let answer = Answer::Refused(shorten(&reply.text));
+
+            // A token may be valid on only one node, and only until it restarts.
+            let is_rejected =
+                self.read_has_token && (reply.is_unauthenticated() || matches(&plan.unknown));
+            let is_refused = reply.is_error && !reply.is_unavailable() && !matches(&plan.unknown);
+            if is_read && (is_rejected || is_refused) {
+                let answer = if is_rejected {
+                    Answer::Unauthenticated(shorten(&reply.text))
+                } else {
+                    Answer::Refused(shorten(&reply.text))
+                };
                 self.answers.insert(self.tasks[&id].node, answer);
                 return self.end_task(id);
             }
@@ -464,6 +481,14 @@ impl Clients {
             self.task_mut(id).is_streaming = true;
         } else {
             self.end_task(id);
+        }
+
+        match (purpose, &outcome) {
+            (Purpose::Call(_), Outcome::Success(..)) if plan.reads.is_empty() => {
+                (self.has_write, self.has_doubtful_call) = (true, false);
+            }
+            (Purpose::Call(_), Outcome::Unknown(_)) => self.has_doubtful_call = true,
+            _ => {}
         }
 
         match (purpose, outcome) {

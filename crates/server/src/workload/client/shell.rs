@@ -12,6 +12,7 @@ use modelfuzz_core::trace::Trace;
 use modelfuzz_loader::protocol::{Command, MAX_REPLY_BYTES, STANDARD_INPUT};
 
 use super::{Clients, TaskId};
+use crate::system::obligations;
 use crate::workload::protocol::Reply;
 use crate::workload::values;
 
@@ -44,10 +45,14 @@ impl Clients {
     pub(super) fn run_command(&mut self, task: TaskId, command: &str) {
         self.shell.running.insert(task);
 
+        // A test command has no result, and a background child must not keep its pipe open.
+        let is_test = self.tasks[&task].plan.test.is_some();
+        let redirection = if is_test { " >&2" } else { "" };
+
         // Errors are read only after a failure, because that takes another process.
         let (command, errors) = (quoted(command), format!("/tmp/.errors.{task}"));
         self.send_to_shell(format!(
-            "(output=$(exec 2>{errors} </dev/null; eval {command}); code=$?\n\
+            "(output=$(exec 2>{errors} </dev/null{redirection}; eval {command}); code=$?\n\
              [ $code = 0 ] || output=\"$(cat {errors})\n$output\"\n\
              printf '%s %s %s\\0' {task} $code \"$output\") &\n"
         ));
@@ -120,6 +125,9 @@ impl Clients {
         } else {
             Reply::error(format!("exit code {code}: {output}"))
         };
+        if code != 0 && self.violated.is_none() {
+            self.violated = plan.test.as_ref().map(obligations::test_exit);
+        }
         self.tests.end(&plan, code, output);
         self.handle_reply(task, reply, None, trace);
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use modelfuzz_core::node::NodeId;
+use modelfuzz_core::system::Control;
 use modelfuzz_core::trace::Trace;
 
 use super::Clients;
@@ -18,6 +19,9 @@ const SHOWN_LINES: usize = 20;
 pub(crate) struct TestsInProgress {
     /// The role of the first driver.
     first_driver: Option<Role>,
+    /// The names of the drivers that have started, and of the commands that have succeeded.
+    pub started: BTreeSet<String>,
+    pub passed: BTreeSet<String>,
     /// The description of the first command that has failed.
     pub failure: Option<String>,
     /// The number of `finally_` and `eventually_` commands that have been started or skipped.
@@ -28,13 +32,18 @@ impl TestsInProgress {
     pub(super) fn begin(&mut self, plan: &Plan) {
         if let Some(test) = plan.test.as_ref().filter(|test| test.role.is_driver()) {
             self.first_driver.get_or_insert(test.role);
+            self.started.insert(test.name.clone());
         }
     }
 
     pub(super) fn end(&mut self, plan: &Plan, code: u64, output: &str) {
-        let Some(test) = plan.test.as_ref().filter(|_| code != 0) else {
+        let Some(test) = &plan.test else {
             return;
         };
+        if code == 0 {
+            self.passed.insert(test.name.clone());
+            return;
+        }
 
         let lines = Vec::from_iter(output.lines());
         let last = lines[lines.len().saturating_sub(SHOWN_LINES)..].join("\n");
@@ -70,6 +79,20 @@ impl Clients {
             Role::Parallel => !running.contains(&Role::Serial),
         };
         is_possible && test.is_selected(&self.saved)
+    }
+
+    /// Returns whether a negative control makes this command fail.
+    pub(super) fn must_fail(&self, plan: &Plan) -> bool {
+        let (Some(Control::FailTest), Some(test)) = (self.control, &plan.test) else {
+            return false;
+        };
+
+        let mut all = self
+            .plans
+            .calls
+            .iter()
+            .filter_map(|plan| plan.test.as_ref());
+        test.role.is_final() || !all.any(|other| other.role.is_final())
     }
 
     /// Lists the roles of the test commands that have not exited.

@@ -77,6 +77,11 @@ impl Reply {
         }
     }
 
+    /// Returns whether the reply may be rejecting the client's credentials.
+    pub(crate) fn is_unauthenticated(&self) -> bool {
+        matches!(self.status, Some(401 | 403)) || self.text.starts_with("UNAUTHENTICATED:")
+    }
+
     /// Returns whether the reply says that the server cannot answer at the moment.
     pub(crate) fn is_unavailable(&self) -> bool {
         let has_code = |code| self.is_error && self.text.starts_with(code);

@@ -56,6 +56,8 @@ fn measure(change: Change, fate: Bug) -> [usize; 4] {
         let mut runner = Runner::new(&original, &options).unwrap();
         let failure = runner.run(&schedule, &mut recorder).unwrap().unwrap();
         let stored = StoredFailure {
+            obligation: None,
+            successes: Vec::new(),
             schedule: &schedule,
             script: &recorder.into_script(&schedule),
             signature: &failure.signature.to_string(),
@@ -72,6 +74,7 @@ fn measure(change: Change, fate: Bug) -> [usize; 4] {
         let outcome = regression::check(&mut runner, stored).unwrap();
         println!("{change:?}, {bug}: {}", outcome.text);
         match outcome.verdict {
+            Verdict::Unchecked => panic!("{}", outcome.text),
             Verdict::StillFails => {
                 let again = runner.run(&outcome.schedule, &mut ()).unwrap();
                 assert_eq!(again.unwrap().signature, failure.signature);

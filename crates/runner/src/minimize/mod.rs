@@ -1,27 +1,25 @@
 //! `minimize`: shrinks a failing schedule. Given a directory, it minimises one failure for each
 //! signature, and groups the results by bug.
 
-use std::collections::BTreeMap;
+mod directory;
+
 use std::path::Path;
 use std::time::{Duration, Instant};
 
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
-use modelfuzz_engine::failure::{KnownFailures, Signature};
 use modelfuzz_engine::minimize::{self, FailedRun, Minimized};
 use modelfuzz_report::counted;
 
 use super::Runner;
 use super::child_process::{ChildOutcome, ChildRunner};
 use super::schedule_files::{self as files, Input};
-use crate::error::sanitize;
 use crate::needs::Cause;
 use crate::printed_command::shell_command;
 use crate::{
     Activity, CommandError, Console, Exit, MinimizeArgs, MinimizeLimits, Outcome, ReproFile,
-    is_descriptor, stored_failure,
+    Settings, is_descriptor, replay, stored_failure,
 };
-use crate::{KnownBugs, Needs, Settings};
 
 pub(crate) const INCOMPLETE_NOTE: &str = "note: stopped by a signal or at the --runs or --seconds limit; minimise the result again to continue";
 
@@ -35,7 +33,7 @@ const CAUSE_LABEL: &str = "normal form: ";
 /// Runs the command.
 pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Console<'_>) -> Outcome {
     if Path::new(&args.path).is_dir() {
-        minimize_directory(target, args, console)
+        directory::run(target, args, console)
     } else {
         minimize_file(target, args, console)
     }
@@ -68,8 +66,11 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
     }
 
     let mut runner = input.runner(target, console)?;
-    if passes && let Some(outcome) = stored_failure::follow(&mut input, &mut runner)? {
-        writeln!(console.err, "{}", sanitize(&outcome.text))?;
+    if passes {
+        match revisit(&mut input, &mut runner, console)? {
+            Exit::Success | Exit::Failure => {}
+            exit => return Ok(exit),
+        }
     }
 
     let mut minimizer = Minimizer {
@@ -133,6 +134,14 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
     Ok(Exit::Success)
 }
 
+/// Decides what `replay` would say about a schedule that passes as written. If its recorded failure
+/// occurs in a variation, that replaces the input's schedule.
+fn revisit(input: &mut Input, runner: &mut Runner<'_>, console: &mut Console<'_>) -> Outcome {
+    let outcome = stored_failure::follow(input, runner)?;
+    let exit = replay::exit(runner.run(&input.schedule, &mut ())?.as_ref());
+    stored_failure::conclude(input, outcome.as_ref(), exit, runner, console)
+}
+
 /// Finds the result of `--print-cause` in this command's output.
 #[cfg(target_os = "linux")]
 pub(crate) fn printed_cause(output: &str) -> Option<Cause> {
@@ -181,103 +190,6 @@ fn output_path(args: &MinimizeArgs) -> Result<String, CommandError> {
             None => Ok(format!("{input}.min")),
         },
     }
-}
-
-fn minimize_directory(
-    target: &dyn Target,
-    args: &MinimizeArgs,
-    console: &mut Console<'_>,
-) -> Outcome {
-    let settings = Settings::from_args(target, &args.execution.to_search_args())?;
-    let out = args
-        .out
-        .as_deref()
-        .map(files::create_directory)
-        .transpose()?;
-
-    let paths = files::files_in(&args.path)?;
-    let mut schedules = Vec::new();
-    for path in &paths {
-        let schedule = files::read_schedule(target, path, &settings.options, console)?;
-        schedules.push(schedule);
-    }
-
-    let activity = Activity::start("grouping the schedules by signature");
-    let mut minimizer = Minimizer {
-        target,
-        settings: &settings,
-        limits: args.limits,
-        runner: Runner::new(target, &settings.options)?,
-        child: ChildRunner::new(target, &settings, args.limits.timeout),
-    };
-    let outcomes = minimizer.run_all(&schedules)?;
-    drop(activity);
-
-    let mut groups: BTreeMap<Signature, Vec<FailingFile>> = BTreeMap::new();
-    let mut passed = 0;
-    for ((path, schedule), outcome) in paths.into_iter().zip(schedules).zip(outcomes) {
-        let Some(failure) = outcome.failure else {
-            passed += 1;
-            continue;
-        };
-        groups
-            .entry(failure.signature)
-            .or_default()
-            .push(FailingFile {
-                path,
-                schedule,
-                in_child: outcome.died || args.in_child,
-            });
-    }
-
-    let ignored = KnownFailures::of(minimizer.runner.execution().profile());
-    let (known, groups): (Vec<_>, Vec<_>) = groups
-        .into_iter()
-        .partition(|(signature, _)| ignored.entry(signature).is_some());
-    for (signature, group) in &known {
-        let entry = ignored.entry(signature).expect("the failure is known");
-        writeln!(
-            console.out,
-            "{signature}\n  {} files; known failure: {}\n",
-            group.len(),
-            entry.reason
-        )?;
-    }
-
-    let mut bugs: BTreeMap<Cause, Vec<&Signature>> = BTreeMap::new();
-    for (signature, group) in &groups {
-        if let Some(cause) = minimizer.minimize_group(signature, group, out.as_deref(), console)? {
-            bugs.entry(cause).or_default().push(signature);
-        }
-    }
-
-    for (cause, signatures) in bugs.iter().filter(|(_, signatures)| signatures.len() > 1) {
-        let needs = crate::needs::list(&cause.needs);
-        writeln!(console.out, "probably one bug, which needs {needs}:")?;
-        for signature in signatures {
-            writeln!(console.out, "  {signature}")?;
-        }
-        writeln!(console.out)?;
-    }
-    writeln!(
-        console.out,
-        "{}; {} did not fail with these options",
-        counted(groups.len(), "signature"),
-        counted(passed, "file")
-    )?;
-
-    if groups.is_empty() {
-        Ok(Exit::Success)
-    } else {
-        Ok(Exit::Failure)
-    }
-}
-
-struct FailingFile {
-    path: String,
-    schedule: Schedule,
-    /// Whether the schedule must be minimised in child processes.
-    in_child: bool,
 }
 
 /// The settings and runners of the command.
@@ -367,61 +279,6 @@ impl Minimizer<'_> {
             return Ok(file.with_signature(&minimized.signature));
         }
         self.settings.record(&mut self.runner, &minimized.schedule)
-    }
-
-    /// Minimises a group's shortest schedule, prints the result, and writes it to the `out`
-    /// directory. Returns its normal form.
-    fn minimize_group(
-        &mut self,
-        signature: &Signature,
-        group: &[FailingFile],
-        out: Option<&Path>,
-        console: &mut Console<'_>,
-    ) -> Result<Option<Cause>, CommandError> {
-        let shortest = group
-            .iter()
-            .min_by_key(|file| file.schedule.0.len())
-            .expect("a group has a file");
-        let path = &shortest.path;
-
-        let minimized = match self.minimize(&shortest.schedule, shortest.in_child)? {
-            Some((minimized, _)) if minimized.signature == *signature => minimized,
-            _ => {
-                return Err(CommandError::Internal(format!(
-                    "{path} does not fail in the same way each time; `modelfuzz replay` shows \
-                     where the executions differ"
-                )));
-            }
-        };
-
-        let choices = &minimized.schedule.0;
-        writeln!(
-            console.out,
-            "{signature}\n  {}, such as {path}; minimised to {}:",
-            counted(group.len(), "file"),
-            counted(choices.len(), "choice")
-        )?;
-        for choice in choices {
-            writeln!(
-                console.out,
-                "    {}",
-                self.runner.execution().text_format().show(*choice)
-            )?;
-        }
-
-        let known = KnownBugs::read(self.target, self.runner.execution().profile());
-        let needs = Needs::of(choices, self.runner.execution().text_format());
-        for note in known.notes(&signature.to_string(), &needs) {
-            writeln!(console.out, "  {note}")?;
-        }
-
-        if let Some(directory) = out {
-            let file = self.repro_file(&minimized, shortest.in_child)?;
-            let written = files::write_failure(directory, &file)?;
-            writeln!(console.out, "  wrote {}", written.display())?;
-        }
-        writeln!(console.out)?;
-        self.cause(&minimized, shortest.in_child)
     }
 }
 

@@ -1,0 +1,143 @@
+//! Records what each execution has shown about the engine's obligations.
+
+use modelfuzz_core::assertion::{Assertion, Claim};
+use modelfuzz_core::obligation::Checked;
+use modelfuzz_core::schedule::{Choice, Configuration};
+use modelfuzz_history::Outcome;
+
+use super::Totals;
+use crate::execution::{CallCheck, Execution};
+use crate::model::{Model, PropertyKind, PropertyStatus};
+use crate::observer::Observer;
+use crate::verdict::obligations::{
+    self, ACTIVITY, API, ASSERTION_PREFIX, CALLS, CONFORMANCE, EXECUTIONS, READ_AFTER_WRITE, STEP,
+};
+
+/// What the current execution has done.
+#[derive(Debug, Default)]
+pub(super) struct Current {
+    pub has_choice: bool,
+    /// Whether a node has received a message or reported something by itself.
+    pub has_activity: bool,
+    /// Whether a step other than a fault was taken. Faults happen even if the nodes report nothing.
+    pub has_step: bool,
+    pub has_call: bool,
+    pub has_success: bool,
+    pub has_finished_stable_phase: bool,
+}
+
+impl Totals {
+    /// Records that the run has stopped because no call succeeds even without faults. No waiver can
+    /// make such a run pass.
+    pub fn rule_out_calls(&mut self) {
+        let tally = self.ledger.declare(obligations::of_calls());
+        tally.obligation.obstacle = Some("no call succeeded, even without faults".to_owned());
+        tally.waiver = None;
+    }
+
+    /// Records an execution that has ended without a panic.
+    pub(super) fn record_execution(&mut self, execution: &Execution) {
+        if self.current.has_call && !self.ledger.tallies.contains_key(CALLS) {
+            self.ledger.declare(obligations::of_calls());
+        }
+        self.record_if(CALLS, self.current.has_success);
+        let has_inferred_step = self.has_model && self.current.has_step;
+        self.record_if(ACTIVITY, self.current.has_activity || has_inferred_step);
+        self.record_if(STEP, self.checks_spec && self.current.has_step);
+
+        for name in &execution.profile().required {
+            let is_taken = |name: &str| self.last_taken.get(name) == Some(&self.ledger.executions);
+            let has_occurred = self.reached.has_occurred(name, is_taken);
+            self.record_if(&obligations::requirement(name), has_occurred);
+        }
+    }
+
+    /// Records the checks that watch a whole execution, after it has passed.
+    pub(super) fn record_pass(&mut self, execution: &Execution, choices: &[Choice]) {
+        self.checked(EXECUTIONS, &Checked::Held);
+
+        let configuration = Configuration::of(choices);
+        for (index, option) in execution.text_format().varying.iter().enumerate() {
+            let value = option.values[configuration.get(index) % option.values.len()];
+            self.checked(&obligations::setting(option.name, value), &Checked::Held);
+        }
+
+        for (oracle, is_active) in execution.oracles.activity() {
+            let reason = "the system reported nothing that this oracle checks";
+            self.checked(oracle.name(), &Checked::held_if(is_active, reason));
+        }
+        if let Some(model) = execution.model().filter(|_| self.checks_spec) {
+            self.record_spec(model);
+        }
+        if let Some(calls) = &execution.calls {
+            self.record_history(execution, calls);
+        }
+    }
+
+    fn record_spec(&mut self, model: &Model) {
+        self.checked(CONFORMANCE, &Checked::Held);
+
+        // The model remembers its results, so an evaluation also counts for later executions. A part
+        // that was never evaluated comes first, and thereby decides for its whole property.
+        let mut parts = model.properties();
+        parts.sort_by_key(|part| part.status != PropertyStatus::Evaluated(0));
+
+        for part in parts {
+            if part.kind != PropertyKind::Liveness || self.current.has_finished_stable_phase {
+                let is_evaluated = matches!(part.status, PropertyStatus::Evaluated(1..));
+                let checked = Checked::held_if(is_evaluated, "it was never evaluated");
+                self.checked(&obligations::property(&part), &checked);
+            }
+        }
+    }
+
+    fn record_history(&mut self, execution: &Execution, calls: &CallCheck) {
+        // Histories without a result to check are always decided, and must not outvote the others.
+        if calls.is_undecided {
+            let undecided = Checked::Undecided("the history checker reached its limit");
+            self.checked(API, &undecided);
+            return self.checked(READ_AFTER_WRITE, &undecided);
+        }
+
+        self.checked(API, &Checked::Held);
+        self.record_if(READ_AFTER_WRITE, calls.monitor.has_read_after_write);
+
+        for operation in execution.operations().iter() {
+            let has_result = calls.history.calls.iter().any(|call| {
+                call.operation == operation.name && matches!(call.outcome, Outcome::Success(_))
+            });
+            self.record_if(&format!("{API}/{}", operation.name), has_result);
+        }
+        for (action, has_succeeded) in &calls.monitor.required_actions {
+            self.record_if(&format!("{API}/{action}"), *has_succeeded);
+        }
+    }
+
+    pub(super) fn record_assertion(&mut self, assertion: &Assertion) {
+        if assertion.is_violated() {
+            return;
+        }
+
+        let name = format!("{ASSERTION_PREFIX}{}", assertion.name);
+        if !self.ledger.tallies.contains_key(&name) {
+            // A system declares an `always` assertion only if it must be reached.
+            let must_be_reached = assertion.claim == Claim::Always && assertion.holds.is_none();
+            let obligation = obligations::of_assertion(&assertion.name, must_be_reached);
+            self.ledger.declare(obligation);
+        }
+
+        let holds = assertion
+            .holds
+            .unwrap_or(assertion.claim == Claim::Unreachable);
+        self.record_if(&name, holds);
+        if holds && assertion.claim == Claim::Sometimes {
+            self.checked(&obligations::requirement(&assertion.name), &Checked::Held);
+        }
+    }
+
+    fn record_if(&mut self, obligation: &str, has_held: bool) {
+        if has_held {
+            self.checked(obligation, &Checked::Held);
+        }
+    }
+}

@@ -1,0 +1,227 @@
+//! Explains what a run has left unchecked.
+//!
+//! ```text
+//! unknown: this setup does not check `api/read-after-write`
+//!   no execution showed that a result is checked after a write
+//!   help: make sure that a write and a read are enabled and succeed
+//! ```
+
+use modelfuzz_core::obligation::Need;
+
+use super::obligations::{ACTIVITY, ASSERTION_PREFIX, CALLS, EXECUTIONS, LEAKS, check_of};
+use super::{Ledger, Scope, Tally, Verdict};
+use crate::failure::Signature;
+use crate::totals::{MIN_EXECUTIONS, percent};
+
+/// The number of obligations that one line names.
+const MAX_NAMES: usize = 6;
+
+const WAIVER_NOTE: &str = "note: to accept a gap, waive it: see docs/guides/verdicts.md\n";
+
+impl Ledger {
+    /// Explains why a command without failures has the verdict "unknown", in whole lines. Returns
+    /// `None` if it passes.
+    pub fn unknown(&self, scope: Scope) -> Option<String> {
+        let mut gaps = self.gaps(scope);
+        if gaps.is_empty() {
+            return None;
+        }
+
+        // Each of these explains most other gaps.
+        let is_root = |gap: &&Tally| match &*gap.obligation.name {
+            EXECUTIONS => gap.skipped > 0,
+            name => name == CALLS || name == ACTIVITY,
+        };
+        if gaps.iter().any(is_root) {
+            gaps.retain(is_root);
+        }
+
+        let mut text = String::new();
+        for group in group_by_remedy(&gaps) {
+            let (first, names) = (group[0], list(&group));
+            let mut help = first.obligation.help.clone();
+
+            text += &if first.undecided > 0 {
+                help = "use shorter schedules, for example with a lower --max-choices".to_owned();
+                format!("unknown: modelfuzz could not decide {names}\n")
+            } else if first.is_beyond_setup(self.executions) {
+                format!("unknown: this setup does not check {names}\n")
+            } else {
+                help.insert_str(0, "run longer; if that does not help, ");
+                format!("unknown: the run was too short to check {names}\n")
+            };
+
+            let example = if group.len() > 1 { "the first: " } else { "" };
+            text += &format!("  {example}{}\n  help: {help}\n", self.evidence(first));
+        }
+        Some(text + WAIVER_NOTE)
+    }
+
+    /// Says what an obligation's verdict is based on.
+    pub fn evidence(&self, tally: &Tally) -> String {
+        let share = |count| match self.executions {
+            1 => "in the only execution".to_owned(),
+            all => format!("in {count} of {all} executions"),
+        };
+
+        let mut parts = Vec::new();
+        if tally.violated > 0 {
+            return format!("failed {}", share(tally.violated));
+        }
+        if tally.held > 0 {
+            parts.push(format!("held {}", share(tally.held)));
+        }
+
+        if tally.undecided > 0 {
+            parts.push(format!(
+                "undecided {}: {}",
+                share(tally.undecided),
+                tally.reason
+            ));
+        } else if let Some(obstacle) = &tally.obligation.obstacle {
+            parts.push(obstacle.clone());
+        } else if tally.skipped > 0 {
+            parts.push(format!(
+                "skipped {}: {}",
+                share(tally.skipped),
+                tally.reason
+            ));
+        } else if tally.held == 0 {
+            parts.push(format!(
+                "no execution showed that {}",
+                tally.obligation.claim
+            ));
+        }
+        plain(&parts.join("; "))
+    }
+
+    /// Like [`Ledger::unknown`], for a single schedule. If it once failed, the check behind its
+    /// signature must have held, and so must the failure's further obligation.
+    pub fn unknown_replay(
+        &self,
+        signature: Option<&str>,
+        obligation: Option<&str>,
+    ) -> Option<String> {
+        let check = signature.map(|text| {
+            Signature::parse(text)
+                .as_ref()
+                .map_or(text.to_owned(), check_of)
+        });
+
+        let mut needed = check.as_deref().into_iter().chain(obligation);
+        let Some(name) = needed.find(|name| !self.has_passed(name)) else {
+            return self.unknown(Scope::Schedules);
+        };
+
+        let reason = match self.tallies.get(name) {
+            Some(tally) => self.evidence(tally),
+            None if name == LEAKS => "only `cargo fuzz run` has this check".to_owned(),
+            None => "the current setup and options do not have this check".to_owned(),
+        };
+        Some(format!(
+            "unknown: the recorded failure does not occur, but `{}` was not checked\n  {reason}\n",
+            plain(name)
+        ))
+    }
+
+    /// Returns one line for each waiver, and one for the optional assertions that never held.
+    pub fn notes(&self) -> Vec<String> {
+        let mut assertions = Vec::new();
+        for (name, tally) in &self.tallies {
+            if let Some(name) = name.strip_prefix(ASSERTION_PREFIX)
+                && tally.verdict() == Verdict::NeverHeld
+            {
+                assertions.push(format!("{name:?}"));
+            }
+        }
+
+        let mut lines = Vec::new();
+        if !assertions.is_empty() {
+            lines.push(format!(
+                "assertions that never held: {}",
+                assertions.join(", ")
+            ));
+        }
+        for (pattern, reason) in &self.waivers {
+            lines.push(plain(&format!("waived `{pattern}`: {reason}")));
+        }
+        lines
+    }
+
+    /// Returns a line with the gaps that a sample is allowed, if it has any.
+    pub fn remaining(&self) -> Option<String> {
+        let groups = group_by_remedy(&self.gaps(Scope::Search));
+        (!groups.is_empty()).then(|| format!("not checked: {}", list(&groups.concat())))
+    }
+
+    /// Warns about executions that were only partly checked, and about waivers that
+    /// may be misspelled.
+    pub fn warnings(&self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        for (name, tally) in &self.tallies {
+            if tally.undecided > 0 && tally.verdict() == Verdict::Passed && !name.contains('/') {
+                let evidence = self.evidence(tally);
+                warnings.push(format!("`{name}` {evidence}; lower --max-choices"));
+            }
+        }
+
+        let ended = self
+            .tallies
+            .get(EXECUTIONS)
+            .map_or(0, |tally| tally.skipped);
+        if self.executions >= MIN_EXECUTIONS && 2 * ended > self.executions {
+            warnings.push(format!(
+                "known failures ended {} of the executions, so they may hide other failures; \
+                 disable the fault or operation that causes them",
+                percent(ended, self.executions)
+            ));
+        }
+
+        for waiver in self.each_waiver() {
+            // Only `check-target` runs the negative controls.
+            if !waiver.pattern.starts_with("control")
+                && !self.tallies.keys().any(|name| waiver.covers(name))
+            {
+                let pattern = plain(&waiver.pattern);
+                warnings.push(format!("the waiver for `{pattern}` matches no obligation"));
+            }
+        }
+        warnings
+    }
+}
+
+/// Groups the gaps that have the same remedy. If a check lacks even its basic evidence, only that is
+/// listed, because it explains the gaps in the other parts.
+fn group_by_remedy<'a>(gaps: &[&'a Tally]) -> Vec<Vec<&'a Tally>> {
+    let check = |tally: &'a Tally| tally.obligation.name.split('/').next();
+    let mut groups: Vec<Vec<&Tally>> = Vec::new();
+
+    for &gap in gaps {
+        let mut basics = gaps.iter().filter(|it| it.obligation.need == Need::Soon);
+        let basic = basics.find(|basic| check(basic) == check(gap));
+        if basic.is_some_and(|basic| *basic != gap) {
+            continue;
+        }
+
+        let has_remedy = |group: &&mut Vec<&Tally>| group[0].obligation.help == gap.obligation.help;
+        match groups.iter_mut().find(has_remedy) {
+            Some(group) => group.push(gap),
+            None => groups.push(vec![gap]),
+        }
+    }
+    groups
+}
+
+fn list(tallies: &[&Tally]) -> String {
+    let shown = tallies.iter().take(MAX_NAMES);
+    let mut text = Vec::from_iter(shown.map(|it| format!("`{}`", it.obligation.name))).join(", ");
+    if tallies.len() > MAX_NAMES {
+        text += &format!(" and {} more", tallies.len() - MAX_NAMES);
+    }
+    plain(&text)
+}
+
+/// Names and reasons may come from the system under test.
+fn plain(text: &str) -> String {
+    text.replace(char::is_control, " ")
+}

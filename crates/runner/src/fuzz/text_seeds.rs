@@ -1,0 +1,146 @@
+//! Converts the text schedules in a corpus, which libFuzzer would decode as unrelated choices.
+
+use std::collections::BTreeSet;
+use std::ffi::{CString, OsString};
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use modelfuzz_core::Target;
+use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_report::join_options;
+use tempfile::TempDir;
+
+use super::artifacts::inputs;
+use super::flags::{CommandLine, flag_value};
+use crate::CommandError;
+use crate::error::sanitize;
+use crate::schedule_files::{files_in, has_text_name, parse_text, profile, read_bytes};
+
+/// Binary copies of a run's text schedules. Dropping this value removes them.
+#[derive(Debug, Default)]
+pub struct TextSeeds {
+    /// The directory with the copies, which is needed until libFuzzer has loaded its corpus.
+    pub copies: Option<TempDir>,
+    /// A warning for each file that does not run as it would in `replay`.
+    pub warnings: BTreeSet<String>,
+    /// The contents of the text files.
+    originals: Vec<Vec<u8>>,
+}
+
+/// Returns [`CommandLine::seeds`].
+pub(super) fn sources(flags: &[OsString]) -> Result<Vec<PathBuf>, CommandError> {
+    let mut list = flag_value(flags, "seed_inputs").unwrap_or("").to_owned();
+    if let Some(path) = list.strip_prefix('@').map(Path::new) {
+        list = fs::read_to_string(path).map_err(|error| CommandError::unreadable(path, error))?;
+    }
+
+    let files = list
+        .split(',')
+        .filter(|file| !file.is_empty())
+        .map(Path::new);
+    let directories = inputs(flags).filter(|path| path.is_dir());
+    Ok(files.chain(directories).map(Path::to_owned).collect())
+}
+
+impl TextSeeds {
+    /// Adds a binary copy of each text schedule to libFuzzer's seeds.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a directory cannot be read or a copy cannot be written.
+    pub fn convert(target: &dyn Target, line: &mut CommandLine) -> Result<TextSeeds, CommandError> {
+        let format = TextFormat::new(target, &profile(target, &line.settings.options)?);
+        let mut seeds = TextSeeds::default();
+        let (mut listed, mut schedules) = (Vec::new(), Vec::new());
+
+        for source in &line.seeds {
+            let path = source.to_string_lossy().into_owned();
+            if source.is_dir() {
+                for path in files_in(&path)? {
+                    schedules.extend(seeds.read(target, &path, &format, line));
+                }
+            } else if let Some(schedule) = seeds.read(target, &path, &format, line) {
+                schedules.push(schedule);
+            } else {
+                listed.push(path);
+            }
+        }
+
+        if !schedules.is_empty() {
+            let failed =
+                |error| CommandError::usage(format!("could not write a temporary file: {error}"));
+            line.arguments
+                .push(seeds.write(&schedules, listed).map_err(failed)?);
+        }
+        Ok(seeds)
+    }
+
+    /// Returns whether libFuzzer has read this input from a text file, which it may have truncated.
+    pub fn is_text(&self, input: &[u8]) -> bool {
+        !input.is_empty() && self.originals.iter().any(|text| text.starts_with(input))
+    }
+
+    /// Returns a file's schedule if it is valid text.
+    fn read(
+        &mut self,
+        target: &dyn Target,
+        path: &str,
+        format: &TextFormat,
+        line: &CommandLine,
+    ) -> Option<Schedule> {
+        // Another job may have replaced the file with a smaller one.
+        let bytes = read_bytes(path).ok()?;
+        let mut warn = |text: String| self.warnings.insert(sanitize(&text).replace('\n', " "));
+
+        let parsed = parse_text(path, &bytes, format);
+        if !matches!(parsed, Ok(None)) {
+            self.originals.push(bytes);
+        }
+
+        let file = match parsed {
+            Ok(None) if has_text_name(path) => {
+                warn(format!(
+                    "skipping a seed: {path} has no choices, or is not valid UTF-8"
+                ));
+                return None;
+            }
+            Err(error) => {
+                warn(format!("skipping a seed: {error}"));
+                return None;
+            }
+            Ok(file) => file?,
+        };
+
+        let current = line.settings.file_args(target);
+        if file.options.iter().any(|option| !current.contains(option)) {
+            let options = join_options(&file.options);
+            warn(format!(
+                "the seed {path} runs without its recorded options: {options}"
+            ));
+        }
+
+        let limit = line.settings.options.max_choices;
+        if file.schedule.0.len() > limit {
+            warn(format!(
+                "skipping all but {limit} choices of {path}; raise --max-choices"
+            ));
+        }
+        Some(file.schedule)
+    }
+
+    /// Writes the copies, and returns the flag that adds them to the `listed` seeds.
+    fn write(&mut self, schedules: &[Schedule], mut listed: Vec<String>) -> io::Result<CString> {
+        let directory = self.copies.insert(tempfile::tempdir()?).path();
+        for (number, schedule) in schedules.iter().enumerate() {
+            let path = directory.join(number.to_string());
+            fs::write(&path, schedule.to_bytes())?;
+            listed.push(path.display().to_string());
+        }
+
+        let list = directory.join("list");
+        fs::write(&list, listed.join(","))?;
+        Ok(CString::new(format!("-seed_inputs=@{}", list.display()))?)
+    }
+}

@@ -1,0 +1,187 @@
+//! The obligations of the checks that servers carry out themselves.
+
+use modelfuzz_core::Options;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::obligation::Need::{Eventually, Optional, Soon};
+use modelfuzz_core::obligation::Obligation;
+use modelfuzz_core::oracle::OracleKind;
+use modelfuzz_core::system::StableCheck;
+
+use crate::config::ClusterFile;
+use crate::workload::test_directory::TestCommand;
+
+pub(super) fn read(check: StableCheck, read: &str) -> String {
+    format!("{}/{read}", check.name())
+}
+
+pub(super) fn with_token(check: StableCheck) -> String {
+    format!("{}/with-token", check.name())
+}
+
+pub(super) fn read_on_node(check: StableCheck, read: &str, node: NodeId) -> String {
+    format!("{}/{read}/{node}", check.name())
+}
+
+pub(super) fn read_after_write(check: StableCheck) -> String {
+    format!("{}/read-after-write", check.name())
+}
+
+pub(super) fn availability(node: NodeId) -> String {
+    format!("availability/{node}")
+}
+
+pub(super) fn availability_after(operation: &str) -> String {
+    format!("availability/after/{operation}")
+}
+
+pub(super) fn test_command(command: &TestCommand) -> String {
+    format!("test/{}", command.path())
+}
+
+/// Names the obligation that holds when a command exits with 0. A driver may run for ever, so its own
+/// obligation holds as soon as it starts.
+pub(crate) fn test_exit(command: &TestCommand) -> String {
+    let suffix = if command.role.is_driver() {
+        "/exit"
+    } else {
+        ""
+    };
+    test_command(command) + suffix
+}
+
+/// Lists what a cluster file claims to check, apart from its specs.
+pub(crate) fn of(file: &ClusterFile, options: &Options) -> Result<Vec<Obligation>, String> {
+    let nodes = Vec::from_iter((0..file.node_count(options.nodes)?).map(NodeId));
+
+    let mut all = of_tests(file);
+    if file.check.replicas {
+        all.extend(of_comparison(file, StableCheck::Replicas, &nodes));
+    }
+    if file.check.restart.is_some() {
+        all.extend(of_comparison(file, StableCheck::Restart, &nodes));
+    }
+    if file.compares() {
+        all.extend(of_availability(file, &nodes));
+    }
+
+    if !options.oracles.has(OracleKind::Liveness) {
+        for obligation in &mut all {
+            obligation.obstacle = Some("the options turn off the stable phase".to_owned());
+            obligation.help = "add `liveness` to --oracles".to_owned();
+        }
+    }
+
+    if file.has_upgrade() && !file.faults.disable.iter().any(|word| word == "upgrade") {
+        let help = "add \"upgrade\" to `faults.enable`, and leave crashes enabled";
+        let upgrade = Obligation::new("fault/upgrade", Eventually, "the second version runs", help);
+        let is_enabled = file.faults.enable.iter().any(|word| word == "upgrade");
+        all.push(upgrade.blocked_if(!is_enabled, "the `upgrade` fault is not enabled"));
+    }
+    Ok(all)
+}
+
+fn of_comparison(file: &ClusterFile, check: StableCheck, nodes: &[NodeId]) -> Vec<Obligation> {
+    let claim = match check {
+        StableCheck::Replicas => "replicas give the same answers",
+        _ => "a restart changes no answer",
+    };
+    let help = "make sure that the nodes answer the reads with `compare = true`";
+    let mut all = vec![Obligation::new(check.name(), Soon, claim, help)];
+
+    let claim = "a write changes a compared answer";
+    let help =
+        "make sure that a write succeeds, and that a read with `compare = true` shows its effect";
+    all.push(Obligation::new(read_after_write(check), Soon, claim, help));
+
+    if file
+        .plans
+        .headers
+        .values()
+        .any(|it| it.placeholders().next().is_some())
+    {
+        let claim = "the answers to a client with a token are compared";
+        let help = "make sure that a login succeeds, and that its token is valid on every node and after a restart";
+        all.push(Obligation::new(with_token(check), Eventually, claim, help));
+    }
+
+    for plan in &file.plans.calls {
+        if plan.reads.is_empty() || file.plans.tolerances.ignores(&plan.name) {
+            continue;
+        }
+
+        // Unlike a search, the replay of a stored failure may well compare nothing but errors.
+        all.push(Obligation::new(
+            read(check, &plan.name),
+            Optional,
+            "the answers are compared",
+            "",
+        ));
+
+        for &node in nodes {
+            let name = read_on_node(check, &plan.name, node);
+            let help = "make the read succeed on this node, or add it to `check.ignore`";
+            all.push(Obligation::new(
+                name,
+                Eventually,
+                "the node's result is compared",
+                help,
+            ));
+        }
+    }
+    all
+}
+
+fn of_availability(file: &ClusterFile, nodes: &[NodeId]) -> Vec<Obligation> {
+    let claim = "the nodes answer after healing";
+    let help = "make sure that some executions end with a healthy cluster";
+    let mut all = vec![Obligation::new(
+        StableCheck::Availability.name(),
+        Soon,
+        claim,
+        help,
+    )];
+
+    // These parts exist to be waived.
+    let operations = file
+        .plans
+        .calls
+        .iter()
+        .map(|plan| availability_after(&plan.name));
+    for name in nodes.iter().copied().map(availability).chain(operations) {
+        if file.allows_silence(&name) {
+            all.push(Obligation::new(name, Optional, claim, help));
+        }
+    }
+    all
+}
+
+fn of_tests(file: &ClusterFile) -> Vec<Obligation> {
+    let Some(tests) = &file.tests else {
+        return Vec::new();
+    };
+
+    let help = "check that a driver can start, and finishes within `check.stable_rounds`";
+    let claim = "the test commands succeed";
+    let mut all = vec![Obligation::new(StableCheck::Test.name(), Soon, claim, help)];
+
+    for command in &tests.commands {
+        if command.role.is_driver() {
+            all.push(Obligation::new(
+                test_exit(command),
+                Optional,
+                "the driver exits with 0",
+                "",
+            ));
+        }
+        if !file.disables(&command.operation().0) {
+            let name = test_command(command);
+            all.push(Obligation::new(
+                name,
+                Eventually,
+                "the command runs without failing",
+                help,
+            ));
+        }
+    }
+    all
+}

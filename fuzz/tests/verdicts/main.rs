@@ -1,0 +1,152 @@
+//! Checks that no command passes without evidence.
+//!
+//! Most tests run `store.c`, a small replicated store whose bugs are selected by words.
+
+#![cfg(all(feature = "server", target_arch = "x86_64"))]
+#![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
+
+mod campaigns;
+mod controls;
+mod obligations;
+mod stored_failures;
+mod table;
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::PathBuf;
+use std::process::Command;
+
+use tempfile::TempDir;
+
+const PASSED: i32 = 0;
+const FAILED: i32 = 1;
+const DIFFERS: i32 = 3;
+const UNKNOWN: i32 = 5;
+const FOUND: i32 = 77;
+
+const BASE: &str = "nodes = 1
+    server.command = ['{here}/store', '{port}', '{number}', '{var.words}', '{env.WORDS}']
+    client = { protocol = 'http', definite_errors = '^409' }
+    check = { stable_calls = [], stable_rounds = 1 }
+    operations.set = 'POST /set/{key}/{value}'
+    operations.get = { request = 'GET /get/{key}', compare = true }";
+
+const API: &str = "check.api = 'KeyValue'";
+const RESTART: &str = "check.restart = 'crash keep'";
+const REPLICAS: &str = "nodes = 3\ncheck.replicas = true";
+const HEALTH: &str = "operations.health = { request = 'GET /health', compare = true }";
+const COMPACT: &str =
+    "operations.compact = { request = 'POST /compact', check = false, weight = 0 }";
+const TESTS: &str = "client.test_directory = 'test'";
+
+const WRITE: &str = "call n1 set key=key2";
+const LOST_WRITE: &str = "call n1 set key=key2; crash n1 keep; restart n1; call n1 get key=key2";
+
+/// A directory in which a target runs.
+struct Project {
+    directory: TempDir,
+    binary: &'static str,
+    option: &'static str,
+    /// Further words for the store, which it gets through the environment.
+    words: &'static str,
+}
+
+impl Project {
+    fn of(binary: &'static str, option: &'static str) -> Project {
+        Project {
+            directory: tempfile::tempdir().unwrap(),
+            binary,
+            option,
+            words: "",
+        }
+    }
+
+    /// Sets up the store with some words, and with further lines for its cluster file.
+    fn store(words: &str, lines: &[&str]) -> Project {
+        let project = Project::of(env!("CARGO_BIN_EXE_server"), "--cluster=cluster.toml");
+        project.build("");
+        project.write("base.toml", &format!("{BASE}\nvariables.words = '{words}'"));
+        project.configure(lines);
+        project
+    }
+
+    fn configure(&self, lines: &[&str]) {
+        self.write(
+            "cluster.toml",
+            &format!("extends = 'base.toml'\n{}", lines.join("\n")),
+        );
+    }
+
+    /// Compiles a version of the store that always has these words.
+    fn build(&self, words: &str) {
+        let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/verdicts/store.c");
+        let mut compiler = Command::new("cc");
+        compiler.args([
+            source,
+            "-static",
+            "-o",
+            "store",
+            &format!("-DWORDS=\"{words}\""),
+        ]);
+        assert!(
+            compiler
+                .current_dir(&self.directory)
+                .status()
+                .unwrap()
+                .success()
+        );
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.directory.path().join(name)
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        fs::create_dir_all(self.path(name).parent().unwrap()).unwrap();
+        fs::write(self.path(name), text).unwrap();
+    }
+
+    fn write_schedule(&self, name: &str, schedule: &str) {
+        self.write(name, &schedule.replace("; ", "\n"));
+    }
+
+    fn write_test(&self, name: &str, script: &str) {
+        let name = format!("test/{name}");
+        self.write(&name, &format!("#!/bin/sh\n{script}"));
+        fs::set_permissions(self.path(&name), fs::Permissions::from_mode(0o755)).unwrap();
+    }
+
+    /// Runs a command, and checks its exit code and a part of its output. Returns the output.
+    #[track_caller]
+    fn expect(&self, command: &str, code: i32, part: &str) -> String {
+        let output = Command::new(self.binary)
+            .args(command.split_whitespace())
+            .arg(self.option)
+            .env("WORDS", self.words)
+            .current_dir(&self.directory)
+            .output()
+            .unwrap();
+
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert_eq!(output.status.code(), Some(code), "{command}: {text}");
+        assert!(text.contains(part), "{command}: no `{part}` in\n{text}");
+        text
+    }
+
+    #[track_caller]
+    fn replay(&self, schedule: &str, code: i32, part: &str) -> String {
+        self.write_schedule("schedule.txt", schedule);
+        self.expect("replay schedule.txt", code, part)
+    }
+
+    /// Runs a short search that starts with this schedule.
+    #[track_caller]
+    fn search(&self, seed: &str, code: i32, part: &str) -> String {
+        self.write_schedule("seeds/seed.txt", seed);
+        self.expect(
+            "-seed_inputs=seeds/seed.txt -seed=1 -runs=6 --max-choices=6",
+            code,
+            part,
+        )
+    }
+}

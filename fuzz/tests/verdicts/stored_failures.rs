@@ -1,0 +1,101 @@
+//! A stored failure is fixed only if its check ran and its scenario took place.
+
+use super::*;
+
+impl Project {
+    fn record(&self, schedule: &str, options: &str) {
+        self.write_schedule("found.txt", schedule);
+        fs::create_dir(self.path("stored")).unwrap();
+        self.expect(
+            &format!("minimize found.txt --out=stored/bug.txt {options}"),
+            PASSED,
+            "",
+        );
+    }
+
+    /// Checks what has become of the recorded failure, as a file and in its directory.
+    #[track_caller]
+    fn revisit(&self, options: &str, code: i32, part: &str) {
+        self.expect(&format!("replay stored/bug.txt {options}"), code, part);
+        self.expect(&format!("minimize stored {options}"), code, part);
+    }
+}
+
+#[test]
+fn a_fix_needs_the_recorded_check_and_working_operations() {
+    let mut project = Project::store("", &[RESTART, HEALTH]);
+    project.words = "forget";
+    project.record(WRITE, "");
+    project.revisit(
+        "--disable=check.restart",
+        UNKNOWN,
+        "`restart` was not checked",
+    );
+
+    project.configure(&[RESTART, HEALTH, "check.ignore = ['get']"]);
+    project.revisit("", UNKNOWN, "`restart/get` was not checked");
+    project.configure(&[RESTART, HEALTH]);
+
+    project.words = "forget auth";
+    project.revisit("", DIFFERS, "no longer succeeds");
+
+    project.words = "";
+    project.revisit("", PASSED, "fixed: ");
+}
+
+#[test]
+fn a_failure_keeps_its_settings_and_all_its_choices() {
+    let project = Project::store("", &[API, "variables.words = ['forget', 'safe']"]);
+    project.record(LOST_WRITE, "");
+    project.revisit(
+        "--max-choices=2",
+        UNKNOWN,
+        "a part of the recorded schedule",
+    );
+
+    project.expect("minimize found.txt --out=binary", PASSED, "");
+    project.configure(&[API, "variables.words = ['safe', 'forget']"]);
+    project.revisit("", FAILED, "configure words=forget");
+    project.expect("replay binary", UNKNOWN, "no longer decodes");
+}
+
+#[test]
+fn a_failure_keeps_its_options() {
+    let project = Project::store("", &[COMPACT]);
+    let script = "exec {here}/store {port} {number} $([ {number} = 4 ] && echo abort)";
+    let base = BASE.replace("nodes = 1", "variables.words = ''");
+    project.write("base.toml", &base);
+    project.configure(&[
+        COMPACT,
+        &format!("server.command = ['sh', '-c', '{script}']"),
+    ]);
+
+    project.record("call n4 compact", "--nodes=4");
+    project.revisit("", FAILED, "SIGABRT");
+}
+
+#[test]
+fn a_failure_is_followed_after_a_change() {
+    let mut project = Project::store("rare", &[campaigns::POKE]);
+    project.record(campaigns::RARE_CALL, "");
+
+    project.expect("minimize found.txt --out=binary", PASSED, "");
+
+    project.words = "twice";
+    project.expect("replay binary", FAILED, "in a variation");
+    project.revisit("", FAILED, "in a variation");
+}
+
+#[test]
+fn a_test_command_that_now_hangs_is_not_fixed() {
+    let project = Project::store("", &[TESTS]);
+    project.write_test("a/parallel_driver_check", "exit 1");
+    project.record("call n1 parallel_driver_check", "");
+
+    project.write_test("a/parallel_driver_check", "sleep 10000");
+    project.expect(
+        "replay stored/bug.txt",
+        UNKNOWN,
+        "parallel_driver_check/exit",
+    );
+}
