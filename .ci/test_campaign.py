@@ -101,7 +101,7 @@ def test_a_change_selects_its_targets(root, path, names):
         (report({}), "0", 0),
         (report({"an old bug": "new", "a fixed bug": "no_longer_seen"}), "1", 0),
         (report({"an old bug": "new", "a new bug": "known"}), "1", 1),
-        (report({"an old bug": "new"}, doubts=["no call succeeded"]), "1", 2),
+        (report({"an old bug": "new"}, doubts=["unknown: no call succeeded"]), "1", 2),
         (report({}, lost_workers=[{"round": 1}]), "0", 2),
         (report({}), "5", 2),
         ("", "1", 2),
