@@ -2,6 +2,7 @@
  * bugs from CALLS on have other operations. */
 #include <signal.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "modelfuzz.h"
 
@@ -221,6 +222,8 @@ uint64_t mf_digest(mf_system *s) {
 }
 
 const char *mf_check(mf_system *s) {
+    if (BUG == FLAKY && s->told.length && unlink("once") == 0)
+        return "the first time";
     return BUG == CHECK && s->told.length ? "a < b\na is 3, b is 2" : NULL;
 }
 

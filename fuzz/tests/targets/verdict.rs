@@ -1,6 +1,6 @@
 //! Runs that find no failure but must not pass, and assertions in C libraries.
 
-use crate::runner::{CRASH, Directory, FAILURE, INTERRUPTED, Output, SUCCESS, UNKNOWN};
+use crate::runner::{CRASH, DIFFERS, Directory, FAILURE, INTERRUPTED, Output, SUCCESS, UNKNOWN};
 use crate::shared_library::{CONFIG, SPEC, library};
 
 #[track_caller]
@@ -96,4 +96,14 @@ fn c_libraries_support_assertions() {
     );
     let output = run(&directory, "replay pushes", FAILURE);
     output.prints("failure: assertion: the list is short\n  at choice 4 ");
+}
+
+#[test]
+fn a_flaky_failure_in_a_directory_is_not_an_internal_error() {
+    let directory = library("FLAKY");
+    directory.create("found");
+    directory.write("found/bug.txt", "call n1 0");
+    directory.write("once", "");
+
+    run(&directory, "minimize found", DIFFERS).reports("does not fail in the same way");
 }

@@ -35,3 +35,13 @@ fn a_missed_control_needs_a_waiver() {
     project.configure(&[RESTART, HEALTH, blind, "waivers.control = 'a test'"]);
     project.expect(command, PASSED, "waived  control/wipe");
 }
+
+#[test]
+fn an_api_spec_notices_a_wipe_without_a_restart_check() {
+    let project = Project::store("", &[API, "check.stable_calls = ['get']"]);
+    project.expect(
+        "check-target --runs=6",
+        PASSED,
+        "their writes (linearizability)",
+    );
+}

@@ -3,7 +3,7 @@
 use modelfuzz_core::Target;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, NodeRef, Schedule, Unsynced};
-use modelfuzz_core::system::Control;
+use modelfuzz_core::system::{Control, StableCheck};
 use modelfuzz_engine::failure::KnownFailures;
 use modelfuzz_report::counted;
 
@@ -69,8 +69,12 @@ fn notices(
     control: Control,
     schedule: &Schedule,
 ) -> Result<Option<&'static str>, CommandError> {
+    // The restart check takes the nodes down by itself, and an earlier wipe would leave nothing to lose.
+    let mut obligations = runner.execution().profile().obligations.iter();
+    let has_restart_check = obligations.any(|it| it.name == StableCheck::Restart.name());
+
     let mut schedule = schedule.clone();
-    if control == Control::Wipe {
+    if control == Control::Wipe && !has_restart_check {
         crash_all_nodes(&mut schedule, runner);
     }
 
