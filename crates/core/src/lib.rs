@@ -35,6 +35,7 @@ pub mod state;
 pub mod system;
 mod target;
 pub mod trace;
+pub mod warning;
 
 pub use api::{Api, ApiSpec, Consistency};
 pub use description::{Description, Runtime, TargetOption};

@@ -8,9 +8,6 @@ use std::sync::{Arc, Mutex, PoisonError};
 static CURRENT: Mutex<Option<RunningFilter>> = Mutex::new(None);
 static EVALUATIONS: AtomicU64 = AtomicU64::new(0);
 
-/// Starts the message with which a process exits after a filter has exceeded a limit.
-pub const NOTICE: &str = "a jq filter in the cluster file ";
-
 /// One evaluation of a filter.
 #[derive(Clone, Debug)]
 pub struct RunningFilter {

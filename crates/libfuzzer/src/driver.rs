@@ -1,7 +1,6 @@
 //! Executes libFuzzer's inputs, checks them against the model, and reports failures and statistics.
 
 use std::cell::{Cell, RefCell};
-use std::path::PathBuf;
 use std::sync::OnceLock;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -18,22 +17,26 @@ use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::search::{Plan, Search};
 use modelfuzz_engine::verdict::Scope;
 use modelfuzz_report::{ExecutionLog, ReproFile};
+use modelfuzz_runner::bugs::Failing;
+use modelfuzz_runner::child::{Message, send_error};
 use modelfuzz_runner::fuzz::artifacts::Directories;
 use modelfuzz_runner::fuzz::flags::CommandLine;
 use modelfuzz_runner::fuzz::journal::Journal;
-use modelfuzz_runner::fuzz::keep_going::{self, FailureGroups};
+use modelfuzz_runner::fuzz::keep_going::FailureSampler;
+use modelfuzz_runner::fuzz::recorded_input::input_name;
 use modelfuzz_runner::fuzz::status::Status;
 use modelfuzz_runner::fuzz::text_seeds::TextSeeds;
 use modelfuzz_runner::fuzz::verdict::Evidence;
 use modelfuzz_runner::fuzz::{jobs, shutdown, verdict};
 use modelfuzz_runner::log::Log;
-use modelfuzz_runner::{Activity, CommandError, Exit, dictionary, print_message};
+use modelfuzz_runner::{Activity, CommandError, Exit, dictionary, print_message, warn};
 use modelfuzz_tla::hash::{Set, stable128};
 
 #[cfg(any(fuzzing, test))]
 use crate::edges::HiddenEdges;
 use crate::engine::{self, Input};
 use crate::leaks::LeakCheck;
+use crate::parent::{self, Parent};
 use crate::signature::OriginalSignature;
 use crate::{input_recorder, leaks, panic_handlers, report, signals, timeout_watchdog};
 
@@ -67,14 +70,16 @@ pub(crate) struct Driver {
     leak_check: LeakCheck,
     log: Option<Log>,
     journal: Option<Journal>,
-    /// This job's log, if the process is a job. The parent reads the files next to it.
-    job_log: Option<PathBuf>,
+    /// The process that shows this one's progress and gives the verdict, if this is a job.
+    parent: Option<Parent>,
+    /// The hashes of the inputs that have killed this job's predecessors.
+    fatal_inputs: Vec<String>,
     /// What the run must check to pass, if anything.
     scope: Option<Scope>,
     seeds: TextSeeds,
     status: Status,
-    /// The failure signatures, or `None` if the first failure ends the run.
-    groups: Option<FailureGroups>,
+    /// The failures so far, or `None` if the first failure ends the run.
+    failures: Option<FailureSampler>,
     /// The template for a failure's text file, with no choices filled in.
     file: ReproFile,
     /// The hashes of the inputs that libFuzzer has read from files.
@@ -142,11 +147,14 @@ impl Driver {
             original_signature,
             log,
             journal: line.journal.as_deref().map(Journal::create).transpose()?,
-            job_log: line.job_directory.as_ref().and(line.log.clone()),
+            parent: Parent::find(),
+            fatal_inputs: line.fatal_inputs.clone(),
             scope: line.scope,
             seeds,
             status: Status::new(!line.is_quiet()),
-            groups: FailureGroups::new(target, line, &file),
+            failures: line
+                .keep_going
+                .then(|| FailureSampler::new(line.artifacts.clone())),
             file,
             loaded: Set::default(),
             runs_named_files,
@@ -179,7 +187,7 @@ impl Driver {
                 self.file.text_format.show(choice)
             );
             self.status.clear();
-            print_message(format_args!("modelfuzz: warning: {warning}\n"));
+            warn(&warning);
             self.seeds.warnings.insert(warning);
         }
         false
@@ -189,7 +197,7 @@ impl Driver {
     pub(crate) fn stops_at_each_failure(&self) -> bool {
         let known = self.search.totals().known_failures().entries();
         let reports_all = known.iter().all(|entry| entry.is_tolerated);
-        self.groups.is_none() && self.original_signature.is_none() && reports_all
+        self.failures.is_none() && self.original_signature.is_none() && reports_all
     }
 
     /// Returns the template for a failure's text file.
@@ -207,7 +215,10 @@ impl Driver {
             return Ok(REJECT);
         }
 
-        if is_loaded && self.seeds.is_text(input.bytes()) {
+        let is_fatal = |name: &String| *name == input_name(input.bytes());
+        if is_loaded
+            && (self.seeds.is_text(input.bytes()) || self.fatal_inputs.iter().any(is_fatal))
+        {
             return Ok(REJECT);
         }
 
@@ -279,10 +290,12 @@ impl Driver {
         }
 
         let schedule = Schedule::from_bytes(input.bytes(), self.choices);
-        if let Some(groups) = &mut self.groups
-            && groups.contains(&failure.signature)
+        if let Some(failures) = &mut self.failures
+            && failures.contains(&failure.signature)
         {
-            return groups.add_further(&failure, &schedule);
+            let executed = failure.choices_of(&schedule);
+            let failing = Failing::new(&schedule, executed, &self.file.text_format);
+            return failures.add_further(&failure.signature, failing);
         }
         if input.bytes().is_empty() && self.has_never_worked(&failure) {
             self.stop_without_verdict(&failure);
@@ -299,10 +312,10 @@ impl Driver {
             && let Some(warning) = repetition_warning(&failure, repeated.as_ref())
         {
             self.status.clear();
-            print_message(warning);
+            warn(warning);
         }
 
-        let Some(groups) = &mut self.groups else {
+        let Some(failures) = &mut self.failures else {
             self.report_end();
             report::fail(&failure, input.bytes(), &log, script)
         };
@@ -311,10 +324,13 @@ impl Driver {
         let needs_no_choice = failure.choice.is_none() || schedule.0.is_empty();
         let mut file = self.file.clone().with_schedule(schedule);
         file.script = script;
-        groups
+        failures
             .add_first(&failure, &file.with_execution(&log, Some(&failure)))
             .inspect_err(|_| print_message(format_args!("\n{failure}")))?;
 
+        if let Some(parent) = &mut self.parent {
+            parent.hurry();
+        }
         if needs_no_choice {
             self.stop_early();
         }
@@ -352,9 +368,7 @@ impl Driver {
 
         print_message("modelfuzz: looking for the input that leaks\n");
         let input = batch.find_leaking_input();
-        self.finish_groups();
         self.report_end();
-        keep_going::print_summary(false);
         report::leak(input)
     }
 
@@ -369,11 +383,12 @@ impl Driver {
     fn stop_without_verdict(&mut self, failure: &Failure) -> ! {
         self.search.totals_mut().rule_out_calls();
         self.report_end();
-        print_message(format_args!("{}\n", failure.reason));
+        self.summarize(format!("{}\n", failure.reason));
         input_recorder::discard();
 
         // A job leaves the verdict to its parent.
         let Some(reason) = self.report_missing() else {
+            parent::send(&Message::Done);
             signals::exit(0)
         };
         print_message(reason);
@@ -382,90 +397,63 @@ impl Driver {
 
     /// Stops a `--keep-going` run after a failure that occurs even with an empty schedule.
     fn stop_early(&mut self) -> ! {
-        self.finish_groups();
         self.report_end();
-        print_message(format_args!(
-            "modelfuzz: warning: stopping, because the system fails even with an empty schedule\n"
-        ));
+        warn(jobs::EMPTY_SCHEDULE_WARNING);
+        parent::send(&Message::Done);
 
-        // A job has sent the failure to its parent process, and has no list of signatures.
-        let code = keep_going::print_summary(false).unwrap_or(0);
         input_recorder::discard();
-        signals::exit(code)
+        signals::exit(0)
     }
 
     /// Exits after an error that is not a failure of the system under test.
     fn stop(&mut self, error: &CommandError) -> ! {
         self.report_end();
-        keep_going::print_summary(false);
-        print_message(format_args!("error: {error}\n"));
+        if !send_error(error.exit(), format_args!("{error}")) {
+            print_message(format_args!("error: {error}\n"));
+        }
         panic_handlers::exit_without_failure(error.exit())
-    }
-
-    /// Prints the new failure signatures, and minimises the schedules whose turn it is.
-    fn report_groups(&mut self) {
-        let searched = self.search.statistics().executions;
-        if let Some(groups) = &mut self.groups
-            && let Err(error) = groups.report(searched, || self.status.clear())
-        {
-            self.stop(&error);
-        }
-    }
-
-    /// Completes the list of signatures at the end of the run.
-    fn finish_groups(&mut self) {
-        self.report_groups();
-        if let Some(groups) = &mut self.groups
-            && let Err(error) = groups.finish()
-        {
-            self.stop(&error);
-        }
     }
 
     /// Updates the log and status line and checks the directories, whenever each is due.
     fn report_progress(&mut self) {
-        let statistics = self.search.statistics();
+        let (statistics, time) = (self.search.statistics(), self.start.elapsed());
         if let Some(log) = &mut self.log {
             log.tick(statistics);
         }
-        let failures = self.groups.as_ref().map_or(0, FailureGroups::count);
-        self.status.update(statistics, failures);
 
-        let time = self.start.elapsed();
+        if let Some(parent) = &mut self.parent {
+            parent.update(statistics, time);
+            if parent.wants_evidence(time) {
+                self.send_evidence();
+            }
+        } else {
+            self.status.update(statistics, 0);
+        }
+
         if time >= self.next_directory_check {
             self.status.clear();
             check_directories();
 
-            // A campaign counts this even if the worker is killed later.
-            self.send_evidence();
-
             // Warn early if no calls succeed, rather than after hours of fuzzing.
             if self.next_directory_check == DIRECTORY_CHECK_INTERVAL {
-                print_message(self.warnings());
+                self.warn_about_totals();
             }
             self.next_directory_check = time + DIRECTORY_CHECK_INTERVAL;
         }
     }
 
-    fn warnings(&self) -> String {
-        let warnings = self.search.totals().warnings().into_iter();
-        warnings
-            .map(|warning| format!("modelfuzz: warning: {warning}\n"))
-            .collect()
+    fn warn_about_totals(&self) {
+        for warning in self.search.totals().warnings() {
+            warn(warning);
+        }
     }
 
-    /// Prints the totals and their warnings. A job also writes the totals to a file for its parent.
-    fn report_totals(&mut self) {
-        let text = self.search.totals().text();
-        self.status.clear();
-        print_message(format_args!("{text}{}", self.warnings()));
-
-        if let Some(path) = self.job_log.as_deref().map(jobs::totals_path)
-            && !text.is_empty()
-            && let Err(error) = std::fs::write(&path, text)
-        {
-            let path = path.display();
-            print_message(format_args!("modelfuzz: could not write {path}: {error}\n"));
+    /// Prints lines for the end of the run, or has the parent print them.
+    fn summarize(&self, text: String) {
+        if self.parent.is_some() {
+            parent::send(&Message::Summary(text));
+        } else {
+            print_message(text);
         }
     }
 
@@ -473,16 +461,21 @@ impl Driver {
     fn warn_if_nothing_is_new(&mut self) {
         if DIRECTORIES.get().is_some() && !self.loaded.is_empty() && !self.is_searching {
             self.status.clear();
-            print_message(format_args!(
-                "modelfuzz: warning: the run only loaded its corpus and tried no new schedules; \
-                 run longer, or prune the corpus with `modelfuzz merge`\n"
-            ));
+            warn(
+                "the run only loaded its corpus and tried no new schedules; \
+                 run longer, or prune the corpus with `modelfuzz merge`",
+            );
         }
     }
 
     /// Prints what the run never reached. Returns an explanation if that makes the verdict
     /// "unknown".
     fn report_missing(&self) -> Option<String> {
+        if self.parent.is_some() {
+            self.send_evidence();
+            return None;
+        }
+
         let (reached, ledger) = (
             self.search.totals().reached(),
             self.search.totals().ledger(),
@@ -494,11 +487,6 @@ impl Driver {
             print_message(verdict::missing_text(reached, ledger, self.scope));
         }
 
-        if self.job_log.is_some() {
-            self.send_evidence();
-            return None;
-        }
-
         // An interrupted run's exit code already shows that it is incomplete.
         if shutdown::is_requested() {
             return None;
@@ -508,15 +496,9 @@ impl Driver {
 
     /// Tells the parent process what this job has checked so far.
     fn send_evidence(&self) {
-        let Some(log) = &self.job_log else {
-            return;
-        };
-
         let mut evidence = Evidence::new(&self.file, self.search.totals(), self.runner.execution());
         evidence.skipped_inputs.clone_from(&self.seeds.warnings);
-        if let Err(error) = evidence.send(log) {
-            print_message(format_args!("modelfuzz: {error}\n"));
-        }
+        parent::send(&Message::Evidence(Box::new(evidence)));
     }
 
     /// Logs and prints the final statistics.
@@ -529,8 +511,21 @@ impl Driver {
         }
 
         // With `-fork` and `-merge`, only child processes execute inputs.
-        if statistics.executions > 0 {
-            self.report_totals();
+        if statistics.executions == 0 {
+            return;
+        }
+
+        self.status.clear();
+        self.summarize(self.search.totals().text());
+        self.warn_about_totals();
+
+        if let Some(Err(error)) = self.failures.as_mut().map(FailureSampler::flush) {
+            warn(error);
+        }
+        if let Some(parent) = &mut self.parent {
+            parent.hurry();
+            parent.update(statistics, self.start.elapsed());
+        } else {
             self.status.finish(statistics);
         }
     }
@@ -545,8 +540,8 @@ fn repetition_warning(first: &Failure, second: Option<&Failure>) -> Option<Strin
     };
 
     Some(format!(
-        "modelfuzz: warning: a schedule failed with `{}`, but its second execution {result}; run \
-         `modelfuzz check-target` to see whether the target is deterministic\n",
+        "a schedule failed with `{}`, but its second execution {result}; run \
+         `modelfuzz check-target` to see whether the target is deterministic",
         first.signature
     ))
 }
@@ -554,8 +549,6 @@ fn repetition_warning(first: &Failure, second: Option<&Failure>) -> Option<Strin
 /// Does the work that must not count towards libFuzzer's timeout.
 pub(crate) fn between_executions() {
     let mut driver = driver().borrow_mut();
-    driver.report_groups();
-
     if matches!(&driver.leak_check, LeakCheck::AfterBatch(batch) if batch.is_full()) {
         driver.check_batch_for_leaks();
     }
@@ -594,7 +587,7 @@ pub(crate) fn install(driver: Driver, directories: Option<Directories>) {
 }
 
 /// Prints the final statistics and closes the run's files. Overrides the exit code if
-/// `--keep-going` found a failure or the verdict is "unknown".
+/// the verdict is "unknown".
 pub(crate) extern "C" fn finish() {
     let mut unknown = None;
     let mut is_minimizing = false;
@@ -604,20 +597,17 @@ pub(crate) extern "C" fn finish() {
         && let Ok(mut driver) = driver.try_borrow_mut()
     {
         driver.check_batch_for_leaks();
-        driver.finish_groups();
         driver.warn_if_nothing_is_new();
         driver.status.clear();
         unknown = driver.report_missing();
         driver.report_end();
+        parent::send(&Message::Done);
         is_minimizing = driver.original_signature.is_some();
     }
 
     check_directories();
     input_recorder::close();
 
-    if let Some(code) = keep_going::print_summary(false) {
-        signals::exit(code);
-    }
     if let Some(reason) = unknown {
         print_message(reason);
         signals::exit(Exit::Unknown as i32);

@@ -138,7 +138,7 @@ pub(crate) use instrumented::HiddenEdges;
 
 mod instrumented {
     use modelfuzz_core::Runtime;
-    use modelfuzz_runner::print_message;
+    use modelfuzz_runner::warn;
 
     use super::{Edge, Map, Range, ranges_outside, read_functions};
 
@@ -187,9 +187,9 @@ mod instrumented {
             if runtime == Runtime::Native {
                 match read_functions(edges) {
                     Ok(functions) => system = functions,
-                    Err(error) => print_message(format_args!(
-                        "modelfuzz: warning: ignoring edge coverage, because the executable's \
-                         symbols are unreadable: {error}\n"
+                    Err(error) => warn(format_args!(
+                        "ignoring edge coverage, because the executable's \
+                         symbols are unreadable: {error}"
                     )),
                 }
             }

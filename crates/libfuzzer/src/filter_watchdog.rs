@@ -7,9 +7,9 @@ use std::mem::MaybeUninit;
 use std::time::Duration;
 use std::{io, thread};
 
-use modelfuzz_core::running_filter::{self, NOTICE, RunningFilter};
+use modelfuzz_core::running_filter::{self, RunningFilter};
 use modelfuzz_runner::Exit;
-use modelfuzz_runner::fuzz::keep_going;
+use modelfuzz_runner::child::send_error;
 use modelfuzz_runner::fuzz::signals::write;
 
 use crate::{panic_handlers, signals};
@@ -22,6 +22,7 @@ const MAX_MEBIBYTES: libc::c_long = 256;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
+const NOTICE: &str = "a jq filter in the cluster file ";
 const HELP: &str = "`\nhelp: simplify the filter; this is not a bug in the server\n";
 
 /// Watches all filters from now on. Call this on the main thread.
@@ -60,11 +61,15 @@ fn watch() {
     }
 }
 
-/// Avoids formatting, because a crash may have interrupted the allocator.
+/// Does not allocate, because a crash may have interrupted the allocator.
 fn stop(filter: &RunningFilter, problem: &str) -> ! {
-    keep_going::print_summary(false);
-    for text in ["\nerror: ", NOTICE, problem, ": `", &filter.text, HELP] {
-        write(text.as_bytes());
+    if !send_error(
+        Exit::Usage,
+        format_args!("{NOTICE}{problem}: `{}{HELP}", filter.text),
+    ) {
+        for text in ["\nerror: ", NOTICE, problem, ": `", &filter.text, HELP] {
+            write(text.as_bytes());
+        }
     }
     panic_handlers::exit_without_failure(Exit::Usage)
 }

@@ -17,8 +17,9 @@ use std::ptr;
 use std::sync::atomic::{AtomicBool, AtomicPtr, AtomicU32, AtomicUsize, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
+use modelfuzz_runner::child::has_parent;
 use modelfuzz_runner::fuzz::artifacts::Artifacts;
-use modelfuzz_runner::fuzz::recorded_input::{HEAD, RecorderFile, create_file, is_kept, remove};
+use modelfuzz_runner::fuzz::recorded_input::{HEAD, RecorderFile, create_file, kept_at, remove};
 use modelfuzz_runner::print_message;
 
 /// The current input, or `None` between executions.
@@ -118,14 +119,14 @@ pub(crate) fn discard() {
     }
 }
 
-/// Removes this process's file, unless it holds the only copy of an input.
+/// Removes this process's file, unless it holds an input that is still needed.
 pub(crate) fn close() {
     let Some(Some(recorder)) = RECORDER.get() else {
         return;
     };
 
     // Processes forked by the system inherit the recorder.
-    if std::process::id() == recorder.process && !recorder.has_only_copy() {
+    if std::process::id() == recorder.process && !recorder.is_needed() {
         remove(&recorder.path);
     }
 }
@@ -230,8 +231,8 @@ impl Recorder {
         length
     }
 
-    /// Returns whether the currently executing input is saved nowhere else.
-    fn has_only_copy(&self) -> bool {
+    /// Returns whether the currently executing input is saved nowhere else, or a parent will ask for it.
+    fn is_needed(&self) -> bool {
         let Ok(bytes) = fs::read(&self.path) else {
             return false;
         };
@@ -240,6 +241,6 @@ impl Recorder {
         };
 
         let artifacts = &SETTINGS.get().expect("a recorder has settings").artifacts;
-        !is_kept(artifacts.prefix(), artifacts.exact(), &input)
+        has_parent() || kept_at(artifacts.prefix(), artifacts.exact(), &input).is_none()
     }
 }

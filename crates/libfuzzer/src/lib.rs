@@ -31,6 +31,7 @@ mod input_recorder;
 mod leaks;
 mod ordinary;
 mod panic_handlers;
+mod parent;
 mod report;
 mod run;
 mod signals;

@@ -6,6 +6,7 @@ use modelfuzz_engine::failure::{Failure, panicked};
 use modelfuzz_engine::panics::{self, Handlers};
 use modelfuzz_report::ExecutionLog;
 use modelfuzz_runner::Exit;
+use modelfuzz_runner::child::send_error;
 
 use crate::{input_recorder, report, signals};
 
@@ -35,6 +36,10 @@ pub(crate) fn exit_without_failure(exit: Exit) -> ! {
 
 fn report_bug(info: &PanicHookInfo<'_>) -> ! {
     panics::print_bug(info);
+    send_error(
+        Exit::Internal,
+        format_args!("a child process {info}\n{}", panics::BUG_NOTICE),
+    );
     exit_without_failure(Exit::Internal)
 }
 

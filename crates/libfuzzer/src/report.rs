@@ -13,11 +13,13 @@ use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::failure::{CRASH, Failure, Signature};
 use modelfuzz_engine::regression::Script;
 use modelfuzz_report::{ExecutionLog, ReproFile};
+use modelfuzz_runner::bugs::{Failing, Sighting};
+use modelfuzz_runner::child::{Message, has_parent, send};
 use modelfuzz_runner::fuzz::artifacts::Artifacts;
 use modelfuzz_runner::fuzz::flags::CommandLine;
 use modelfuzz_runner::fuzz::{follow_up, shutdown};
 use modelfuzz_runner::{
-    CommandError, KnownBugs, Needs, next_commands, print_message, write_text_beside,
+    CommandError, KnownBugs, Needs, next_commands, print_message, warn, write_text_beside,
 };
 
 use crate::{input_recorder, signals, signature};
@@ -54,7 +56,7 @@ pub(crate) fn install(target: &dyn Target, line: &CommandLine, file: ReproFile) 
         known_bugs: KnownBugs::of(target, &line.settings.options),
         artifacts: line.artifacts.clone(),
         is_quiet: line.is_quiet(),
-        follows_up: line.follows_up,
+        follows_up: line.follows_up && !has_parent(),
         prints_final_stats: line.number::<i32>("print_final_stats").unwrap_or(0) != 0,
         exit_code: line.failure_code(),
     });
@@ -117,11 +119,16 @@ pub(crate) fn fail(
     }
 
     print_lines_for_tools(context, failure, &path);
+    tell_parent(Sighting::first(failure, &file, path.clone()));
+
     if follows_up {
-        let error = follow_up::exec(&path, &context.options, context.exit_code);
-        print_message(format_args!(
-            "modelfuzz: warning: could not minimise: {error}\n"
-        ));
+        let error = follow_up::exec(
+            &failure.signature,
+            &path,
+            &context.options,
+            context.exit_code,
+        );
+        warn(format_args!("could not minimise: {error}"));
         print_message(next_commands(context.target, &path, &context.options));
     }
     signals::exit(context.exit_code)
@@ -156,7 +163,22 @@ fn store_leak(context: &Context, input: &[u8]) -> Result<String, CommandError> {
 
     let path = context.artifacts.store("leak", input, &file)?;
     write_text_beside(Path::new(&path), &file)?;
+
+    let mut failing = Failing::of(&file);
+    failing.is_fatal = true;
+    tell_parent(Sighting {
+        signature: Signature::memory_leak().to_string(),
+        count: 1,
+        failing: Some(failing),
+        file: Some(path.clone()),
+        report: None,
+    });
     Ok(path)
+}
+
+/// Sends the failure that ends a job. If that does not work, the parent goes by the exit code.
+fn tell_parent(sighting: Sighting) {
+    let _ = send(&Message::Failures(sighting)).and_then(|()| send(&Message::Done));
 }
 
 /// Names a new artifact in libFuzzer's words.

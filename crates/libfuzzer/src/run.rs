@@ -6,18 +6,17 @@ use std::process::ExitCode;
 use std::sync::atomic::{AtomicPtr, Ordering};
 use std::time::UNIX_EPOCH;
 
-use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::schedule::codec::CHOICE_BYTES;
 use modelfuzz_core::{Owner, Runtime, ScopedTarget, Target};
-use modelfuzz_report::{ReproFile, join_options, split_options};
+use modelfuzz_report::{join_options, split_options};
+use modelfuzz_runner::child::{self, has_parent};
 use modelfuzz_runner::fuzz::flags::{CommandLine, OPTIONS_VARIABLE, Parsed, timeout_seconds};
-use modelfuzz_runner::fuzz::keep_going::FailureGroups;
 use modelfuzz_runner::fuzz::text_seeds::TextSeeds;
-use modelfuzz_runner::fuzz::{follow_up, jobs, recorded_input, shutdown};
+use modelfuzz_runner::fuzz::{follow_up, recorded_input, supervised};
 use modelfuzz_runner::log::Log;
 use modelfuzz_runner::{
     CommandError, Console, Settings, Stream, directory, is_test_panic_requested, not_there,
-    print_message, test_panic,
+    print_message, test_panic, warn,
 };
 
 use crate::driver::{self, Driver};
@@ -45,9 +44,9 @@ pub fn run(target: &'static dyn Target) -> ExitCode {
         arguments[1] = "--project=.".into();
 
         if Path::new("run").exists() {
-            print_message(
-                "modelfuzz: warning: 'run' names the command; to use the path as an input, write \
-                 './run'\n",
+            warn(
+                "'run' names the command; to use the path as an input, write \
+                 './run'",
             );
         }
     }
@@ -75,7 +74,10 @@ fn dispatch(
     arguments: &[OsString],
     console: &mut Console<'_>,
 ) -> Result<ExitCode, CommandError> {
-    follow_parent()?;
+    // SAFETY: this is the only thread.
+    unsafe { child::connect() }?;
+    modelfuzz_core::warning::redirect(|text| warn(text));
+
     if target.description().runtime == Runtime::Processes {
         filter_watchdog::install().map_err(|error| {
             CommandError::Internal(format!("could not start the jq filter watchdog: {error}"))
@@ -106,13 +108,17 @@ fn dispatch(
         // LeakSanitizer's exit handler would fail if the input leaks.
         signals::exit(0);
     }
-    if let Some(file) = &line.options_file {
-        print_message(file);
+
+    if !has_parent() {
+        if let Some(file) = &line.options_file {
+            print_message(file);
+        }
+        if line.jobs > 1 || line.keep_going {
+            choose_seed(&mut line);
+            return supervised::run(target, &line, &arguments[1..]);
+        }
     }
 
-    if line.jobs > 1 {
-        return run_jobs(target, &line, arguments, console);
-    }
     prepare(target, &mut line)?;
     choose_seed(&mut line);
     turn_off_value_profile(&mut line);
@@ -164,80 +170,12 @@ fn choose_seed(line: &mut CommandLine) {
 /// system's comparisons from the evaluator's, which would make nearly every input look new.
 fn turn_off_value_profile(line: &mut CommandLine) {
     if line.number::<i64>("use_value_profile").unwrap_or(0) != 0 {
-        print_message(
-            "modelfuzz: warning: ignoring '-use_value_profile', which would mostly measure \
-             modelfuzz itself\n",
+        warn(
+            "ignoring '-use_value_profile', which would mostly measure \
+             modelfuzz itself",
         );
         line.arguments.push(c"-use_value_profile=0".to_owned());
     }
-}
-
-/// Starts several processes of this binary and waits for them.
-fn run_jobs(
-    target: &dyn Target,
-    line: &CommandLine,
-    arguments: &[OsString],
-    console: &mut Console<'_>,
-) -> Result<ExitCode, CommandError> {
-    if line.log.is_some() {
-        return Err(CommandError::usage(
-            "the argument '--log' cannot be used with '--jobs': each job writes its own log",
-        ));
-    }
-
-    // Each job gets `--jobs=1` instead of `--jobs N` or `--jobs=N`.
-    let mut job_arguments = Vec::new();
-    let mut rest = arguments[1..].iter();
-    while let Some(argument) = rest.next() {
-        if argument == "--jobs" {
-            rest.next();
-        } else if !argument.to_string_lossy().starts_with("--jobs=") {
-            job_arguments.push(argument.clone());
-        }
-    }
-
-    // Each job varies this flag, which overrides `--seed`.
-    if let Some(seed) = line.number::<u32>("seed") {
-        job_arguments.push(format!("-seed={seed}").into());
-    }
-
-    let file = describe_run(target, &line.settings);
-    shutdown::defer();
-    jobs::run(
-        &program()?,
-        &job_arguments,
-        jobs::Jobs {
-            count: line.jobs,
-            prefix: line.artifacts.prefix(),
-            scope: line.scope,
-            is_verbose: !line.is_quiet(),
-        },
-        &file,
-        FailureGroups::new(target, line, &file),
-        console,
-    )
-}
-
-/// Arranges for this process to exit with its parent, if the parent requested that.
-fn follow_parent() -> Result<(), CommandError> {
-    let Some(parent) = variable(jobs::PARENT_VARIABLE) else {
-        return Ok(());
-    };
-
-    // SAFETY: this is the only thread, so nothing else reads the environment.
-    unsafe {
-        // Our own children must not mistake that process for their parent.
-        std::env::remove_var(jobs::PARENT_VARIABLE);
-    }
-
-    if let Ok(parent) = parent.to_string_lossy().parse()
-        && !shutdown::follow_parent(parent)
-    {
-        return Err(CommandError::Internal(
-            "the parent process has exited".to_owned(),
-        ));
-    }
-    Ok(())
 }
 
 fn to_utf8(arguments: &[OsString]) -> Result<Vec<String>, CommandError> {
@@ -261,8 +199,7 @@ fn run_command(
 ) -> Result<ExitCode, CommandError> {
     let words = to_utf8(arguments)?;
 
-    // For `verdict`, the parent process reports crashes and hangs.
-    if words[0] != "verdict" {
+    if !words.iter().any(|word| word == child::WATCHED) {
         exit_hook::install(&words, timeout_seconds(target));
     }
     let exit = modelfuzz_runner::run(target, &words, console);
@@ -308,16 +245,19 @@ fn prepare(target: &'static dyn Target, line: &mut CommandLine) -> Result<(), Co
     // Only fuzzing runs have output directories. In other runs, the inputs are already on disk.
     if let Some(directories) = &line.directories {
         directories.check()?;
-        let current = describe_run(target, settings);
-        for message in recorded_input::recover(line.artifacts.prefix(), &current)? {
-            print_message(message);
+
+        // A parent needs the recorded inputs of its dead jobs.
+        if !has_parent() {
+            let recovered =
+                recorded_input::recover(line.artifacts.prefix(), &settings.template(target))?;
+            print_message(recovered.concat());
         }
         warn_about_disabled_choices(target, settings);
     }
 
     let seeds = TextSeeds::convert(target, line)?;
     for warning in &seeds.warnings {
-        print_message(format_args!("modelfuzz: warning: {warning}\n"));
+        warn(warning);
     }
 
     let driver = Driver::new(target, line, log, seeds)?;
@@ -325,7 +265,7 @@ fn prepare(target: &'static dyn Target, line: &mut CommandLine) -> Result<(), Co
     let file = driver.file().clone();
     driver::install(driver, line.directories.clone());
 
-    if line.directories.is_some() {
+    if line.directories.is_some() || has_parent() {
         let capacity = settings.options.max_choices.saturating_mul(CHOICE_BYTES);
         input_recorder::install(line.artifacts.clone(), capacity, file.text());
     }
@@ -337,13 +277,6 @@ fn prepare(target: &'static dyn Target, line: &mut CommandLine) -> Result<(), Co
     Ok(())
 }
 
-/// Returns a text file with the target, the options and the operations of this run.
-fn describe_run(target: &dyn Target, settings: &Settings) -> ReproFile {
-    let mut file = ReproFile::new(target, &settings.options, &Schedule::default());
-    file.options = settings.file_args(target);
-    file
-}
-
 fn warn_about_disabled_choices(target: &dyn Target, settings: &Settings) {
     // Errors in the profile are reported when the execution starts.
     let disabled = target
@@ -351,9 +284,9 @@ fn warn_about_disabled_choices(target: &dyn Target, settings: &Settings) {
         .unwrap_or_default()
         .disabled;
     if !disabled.is_empty() {
-        print_message(format_args!(
-            "modelfuzz: warning: the target disables these choices, so bugs that need them \
-             cannot be found: {disabled}\n"
+        warn(format_args!(
+            "the target disables these choices, so bugs that need them \
+             cannot be found: {disabled}"
         ));
     }
 }

@@ -17,7 +17,6 @@ use std::mem::MaybeUninit;
 use std::ptr;
 use std::sync::atomic::{AtomicPtr, AtomicUsize, Ordering};
 
-use modelfuzz_runner::fuzz::keep_going;
 use modelfuzz_runner::fuzz::signals::{check, current_action, write};
 
 use crate::{exit_hook, filter_watchdog};
@@ -190,7 +189,6 @@ extern "C" fn report_exit(signal: libc::c_int, _: *mut libc::siginfo_t, _: *mut 
 extern "C" fn report_crash(signal: libc::c_int, _: *mut libc::siginfo_t, _: *mut libc::c_void) {
     filter_watchdog::claim_crash();
     write_message(signal);
-    keep_going::print_summary(true);
     fail()
 }
 

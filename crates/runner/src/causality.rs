@@ -12,7 +12,7 @@ use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::shorten;
 use serde::Serialize;
 
-use crate::minimize::DOES_NOT_FAIL;
+use crate::stored_failure::DOES_NOT_FAIL;
 use crate::plot::{Curve, Plot};
 use crate::schedule_files::{self as files, Input};
 use crate::{Activity, CausalityArgs, CommandError, Console, Exit, Outcome, ReportFormat, Runner};
@@ -71,7 +71,7 @@ pub(crate) fn run(target: &dyn Target, args: &CausalityArgs, console: &mut Conso
 
     let activity = Activity::start("reproducing the failure");
     let mut runner = input.runner(target, console)?;
-    let explanation = crate::replay::explain(&input, &mut runner)?;
+    let explanation = crate::replay::explain(&input.settings, &input.schedule, &mut runner)?;
     drop(activity);
 
     let runtime = target.description().runtime;

@@ -28,6 +28,11 @@ impl Console<'_> {
             Err(error) => error,
         };
 
+        #[cfg(target_os = "linux")]
+        if crate::child::send_error(error.exit(), format_args!("{error}")) {
+            return error.exit();
+        }
+
         let text = match &error {
             CommandError::Unread => return error.exit(),
             // clap adds the label, suggestions and the usage line.

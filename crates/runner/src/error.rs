@@ -9,12 +9,13 @@ use clap::error::{ContextKind, ErrorKind};
 use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_report::printable;
 use modelfuzz_tla::{LoadError, shorten};
+use serde::{Deserialize, Serialize};
 
 /// The exit code of a command.
 ///
 /// A binary driven by libFuzzer uses libFuzzer's codes instead: 0 for success, 77 for a failure or
 /// crash, 70 for a timeout, 71 for out of memory, and 1 for an unusable file or directory.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum Exit {
     /// The command finished without finding a failure.
@@ -75,6 +76,14 @@ impl CommandError {
     /// Creates the error for a file or directory that cannot be written.
     pub fn unwritable(path: &Path, error: impl fmt::Display) -> CommandError {
         CommandError::usage(format!("could not write {}: {error}", path.display()))
+    }
+
+    /// Recreates the error that a child process has sent.
+    pub(crate) fn of_child(exit: Exit, message: String) -> CommandError {
+        match exit {
+            Exit::Usage => CommandError::Usage(message),
+            _ => CommandError::Internal(message),
+        }
     }
 
     /// Returns the exit code of the command.

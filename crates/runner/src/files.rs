@@ -81,6 +81,17 @@ pub fn name(path: &Path) -> String {
         .unwrap_or_default()
 }
 
+/// Creates a file without a name.
+pub(crate) fn temporary() -> Result<std::fs::File, CommandError> {
+    tempfile::tempfile().map_err(no_temporary)
+}
+
+pub(crate) fn no_temporary(error: std::io::Error) -> CommandError {
+    CommandError::usage(format!(
+        "could not write a temporary file: {error}; free some space, or set TMPDIR"
+    ))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -8,8 +8,8 @@ use modelfuzz_core::{Description, Target};
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::minimize::default_limit;
 
+use crate::MinimizeLimits;
 use crate::causality::default_branches;
-use crate::child_process::default_timeout;
 use crate::{FuzzArgs, with_own_options};
 
 /// Returns the definition of `run`, without any target's options.
@@ -65,7 +65,7 @@ fn default_of(command: &str, option: &str, target: &Description) -> Option<Strin
         (_, "coverage") => CoverageSource::default().to_string(),
         ("minimize", "runs") => default_limit(target.runtime).to_string(),
         ("causality", "runs") => default_branches(target.runtime).to_string(),
-        ("minimize", "timeout") => default_timeout(target.runtime).to_string(),
+        ("minimize", "timeout") => MinimizeLimits::default_timeout(target.runtime).to_string(),
         _ => return None,
     })
 }

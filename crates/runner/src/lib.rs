@@ -21,6 +21,11 @@
 //!
 //! The `fuzz` module implements the `run` command line.
 
+#![cfg_attr(
+    not(target_os = "linux"),
+    allow(unused, reason = "target binaries only exist on Linux")
+)]
+
 /// Appends a formatted line to a `String`. Unlike `writeln!`, the macro returns no `Result`.
 macro_rules! push_line {
     ($text:expr, $($format:tt)+) => {{
@@ -31,12 +36,14 @@ macro_rules! push_line {
 }
 
 mod arguments;
-mod bug;
+pub mod bugs;
 #[cfg(target_os = "linux")]
 mod campaign;
 mod causality;
+#[cfg(target_os = "linux")]
 mod check_target;
-mod child_process;
+#[cfg(target_os = "linux")]
+pub mod child;
 mod console;
 mod coverage;
 pub mod dictionary;
@@ -47,11 +54,11 @@ mod files;
 #[cfg(target_os = "linux")]
 pub mod fuzz;
 pub mod help;
-mod known_bugs;
+mod internal_panic;
 pub mod log;
 mod merge;
+#[cfg(target_os = "linux")]
 mod minimize;
-mod needs;
 mod options;
 mod plot;
 mod printed_command;
@@ -71,20 +78,19 @@ use modelfuzz_core::Target;
 use modelfuzz_engine::runner::Runner;
 
 pub use arguments::*;
-pub use bug::{exit_on_panic, is_test_panic_requested, test_panic};
+pub use bugs::{KnownBugs, Needs};
 pub use console::Console;
 pub use error::{CommandError, Exit, Outcome};
 pub use executable::this_program;
 pub use files::{creatable, directory, is_descriptor, name, not_there, regular, writable};
-pub use known_bugs::KnownBugs;
+pub use internal_panic::{exit_on_panic, is_test_panic_requested, test_panic};
 pub use modelfuzz_report::{ExecutionLog, LoggedStep, ReproFile};
-pub use needs::Needs;
 pub use options::{add_own_options, parse_options, with_own_options};
 pub use printed_command::{detect_cli, next_commands};
 pub use progress::{Activity, Progress};
 pub use schedule_files::{write_schedule, write_text_beside};
 pub use settings::Settings;
-pub use terminal::{Stream, detect_colour, print_message};
+pub use terminal::{Stream, detect_colour, print_message, warn};
 
 /// The environment variable that makes the CLI act as a built-in target's binary.
 pub const BUILT_IN_VARIABLE: &str = "MODELFUZZ_BUILT_IN_TARGET";
@@ -140,16 +146,19 @@ fn parse_and_execute(
 
     match command {
         TargetCommand::Replay(args) => replay::run(target, &args, console),
+        #[cfg(target_os = "linux")]
         TargetCommand::Minimize(args) => minimize::run(target, &args, console),
         TargetCommand::Causality(args) => causality::run(target, &args, console),
         #[cfg(target_os = "linux")]
         TargetCommand::Campaign(args) => campaign::run(target, &args, console),
-        #[cfg(not(target_os = "linux"))]
-        TargetCommand::Campaign(_) => Err(CommandError::usage("campaigns need Linux")),
         TargetCommand::Coverage(args) => coverage::run(target, &args, console),
         TargetCommand::Merge(args) => merge::run(target, &args, console),
+        #[cfg(target_os = "linux")]
         TargetCommand::CheckTarget(args) => check_target::run(target, &args, console),
-        TargetCommand::Verdict(args) => child_process::run_verdict(target, &args, console),
+        #[cfg(target_os = "linux")]
+        TargetCommand::Task(args) => child::run_task(target, &args, console),
+        #[cfg(not(target_os = "linux"))]
+        _ => Err(CommandError::usage("this command needs Linux")),
     }
 }
 

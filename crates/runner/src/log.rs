@@ -39,6 +39,22 @@ pub struct Sample {
     pub counters: u64,
 }
 
+impl Sample {
+    /// Describes this process, which has been searching for `time`.
+    pub fn new(statistics: Statistics, time: Duration) -> Sample {
+        Sample {
+            executions: statistics.executions,
+            checked: statistics.checked,
+            planned: statistics.planned,
+            selected: statistics.selected,
+            millis: time.as_millis() as u64,
+            cpu_millis: ProcessTime::now().as_duration().as_millis() as u64,
+            features: statistics.features as u64,
+            counters: statistics.counters as u64,
+        }
+    }
+}
+
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Line {
@@ -99,16 +115,7 @@ impl Log {
 
     /// Adds a sample.
     pub fn add(&mut self, statistics: Statistics) {
-        self.write_or_warn(&Line::Sample(Sample {
-            executions: statistics.executions,
-            checked: statistics.checked,
-            planned: statistics.planned,
-            selected: statistics.selected,
-            millis: self.start.elapsed().as_millis() as u64,
-            cpu_millis: ProcessTime::now().as_duration().as_millis() as u64,
-            features: statistics.features as u64,
-            counters: statistics.counters as u64,
-        }));
+        self.write_or_warn(&Line::Sample(Sample::new(statistics, self.start.elapsed())));
     }
 
     /// Writes a line. Errors only cause a warning, because a run is still useful without its log.

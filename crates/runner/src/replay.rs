@@ -9,7 +9,9 @@ use super::schedule_files::{self as files, Input};
 use super::{Runner, dictionary, dump, stored_failure};
 use crate::{
     Activity, CommandError, Console, ExecutionLog, Exit, Outcome, ReplayArgs, ReplayFormat,
+    Settings,
 };
+use modelfuzz_core::schedule::Schedule;
 use modelfuzz_report::{
     Explanation, Recording, Subject, TRACE_MODULE, html, itf, printable, quoted, text,
     text_with_output, trace_spec,
@@ -127,7 +129,7 @@ fn render(
     format: fn(&Explanation) -> String,
     console: &mut Console<'_>,
 ) -> Result<(String, Exit), CommandError> {
-    let explanation = explain(input, runner)?;
+    let explanation = explain(&input.settings, &input.schedule, runner)?;
     write!(console.err, "{}", notes(input, &explanation.failure))?;
 
     let exit = exit(explanation.failure.as_ref());
@@ -186,7 +188,7 @@ fn print_steps(
     let second_failure = runner.run(&input.schedule, &mut second)?;
 
     let mut explanation = Explanation::new(
-        subject(input, runner),
+        subject(&input.settings, runner),
         &input.schedule,
         recording,
         failure.clone(),
@@ -236,22 +238,25 @@ fn print_steps(
     }
 }
 
-fn subject(input: &Input, runner: &Runner<'_>) -> Subject {
+fn subject(settings: &Settings, runner: &Runner<'_>) -> Subject {
     let target = runner.target();
     Subject {
         target: target.name().to_owned(),
-        options: input.settings.to_args(target),
+        options: settings.to_args(target),
         nodes: runner.execution().nodes(),
         variables: runner.execution().variables().to_vec(),
     }
 }
 
-pub(crate) fn explain(input: &Input, runner: &mut Runner<'_>) -> Result<Explanation, CommandError> {
-    let mut recording = Recording::new(input.schedule.0.len(), &input.text_format);
-    let failure = runner.run(&input.schedule, &mut recording)?;
+pub(crate) fn explain(
+    settings: &Settings,
+    schedule: &Schedule,
+    runner: &mut Runner<'_>,
+) -> Result<Explanation, CommandError> {
+    let mut recording = Recording::new(schedule.0.len(), runner.execution().text_format());
+    let failure = runner.run(schedule, &mut recording)?;
 
-    let subject = subject(input, runner);
-    let mut explanation = Explanation::new(subject, &input.schedule, recording, failure);
+    let mut explanation = Explanation::new(subject(settings, runner), schedule, recording, failure);
     explanation.is_undecided = runner.execution().is_history_undecided();
     Ok(explanation.with_history(runner.execution().explanation()))
 }
@@ -263,7 +268,7 @@ fn write_trace_spec(
     out: &str,
     console: &mut Console<'_>,
 ) -> Outcome {
-    let explanation = explain(input, runner)?;
+    let explanation = explain(&input.settings, &input.schedule, runner)?;
 
     let spec = runner
         .execution()

@@ -18,7 +18,7 @@ use super::options::add_recorded_options;
 use crate::Settings;
 use crate::files;
 use crate::settings::dependencies;
-use crate::{CommandError, Console, ExecutionArgs, KnownBugs, Needs, ReproFile, print_message};
+use crate::{CommandError, Console, ExecutionArgs, KnownBugs, Needs, ReproFile, warn};
 
 /// The maximum size of a schedule file.
 const MAX_BYTES: u64 = 16 << 20;
@@ -530,8 +530,8 @@ pub fn write_text_beside(path: &Path, file: &ReproFile) -> Result<PathBuf, Comma
 
     write_repro_file(&path, file)?;
     if is_stale {
-        print_message(format_args!(
-            "modelfuzz: warning: kept {}, which records another setup or failure\n",
+        warn(format_args!(
+            "kept {}, which records another setup or failure",
             path.display()
         ));
     }

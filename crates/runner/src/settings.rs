@@ -83,6 +83,20 @@ impl Settings {
         settings.to_args(target)
     }
 
+    /// Returns settings whose choice limit is high enough for a schedule.
+    pub(crate) fn allowing(&self, schedule: &Schedule) -> Settings {
+        let mut settings = self.clone();
+        settings.options.max_choices = self.options.max_choices.max(schedule.0.len());
+        settings
+    }
+
+    /// Returns a text file with the target, the options and the operations, but without choices.
+    pub fn template(&self, target: &dyn Target) -> ReproFile {
+        let mut file = ReproFile::new(target, &self.options, &Schedule::default());
+        file.options = self.file_args(target);
+        file
+    }
+
     /// Returns the text file for a schedule that runs in a system with these settings.
     pub fn repro_file(
         &self,

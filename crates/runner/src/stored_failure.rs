@@ -6,6 +6,43 @@ use crate::error::sanitize;
 use crate::schedule_files::Input;
 use crate::{CommandError, Console, Exit, Outcome, ReproFile, Runner};
 
+/// Follows the name of a schedule that should fail, but passes.
+pub(crate) const DOES_NOT_FAIL: &str =
+    "does not fail with these options; pass the options with which the failure was found";
+
+/// Decides what `replay` would say about a schedule that passes as written. If its recorded failure
+/// occurs in a variation, that replaces the input's schedule.
+pub(crate) fn revisit(
+    input: &mut Input,
+    runner: &mut Runner<'_>,
+    console: &mut Console<'_>,
+) -> Outcome {
+    let outcome = follow(input, runner)?;
+    let exit = crate::replay::exit(runner.run(&input.schedule, &mut ())?.as_ref());
+    conclude(input, outcome.as_ref(), exit, runner, console)
+}
+
+/// Sends the result of [`revisit`] to a campaign's merge.
+#[cfg(target_os = "linux")]
+pub(crate) fn send_recheck(
+    target: &dyn modelfuzz_core::Target,
+    args: &crate::ExecutionArgs,
+    path: &str,
+    console: &mut Console<'_>,
+) -> Result<(), CommandError> {
+    use crate::child::{Message, send};
+
+    let mut input = Input::read(target, path, args, console)?;
+    let runner = &mut input.runner(target, console)?;
+    let exit = revisit(&mut input, runner, console)?;
+
+    let mut failing = None;
+    if exit == Exit::Failure {
+        failing = Some(input.settings.record(runner, &input.schedule)?.text());
+    }
+    send(&Message::Rechecked(exit, failing))
+}
+
 /// Tries to reproduce the recorded failure, and replaces the input's schedule with the result.
 /// Returns `None` if the schedule is to run as written.
 pub(crate) fn follow(
@@ -107,7 +144,8 @@ fn lacks_evidence(
     let reason = if is_cut_off {
         Some("unknown: the options keep a part of the recorded schedule from running\n".to_owned())
     } else if input.has_outdated_recording {
-        let text = "unknown: the input no longer decodes to the schedule that failed\nhelp: replay the text file beside it\n";
+        let text = "unknown: the input no longer decodes to the schedule that failed\n\
+                    help: replay the text file beside it\n";
         Some(text.to_owned())
     } else {
         let signature = then.and_then(|then| then.failure.as_deref());

@@ -49,6 +49,19 @@ pub fn print_message(text: impl Display) {
     let _ = write!(Stream::Stderr, "{text}");
 }
 
+/// Prints a warning, or has the parent process print it. A job's own output may go to a file, where a
+/// warning that it checked nothing must not stay buried.
+pub fn warn(text: impl Display) {
+    #[cfg(target_os = "linux")]
+    {
+        use crate::child::{Message, has_parent, send};
+        if has_parent() && send(&Message::Warning(text.to_string())).is_ok() {
+            return;
+        }
+    }
+    print_message(format_args!("modelfuzz: warning: {text}\n"));
+}
+
 /// A standard stream that erases the status line before it writes, and highlights labels.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stream {

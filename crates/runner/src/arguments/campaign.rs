@@ -26,9 +26,9 @@ pub struct CampaignArgs {
     /// Where the workers run
     #[arg(long, value_enum, default_value_t, conflicts_with_all = ["worker", "merge"])]
     pub engine: Engine,
-    /// Number of workers in each round [default: the number of cores]
+    /// Number of parallel workers in each round [default: the number of cores]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100_000))]
-    pub workers: Option<u32>,
+    pub jobs: Option<u32>,
     /// Number of rounds; the results are merged after each
     #[arg(long, value_name = "N", default_value_t = 1, conflicts_with_all = ["worker", "merge"])]
     #[arg(value_parser = clap::value_parser!(u32).range(1..=1000))]

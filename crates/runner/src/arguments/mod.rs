@@ -6,6 +6,8 @@ mod execution;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
+use modelfuzz_core::Runtime;
+use serde::{Deserialize, Serialize};
 
 pub use campaign::{CampaignArgs, Engine};
 pub use execution::{ExecutionArgs, InvalidNumber, MAX_CHOICES, SearchArgs, positive};
@@ -28,9 +30,9 @@ pub enum TargetCommand {
     Merge(MergeArgs),
     /// Check that a target is deterministic and matches its spec
     CheckTarget(CheckTargetArgs),
-    /// Run schedules for a parent process
+    /// Carry out a task for a parent process
     #[command(hide = true)]
-    Verdict(VerdictArgs),
+    Task(TaskArgs),
 }
 
 const LIBFUZZER_FLAGS: &str = "\
@@ -64,12 +66,12 @@ pub struct FuzzArgs {
     #[arg(long, value_name = "N", default_value_t = 1)]
     #[arg(value_parser = clap::value_parser!(u16).range(1..=256))]
     pub jobs: u16,
-    /// Continue after a failure, and keep minimised schedules for every signature
+    /// Continue after a failure, and list each bug with a minimised schedule
     #[arg(long)]
     pub keep_going: bool,
-    /// Directory through which this job reports failures to its parent
-    #[arg(long, value_name = "DIR", hide = true)]
-    pub job_directory: Option<PathBuf>,
+    /// Skip the input with this SHA-1 hash, which has killed an earlier job
+    #[arg(long, value_name = "HASH", hide = true)]
+    pub fatal_input: Vec<String>,
     /// File to which this job appends the schedules that reach new features
     #[arg(long, value_name = "FILE", hide = true)]
     pub journal: Option<PathBuf>,
@@ -128,7 +130,7 @@ pub struct ReplayArgs {
 }
 
 /// Limits for minimising one schedule.
-#[derive(Args, Clone, Copy, Debug)]
+#[derive(Args, Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub struct MinimizeLimits {
     /// Stop after this many executions
     #[arg(long, value_name = "N")]
@@ -141,6 +143,20 @@ pub struct MinimizeLimits {
     pub timeout: Option<u64>,
 }
 
+impl MinimizeLimits {
+    /// Returns the default `--timeout` for system startup and for each choice, in seconds.
+    pub(crate) fn default_timeout(runtime: Runtime) -> u64 {
+        if runtime.detects_hangs() {
+            // On a busy machine, a cluster of JVMs can need minutes to start.
+            1200
+        } else if runtime.is_slow() {
+            60
+        } else {
+            5
+        }
+    }
+}
+
 /// Arguments of `minimize`.
 #[derive(Args, Clone, Debug)]
 pub struct MinimizeArgs {
@@ -150,9 +166,6 @@ pub struct MinimizeArgs {
     /// Output file (text if it ends in .txt), or directory when triaging [default: FILE.min]
     #[arg(long, value_name = "PATH")]
     pub out: Option<String>,
-    /// Also print the failure's normal form, for a parent process
-    #[arg(long, hide = true)]
-    pub print_cause: bool,
     /// Run every schedule in a child process, because a candidate has crashed or hung
     #[arg(long, hide = true)]
     pub in_child: bool,
@@ -246,9 +259,6 @@ pub struct MergeArgs {
 /// Arguments of `check-target`.
 #[derive(Args, Clone, Debug)]
 pub struct CheckTargetArgs {
-    /// Print the observations of each execution, for a parent process that compares them
-    #[arg(long, hide = true)]
-    pub print_observations: bool,
     /// Number of random schedules to execute
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = positive)]
     pub runs: u64,
@@ -260,9 +270,12 @@ pub struct CheckTargetArgs {
     pub execution: ExecutionArgs,
 }
 
-/// Arguments of the hidden `verdict` command.
+/// Arguments of the hidden `task` command.
 #[derive(Args, Clone, Debug)]
-pub struct VerdictArgs {
+pub struct TaskArgs {
+    /// Leave crashes and hangs to the parent process
+    #[arg(long)]
+    pub watched: bool,
     #[expect(missing_docs, reason = "only a parent process uses the command")]
     #[command(flatten)]
     pub execution: ExecutionArgs,
@@ -279,7 +292,7 @@ impl TargetCommand {
             TargetCommand::Coverage(args) => &mut args.search.execution,
             TargetCommand::Merge(args) => &mut args.search.execution,
             TargetCommand::CheckTarget(args) => &mut args.execution,
-            TargetCommand::Verdict(args) => &mut args.execution,
+            TargetCommand::Task(args) => &mut args.execution,
         }
     }
 }

@@ -1,25 +1,22 @@
-//! Stores the workers' failures, and finds out which stored ones still occur.
-//!
-//! The first schedule with a signature is stored at once. A few more wait in the state for the
-//! [minimiser](super::triage).
+//! Passes the workers' failures to the bug store, and finds out which stored ones still occur.
 
-use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
 
-use modelfuzz_core::schedule::Schedule;
 use modelfuzz_report::ReproFile;
 
 use super::Campaign;
-use super::directory::Directory;
-use super::state::{State, StoredFailure};
+use super::directory::{DRAFTS, REPORT};
+use super::state::{History, State, failure_file, replay_page};
 use super::worker_directory::WorkerDirectory;
-use crate::child_process::ChildRunner;
-use crate::fuzz::keep_going::Failing;
+use crate::bugs::triage::{Budget, Triage};
+use crate::bugs::{BugStore, Failing, Sighting, Storage, StoredFailure};
+use crate::child::executions::ChildRunner;
+use crate::child::{Finished, Message, Task, TaskRunner};
 use crate::fuzz::shutdown;
 use crate::schedule_files::read_repro_file;
-use crate::{CommandError, Needs};
+use crate::{Activity, CommandError, Exit};
 
-/// The number of schedules with one signature that may wait for the minimiser.
-pub(super) const MAX_WAITING: usize = 4;
+const NOT_RECHECKED: &str = "the next `--merge` will check whether it is fixed";
 
 /// Counts the workers' failures, and stores a schedule for each new signature.
 pub(super) fn add(
@@ -28,180 +25,267 @@ pub(super) fn add(
     workers: &[WorkerDirectory],
 ) -> Result<(), CommandError> {
     let round = state.next_round();
-    let mut schedules: BTreeMap<String, Vec<Failing>> = BTreeMap::new();
+    let mut all = Vec::new();
 
     for worker in workers {
         let is_current = worker.version().is_none_or(|it| it == state.version);
-        let (messages, lost) = worker.failures(&campaign.format)?;
+        let (sightings, lost) = worker.failures(&campaign.format);
         state.unrecorded_failures += lost;
 
-        for message in messages {
-            let sightings = state
-                .signatures
-                .entry(message.signature.clone())
-                .or_default();
-            sightings.count += message.failures;
-            sightings.last_round = round;
+        for sighting in sightings {
+            let recent = state.recent.entry(sighting.stored_signature()).or_default();
+            recent.last_round = round;
             if is_current {
-                sightings.recent_count += message.failures;
+                recent.count += sighting.count;
             }
 
-            schedules
-                .entry(message.signature)
-                .or_default()
-                .extend(message.failing);
+            // The worker's files are about to be removed.
+            all.push(Sighting {
+                file: None,
+                ..sighting
+            });
         }
     }
 
-    let template = template(campaign);
-    for (signature, mut schedules) in schedules {
-        // A schedule that lacks something that each stored one needs must fail in another way.
-        let stored = Vec::from_iter(state.with_signature(&signature).cloned());
-        schedules.sort_by_cached_key(|failing| {
-            let is_covered = stored.iter().any(|it| failing.needs.includes(&it.needs));
-            (is_covered, failing.needs.names().len(), failing.bytes.len())
-        });
-        schedules.dedup_by(|one, other| one.needs == other.needs);
+    let size = |failing: &Failing| (failing.needs.names().len(), failing.bytes.len());
+    all.sort_by_cached_key(|sighting| sighting.failing.as_ref().map(size));
 
-        if !stored.iter().any(|failure| failure.reproduces) && !schedules.is_empty() {
-            let first = schedules.remove(0);
-            let file = template.clone().with_schedule(first.schedule());
-            let file = file.with_signature(&signature);
-            store(&campaign.directory, state, round, &file, first.needs)?;
-        }
-
-        let waiting = &mut state
-            .signatures
-            .get_mut(&signature)
-            .expect("it was counted")
-            .waiting;
-        waiting.extend(spread(schedules));
-        waiting.drain(..waiting.len().saturating_sub(MAX_WAITING));
+    let template = campaign.settings.template(campaign.target);
+    let mut store = state.bugs.clone();
+    for sighting in all {
+        store.add(
+            sighting,
+            &template,
+            &mut Files {
+                campaign,
+                state,
+                round,
+            },
+        )?;
     }
+    state.bugs = store;
     Ok(())
 }
 
-/// Picks a few schedules from all over the list. Those at its end have the most faults, so they are
-/// the likeliest to show a bug that needs more than a stored one.
-fn spread(schedules: Vec<Failing>) -> Vec<Failing> {
-    let step = schedules.len().div_ceil(MAX_WAITING).max(1);
-    schedules.into_iter().step_by(step).collect()
-}
-
-/// Returns a text file without choices.
-pub(super) fn template(campaign: &Campaign<'_>) -> ReproFile {
-    let Campaign {
-        target, settings, ..
-    } = campaign;
-    let mut file = ReproFile::new(*target, &settings.options, &Schedule::default());
-    file.options = settings.file_args(*target);
-    file
-}
-
-/// Writes a new failure's file, and adds it to the state.
-pub(super) fn store<'a>(
-    directory: &Directory,
-    state: &'a mut State,
-    round: usize,
-    file: &ReproFile,
-    needs: Needs,
-) -> Result<&'a mut StoredFailure, CommandError> {
-    state.last_id += 1;
-    let failure = StoredFailure {
-        id: state.last_id,
-        signature: file.failure.clone().expect("the file has a signature"),
-        needs,
-        first_round: round,
-        turns: 0,
-        cause: None,
-        reproduces: true,
-        doubt: None,
-        fixed_in: None,
-    };
-
-    directory.write(&failure.file(), file.text().as_bytes())?;
-
-    // A flaky failure would otherwise get another entry in every round.
-    state
-        .failures
-        .retain(|old| old.signature != failure.signature || old.reproduces || old.cause.is_some());
-    state.failures.push(failure);
-    Ok(state.failures.last_mut().expect("it was just added"))
-}
-
-/// Stores a schedule that has turned out to fail with another signature than expected, unless that
-/// signature already has one. A change that only alters a bug's symptom has not fixed it.
-pub(super) fn store_other_symptom(
-    directory: &Directory,
+/// Replays the stored failures, and minimises with all cores until `limit` has passed.
+#[expect(clippy::disallowed_methods, reason = "the user limits the time")]
+pub(super) fn triage(
+    campaign: &Campaign<'_>,
     state: &mut State,
-    file: &ReproFile,
+    limit: Duration,
 ) -> Result<(), CommandError> {
-    let signature = file.failure.as_ref().expect("the file has a signature");
-    if state
-        .with_signature(signature)
-        .any(|stored| stored.reproduces)
-    {
+    if state.bugs.failures.is_empty() || shutdown::is_requested() {
         return Ok(());
     }
 
+    let mut store = state.bugs.clone();
     let round = state.rounds.len();
-    let sightings = state.signatures.entry(signature.clone()).or_default();
-    sightings.count += 1;
-    sightings.recent_count += 1;
-    sightings.last_round = round;
+    let mut files = Files {
+        campaign,
+        state,
+        round,
+    };
 
-    let needs = Needs::of(&file.schedule.0, &file.text_format);
-    store(directory, state, round, file, needs).map(drop)
+    let activity = Activity::start("replaying the stored failures");
+    files.replay_all(&mut store)?;
+    let budget = Budget {
+        deadline: Some(Instant::now() + limit),
+        is_parallel: true,
+        normalizes: true,
+        writes_pages: true,
+        ..Budget::default()
+    };
+    files.recheck_all(&mut store, budget)?;
+    drop(activity);
+
+    Triage::new(campaign.target, &campaign.settings, budget).run(&mut store, &mut files)
 }
 
-/// Finds out which stored schedules still fail.
-pub(super) fn replay_all(campaign: &Campaign<'_>, state: &mut State) -> Result<(), CommandError> {
-    // The user may have removed an operation that a schedule calls.
-    let read = |failure: &StoredFailure| {
-        read_repro_file(&campaign.directory.path(failure.file()), &campaign.format)
-    };
-    let stored = Vec::from_iter(state.failures.iter().map(read));
-    let schedules = Vec::from_iter(stored.iter().flatten().map(|file| file.schedule.clone()));
+/// The `failures` directory, and the state that describes it.
+struct Files<'a> {
+    campaign: &'a Campaign<'a>,
+    state: &'a mut State,
+    /// The round to which new failures belong.
+    round: usize,
+}
 
-    let outcomes = ChildRunner::new(campaign.target, &campaign.settings, None).run_all(&schedules);
-    // Ctrl-C also reaches the child and its servers, so the outcomes mean nothing.
-    if shutdown::is_requested() {
-        return Ok(());
+impl Storage for Files<'_> {
+    fn save(&mut self, failure: &mut StoredFailure, file: &ReproFile) -> Result<(), CommandError> {
+        self.history(failure);
+        self.campaign
+            .directory
+            .write_durably(&failure_file(failure), file.text().as_bytes())
     }
-    let Some(outcomes) = outcomes? else {
-        let message = "the process that replays the stored failures did not start";
-        return Err(CommandError::Internal(message.to_owned()));
-    };
 
-    let mut outcomes = outcomes.into_iter();
-    let mut other_symptoms = Vec::new();
-    for (failure, file) in state.failures.iter_mut().zip(stored) {
-        let Some(file) = file else {
+    fn save_page(&mut self, failure: &mut StoredFailure, html: &str) -> Result<(), CommandError> {
+        let name = format!("{REPORT}/{}", replay_page(failure));
+        self.campaign.directory.write(&name, html.as_bytes())
+    }
+
+    fn commit(&mut self, store: &BugStore) -> Result<(), CommandError> {
+        self.state.bugs.clone_from(store);
+        self.state.write(&self.campaign.directory)
+    }
+}
+
+impl Files<'_> {
+    /// Returns a failure's history, and starts it if the failure is new.
+    fn history(&mut self, failure: &StoredFailure) -> &mut History {
+        self.state
+            .histories
+            .entry(failure.id)
+            .or_insert_with(|| History {
+                first_round: self.round,
+                doubt: Some(NOT_RECHECKED.to_owned()),
+                fixed_in: None,
+            })
+    }
+
+    /// Returns `None` if the user has removed the file, or an operation that it calls.
+    fn read(&self, failure: &StoredFailure) -> Option<ReproFile> {
+        let path = self.campaign.directory.path(failure_file(failure));
+        read_repro_file(&path, &self.campaign.format)
+    }
+
+    /// Finds out which stored schedules still fail as they are written.
+    fn replay_all(&mut self, store: &mut BugStore) -> Result<(), CommandError> {
+        let Campaign {
+            target, settings, ..
+        } = self.campaign;
+        let stored = Vec::from_iter(store.failures.iter().map(|it| self.read(it)));
+        let schedules = Vec::from_iter(stored.iter().flatten().map(|file| file.schedule.clone()));
+
+        let outcomes = ChildRunner::new(*target, settings, None).run_all(&schedules);
+        // Ctrl-C also reaches the child and its servers, so the outcomes mean nothing.
+        if shutdown::is_requested() {
+            return Ok(());
+        }
+
+        let version = self.state.current_version();
+        let mut outcomes = outcomes?.into_iter();
+        let mut other_symptoms = Vec::new();
+
+        for (failure, file) in store.failures.iter_mut().zip(stored) {
+            let history = self.history(failure);
+            let Some(file) = file else {
+                failure.reproduces = false;
+                history.doubt = Some("its file is invalid for this setup".to_owned());
+                continue;
+            };
+            let outcome = outcomes.next().expect("every schedule has an outcome");
+            if outcome.was_killed {
+                continue;
+            }
+
+            // The binary form changes with the order of the operations.
+            failure.failing.bytes = file.schedule.to_bytes();
+            failure.failing.is_fatal = outcome.died;
             failure.reproduces = false;
-            failure.doubt = Some("its file is invalid for this setup".to_owned());
-            continue;
+
+            if let Some(failed) = outcome.failure {
+                let now = settings.template(*target).with_schedule(file.schedule);
+                let now = now.with_signature(&failed.signature);
+                failure.reproduces = failure.is_in(&now);
+                history.fixed_in = None;
+                other_symptoms.push((now, outcome.died));
+            }
+
+            // An unrelated change can make a schedule miss its bug, so only a recheck can tell.
+            let is_fixed = version.is_some() && history.fixed_in == version;
+            history.doubt = (!is_fixed).then(|| NOT_RECHECKED.to_owned());
+        }
+
+        for (file, is_fatal) in other_symptoms {
+            store.add_other_symptom(&file, is_fatal, self)?;
+        }
+        self.commit(store)
+    }
+
+    /// Decides, as `replay` would, whether the failures that no longer reproduce are fixed.
+    fn recheck_all(&mut self, store: &mut BugStore, budget: Budget) -> Result<(), CommandError> {
+        let Campaign {
+            target,
+            settings,
+            directory,
+            ..
+        } = self.campaign;
+        let (mut tasks, mut subjects) = (Vec::new(), Vec::new());
+
+        for failure in store.failures.iter().filter(|it| !it.reproduces) {
+            if self.history(failure).doubt.is_some()
+                && let Some(mut file) = self.read(failure)
+            {
+                let draft = format!("{DRAFTS}/{}", failure.id);
+                file.options = settings.file_args(*target);
+                directory.write(&draft, file.text().as_bytes())?;
+
+                tasks.push(Task::Recheck(
+                    directory.argument(&draft),
+                    file.schedule.0.len(),
+                ));
+                subjects.push((failure.id, file));
+            }
+        }
+
+        // This search cannot be resumed, so with a deadline it might never finish on a slow server.
+        let mut runner = TaskRunner::new(*target, settings);
+        (runner.processes, runner.must_stop) = (budget.processes(), &shutdown::is_requested);
+
+        runner.run_all(&tasks, |index, child| {
+            if shutdown::is_requested() {
+                return Ok(());
+            }
+            let (id, file) = &subjects[index];
+            self.accept_recheck(store, *id, file, child)?;
+            self.commit(store)
+        })
+    }
+
+    /// Records a recheck's result. A variation that still fails replaces the schedule.
+    fn accept_recheck(
+        &mut self,
+        store: &mut BugStore,
+        id: u32,
+        recorded: &ReproFile,
+        mut child: Finished,
+    ) -> Result<(), CommandError> {
+        if let Some(error @ CommandError::Internal(_)) = child.error {
+            return Err(error);
+        }
+        let (exit, found) = match child.messages.pop() {
+            Some(Message::Rechecked(exit, found)) => (Some(exit), found),
+            _ => (None, None),
         };
-        let outcome = outcomes.next().expect("every schedule has an outcome");
-        if outcome.was_killed {
-            continue;
-        }
+        let Some(failure) = store.failure_mut(id) else {
+            return Ok(());
+        };
 
-        let signature = outcome.failure.map(|failed| failed.signature.to_string());
-        failure.reproduces = signature.as_ref() == Some(&failure.signature);
+        let version = self.state.current_version();
+        let history = self.history(failure);
+        history.doubt = doubt(recorded, exit).map(str::to_owned);
+        history.fixed_in = version.filter(|_| history.doubt.is_none());
 
-        // An unrelated change can make a schedule miss its bug, so only `replay` can tell.
-        let is_fixed = failure.fixed_in.as_ref() == Some(&state.version) && !state.is_outdated;
-        failure.doubt = (!failure.reproduces && !is_fixed)
-            .then(|| "the next `--merge` will check whether it is fixed".to_owned());
-
-        if let Some(signature) = signature.filter(|_| !failure.reproduces) {
-            let file = template(campaign).with_schedule(file.schedule);
-            other_symptoms.push(file.with_signature(&signature));
+        let found = found.and_then(|text| ReproFile::parse(&text, &self.campaign.format).ok());
+        match found {
+            Some(file) if failure.is_in(&file) => {
+                (failure.failing, failure.reproduces) = (Failing::of(&file), true);
+                (failure.is_minimized, failure.cause) = (false, None);
+                self.save(failure, &file)
+            }
+            Some(file) if file.failure.is_some() => store.add_other_symptom(&file, false, self),
+            _ => Ok(()),
         }
     }
+}
 
-    for file in other_symptoms {
-        store_other_symptom(&campaign.directory, state, &file)?;
-    }
-    state.write(&campaign.directory)
+/// Translates the exit code of `replay` for [`History::doubt`].
+fn doubt(file: &ReproFile, exit: Option<Exit>) -> Option<&'static str> {
+    Some(match exit {
+        Some(Exit::Success) if file.script.is_some() => return None,
+        Some(Exit::Success) => "its schedule passes, but has no recording to follow",
+        Some(Exit::Failure) => "its schedule now fails in another way",
+        Some(Exit::Differs) => "its scenario no longer takes place",
+        Some(Exit::Unknown) => "the check that found it does not run",
+        _ => "its schedule could not be replayed",
+    })
 }

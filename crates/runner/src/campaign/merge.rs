@@ -13,7 +13,7 @@ use super::corpus::CorpusMerge;
 use super::directory::{CORPUS, DRAFTS, WORKERS, try_lock};
 use super::state::{LostWorker, Round, State};
 use super::worker_directory::{Setup, WorkerDirectory, hash_binary};
-use super::{Campaign, failures, report, triage};
+use super::{Campaign, failures, report};
 use crate::fuzz::shutdown;
 use crate::fuzz::verdict::hash_setup;
 use crate::{Activity, CommandError, Console, log};
@@ -62,7 +62,7 @@ pub(super) fn run(
 
     // Minimising takes long, and the user should not have to wait for a first report.
     report::write(campaign, &state)?;
-    let result = triage::run(campaign, &mut state, limit);
+    let result = failures::triage(campaign, &mut state, limit);
     report::write(campaign, &state)?;
     result?;
     clean_up(campaign, &state)
@@ -78,7 +78,7 @@ fn is_outdated(campaign: &Campaign<'_>, state: &State) -> Result<bool, CommandEr
     } = campaign;
 
     // Only a running server shows which programs it uses.
-    let mut file = failures::template(campaign);
+    let mut file = settings.template(*target);
     if target.description().runtime == Runtime::Processes {
         let system = target.system(&settings.options);
         let mut system = system.map_err(|error| CommandError::usage(error.to_string()))?;
@@ -238,8 +238,8 @@ fn start_version(state: &mut State, version: String, setup: Setup) {
     (state.version, state.setup) = (version, setup);
     state.evidence = None;
     state.unrecorded_failures = 0;
-    for sightings in state.signatures.values_mut() {
-        sightings.recent_count = 0;
+    for recent in state.recent.values_mut() {
+        recent.count = 0;
     }
 }
 

@@ -10,7 +10,6 @@ mod failures;
 mod merge;
 mod report;
 mod state;
-mod triage;
 mod worker;
 mod worker_directory;
 
@@ -57,7 +56,7 @@ pub(crate) fn run(target: &dyn Target, args: &CampaignArgs, console: &mut Consol
         worker::run(&campaign, index, console)
     } else if args.merge {
         let limit = Duration::from_secs(args.seconds.into());
-        merge::run(&campaign, args.workers, limit, console)?;
+        merge::run(&campaign, args.jobs, limit, console)?;
         report::conclude(&campaign, console)
     } else {
         engines::run(&campaign, console)

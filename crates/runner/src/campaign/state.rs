@@ -8,10 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use super::directory::{Directory, FAILURES};
 use super::worker_directory::Setup;
-use crate::fuzz::keep_going::Failing;
+use crate::CommandError;
+use crate::bugs::{BugStore, StoredFailure};
 use crate::fuzz::verdict::Evidence;
-use crate::needs::Cause;
-use crate::{CommandError, Needs};
 
 const FILE: &str = "state.json";
 
@@ -41,10 +40,11 @@ pub(super) struct State {
     pub growth: Vec<[u64; 2]>,
     /// The time that a worker needs to load one schedule, in microseconds.
     pub load_micros: u64,
-    pub signatures: BTreeMap<String, Sightings>,
-    pub failures: Vec<StoredFailure>,
-    /// The ID of the newest stored failure.
-    pub last_id: u32,
+    pub bugs: BugStore,
+    /// When the workers have seen each signature.
+    pub recent: BTreeMap<String, Recent>,
+    /// What has become of each stored failure, by its ID.
+    pub histories: BTreeMap<u32, History>,
     pub lost_workers: Vec<LostWorker>,
 }
 
@@ -67,36 +67,19 @@ pub(super) struct Round {
     pub errors: usize,
 }
 
-/// The failures with one signature.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(super) struct Sightings {
-    /// The number of executions in all rounds.
-    pub count: u64,
+pub(super) struct Recent {
     /// The number of executions with the current version.
-    pub recent_count: u64,
+    pub count: u64,
     pub last_round: usize,
-    /// Schedules that may show another bug with this signature, and wait to be minimised.
-    pub waiting: Vec<Failing>,
 }
 
-/// A schedule in the `failures` directory.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct StoredFailure {
-    pub id: u32,
-    pub signature: String,
-    pub needs: Needs,
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct History {
     pub first_round: usize,
-    /// The number of times that the minimiser has started on it.
-    pub turns: u32,
-    /// The normal form, once minimising has finished.
-    pub cause: Option<Cause>,
-    /// Whether the schedule failed with its signature when it last ran.
-    pub reproduces: bool,
-    /// Why the failure may remain although its schedule does not reproduce it.
-    #[serde(default)]
+    /// Why the failure may remain even if its schedule does not reproduce it.
     pub doubt: Option<String>,
-    /// The version in which `replay` has found it fixed.
-    #[serde(default)]
+    /// The version in which a recheck has found it fixed.
     pub fixed_in: Option<String>,
 }
 
@@ -128,35 +111,24 @@ impl State {
     /// Returns whether a failure is still there: its schedule reproduces it, or it has occurred with
     /// this version or in the last round, and no other schedule with its signature can explain that.
     pub(super) fn is_present(&self, failure: &StoredFailure) -> bool {
-        let is_recent = self
-            .signatures
-            .get(&failure.signature)
-            .is_some_and(|it| it.recent_count > 0 || it.last_round == self.rounds.len());
-        let is_explained = self
-            .with_signature(&failure.signature)
-            .any(|it| it.reproduces);
+        let recent = self.recent.get(&failure.signature);
+        let is_recent = recent.is_some_and(|it| it.count > 0 || it.last_round == self.rounds.len());
+        let is_explained = self.bugs.reproducing(&failure.signature).next().is_some();
         failure.reproduces || is_recent && !is_explained
     }
 
-    pub(super) fn failure_mut(&mut self, id: u32) -> &mut StoredFailure {
-        let failure = self.failures.iter_mut().find(|failure| failure.id == id);
-        failure.expect("a failure is not removed while it is being minimised")
-    }
-
-    pub(super) fn with_signature(&self, signature: &str) -> impl Iterator<Item = &StoredFailure> {
-        let failures = self.failures.iter();
-        failures.filter(move |failure| failure.signature == signature)
+    /// Returns the version, unless the code has changed since the last round.
+    pub(super) fn current_version(&self) -> Option<String> {
+        (!self.is_outdated).then(|| self.version.clone())
     }
 }
 
-impl StoredFailure {
-    /// Returns the path of the schedule in the campaign's directory.
-    pub(super) fn file(&self) -> String {
-        format!("{FAILURES}/{}.txt", self.id)
-    }
+/// Returns the path of a failure's schedule in the campaign's directory.
+pub(super) fn failure_file(failure: &StoredFailure) -> String {
+    format!("{FAILURES}/{}.txt", failure.id)
+}
 
-    /// Returns the path of the execution's HTML report in the report directory.
-    pub(super) fn replay_page(&self) -> String {
-        format!("replay-{}.html", self.id)
-    }
+/// Returns the path of its execution's HTML report in the report directory.
+pub(super) fn replay_page(failure: &StoredFailure) -> String {
+    format!("replay-{}.html", failure.id)
 }

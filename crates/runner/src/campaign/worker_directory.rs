@@ -16,14 +16,11 @@ use super::Campaign;
 use super::directory::{Directory, WORKERS, try_lock};
 use super::state::State;
 use crate::CommandError;
-use crate::fuzz::jobs;
-use crate::fuzz::keep_going::Failing;
-use crate::fuzz::keep_going::shared::{self, Message};
+use crate::bugs::{Failing, Sighting};
+use crate::child::{Mailbox, Message};
+use crate::fuzz::jobs::{MAX_STARTS, job_file};
 use crate::fuzz::verdict::Evidence;
 use crate::schedule_files::{read_repro_file, text_path};
-
-/// How often a worker starts its job, which ends if a library crashes or hangs.
-pub(super) const MAX_STARTS: u16 = 10;
 
 /// The file that a living worker has locked. It holds the worker's [`Setup`].
 const LOCK: &str = "lock";
@@ -138,7 +135,22 @@ impl WorkerDirectory {
 
     /// Returns what the worker has checked, if it got far enough to report that.
     pub(super) fn evidence(&self) -> Option<Evidence> {
-        Evidence::receive(self.logs().iter().map(PathBuf::as_path))
+        let latest = |messages: Vec<Message>| {
+            messages
+                .into_iter()
+                .rev()
+                .find_map(|message| match message {
+                    Message::Evidence(evidence) => Some(*evidence),
+                    _ => None,
+                })
+        };
+        Evidence::combine(self.messages().filter_map(latest))
+    }
+
+    /// Returns the messages of each of the worker's jobs.
+    fn messages(&self) -> impl Iterator<Item = Vec<Message>> {
+        let files = (1..=MAX_STARTS).map(|number| job_file(&self.path, number, "messages"));
+        files.filter_map(|path| Mailbox::read(&path).ok())
     }
 
     /// Returns a hash of the binary, the options, the cluster file, the specs and the programs under
@@ -180,16 +192,16 @@ impl WorkerDirectory {
 
     /// Returns the log of each of the worker's jobs. Their other files differ in the extension.
     pub(super) fn logs(&self) -> Vec<PathBuf> {
-        let logs = (1..=MAX_STARTS).map(|number| jobs::log_path(&self.path, number));
+        let logs = (1..=MAX_STARTS).map(|number| job_file(&self.path, number, "log"));
         logs.take_while(|log| log.exists()).collect()
     }
 
-    /// Lists the failing inputs that the worker's jobs have stored, as `JOB-KIND-HASH`.
-    pub(super) fn artifacts(&self) -> Vec<PathBuf> {
+    /// Lists the failing inputs that the worker's jobs have stored, as `KIND-HASH`.
+    fn artifacts(&self) -> Vec<PathBuf> {
         let mut artifacts = Vec::new();
         for entry in self.path.read_dir().into_iter().flatten().flatten() {
             let name = entry.file_name().to_string_lossy().into_owned();
-            if let [_, "crash" | "timeout" | "oom", _] = Vec::from_iter(name.split('-'))[..]
+            if let Some(("crash" | "timeout" | "oom" | "leak", _)) = name.split_once('-')
                 && !name.contains('.')
             {
                 artifacts.push(entry.path());
@@ -201,35 +213,35 @@ impl WorkerDirectory {
     }
 
     /// Returns the worker's failures, and the number of signatures that it found but could not record.
-    pub(super) fn failures(
-        &self,
-        format: &TextFormat,
-    ) -> Result<(Vec<Message>, usize), CommandError> {
-        let files = shared::message_files(&self.path)?;
-        let mut messages = Vec::from_iter(files.iter().filter_map(|file| shared::read(file)));
-        let is_damaged = messages.len() < files.len();
-
-        // A job stores a failure before it sends the message, which a kill or a full disk can prevent.
-        for artifact in self.artifacts() {
-            let Some(file) = read_repro_file(&text_path(&artifact), format) else {
-                continue;
-            };
-            let is_sent =
-                |it: &Message| it.failing.is_some() && file.failure.as_ref() == Some(&it.signature);
-            if let Some(signature) = file.failure.clone()
-                && !messages.iter().any(is_sent)
-            {
-                messages.push(Message {
-                    signature,
-                    failures: 1,
-                    failing: Some(Failing::new(&file.schedule, &file.schedule.0, format)),
-                    first: None,
-                });
+    pub(super) fn failures(&self, format: &TextFormat) -> (Vec<Sighting>, usize) {
+        let mut sightings = Vec::new();
+        let mut unsent = self.artifacts();
+        for message in self.messages().flatten() {
+            if let Message::Failures(sighting) = message {
+                let name = sighting
+                    .file
+                    .as_ref()
+                    .map(|file| crate::name(file.as_ref()));
+                unsent.retain(|artifact| Some(crate::name(artifact)) != name);
+                sightings.push(sighting);
             }
         }
 
-        let lost = shared::count_lost(&self.path, &messages)?;
-        let lost = lost.max(usize::from(is_damaged && messages.is_empty()));
-        Ok((messages, lost))
+        // A job stores a failure before it sends the message, which a kill or a full disk can prevent.
+        let mut lost = 0;
+        for artifact in unsent {
+            let file = read_repro_file(&text_path(&artifact), format).unwrap_or_default();
+            let Some(signature) = file.failure.clone() else {
+                lost += 1;
+                continue;
+            };
+            sightings.push(Sighting {
+                signature,
+                count: 1,
+                failing: Some(Failing::of(&file)),
+                ..Sighting::default()
+            });
+        }
+        (sightings, lost)
     }
 }

@@ -1,19 +1,15 @@
 //! Checks that the same schedule always produces the same execution.
 
-use std::process::{Command, Stdio};
-
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::totals::Totals;
 
 use super::{CheckResult, run_logged};
-use crate::child_process::check_for_own_bug;
+use crate::child::{Message, Task, TaskRunner, executions, send};
 use crate::coverage::Counts;
 use crate::printed_command::shell_command;
-use crate::{
-    Activity, CheckTargetArgs, CommandError, Console, ExecutionLog, Exit, Outcome, Runner, Settings,
-};
+use crate::{Activity, CommandError, ExecutionLog, Runner, Settings};
 
 /// The kinds of [`Observations`].
 const KINDS: [&str; 5] = ["choice", "event", "spec state", "failure", "system hash"];
@@ -22,7 +18,7 @@ const KINDS: [&str; 5] = ["choice", "event", "spec state", "failure", "system ha
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Observations {
     /// Each observation's kind and one-line description.
-    lines: Vec<(&'static str, String)>,
+    lines: Vec<(String, String)>,
 }
 
 impl Observations {
@@ -54,6 +50,10 @@ impl Observations {
             lines.push((hash, format!("{digest:016x}")));
         }
 
+        let lines = lines
+            .into_iter()
+            .map(|(kind, text)| (kind.to_owned(), text))
+            .collect();
         Observations { lines }
     }
 
@@ -65,22 +65,6 @@ impl Observations {
             failure.as_ref(),
             runner.execution_mut().digest(),
         ))
-    }
-
-    fn text(&self) -> String {
-        self.lines
-            .iter()
-            .map(|(kind, text)| format!("{kind}: {text}\n"))
-            .collect()
-    }
-
-    /// Parses a line of [`Observations::text`], ignoring anything printed by the system itself.
-    fn parse_line(&mut self, line: &str) {
-        if let Some((name, text)) = line.split_once(": ")
-            && let Some(kind) = KINDS.into_iter().find(|kind| *kind == name)
-        {
-            self.lines.push((kind, text.to_owned()));
-        }
     }
 
     /// Describes the first difference of each kind.
@@ -225,29 +209,26 @@ fn check_failures(
     result
 }
 
-/// The prefix of the line that introduces a schedule's observations.
-const HEADER: &str = "modelfuzz check-target run ";
-
-/// Prints the observations of all schedules, for the parent process.
-pub(super) fn print_observations(
+/// Carries out [`Task::Observe`] in the child process.
+pub(crate) fn send_observations(
     target: &dyn Target,
     settings: &Settings,
     schedules: &[Schedule],
-    console: &mut Console<'_>,
-) -> Outcome {
+) -> Result<(), CommandError> {
     let mut runner = Runner::new(target, &settings.options)?;
-    for (run, schedule) in schedules.iter().enumerate() {
-        let observations = Observations::record(&mut runner, schedule)?;
-        write!(console.out, "{HEADER}{run}\n{}", observations.text())?;
+    for schedule in schedules {
+        send(&Message::Observed(
+            Observations::record(&mut runner, schedule)?.lines,
+        ))?;
     }
-    Ok(Exit::Success)
+    Ok(())
 }
 
 /// Reruns all schedules in another process, where addresses and hash seeds differ.
 pub(super) fn check_other_process(
     target: &dyn Target,
     settings: &Settings,
-    args: &CheckTargetArgs,
+    schedules: &[Schedule],
     observations: &[Observations],
 ) -> Result<CheckResult, CommandError> {
     let checked = format!(
@@ -257,34 +238,20 @@ pub(super) fn check_other_process(
     let mut result = CheckResult::new("other process", checked);
     let _activity = Activity::start("checking determinism across processes");
 
-    let failed =
-        |error| CommandError::Internal(format!("could not start another process: {error}"));
-    let output = Command::new(crate::this_program().map_err(failed)?)
-        .args(["check-target", "--print-observations"])
-        .arg(format!("--runs={}", args.runs))
-        .arg(format!("--seed={}", args.seed))
-        .args(settings.to_args(target))
-        .stdin(Stdio::null())
-        .output()
-        .map_err(failed)?;
-
-    if !output.status.success() {
-        let message = String::from_utf8_lossy(&output.stderr);
-        check_for_own_bug(&message)?;
-        result.problems.push(format!(
-            "the other process failed ({}):\n{}",
-            output.status,
-            message.trim_end()
-        ));
+    let task = Task::Observe(schedules.iter().map(Schedule::to_bytes).collect());
+    let child = TaskRunner::new(target, settings).run(task)?;
+    if !child.is_success() {
+        let (ending, output) = (executions::ending(&child), child.output.trim_end());
+        result
+            .problems
+            .push(format!("the other process failed ({ending}):\n{output}"));
         return Ok(result);
     }
 
-    let mut others: Vec<Observations> = Vec::new();
-    for line in String::from_utf8_lossy(&output.stdout).lines() {
-        if line.starts_with(HEADER) {
-            others.push(Observations::default());
-        } else if let Some(last) = others.last_mut() {
-            last.parse_line(line);
+    let mut others = Vec::new();
+    for message in child.messages {
+        if let Message::Observed(lines) = message {
+            others.push(Observations { lines });
         }
     }
 
@@ -328,17 +295,5 @@ mod tests {
             observations(&["A()"]).difference(&observations(&["A()"])),
             None
         );
-    }
-
-    #[test]
-    fn observations_survive_a_round_trip() {
-        let one = observations(&["A()", "B()"]);
-
-        let mut other = Observations::default();
-        for line in one.text().lines() {
-            other.parse_line(line);
-        }
-        other.parse_line("a line that the system printed");
-        assert_eq!(one, other);
     }
 }

@@ -16,7 +16,8 @@ use modelfuzz_engine::verdict::{Ledger, Scope, Verdict};
 use modelfuzz_tla::shorten;
 
 use self::controls::{check_control, controls_of};
-use self::determinism::{Observations, check_other_process, check_repetition, print_observations};
+pub(crate) use self::determinism::send_observations;
+use self::determinism::{Observations, check_other_process, check_repetition};
 use self::restarts::check_restarts;
 use self::spec::check_spec;
 use crate::coverage::Counts;
@@ -108,9 +109,6 @@ pub(super) fn run(
     let settings = Settings::from_args(target, &args.execution.to_search_args())?;
     let mut random = RandomSchedules::new(target, &settings.options, args.seed)?;
     let schedules: Vec<Schedule> = (0..args.runs).map(|run| random.draw(run)).collect();
-    if args.print_observations {
-        return print_observations(target, &settings, &schedules, console);
-    }
 
     let mut counts = Counts::default();
     let (repetition, observations, totals) =
@@ -131,7 +129,7 @@ pub(super) fn run(
     report(vec![check_other_process(
         target,
         &settings,
-        args,
+        &schedules,
         &observations,
     )?])?;
     report(vec![check_restarts(target, &settings, &schedules)?])?;

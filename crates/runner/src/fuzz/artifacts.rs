@@ -3,10 +3,11 @@
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
+use crate::bugs::{Storage, StoredFailure};
 use crate::fuzz::flags::{flag_value, is_flag_on};
 use crate::fuzz::recorded_input::input_name;
-use crate::schedule_files::has_other_recording;
-use crate::{CommandError, ReproFile, print_message, writable};
+use crate::schedule_files::{self as files, has_other_recording};
+use crate::{CommandError, ReproFile, warn, writable};
 
 /// The location of artifacts: the files to which libFuzzer writes failing inputs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -87,6 +88,17 @@ impl Artifacts {
         Ok(path)
     }
 
+    /// Saves a failing schedule under a free name, along with its text file, and returns its path.
+    pub(crate) fn add(&self, file: &ReproFile) -> Result<String, CommandError> {
+        let path = self.free_path("crash", &file.schedule.to_bytes(), file);
+        files::write_schedule(Path::new(&path), &file.schedule)?;
+
+        if let Err(error) = files::write_text_beside(Path::new(&path), file) {
+            warn(error);
+        }
+        Ok(path)
+    }
+
     /// Returns the path of the file that contains a failing input, or will contain it.
     fn path(&self, kind: &str, input: &[u8], recording: &ReproFile) -> String {
         if let Some(exact) = &self.exact {
@@ -103,7 +115,7 @@ impl Artifacts {
     }
 
     /// Returns a path for a failing input that does not clash with a different file or recording.
-    pub fn free_path(&self, kind: &str, input: &[u8], recording: &ReproFile) -> String {
+    fn free_path(&self, kind: &str, input: &[u8], recording: &ReproFile) -> String {
         let mut path = relative(&format!("{}{kind}-{}", self.prefix, input_name(input)));
         while std::fs::read(&path).is_ok_and(|bytes| bytes != input)
             || has_other_recording(Path::new(&path), recording)
@@ -112,6 +124,56 @@ impl Artifacts {
         }
         path
     }
+}
+
+/// Every turn writes new files, because the user may already be working with an earlier result. The
+/// name `.min` is left free for a full `minimize`.
+impl Storage for Artifacts {
+    fn save(&mut self, failure: &mut StoredFailure, file: &ReproFile) -> Result<(), CommandError> {
+        let Some(previous) = &failure.file else {
+            failure.file = Some(self.add(file)?);
+            return Ok(());
+        };
+
+        let path = match previous
+            .strip_suffix(".txt")
+            .and_then(|it| it.rsplit_once(".short"))
+        {
+            Some((original, _)) => unused_path(&format!("{original}.short"), "txt"),
+            None => unused_path(&format!("{}.short", text_stem(previous)), "txt"),
+        };
+        files::write_text(Path::new(&path), &file.text())?;
+        failure.file = Some(path);
+        Ok(())
+    }
+
+    fn save_page(&mut self, failure: &mut StoredFailure, html: &str) -> Result<(), CommandError> {
+        let file = failure.file.as_ref().expect("the schedule was saved first");
+        let path = unused_path(file.strip_suffix(".txt").unwrap_or(file), "html");
+
+        files::write_text(Path::new(&path), html)?;
+        failure.page = Some(path);
+        Ok(())
+    }
+}
+
+/// Returns the path of an input's text file, without its extension.
+fn text_stem(input: &str) -> String {
+    files::text_path(Path::new(input))
+        .with_extension("")
+        .display()
+        .to_string()
+}
+
+/// Returns the first of `STEM.EXTENSION`, `STEM-2.EXTENSION` and so on that does not exist.
+fn unused_path(stem: &str, extension: &str) -> String {
+    let mut path = format!("{stem}.{extension}");
+    let mut number = 1;
+    while Path::new(&path).symlink_metadata().is_ok() {
+        number += 1;
+        path = format!("{stem}-{number}.{extension}");
+    }
+    path
 }
 
 /// Makes a path relative if it is under the current directory. cargo-fuzz passes absolute paths.
@@ -216,7 +278,7 @@ impl Directories {
     /// Prints a warning if a directory has become read-only or its disk is full.
     pub fn warn(&self) {
         if let Err(error) = self.check() {
-            print_message(format_args!("modelfuzz: {error}\n"));
+            warn(error);
         }
     }
 }

@@ -14,6 +14,7 @@ use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::verdict::Scope;
 use modelfuzz_report::{quoted, split_options};
 
+use crate::child::has_parent;
 use crate::fuzz::artifacts::{Artifacts, Directories, missing_path};
 use crate::fuzz::options_file::{OptionsFile, add_options_of_input};
 use crate::fuzz::text_seeds;
@@ -51,8 +52,8 @@ pub struct CommandLine {
     /// Whether failures are minimised and get an HTML report. Only a search started by
     /// `modelfuzz run` does this: other drivers, such as cargo-fuzz, expect an immediate exit.
     pub follows_up: bool,
-    /// The parent process's directory, if this process is one of several jobs.
-    pub job_directory: Option<PathBuf>,
+    /// The hashes of the inputs that have killed this job's predecessors.
+    pub fatal_inputs: Vec<String>,
     /// Whether libFuzzer runs the inputs in child processes.
     pub has_children: bool,
     /// What the run must check to pass, or `None` if the exit code "unknown" would confuse its caller.
@@ -129,14 +130,18 @@ impl CommandLine {
         }
         // libFuzzer reloads recent files after a second and counts them as runs, which would make
         // the stopping point depend on timing. Jobs would repeat each other's executions.
-        if is_flag_on(&flags, "seed") && is_flag_on(&flags, "runs") || args.job_directory.is_some()
-        {
+        if is_flag_on(&flags, "seed") && is_flag_on(&flags, "runs") || has_parent() {
             flags.insert(0, "-reload=0".into());
         }
         flags.extend(corpora.into_iter().map(OsString::from));
 
         check_input_flags(&flags)?;
         check_shell_arguments(&flags)?;
+        if let Some(mode) = child_mode(&flags).filter(|_| args.jobs > 1) {
+            return Err(CommandError::usage(format!(
+                "'--jobs' cannot be used with '-{mode}', which starts its own processes"
+            )));
+        }
         if args.keep_going {
             check_keep_going(&flags)?;
         }
@@ -164,7 +169,7 @@ impl CommandLine {
             journal: args.journal,
             jobs: args.jobs,
             keep_going: args.keep_going,
-            job_directory: args.job_directory,
+            fatal_inputs: args.fatal_input,
             artifacts,
         })))
     }

@@ -1,468 +1,275 @@
-//! `--jobs=N`: parallel processes that search independently, with a combined progress display.
+//! Jobs: libFuzzer processes that search for a parent, which is `run` or a campaign's worker.
 //!
 //! Jobs add to the same corpus, but never read each other's schedules: each would have to run them
 //! all again. libFuzzer's own `-jobs` offers no combined view, and `-fork` spends most of its time
-//! starting and merging. A campaign's workers run the same `Job`.
+//! starting and merging.
+//!
+//! If the system kills or hangs a job, that becomes a failure like any other, and with `--keep-going` a
+//! new job takes over.
 
-use std::collections::BTreeSet;
-use std::ffi::{OsStr, OsString};
-use std::fs::{self, File};
-use std::io::ErrorKind;
+use std::ffi::OsString;
+use std::fs::File;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitCode, ExitStatus, Stdio};
-use std::time::Duration;
+use std::process::ExitStatus;
+use std::time::Instant;
 
-use modelfuzz_engine::panics::BUG_NOTICE;
-use modelfuzz_engine::search::Statistics;
-use modelfuzz_engine::verdict::Scope;
-use modelfuzz_report::ReproFile;
+use modelfuzz_core::Target;
+use modelfuzz_core::schedule::Schedule;
 
-use crate::fuzz::job_warnings::Output;
-use crate::fuzz::keep_going::{self, FailureGroups};
-use crate::fuzz::recorded_input::recover;
-use crate::fuzz::status::Status;
-use crate::fuzz::verdict::Evidence;
-use crate::fuzz::{shutdown, verdict};
-use crate::{CommandError, Console, Exit, log};
+use crate::bugs::{Failing, Sighting};
+use crate::child::executions::ChildRunner;
+use crate::child::{Event, Mailbox, Message, Supervisor, own_command};
+use crate::fuzz::artifacts::Artifacts;
+use crate::fuzz::recorded_input::{self, input_name};
+use crate::fuzz::shutdown;
+use crate::{CommandError, Settings, warn};
 
-/// The environment variable with the ID of the process that a job must not outlive.
-pub const PARENT_VARIABLE: &str = "MODELFUZZ_PARENT";
+/// How many jobs may follow each other in one place.
+pub(crate) const MAX_STARTS: usize = 10;
 
-/// How often to poll the jobs.
-const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// libFuzzer's exit codes.
+const TIMED_OUT: i32 = 70;
+const OUT_OF_MEMORY: i32 = 71;
 
-/// The output lines to show when a job finds a failure.
-const SHOWN: [&str; 8] = [
-    "failure:",
-    "  report:",
-    "  replay:",
-    "  minimise:",
-    "error:",
-    "SUMMARY:",
-    "artifact_prefix=",
-    "modelfuzz: --keep-going",
-];
+/// Says why `--keep-going` gives up at once.
+pub const EMPTY_SCHEDULE_WARNING: &str =
+    "stopping, because the system fails even with an empty schedule";
 
-/// The settings of a run with several jobs.
-#[derive(Clone, Copy, Debug)]
-pub struct Jobs<'a> {
-    /// The number of processes.
-    pub count: u16,
-    /// The artifact prefix. Job output and logs go to a new directory next to the artifacts.
-    pub prefix: &'a str,
-    /// What all jobs together must check, if anything.
-    pub scope: Option<Scope>,
-    /// Whether to print counter statistics.
-    pub is_verbose: bool,
+/// What the jobs are to do.
+pub(crate) struct Plan<'a> {
+    pub target: &'a dyn Target,
+    pub settings: &'a Settings,
+    /// A fuzz run's arguments, without the program name.
+    pub arguments: Vec<OsString>,
+    pub artifacts: Artifacts,
+    /// The number of jobs that run at once.
+    pub count: usize,
+    /// The first job's seed, from which the others count up.
+    pub seed: Option<u32>,
+    pub seconds: Option<u32>,
+    pub keeps_going: bool,
+    /// The directory for each job's output, log and messages. Without it, jobs share our streams.
+    pub directory: Option<PathBuf>,
+    pub writes_journals: bool,
 }
 
-/// Runs the jobs until all have exited. Returns the exit code of the lowest-numbered job that
-/// reports a failure.
-///
-/// With `--keep-going`, `groups` receives the failures of all jobs. `current`
-/// describes the run, for the text files of killed jobs.
-///
-/// # Errors
-///
-/// Returns an error if the directory cannot be written to or the binary cannot be started.
-pub fn run(
-    binary: &Path,
-    arguments: &[OsString],
-    settings: Jobs<'_>,
-    current: &ReproFile,
-    groups: Option<FailureGroups>,
-    console: &mut Console<'_>,
-) -> Result<ExitCode, CommandError> {
-    let Jobs { count, prefix, .. } = settings;
-    let directory = create_run_directory(prefix)?;
-    writeln!(
-        console.err,
-        "running {count} jobs; job 1's output is in {}",
-        directory.join("1.txt").display()
-    )?;
-    print_recovered(prefix, current, console)?;
+/// Returns the path of one of a job's files.
+pub(crate) fn job_file(directory: &Path, number: usize, extension: &str) -> PathBuf {
+    directory.join(format!("{number}.{extension}"))
+}
 
-    let mut jobs = Vec::new();
-    for number in 1..=count {
-        jobs.push(Job::start(binary, arguments, number, &directory)?);
-    }
-    let mut status = Status::new(settings.is_verbose);
-    watch(
-        &mut jobs,
-        &directory,
-        prefix,
-        current,
-        groups,
-        &mut status,
-        console,
-    )?;
+/// What the parent has to act on. Jobs are numbered from 1.
+pub(crate) enum JobEvent {
+    Message(usize, Message),
+    /// A job has ended without saying why, and no input is to blame.
+    Lost(usize, ExitStatus),
+    Idle,
+}
 
-    let evidence = Evidence::receive(jobs.iter().map(|job| &*job.log));
-    if let Some(Evidence {
-        reached, ledger, ..
-    }) = &evidence
-    {
-        write!(
-            console.err,
-            "{}",
-            verdict::missing_text(reached, ledger, settings.scope)
-        )?;
-    }
-    status.finish(statistics(&jobs));
-    let failure_code = keep_going::print_summary(false);
+pub(crate) struct Jobs<'a> {
+    plan: Plan<'a>,
+    supervisor: Supervisor,
+    started: Vec<Job>,
+    start: Instant,
+    /// The names of the inputs that have killed a job.
+    fatal_inputs: Vec<String>,
+    is_stopping: bool,
+}
 
-    let Some(status) = jobs.iter().find_map(Job::failure) else {
-        let code = match failure_code {
-            Some(code) => code,
-            None if shutdown::is_requested() => shutdown::EXIT_CODE,
-            None => conclude(evidence, settings.scope, console)? as i32,
+struct Job {
+    process: u32,
+    /// The number of jobs that it replaces.
+    restarts: usize,
+    /// Whether the job has said why it ends.
+    has_concluded: bool,
+}
+
+impl<'a> Jobs<'a> {
+    #[expect(clippy::disallowed_methods, reason = "the user limits the time")]
+    pub(crate) fn start(plan: Plan<'a>) -> Result<Jobs<'a>, CommandError> {
+        let mut jobs = Jobs {
+            plan,
+            supervisor: Supervisor::default(),
+            started: Vec::new(),
+            start: Instant::now(),
+            fatal_inputs: Vec::new(),
+            is_stopping: false,
         };
-        return Ok(ExitCode::from(code as u8));
-    };
-
-    if failure_code.is_some() {
-        write!(console.err, "{}", keep_going::INCOMPLETE_LIST)?;
-    }
-    match status.code() {
-        Some(code) => Ok(ExitCode::from(code as u8)),
-        // The job was killed by a signal, so there is no verdict.
-        None => Ok(Exit::Internal.into()),
-    }
-}
-
-/// Returns the exit code when no job found a failure.
-fn conclude(
-    evidence: Option<Evidence>,
-    scope: Option<Scope>,
-    console: &mut Console<'_>,
-) -> Result<Exit, CommandError> {
-    let reason = match (evidence, scope) {
-        (_, None) => None,
-        (Some(evidence), Some(scope)) => evidence.ledger.unknown(scope),
-        (None, Some(_)) => {
-            Some("unknown: no job has reported its executions; see their output\n".to_owned())
+        for _ in 0..jobs.plan.count {
+            jobs.start_job(0, jobs.plan.seconds)?;
         }
-    };
-
-    let Some(reason) = reason else {
-        return Ok(Exit::Success);
-    };
-    write!(console.err, "{reason}")?;
-    Ok(Exit::Unknown)
-}
-
-/// Creates the first unused directory among `jobs/run-1`, `jobs/run-2` and so on.
-fn create_run_directory(prefix: &str) -> Result<PathBuf, CommandError> {
-    let artifacts = prefix
-        .rsplit_once('/')
-        .map_or(".", |(directory, _)| directory);
-    let jobs = Path::new(artifacts).join("jobs");
-    fs::create_dir_all(&jobs).map_err(|error| CommandError::unwritable(&jobs, error))?;
-
-    let mut number = 1;
-    loop {
-        let directory = jobs.join(format!("run-{number}"));
-        match fs::create_dir(&directory) {
-            Ok(()) => return Ok(directory),
-            Err(error) if error.kind() == ErrorKind::AlreadyExists => number += 1,
-            Err(error) => return Err(CommandError::unwritable(&directory, error)),
-        }
+        Ok(jobs)
     }
-}
 
-/// Prints failures and progress until all jobs have exited.
-fn watch(
-    jobs: &mut [Job],
-    directory: &Path,
-    prefix: &str,
-    current: &ReproFile,
-    mut groups: Option<FailureGroups>,
-    status: &mut Status,
-    console: &mut Console<'_>,
-) -> Result<(), CommandError> {
-    let mut has_setup_error = false;
-    let mut shown_warnings = BTreeSet::new();
+    fn start_job(&mut self, restarts: usize, seconds: Option<u32>) -> Result<(), CommandError> {
+        let number = self.started.len() + 1;
+        let seed = self
+            .plan
+            .seed
+            .map(|seed| seed.wrapping_add(number as u32 - 1));
 
-    while jobs.iter().any(|job| job.ended.is_none()) {
-        std::thread::sleep(POLL_INTERVAL);
+        // The last occurrence of a flag wins.
+        let mut command = own_command()?;
+        command.args(&self.plan.arguments);
+        command.args(seed.map(|seed| format!("-seed={seed}")));
+        command.args(seconds.map(|seconds| format!("-max_total_time={seconds}")));
+        command.args(
+            self.fatal_inputs
+                .iter()
+                .map(|name| format!("--fatal-input={name}")),
+        );
 
-        for job in jobs.iter_mut().filter(|job| job.ended.is_none()) {
-            if has_setup_error || shutdown::is_requested() {
-                job.stop();
+        let mut messages = None;
+        if let Some(directory) = &self.plan.directory {
+            let file = |extension| job_file(directory, number, extension);
+            let output = File::create_new(file("txt"));
+            let output = output.map_err(|error| CommandError::unwritable(&file("txt"), error))?;
+
+            command.stdout(output.try_clone()?).stderr(output);
+            command.arg("--log").arg(file("log"));
+            if self.plan.writes_journals {
+                command.arg("--journal").arg(file("journal"));
             }
+            messages = Some(file("messages"));
+        }
 
-            job.poll()?;
-            for warning in job.new_warnings(&mut shown_warnings)? {
-                status.clear();
-                write!(console.err, "job {}: {warning}", job.number)?;
+        let mailbox = Mailbox::create(messages.as_deref())?;
+        self.started.push(Job {
+            process: self.supervisor.start(number, command, mailbox)?,
+            restarts,
+            has_concluded: false,
+        });
+        Ok(())
+    }
+
+    /// Asks the jobs to stop after their current executions.
+    pub(crate) fn stop(&mut self) {
+        self.is_stopping = true;
+        self.supervisor.stop();
+    }
+
+    /// Waits briefly for the next event. Returns `None` once all jobs have exited.
+    pub(crate) fn next_event(&mut self) -> Result<Option<JobEvent>, CommandError> {
+        let event = self.supervisor.next_event()?;
+        if shutdown::is_requested() {
+            self.stop();
+        }
+
+        Ok(match event {
+            None => None,
+            Some(Event::Idle) => Some(JobEvent::Idle),
+            Some(Event::Exited(number, status, mailbox)) => {
+                Some(self.examine_exit(number, status, &mailbox)?)
             }
-
-            if let Some(exit) = job.failure() {
-                has_setup_error |= exit.code() == Some(Exit::Usage as i32);
-                status.clear();
-                job.print_failure(exit, console)?;
-                print_recovered(prefix, current, console)?;
+            Some(Event::Message(number, message)) => {
+                let concludes = matches!(message, Message::Done | Message::Error(..));
+                self.started[number - 1].has_concluded |= concludes;
+                Some(JobEvent::Message(number, message))
             }
-        }
-
-        let mut failures = jobs.iter().filter_map(Job::failure).count();
-        if let Some(groups) = &mut groups {
-            groups.receive(directory)?;
-            groups.report(statistics(jobs).executions, || status.clear())?;
-            failures += groups.count();
-        }
-        status.update(statistics(jobs), failures);
-    }
-
-    status.clear();
-    if let Some(groups) = &mut groups {
-        groups.finish()?;
-    }
-
-    for job in jobs.iter() {
-        // A job has no such file if it has nothing to report, or if it was killed.
-        if let Ok(totals) = fs::read_to_string(totals_path(&job.log)) {
-            write!(console.err, "job {}:\n{totals}", job.number)?;
-        }
-    }
-    Ok(())
-}
-
-/// Returns the path of a job's totals file, given its log.
-pub fn totals_path(log: &Path) -> PathBuf {
-    log.with_extension("totals")
-}
-
-pub(crate) fn log_path(directory: &Path, number: u16) -> PathBuf {
-    directory.join(format!("{number}.log"))
-}
-
-pub(crate) fn output_path(directory: &Path, number: u16) -> PathBuf {
-    directory.join(format!("{number}.txt"))
-}
-
-/// A fuzzing process.
-pub(crate) struct Job {
-    number: u16,
-    child: Child,
-    log: PathBuf,
-    output: PathBuf,
-    unread_output: Output,
-    ended: Option<ExitStatus>,
-    /// Whether the job has been asked to stop.
-    is_stopped: bool,
-}
-
-impl Job {
-    pub(crate) fn start(
-        binary: &Path,
-        arguments: &[OsString],
-        number: u16,
-        directory: &Path,
-    ) -> Result<Job, CommandError> {
-        let log = log_path(directory, number);
-        let output = output_path(directory, number);
-        let file =
-            File::create_new(&output).map_err(|error| CommandError::unwritable(&output, error))?;
-        let copy = file
-            .try_clone()
-            .map_err(|error| CommandError::unwritable(&output, error))?;
-        let unread_output =
-            Output::open(&output).map_err(|error| CommandError::unreadable(&output, error))?;
-
-        let mut command = Command::new(binary);
-        for argument in arguments {
-            command.arg(with_own_seed(argument, number));
-        }
-        command.arg("--jobs=1").arg("--log").arg(&log);
-        command.arg("--job-directory").arg(directory);
-        // Jobs must not outlive this process, however it terminates.
-        command.env(PARENT_VARIABLE, std::process::id().to_string());
-        // This process searches the output for labels, even if colour is forced.
-        command.env("NO_COLOR", "1");
-        command.stdin(Stdio::null()).stdout(file).stderr(copy);
-
-        let child = command.spawn().map_err(|error| {
-            CommandError::Internal(format!("could not run {}: {error}", binary.display()))
-        })?;
-        Ok(Job {
-            number,
-            child,
-            log,
-            output,
-            unread_output,
-            ended: None,
-            is_stopped: false,
         })
     }
 
-    /// Asks a running job to stop. Only the first call has an effect.
-    pub(crate) fn stop(&mut self) {
-        if !std::mem::replace(&mut self.is_stopped, true) {
-            shutdown::stop_job(self.child.id());
-        }
-    }
-
-    /// Returns the exit status if the job has exited.
-    pub(crate) fn poll(&mut self) -> Result<Option<ExitStatus>, CommandError> {
-        self.ended = self.child.try_wait().map_err(|error| {
-            CommandError::Internal(format!("could not wait for job {}: {error}", self.number))
-        })?;
-        Ok(self.ended)
-    }
-
-    /// Returns this job's warnings that have not already been shown for any job.
-    fn new_warnings(&mut self, shown: &mut BTreeSet<String>) -> Result<Vec<String>, CommandError> {
-        let warnings = self.unread_output.new_warnings(shown);
-        warnings.map_err(|error| CommandError::unreadable(&self.output, error))
-    }
-
-    /// Returns the exit status if the job failed without being asked to stop.
-    pub(crate) fn failure(&self) -> Option<ExitStatus> {
-        let status = self.ended?;
+    fn examine_exit(
+        &mut self,
+        number: usize,
+        status: ExitStatus,
+        mailbox: &Mailbox,
+    ) -> Result<JobEvent, CommandError> {
+        let Job {
+            process,
+            restarts,
+            has_concluded,
+        } = self.started[number - 1];
         let is_interrupted = status.code() == Some(shutdown::EXIT_CODE)
             || matches!(status.signal(), Some(libc::SIGINT | libc::SIGTERM));
 
-        if status.success() || (self.is_stopped && is_interrupted) {
-            return None;
+        if is_interrupted && self.is_stopping || has_concluded && !is_interrupted {
+            return Ok(JobEvent::Idle);
         }
-        Some(status)
-    }
 
-    /// Prints the important lines of the job's output. A bug in modelfuzz is returned as an error,
-    /// which stops all jobs.
-    fn print_failure(
-        &self,
-        status: ExitStatus,
-        console: &mut Console<'_>,
-    ) -> Result<(), CommandError> {
-        writeln!(
-            console.err,
-            "job {} exited with {status}; see {}",
-            self.number,
-            self.output.display()
-        )?;
-
-        let output = match fs::read(&self.output) {
-            Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
-            Err(error) => format!("error: could not read the output: {error}"),
+        // libFuzzer handles the signals of a crash, so any other has come from outside.
+        let prefix = self.plan.artifacts.prefix();
+        let (Some(code), false, Some((recorder, input))) = (
+            status.code(),
+            is_interrupted,
+            recorded_input::last_input(prefix, process),
+        ) else {
+            return Ok(JobEvent::Lost(number, status));
         };
 
-        if let Some(notice) = output.find(BUG_NOTICE) {
-            // The panic message precedes the notice.
-            let panic = output[..notice].rfind("panicked at").unwrap_or(notice);
-            return Err(CommandError::Internal(format!(
-                "job {} {}",
-                self.number,
-                &output[panic..]
-            )));
-        }
+        // A campaign's merge reads the mailbox.
+        let message = Message::Failures(self.describe_fatal(&input, code)?);
+        mailbox.send(&message)?;
+        recorded_input::remove(&recorder);
 
-        for line in output.lines() {
-            if SHOWN.iter().any(|start| line.starts_with(start)) {
-                writeln!(console.err, "  {line}")?;
-            }
+        if self.plan.keeps_going && !self.is_stopping {
+            self.restart(&input, restarts + 1)?;
+        }
+        Ok(JobEvent::Message(number, message))
+    }
+
+    /// Runs the input that has ended a job again, to give it the signature that `minimize` will see.
+    fn describe_fatal(&self, input: &[u8], code: i32) -> Result<Sighting, CommandError> {
+        let Plan {
+            target,
+            settings,
+            ref artifacts,
+            ..
+        } = self.plan;
+        let schedule = Schedule::from_bytes(input, settings.options.max_choices);
+
+        // Without libFuzzer's limit, an input that needs too much memory could exhaust the machine's.
+        let mut failure = None;
+        if code != OUT_OF_MEMORY {
+            let outcome = ChildRunner::new(target, settings, None).run(&schedule);
+            failure = outcome
+                .ok()
+                .filter(|it| !it.was_killed)
+                .and_then(|it| it.failure);
+        }
+        let signature = match (failure, code) {
+            (Some(failure), _) => failure.signature.to_string(),
+            (None, TIMED_OUT) => "crash: the execution timed out".to_owned(),
+            (None, OUT_OF_MEMORY) => "crash: the process ran out of memory".to_owned(),
+            (None, _) => "crash: the process was terminated".to_owned(),
+        };
+
+        let file = settings
+            .template(target)
+            .with_schedule(schedule)
+            .with_signature(&signature);
+        let path = match recorded_input::kept_at(artifacts.prefix(), artifacts.exact(), input) {
+            Some(path) => path,
+            None => artifacts.add(&file)?,
+        };
+        Ok(Sighting {
+            report: Some(format!("failure: {signature}\n")),
+            signature,
+            count: 1,
+            failing: Some(Failing {
+                is_fatal: true,
+                ..Failing::of(&file)
+            }),
+            file: Some(path),
+        })
+    }
+
+    /// Replaces a job that an input has killed, for the time that is left.
+    fn restart(&mut self, input: &[u8], restarts: usize) -> Result<(), CommandError> {
+        let elapsed = self.start.elapsed().as_secs() as u32;
+        let seconds = self.plan.seconds.map(|total| total.saturating_sub(elapsed));
+
+        if input.is_empty() {
+            warn(EMPTY_SCHEDULE_WARNING);
+        } else if restarts == MAX_STARTS {
+            warn(format_args!(
+                "stopping, because the system has ended the process {restarts} times"
+            ));
+        } else if seconds != Some(0) {
+            self.fatal_inputs.push(input_name(input));
+            self.start_job(restarts, seconds)?;
         }
         Ok(())
-    }
-}
-
-/// Recovers the inputs of killed jobs and prints their paths.
-fn print_recovered(
-    prefix: &str,
-    current: &ReproFile,
-    console: &mut Console<'_>,
-) -> Result<(), CommandError> {
-    match recover(prefix, current) {
-        Ok(messages) => write!(console.err, "{}", messages.concat())?,
-        // The other jobs continue.
-        Err(error) => writeln!(console.err, "error: {error}")?,
-    }
-    Ok(())
-}
-
-/// Derives a distinct seed for each job from the user's seed.
-fn with_own_seed(argument: &OsStr, number: u16) -> OsString {
-    if let Some(seed) = argument.to_string_lossy().strip_prefix("-seed=")
-        && let Ok(seed) = seed.parse::<u32>()
-    {
-        // Jobs are numbered from 1, and the first job keeps the user's seed.
-        return format!("-seed={}", seed.wrapping_add(u32::from(number) - 1)).into();
-    }
-    argument.to_owned()
-}
-
-/// Combines the last log entries of all jobs. A job that is still starting has none.
-fn statistics(jobs: &[Job]) -> Statistics {
-    let mut total = Statistics::default();
-    for sample in jobs.iter().filter_map(|job| log::last_sample(&job.log)) {
-        total.executions += sample.executions;
-        total.checked += sample.checked;
-        total.planned += sample.planned;
-        total.selected += sample.selected;
-
-        // Jobs have most of their features in common, so a sum would be far too high.
-        total.features = total.features.max(sample.features as usize);
-        total.counters = total.counters.max(sample.counters as usize);
-    }
-    total
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn each_job_has_its_own_seed() {
-        let seed = |argument: &str| {
-            with_own_seed(OsStr::new(argument), 3)
-                .into_string()
-                .unwrap()
-        };
-        assert_eq!(seed("-seed=40"), "-seed=42");
-        assert_eq!(seed("-runs=9"), "-runs=9");
-    }
-
-    #[test]
-    fn the_failure_of_a_job_is_printed_and_sets_the_exit_code() {
-        let directory = tempfile::tempdir().unwrap();
-        let script =
-            r#"case "$2" in *-seed=2) echo "failure: something"; echo "other"; exit 77;; esac"#;
-        // The input that a job was executing when it was killed in an earlier run.
-        let prefix = format!("{}/found-", directory.path().display());
-        drop(crate::fuzz::recorded_input::tests::execute(
-            &prefix, [1; 16],
-        ));
-
-        let arguments = ["-c", script, "sh", "-seed=1", "-seed=1"].map(OsString::from);
-        let (mut out, mut err) = (Vec::new(), Vec::new());
-        let mut console = Console {
-            out: &mut out,
-            err: &mut err,
-        };
-
-        let code = run(
-            Path::new("/bin/sh"),
-            &arguments,
-            Jobs {
-                count: 2,
-                prefix: &prefix,
-                scope: Some(Scope::Search),
-                is_verbose: false,
-            },
-            &ReproFile::default(),
-            None,
-            &mut console,
-        )
-        .unwrap();
-        let err = String::from_utf8(err).unwrap();
-        assert_eq!(code, ExitCode::from(77), "{err}");
-        assert!(err.contains("job 2 exited with exit status: 77"), "{err}");
-        assert!(err.contains("an earlier process was killed"), "{err}");
-        assert!(
-            err.contains("  failure: something\n") && !err.contains("other"),
-            "{err}"
-        );
     }
 }

@@ -4,7 +4,6 @@
 pub mod artifacts;
 pub mod flags;
 pub mod follow_up;
-mod job_warnings;
 pub mod jobs;
 pub mod journal;
 pub mod keep_going;
@@ -13,6 +12,6 @@ pub mod recorded_input;
 pub mod shutdown;
 pub mod signals;
 pub mod status;
-pub(crate) mod subcommand;
+pub mod supervised;
 pub mod text_seeds;
 pub mod verdict;

@@ -13,7 +13,6 @@ use std::sync::atomic::{AtomicI32, AtomicU32, Ordering};
 use modelfuzz_core::Runtime;
 
 use crate::Exit;
-use crate::fuzz::keep_going;
 use crate::fuzz::signals::{check, current_action, write};
 
 /// libFuzzer's exit code after an interruption.
@@ -148,14 +147,8 @@ extern "C" fn give_up(_: libc::c_int) {
     pass_on(RECEIVED.load(Ordering::Relaxed));
 }
 
-/// Restores a signal's previous action and re-raises it. A `--keep-going` run that found failures
-/// prints its summary and exits instead.
+/// Restores a signal's previous action and re-raises it.
 fn pass_on(signal: libc::c_int) {
-    if let Some(code) = keep_going::print_summary(false) {
-        // SAFETY: the function has no preconditions, and signal handlers may call it.
-        unsafe { libc::_exit(code) };
-    }
-
     let Some(replaced) = REPLACED.get() else {
         return;
     };

@@ -16,7 +16,7 @@ const MIN_INTERVAL: Duration = Duration::from_secs(10);
 const MAX_INTERVAL: Duration = Duration::from_secs(300);
 
 /// The warning for a run that has too many features.
-pub const COUNTERS_WARNING: &str = "\
+const COUNTERS_WARNING: &str = "\
 modelfuzz: warning: 90 % of libFuzzer's counters are in use, so the corpus may miss new features
 help: use fewer --nodes, or fuzz the optional parts of the system in separate runs
 help: with --coverage=view, remove values that grow without bound from the view

@@ -1,11 +1,9 @@
 //! What a job has checked, and whether the verdict of a run is "unknown".
 //!
-//! Jobs do not reach a verdict themselves. Each writes its evidence to a file, and the parent or
+//! Jobs do not reach a verdict themselves. Each sends its evidence, and the parent or
 //! the campaign's merge combines them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
-use std::path::Path;
 
 use modelfuzz_core::obligation::{Need, Obligation};
 use modelfuzz_core::{ApiSpec, Profile};
@@ -14,11 +12,6 @@ use modelfuzz_engine::totals::{Reached, Totals};
 use modelfuzz_engine::verdict::{Ledger, Scope, Tally};
 use modelfuzz_report::{ReproFile, file_name};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
-use crate::CommandError;
-
-/// The extension of a job's file.
-const EXTENSION: &str = "evidence";
 
 /// What one or more jobs have checked.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -173,35 +166,12 @@ impl Evidence {
         }
     }
 
-    /// Writes the evidence to a file next to the job's log, replacing any earlier version.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if the file cannot be written.
-    pub fn send(&self, log: &Path) -> Result<(), CommandError> {
-        let (draft, path) = (log.with_extension("draft"), log.with_extension(EXTENSION));
-        let text = serde_json::to_string(self).expect("all keys are strings");
-
-        let written = fs::write(&draft, text).and_then(|()| fs::rename(&draft, &path));
-        written.map_err(|error| CommandError::unwritable(&path, error))
-    }
-
-    /// Combines the evidence of the jobs with these logs. Returns `None` if none of them reported.
-    pub(crate) fn receive<'a>(logs: impl Iterator<Item = &'a Path>) -> Option<Evidence> {
-        let mut all: Option<Evidence> = None;
-        for log in logs {
-            // A job that failed or was killed early has no file.
-            let text = fs::read_to_string(log.with_extension(EXTENSION)).unwrap_or_default();
-            let Ok(evidence) = serde_json::from_str(&text) else {
-                continue;
-            };
-
-            match &mut all {
-                Some(all) => all.merge(evidence),
-                None => all = Some(evidence),
-            }
-        }
-        all
+    /// Combines the evidence of several jobs. Returns `None` if none of them has reported.
+    pub(crate) fn combine(jobs: impl Iterator<Item = Evidence>) -> Option<Evidence> {
+        jobs.reduce(|mut all, other| {
+            all.merge(other);
+            all
+        })
     }
 
     /// Adds the evidence of other jobs with the same setup.

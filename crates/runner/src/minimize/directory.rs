@@ -1,171 +1,215 @@
-//! `minimize DIR`: minimises one failure for each signature, and groups the results by bug.
+//! `minimize DIR`: finds the schedules that fail, and passes them through a triage.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::PathBuf;
 
 use modelfuzz_core::Target;
 use modelfuzz_engine::failure::{KnownFailures, Signature};
-use modelfuzz_report::counted;
+use modelfuzz_report::{ReproFile, counted};
 
-use super::{Minimizer, revisit};
-use crate::child_process::ChildRunner;
-use crate::needs::Cause;
+use crate::bugs::triage::{Budget, Triage};
+use crate::bugs::{BugStore, Failing, Sighting, Storage, StoredFailure};
+use crate::child::executions::ChildRunner;
+use crate::fuzz::shutdown;
 use crate::schedule_files::{self as files, Input};
-use crate::{
-    Activity, CommandError, Console, Exit, KnownBugs, MinimizeArgs, Needs, Outcome, Runner,
-    Settings,
-};
-
-struct FailingFile {
-    input: Input,
-    /// Whether the schedule must be minimised in child processes.
-    in_child: bool,
-}
-
-/// What has become of the files.
-#[derive(Default)]
-struct Results {
-    failing: BTreeMap<Signature, Vec<FailingFile>>,
-    /// The exit code that `replay` would have for each of the other files.
-    others: Vec<Exit>,
-}
+use crate::stored_failure::revisit;
+use crate::{Activity, CommandError, Console, Exit, MinimizeArgs, Outcome, Runner, Settings};
 
 pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Console<'_>) -> Outcome {
     let settings = Settings::from_args(target, &args.execution.to_search_args())?;
-    let known = KnownFailures::of(&files::profile(target, &settings.options)?);
-    let out = args
-        .out
-        .as_deref()
-        .map(files::create_directory)
-        .transpose()?;
+    let mut command = Command {
+        target,
+        args,
+        known: KnownFailures::of(&files::profile(target, &settings.options)?),
+        out: OutDirectory(
+            args.out
+                .as_deref()
+                .map(files::create_directory)
+                .transpose()?,
+        ),
+        exits: Vec::new(),
+        bugs: 0,
+        passing: 0,
+    };
 
-    // Each file runs with the options that it records.
+    // Each file runs with the options that it records. Only their choice limits may differ in a batch.
     let mut batches: BTreeMap<Vec<String>, Vec<Input>> = BTreeMap::new();
     for path in files::files_in(&args.path)? {
         let input = Input::read(target, &path, &args.execution, console)?;
+        let mut shared = input.settings.clone();
+        shared.options.max_choices = settings.options.max_choices;
         batches
-            .entry(input.settings.to_args(target))
+            .entry(shared.replay_args(target))
             .or_default()
             .push(input);
     }
 
-    let mut results = Results::default();
-    for inputs in batches.into_values() {
-        results.add(target, args, inputs, console)?;
+    for mut inputs in batches.into_values() {
+        inputs.sort_by_key(|input| input.schedule.0.len());
+        let settings = inputs.last().expect("a batch has a file").settings.clone();
+
+        let sightings = command.find_failures(&settings, inputs, console)?;
+        command.triage(&settings, sightings, console)?;
     }
 
-    let mut exits = results.others.clone();
-    let mut signatures = 0;
-    let mut bugs: BTreeMap<Cause, Vec<&Signature>> = BTreeMap::new();
-    for (signature, group) in &results.failing {
-        if let Some(entry) = known.entry(signature) {
-            let count = counted(group.len(), "file");
-            writeln!(
-                console.out,
-                "{signature}\n  {count}; known failure: {}\n",
-                entry.reason
-            )?;
-
-            for FailingFile { input, .. } in group {
-                let recorded = input
-                    .text_file()
-                    .and_then(|it| it.failure.as_deref())
-                    .and_then(Signature::parse);
-                if recorded.is_some_and(|recorded| known.entry(&recorded).is_none()) {
-                    writeln!(
-                        console.err,
-                        "unknown: a known failure now hides the one in {}",
-                        input.path
-                    )?;
-                    exits.push(Exit::Unknown);
-                }
-            }
-            continue;
-        }
-
-        signatures += 1;
-        let (exit, cause) =
-            minimize_group(target, args, signature, group, out.as_deref(), console)?;
-        exits.push(exit);
-        if let Some(cause) = cause {
-            bugs.entry(cause).or_default().push(signature);
-        }
-    }
-
-    for (cause, signatures) in bugs.iter().filter(|(_, signatures)| signatures.len() > 1) {
-        let needs = crate::needs::list(&cause.needs);
-        writeln!(console.out, "probably one bug, which needs {needs}:")?;
-        for signature in signatures {
-            writeln!(console.out, "  {signature}")?;
-        }
-        writeln!(console.out)?;
-    }
     writeln!(
         console.out,
         "{}; {} did not fail with these options",
-        counted(signatures, "signature"),
-        counted(results.others.len(), "file")
+        counted(command.bugs, "bug"),
+        counted(command.passing, "file")
     )?;
 
     let mut by_urgency = [Exit::Failure, Exit::Differs, Exit::Unknown].into_iter();
     Ok(by_urgency
-        .find(|exit| exits.contains(exit))
+        .find(|exit| command.exits.contains(exit))
         .unwrap_or(Exit::Success))
 }
 
-fn start<'a>(
+struct Command<'a> {
     target: &'a dyn Target,
-    args: &MinimizeArgs,
-    settings: &'a Settings,
-) -> Result<Minimizer<'a>, CommandError> {
-    Ok(Minimizer {
-        target,
-        settings,
-        limits: args.limits,
-        runner: Runner::new(target, &settings.options)?,
-        child: ChildRunner::new(target, settings, args.limits.timeout),
-    })
+    args: &'a MinimizeArgs,
+    known: KnownFailures,
+    out: OutDirectory,
+    /// The exit code for each bug, and the one that `replay` would have for each of the other files.
+    exits: Vec<Exit>,
+    bugs: usize,
+    passing: usize,
 }
 
-impl Results {
+impl Command<'_> {
     /// Runs some files with the same options.
-    fn add(
+    fn find_failures(
         &mut self,
-        target: &dyn Target,
-        args: &MinimizeArgs,
+        settings: &Settings,
         inputs: Vec<Input>,
         console: &mut Console<'_>,
-    ) -> Result<(), CommandError> {
+    ) -> Result<Vec<Sighting>, CommandError> {
         let _activity = Activity::start("grouping the schedules by signature");
-        let settings = inputs[0].settings.clone();
-        let mut minimizer = start(target, args, &settings)?;
-
         let schedules = Vec::from_iter(inputs.iter().map(|input| input.schedule.clone()));
-        for (mut input, mut outcome) in inputs.into_iter().zip(minimizer.run_all(&schedules)?) {
+        let child = ChildRunner::new(self.target, settings, self.args.limits.timeout);
+        let outcomes = child.run_all(&schedules)?;
+        let mut runner = Runner::new(self.target, &settings.options)?;
+
+        let mut sightings = Vec::new();
+        for (mut input, mut outcome) in inputs.into_iter().zip(outcomes) {
             if let Some(disabled) = &input.disabled {
                 writeln!(console.err, "warning: {}: {disabled}", input.path)?;
             }
 
             if outcome.failure.is_none() {
-                let exit = revisit_file(&mut input, &mut minimizer.runner, console)?;
+                let exit = revisit_file(&mut input, &mut runner, console)?;
                 if exit != Exit::Failure {
-                    self.others.push(exit);
+                    self.passing += 1;
+                    self.exits.push(exit);
                     continue;
                 }
-                outcome.failure = minimizer.runner.failed_run(&input.schedule)?;
+                outcome.failure = runner.failed_run(&input.schedule)?;
             }
 
             let Some(failure) = outcome.failure else {
-                self.others.push(report_flaky(&input, console)?);
+                self.report_flaky(&input.path, console)?;
                 continue;
             };
-            let in_child = outcome.died || args.in_child;
-            self.failing
-                .entry(failure.signature)
-                .or_default()
-                .push(FailingFile { input, in_child });
+            if self.report_if_known(&input, &failure.signature, console)? {
+                continue;
+            }
+
+            let mut failing = Failing::new(&input.schedule, &failure.done, &input.text_format);
+            failing.is_fatal = outcome.died;
+            sightings.push(Sighting {
+                signature: failure.signature.to_string(),
+                count: 1,
+                failing: Some(failing),
+                file: Some(input.path),
+                report: None,
+            });
+        }
+        Ok(sightings)
+    }
+
+    /// Minimises the failures, and prints each bug.
+    fn triage(
+        &mut self,
+        settings: &Settings,
+        sightings: Vec<Sighting>,
+        console: &mut Console<'_>,
+    ) -> Result<(), CommandError> {
+        let budget = Budget {
+            limits: self.args.limits,
+            normalizes: true,
+            ..Budget::default()
+        };
+        let mut triage = Triage::new(self.target, settings, budget);
+
+        let mut store = BugStore::default();
+        for sighting in sightings {
+            store.add(sighting, &triage.template, &mut self.out)?;
+        }
+        if !store.failures.is_empty() {
+            shutdown::defer_once();
+        }
+        triage.run(&mut store, &mut self.out)?;
+
+        for bug in store.bugs(&triage.known_bugs) {
+            let first = bug.failures[0];
+            if !first.reproduces {
+                self.report_flaky(first.file.as_ref().unwrap_or(&first.signature), console)?;
+                continue;
+            }
+
+            write!(console.out, "{}", bug.text("file", &triage.known_bugs))?;
+            for choice in first.failing.schedule().0 {
+                writeln!(
+                    console.out,
+                    "    {}",
+                    triage.template.text_format.show(choice)
+                )?;
+            }
+            writeln!(console.out, "{}", first.next_steps(self.target, settings))?;
+
+            self.bugs += 1;
+            self.exits.push(Exit::Failure);
         }
         Ok(())
+    }
+
+    /// Returns whether a known failure suppresses the signature.
+    fn report_if_known(
+        &mut self,
+        input: &Input,
+        signature: &Signature,
+        console: &mut Console<'_>,
+    ) -> Result<bool, CommandError> {
+        let Some(entry) = self.known.entry(signature) else {
+            return Ok(false);
+        };
+        writeln!(
+            console.out,
+            "{}: known failure: {}",
+            input.path, entry.reason
+        )?;
+
+        let recorded = input
+            .text_file()
+            .and_then(|it| Signature::parse(it.failure.as_ref()?));
+        if recorded.is_some_and(|recorded| self.known.entry(&recorded).is_none()) {
+            writeln!(
+                console.err,
+                "unknown: a known failure now hides the one in {}",
+                input.path
+            )?;
+            self.exits.push(Exit::Unknown);
+        }
+        Ok(true)
+    }
+
+    fn report_flaky(&mut self, path: &str, console: &mut Console<'_>) -> std::io::Result<()> {
+        self.exits.push(Exit::Differs);
+        writeln!(
+            console.err,
+            "{path} does not fail in the same way each time; `modelfuzz replay` shows where the \
+             executions differ"
+        )
     }
 }
 
@@ -189,60 +233,18 @@ fn revisit_file(input: &mut Input, runner: &mut Runner<'_>, console: &mut Consol
     Ok(exit)
 }
 
-fn report_flaky(input: &Input, console: &mut Console<'_>) -> Outcome {
-    writeln!(
-        console.err,
-        "{} does not fail in the same way each time; `modelfuzz replay` shows where the executions \
-         differ",
-        input.path
-    )?;
-    Ok(Exit::Differs)
-}
+/// The value of `--out`. Without it, each failure keeps pointing at the user's file.
+struct OutDirectory(Option<PathBuf>);
 
-/// Minimises a group's shortest schedule, prints the result, and writes it to the `out` directory.
-/// Returns the group's exit code and normal form.
-fn minimize_group(
-    target: &dyn Target,
-    args: &MinimizeArgs,
-    signature: &Signature,
-    group: &[FailingFile],
-    out: Option<&Path>,
-    console: &mut Console<'_>,
-) -> Result<(Exit, Option<Cause>), CommandError> {
-    let shortest = group.iter().min_by_key(|file| file.input.schedule.0.len());
-    let FailingFile { input, in_child } = shortest.expect("a group has a file");
-
-    let mut minimizer = start(target, args, &input.settings)?;
-    let minimized = match minimizer.minimize(&input.schedule, *in_child)? {
-        Some((minimized, _)) if minimized.signature == *signature => minimized,
-        _ => return Ok((report_flaky(input, console)?, None)),
-    };
-
-    let choices = &minimized.schedule.0;
-    writeln!(
-        console.out,
-        "{signature}\n  {}, such as {}; minimised to {}:",
-        counted(group.len(), "file"),
-        input.path,
-        counted(choices.len(), "choice")
-    )?;
-    for choice in choices {
-        writeln!(console.out, "    {}", input.text_format.show(*choice))?;
+impl Storage for OutDirectory {
+    fn save(&mut self, failure: &mut StoredFailure, file: &ReproFile) -> Result<(), CommandError> {
+        if let Some(directory) = &self.0 {
+            failure.file = Some(files::write_failure(directory, file)?.display().to_string());
+        }
+        Ok(())
     }
 
-    let known = KnownBugs::read(target, minimizer.runner.execution().profile());
-    for note in known.notes(
-        &signature.to_string(),
-        &Needs::of(choices, &input.text_format),
-    ) {
-        writeln!(console.out, "  {note}")?;
+    fn save_page(&mut self, _: &mut StoredFailure, _: &str) -> Result<(), CommandError> {
+        unreachable!("the budget has no pages")
     }
-
-    if let Some(directory) = out {
-        let file = minimizer.repro_file(&minimized, *in_child)?;
-        let written = files::write_failure(directory, &file)?;
-        writeln!(console.out, "  wrote {}", written.display())?;
-    }
-    writeln!(console.out)?;
-    Ok((Exit::Failure, minimizer.cause(&minimized, *in_child)?))
 }

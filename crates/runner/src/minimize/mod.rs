@@ -1,34 +1,31 @@
-//! `minimize`: shrinks a failing schedule. Given a directory, it minimises one failure for each
-//! signature, and groups the results by bug.
+//! `minimize`: shrinks a failing schedule. Given a directory, it groups the failures by bug.
 
 mod directory;
+mod turn;
 
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::{Runtime, Target};
 use modelfuzz_engine::minimize::{self, FailedRun, Minimized};
 use modelfuzz_report::counted;
 
 use super::Runner;
-use super::child_process::{ChildOutcome, ChildRunner};
 use super::schedule_files::{self as files, Input};
-use crate::needs::Cause;
+use crate::bugs::Cause;
+use crate::child::executions::ChildRunner;
+use crate::fuzz::shutdown;
+use crate::stored_failure::DOES_NOT_FAIL;
 use crate::printed_command::shell_command;
 use crate::{
     Activity, CommandError, Console, Exit, MinimizeArgs, MinimizeLimits, Outcome, ReproFile,
-    Settings, is_descriptor, replay, stored_failure,
+    Settings, is_descriptor, stored_failure,
 };
+pub(crate) use turn::Turn;
 
-pub(crate) const INCOMPLETE_NOTE: &str = "note: stopped by a signal or at the --runs or --seconds limit; minimise the result again to continue";
-
-/// Follows the name of a schedule that should fail, but passes.
-pub(crate) const DOES_NOT_FAIL: &str =
-    "does not fail with these options; pass the options with which the failure was found";
-
-/// Precedes the JSON that `--print-cause` prints.
-const CAUSE_LABEL: &str = "normal form: ";
+const INCOMPLETE_NOTE: &str = "note: stopped by a signal or at the --runs or --seconds limit; \
+                               minimise the result again to continue";
 
 /// Runs the command.
 pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Console<'_>) -> Outcome {
@@ -47,16 +44,15 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
 
     let activity = Activity::start("reproducing the failure");
 
-    // The first execution shows whether this process would survive the schedule.
+    // The first execution shows whether this process would survive the schedule. A server cannot harm
+    // it, and a unit test has no program to start.
     let child = ChildRunner::new(target, &input.settings, args.limits.timeout);
-    let outcomes = child
-        .run_all(std::slice::from_ref(&input.schedule))
-        .map_err(|error| input.with_options(error))?;
-    let passes = outcomes
-        .iter()
-        .flatten()
-        .all(|outcome| outcome.failure.is_none());
-    let died = outcomes.is_some_and(|outcomes| outcomes[0].died);
+    let is_safe = target.description().runtime == Runtime::Processes || cfg!(test);
+    let died = !is_safe
+        && child
+            .run(&input.schedule)
+            .map_err(|error| input.with_options(error))?
+            .died;
     let in_child = died || args.in_child;
     if died {
         writeln!(
@@ -66,8 +62,8 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
     }
 
     let mut runner = input.runner(target, console)?;
-    if passes {
-        match revisit(&mut input, &mut runner, console)? {
+    if !died && runner.failed_run(&input.schedule)?.is_none() {
+        match stored_failure::revisit(&mut input, &mut runner, console)? {
             Exit::Success | Exit::Failure => {}
             exit => return Ok(exit),
         }
@@ -83,7 +79,9 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
     drop(activity);
 
     let Some((minimized, time)) = minimizer.minimize(&input.schedule, in_child)? else {
-        return Err(CommandError::usage(format!("{path} {DOES_NOT_FAIL}")));
+        return Err(CommandError::usage(format!(
+            "{path} {DOES_NOT_FAIL}"
+        )));
     };
 
     // Print the result first, so that it is not lost if the file cannot be written.
@@ -102,11 +100,11 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
     }
 
     if files::has_text_name(&out) {
-        let file = minimizer.repro_file(&minimized, in_child)?;
+        let file = minimizer.repro_file(&minimized, died)?;
         files::write_repro_file(out.as_ref(), &file)?;
     } else {
         files::write_schedule(out.as_ref(), &minimized.schedule)?;
-        let file = minimizer.repro_file(&minimized, in_child)?;
+        let file = minimizer.repro_file(&minimized, died)?;
         files::write_text_beside(out.as_ref(), &file)?;
     }
 
@@ -124,58 +122,7 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
             &input.settings.replay_args(target)
         )
     )?;
-
-    if args.print_cause
-        && let Some(cause) = minimizer.cause(&minimized, in_child)?
-    {
-        let json = serde_json::to_string(&cause).expect("a cause has only strings");
-        writeln!(console.out, "{CAUSE_LABEL}{json}")?;
-    }
     Ok(Exit::Success)
-}
-
-/// Decides what `replay` would say about a schedule that passes as written. If its recorded failure
-/// occurs in a variation, that replaces the input's schedule.
-fn revisit(input: &mut Input, runner: &mut Runner<'_>, console: &mut Console<'_>) -> Outcome {
-    let outcome = stored_failure::follow(input, runner)?;
-    let exit = replay::exit(runner.run(&input.schedule, &mut ())?.as_ref());
-    stored_failure::conclude(input, outcome.as_ref(), exit, runner, console)
-}
-
-/// Finds the result of `--print-cause` in this command's output.
-#[cfg(target_os = "linux")]
-pub(crate) fn printed_cause(output: &str) -> Option<Cause> {
-    let (_, rest) = output.rsplit_once(CAUSE_LABEL)?;
-    serde_json::from_str(rest.lines().next()?).ok()
-}
-
-/// Makes Ctrl-C and `kill` end the search, rather than discard its progress.
-fn defer_signals() {
-    #[cfg(all(target_os = "linux", not(test)))]
-    crate::fuzz::shutdown::defer_once();
-}
-
-fn is_interrupted() -> bool {
-    #[cfg(target_os = "linux")]
-    return crate::fuzz::shutdown::is_requested();
-    #[cfg(not(target_os = "linux"))]
-    false
-}
-
-/// Finds the line `minimised from 60 to 5 choices in ...` in this command's output.
-#[cfg(target_os = "linux")]
-pub(crate) fn printed_summary(output: &str) -> Option<&str> {
-    // The system may have printed other lines first.
-    output
-        .lines()
-        .rfind(|line| line.starts_with("minimised from "))
-}
-
-/// Finds the number of executions in this command's output.
-#[cfg(target_os = "linux")]
-pub(crate) fn printed_executions(output: &str) -> Option<u64> {
-    let (_, rest) = printed_summary(output)?.split_once(" in ")?;
-    rest.split_once(' ')?.0.parse().ok()
 }
 
 fn output_path(args: &MinimizeArgs) -> Result<String, CommandError> {
@@ -202,23 +149,6 @@ struct Minimizer<'a> {
 }
 
 impl Minimizer<'_> {
-    /// Runs schedules in a child process, if this program can start one.
-    fn run_all(&mut self, schedules: &[Schedule]) -> Result<Vec<ChildOutcome>, CommandError> {
-        if let Some(outcomes) = self.child.run_all(schedules)? {
-            return Ok(outcomes);
-        }
-
-        let mut outcomes = Vec::new();
-        for schedule in schedules {
-            outcomes.push(ChildOutcome {
-                failure: self.runner.failed_run(schedule)?,
-                died: false,
-                was_killed: false,
-            });
-        }
-        Ok(outcomes)
-    }
-
     /// Minimises a schedule. Returns the result and elapsed time, or `None` if it does not fail.
     fn minimize(
         &mut self,
@@ -233,7 +163,10 @@ impl Minimizer<'_> {
             format!("minimising: {done} of at most {max_executions} executions")
         });
         let mut search = Search::new(self, in_child, activity);
-        defer_signals();
+
+        // Ctrl-C and `kill` end the search, rather than discard its progress.
+        #[cfg(not(test))]
+        shutdown::defer_once();
 
         let mut minimized = minimize::minimize(&mut search, schedule, &format, max_executions)?;
         if let Some(minimized) = &mut minimized
@@ -245,12 +178,12 @@ impl Minimizer<'_> {
         Ok(minimized.map(|minimized| (minimized, search.start.elapsed())))
     }
 
-    /// Returns the normal form of a minimised schedule, unless time runs out.
+    /// Returns the normal form of a minimised schedule and the number of executions, unless time runs out.
     fn cause(
         &mut self,
         minimized: &Minimized,
         in_child: bool,
-    ) -> Result<Option<Cause>, CommandError> {
+    ) -> Result<Option<(Cause, u64)>, CommandError> {
         let format = self.runner.execution().text_format().clone();
         let mut search = Search::new(self, in_child, Activity::start("normalising"));
 
@@ -260,7 +193,7 @@ impl Minimizer<'_> {
             ..
         } = minimized;
         let form = minimize::normalize(&mut search, schedule, signature, &format)?;
-        Ok((!search.is_out_of_time).then(|| form.into()))
+        Ok((!search.is_out_of_time).then(|| (form.into(), search.executions)))
     }
 
     /// Describes a minimised schedule. The events are known only if the schedule can run in this
@@ -268,9 +201,9 @@ impl Minimizer<'_> {
     fn repro_file(
         &mut self,
         minimized: &Minimized,
-        in_child: bool,
+        is_fatal: bool,
     ) -> Result<ReproFile, CommandError> {
-        if in_child {
+        if is_fatal {
             let file = self.settings.repro_file(
                 self.target,
                 self.runner.execution_mut().system_mut(),
@@ -312,7 +245,7 @@ impl<'a, 'b> Search<'a, 'b> {
         let is_late = limit.is_some_and(|seconds| self.start.elapsed().as_secs() >= seconds);
 
         // The first execution establishes that the schedule fails at all.
-        if self.executions > 0 && (is_late || is_interrupted()) {
+        if self.executions > 0 && (is_late || shutdown::is_requested()) {
             self.is_out_of_time = true;
             return false;
         }
@@ -330,7 +263,7 @@ impl minimize::Runner for Search<'_, '_> {
         if !self.begin_execution() {
             Ok(None)
         } else if self.in_child {
-            self.minimizer.child.failed_run(schedule)
+            Ok(self.minimizer.child.run(schedule)?.failure)
         } else {
             Ok(self.minimizer.runner.failed_run(schedule)?)
         }

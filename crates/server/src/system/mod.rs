@@ -342,8 +342,7 @@ impl Processes for Servers {
             Ok(Some(text)) => {
                 if !has_failed {
                     check.has_warned = true;
-                    // A job's parent forwards single lines with this prefix.
-                    let _ = writeln!(io::stderr(), "modelfuzz: warning: {text}");
+                    modelfuzz_core::warning::warn(&text);
                 }
                 self.cluster.notes.push(text);
             }

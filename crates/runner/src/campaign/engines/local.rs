@@ -1,16 +1,14 @@
 //! Runs a campaign as processes on this machine.
 
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use super::{Plan, Status, WORKER_SCRIPT, absolute, merge_seconds};
 use crate::campaign::state::State;
 use crate::campaign::{Campaign, merge, report};
-use crate::fuzz::jobs::PARENT_VARIABLE;
+use crate::child::{Event, Mailbox, Message, Supervisor};
 use crate::fuzz::shutdown;
-use crate::{CommandError, Console, Outcome};
-
-const POLL_INTERVAL: Duration = Duration::from_millis(250);
+use crate::{CommandError, Console, Outcome, warn};
 
 /// Runs the remaining rounds. After Ctrl-C, the current round is cut short and merged.
 pub(super) fn run(campaign: &Campaign<'_>, plan: &Plan, console: &mut Console<'_>) -> Outcome {
@@ -31,30 +29,24 @@ pub(super) fn run(campaign: &Campaign<'_>, plan: &Plan, console: &mut Console<'_
 
 fn run_workers(campaign: &Campaign<'_>, plan: &Plan) -> Result<(), CommandError> {
     let script = absolute(campaign, WORKER_SCRIPT)?;
-    let mut workers: Vec<Child> = Vec::new();
+    let mut supervisor = Supervisor::default();
 
-    for index in 0..plan.workers {
-        let worker = Command::new("/bin/sh")
+    for index in 0..plan.workers as usize {
+        let mut command = Command::new("/bin/sh");
+        command
             .args([&script, &index.to_string()])
-            .env(PARENT_VARIABLE, std::process::id().to_string())
             .stdin(Stdio::null())
-            .stdout(Stdio::null())
-            .spawn();
-        workers.push(worker.map_err(|error| {
-            CommandError::usage(format!("could not start worker {index}: {error}"))
-        })?);
+            .stdout(Stdio::null());
+        supervisor.start(index, command, Mailbox::create(None)?)?;
     }
 
     let mut status = Status::new();
-    let mut is_stopping = false;
-    while !workers.is_empty() {
-        std::thread::sleep(POLL_INTERVAL);
-        workers.retain_mut(|worker| matches!(worker.try_wait(), Ok(None)));
-
-        if shutdown::is_requested() && !std::mem::replace(&mut is_stopping, true) {
-            for worker in &workers {
-                shutdown::stop_job(worker.id());
-            }
+    while let Some(event) = supervisor.next_event()? {
+        if shutdown::is_requested() {
+            supervisor.stop();
+        }
+        if let Event::Message(index, Message::Warning(text) | Message::Error(_, text)) = event {
+            warn(format_args!("worker {index}: {text}"));
         }
         status.update(campaign, plan)?;
     }

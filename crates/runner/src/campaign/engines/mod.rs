@@ -39,6 +39,9 @@ const MIN_MERGE_SECONDS: u32 = 60;
 /// The time between two progress lines, unless they go to a terminal.
 const LINE_INTERVAL: Duration = Duration::from_secs(60);
 
+/// The shortest time between two readings of the campaign's progress.
+const READ_INTERVAL: Duration = Duration::from_millis(250);
+
 /// What the last command has asked for.
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct Plan {
@@ -84,7 +87,7 @@ pub(super) fn run(campaign: &Campaign<'_>, console: &mut Console<'_>) -> Outcome
     }
 
     let cores = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
-    plan.workers = args.workers.unwrap_or(cores as u32);
+    plan.workers = args.jobs.unwrap_or(cores as u32);
     plan.slurm_jobs.clear();
     write_scripts(campaign, &plan)?;
     directory.write_json(PLAN, &plan)?;
@@ -152,7 +155,7 @@ fn write_scripts(campaign: &Campaign<'_>, plan: &Plan) -> Result<(), CommandErro
     }
 
     let merge = format!(
-        "--seconds={} --workers={} --merge",
+        "--seconds={} --jobs={} --merge",
         merge_seconds(campaign),
         plan.workers
     );
@@ -181,6 +184,7 @@ fn write_executable(
 struct Status {
     line: Progress,
     start: Instant,
+    next_read: Duration,
     next_line: Duration,
     round: usize,
 }
@@ -191,12 +195,18 @@ impl Status {
         Status {
             line: Progress::new(),
             start: Instant::now(),
+            next_read: Duration::ZERO,
             next_line: Duration::ZERO,
             round: 0,
         }
     }
 
     fn update(&mut self, campaign: &Campaign<'_>, plan: &Plan) -> Result<(), CommandError> {
+        if self.start.elapsed() < self.next_read {
+            return Ok(());
+        }
+        self.next_read = self.start.elapsed() + READ_INTERVAL;
+
         let state = State::read(&campaign.directory)?;
         let round = state.next_round();
 
@@ -222,7 +232,7 @@ impl Status {
             workers.len().min(plan.workers as usize),
             counted(plan.workers as usize, "worker"),
             counted(executions as usize, "execution"),
-            counted(state.signatures.len(), "failure signature"),
+            counted(state.bugs.symptoms.len(), "failure signature"),
         ));
         Ok(())
     }

@@ -1,15 +1,16 @@
-//! Groups the stored failures into bugs, and tells new bugs from known ones.
+//! Gives each bug its status, and describes it for the report.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use modelfuzz_engine::failure::{KnownFailures, Signature};
-use modelfuzz_report::{ReproFile, counted};
+use modelfuzz_report::ReproFile;
 use serde::Serialize;
 
 use crate::KnownBugs;
+use crate::bugs::{StoredFailure, summary};
 use crate::campaign::Campaign;
 use crate::campaign::directory::REPORT;
-use crate::campaign::state::{State, StoredFailure};
+use crate::campaign::state::{State, failure_file, replay_page};
 use crate::printed_command::shell_command;
 use crate::schedule_files::read_repro_file;
 
@@ -64,6 +65,10 @@ pub(super) struct Bug {
     pub page: String,
     /// The failures, with the most urgent and shortest first.
     pub failures: Vec<Failure>,
+    #[serde(skip)]
+    pub needs_text: String,
+    #[serde(skip)]
+    pub count_text: String,
 }
 
 #[derive(Debug, Serialize)]
@@ -85,17 +90,6 @@ pub(super) struct Failure {
 
 /// Returns the bugs, with the most urgent first.
 pub(super) fn group(campaign: &Campaign<'_>, state: &State) -> Vec<Bug> {
-    if state.failures.is_empty() {
-        return Vec::new();
-    }
-
-    // A failure without a normal form is a group of its own.
-    let mut groups: BTreeMap<_, Vec<&StoredFailure>> = BTreeMap::new();
-    for failure in &state.failures {
-        let key = failure.cause.as_ref().ok_or(failure.id);
-        groups.entry(key).or_default().push(failure);
-    }
-
     let options = &campaign.settings.options;
     let reader = Reader {
         campaign,
@@ -103,14 +97,9 @@ pub(super) fn group(campaign: &Campaign<'_>, state: &State) -> Vec<Bug> {
         known_bugs: KnownBugs::of(campaign.target, options),
     };
 
-    let mut bugs = Vec::from_iter(groups.values().map(|group| reader.bug(group)));
-    bugs.sort_by_key(|bug| {
-        (
-            bug.status,
-            bug.needs.is_none(),
-            std::cmp::Reverse(bug.count),
-        )
-    });
+    let groups = state.bugs.bugs(&reader.known_bugs);
+    let mut bugs = Vec::from_iter(groups.iter().map(|group| reader.bug(group)));
+    bugs.sort_by_key(|bug| (bug.status, bug.needs.is_none()));
     bugs
 }
 
@@ -121,30 +110,33 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    /// Describes a group of failures, which are in the order of their IDs.
-    fn bug(&self, group: &[&StoredFailure]) -> Bug {
-        let mut failures = Vec::from_iter(group.iter().map(|stored| self.failure(stored)));
-        failures.sort_by_key(|failure| (failure.status, failure.schedule.len()));
+    fn bug(&self, group: &summary::Bug<'_>) -> Bug {
+        let mut failures = Vec::from_iter(group.failures.iter().map(|stored| self.failure(stored)));
+        failures.sort_by_key(|failure| failure.status);
 
-        let signatures = BTreeSet::from_iter(group.iter().map(|stored| &stored.signature));
-        let sightings = Vec::from_iter(
-            signatures
-                .iter()
-                .filter_map(|it| self.state.signatures.get(*it)),
-        );
-        let all = self.state.failures.iter();
-        let with_same_signature = all.filter(|other| signatures.contains(&other.signature));
+        let oldest = group
+            .failures
+            .iter()
+            .min_by_key(|it| it.id)
+            .expect("a bug has a failure");
+        let first_round = self.state.histories[&oldest.id].first_round;
+        let recent = group
+            .signatures
+            .iter()
+            .filter_map(|it| self.state.recent.get(*it));
 
         Bug {
             title: failures[0].signature.clone(),
             status: failures[0].status,
-            needs: group[0].cause.as_ref().map(|cause| cause.needs.clone()),
-            count: sightings.iter().map(|it| it.count).sum(),
-            shares_count: with_same_signature.count() > group.len(),
-            first_round: group[0].first_round,
-            last_round: sightings.iter().map(|it| it.last_round).fold(0, usize::max),
-            page: format!("bug-{}.html", group[0].id),
+            needs: oldest.cause.as_ref().map(|cause| cause.needs.clone()),
+            count: group.count,
+            shares_count: group.shares_count,
+            first_round,
+            last_round: recent.map(|it| it.last_round).fold(first_round, usize::max),
+            page: format!("bug-{}.html", oldest.id),
             failures,
+            needs_text: group.needs_text(),
+            count_text: group.count_text("execution"),
         }
     }
 
@@ -157,16 +149,11 @@ impl Reader<'_> {
             ..
         } = self.campaign;
 
-        let file = directory.argument(&stored.file());
+        let file = directory.argument(&failure_file(stored));
         let recorded = read_repro_file(file.as_ref(), format);
         let reason = self.reason_to_ignore(stored, recorded.as_ref());
 
-        // A long schedule contains the needs of almost any known bug.
-        let is_minimized = stored.cause.is_some();
-        let explanation = self
-            .known_bugs
-            .explanation(&stored.signature, &stored.needs);
-        let doubt = stored
+        let doubt = self.state.histories[&stored.id]
             .doubt
             .clone()
             .filter(|_| !self.state.is_present(stored));
@@ -176,7 +163,7 @@ impl Reader<'_> {
             Status::Unverified
         } else if !self.state.is_present(stored) {
             Status::NoLongerSeen
-        } else if is_minimized && explanation.is_some() {
+        } else if stored.is_known(&self.known_bugs) {
             Status::Known
         } else {
             Status::New
@@ -184,20 +171,25 @@ impl Reader<'_> {
 
         let notes = match reason.or(doubt) {
             Some(reason) => vec![reason],
-            None => self.known_bugs.notes(&stored.signature, &stored.needs),
+            None => self
+                .known_bugs
+                .notes(&stored.signature, &stored.failing.needs),
         };
-        let choices = recorded.unwrap_or_default().schedule.0.into_iter();
-        let mut settings = settings.clone();
-        settings.options.max_choices = settings.options.max_choices.max(choices.len());
-        let page = stored.replay_page();
+        let schedule = recorded.unwrap_or_default().schedule;
+        let settings = settings.allowing(&schedule);
+        let page = replay_page(stored);
 
         Failure {
             signature: stored.signature.clone(),
             status,
             notes,
-            is_minimized,
+            is_minimized: stored.is_minimized,
             reproduces: stored.reproduces,
-            schedule: choices.map(|choice| format.show(choice)).collect(),
+            schedule: schedule
+                .0
+                .into_iter()
+                .map(|choice| format.show(choice))
+                .collect(),
             replay: shell_command(
                 "replay",
                 target.name(),
@@ -230,7 +222,7 @@ impl Reader<'_> {
             return None;
         }
 
-        if !directory.path(stored.file()).exists() {
+        if !directory.path(failure_file(stored)).exists() {
             return Some("its file was removed".to_owned());
         }
 
@@ -240,30 +232,5 @@ impl Reader<'_> {
             "its schedule has the disabled choice `{}`",
             format.show(*disabled)
         ))
-    }
-}
-
-impl Bug {
-    /// Returns a phrase such as `needs crash, put`.
-    pub(super) fn needs_text(&self) -> String {
-        match &self.needs {
-            Some(needs) => format!("needs {}", crate::needs::list(needs)),
-            None if self.failures[0].reproduces => "not minimised yet".to_owned(),
-            None => "its schedule does not reproduce it".to_owned(),
-        }
-    }
-
-    /// Returns a phrase such as `12 executions with 3 signatures`.
-    pub(super) fn count_text(&self) -> String {
-        let mut text = counted(self.count as usize, "execution");
-
-        let signatures = BTreeSet::from_iter(self.failures.iter().map(|it| &it.signature));
-        if signatures.len() > 1 {
-            text += &format!(" with {} signatures", signatures.len());
-        }
-        if self.shares_count {
-            text += ", shared with another bug";
-        }
-        text
     }
 }

@@ -34,7 +34,7 @@ pub(super) fn xml(report: &Report) -> String {
     });
 
     let bugs = report.bugs.iter().map(|bug| {
-        let message = format!("{} bug, {}", bug.status.label(), bug.count_text());
+        let message = format!("{} bug, {}", bug.status.label(), bug.count_text);
         let failure = &bug.failures[0];
         let details = [&failure.schedule[..], std::slice::from_ref(&failure.replay)].concat();
         let element = match bug.status {
@@ -43,7 +43,7 @@ pub(super) fn xml(report: &Report) -> String {
             Status::NoLongerSeen => None,
         };
         Case {
-            name: format!("{} ({})", bug.title, bug.needs_text()),
+            name: format!("{} ({})", bug.title, bug.needs_text),
             problem: element.map(|element| (element, message, details)),
         }
     });

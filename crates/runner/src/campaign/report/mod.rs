@@ -102,7 +102,7 @@ impl Report {
             waivers,
             properties: properties(state, &bugs),
             bugs,
-            unexamined_schedules: state.signatures.values().map(|it| it.waiting.len()).sum(),
+            unexamined_schedules: state.bugs.waiting().count(),
             growth: state.growth.clone(),
             rounds: state.rounds.clone(),
             operations_without_success: operations,
@@ -153,10 +153,7 @@ fn properties(state: &State, bugs: &[Bug]) -> Vec<Row> {
     let present = failures.filter(|it| it.status.is_failure());
     for signature in BTreeSet::from_iter(present.map(|it| &it.signature)) {
         // A failure from an earlier version still counts if its schedule reproduces it.
-        let count = state
-            .signatures
-            .get(signature)
-            .map_or(1, |it| it.recent_count.max(1));
+        let count = state.recent.get(signature).map_or(1, |it| it.count.max(1));
         if let Some(signature) = Signature::parse(signature) {
             ledger.add_failures(&signature, count);
         }
@@ -170,7 +167,7 @@ fn doubts(campaign: &Campaign<'_>, state: &State, bugs: &[Bug]) -> Vec<String> {
     if state.lacks_results {
         reasons.push(
             "no worker has delivered results since the last merge; to only continue that merge, \
-             omit `--workers`"
+             omit `--jobs`"
                 .to_owned(),
         );
     }
@@ -253,7 +250,7 @@ pub(super) fn conclude(campaign: &Campaign<'_>, console: &mut Console<'_>) -> Ou
     let mut text = String::new();
     for bug in &report.bugs {
         push_line!(text, "{}: {}", bug.status.label(), shorten(&bug.title));
-        push_line!(text, "  {}; {}", bug.needs_text(), bug.count_text());
+        push_line!(text, "  {}; {}", bug.needs_text, bug.count_text);
         if matches!(bug.status, Status::Ignored | Status::Unverified) {
             push_line!(text, "  {}", bug.failures[0].notes[0]);
         }

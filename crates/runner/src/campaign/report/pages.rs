@@ -55,8 +55,8 @@ fn add_bugs(report: &Report, document: &mut Document) {
         cells: vec![
             bug.status.label().to_owned(),
             shorten(&bug.title).into_owned(),
-            bug.needs_text(),
-            bug.count_text(),
+            bug.needs_text.clone(),
+            bug.count_text.clone(),
         ],
         link: Some(bug.page.clone()),
         is_marked: bug.status == Status::New,
@@ -168,8 +168,8 @@ pub(super) fn bug(bug: &Bug) -> Document {
             Block::Link("index.html".to_owned(), "Back to the campaign".to_owned()),
             Block::List(vec![
                 format!("Status: {}", bug.status.label()),
-                format!("Trigger: {}", bug.needs_text()),
-                format!("Count: {}", bug.count_text()),
+                format!("Trigger: {}", bug.needs_text),
+                format!("Count: {}", bug.count_text),
                 format!(
                     "First seen in round {}, last in round {}",
                     bug.first_round, bug.last_round

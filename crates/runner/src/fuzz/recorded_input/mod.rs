@@ -9,7 +9,8 @@ use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-pub use self::recovery::{input_name, is_kept, recover};
+pub use self::recovery::{input_name, kept_at, recover};
+pub(crate) use recovery::last_input;
 
 /// The directory for all recorder files. It is hidden so that libFuzzer skips it.
 pub const DIRECTORY: &str = ".modelfuzz";

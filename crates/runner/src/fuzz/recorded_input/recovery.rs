@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{ErrorKind, Read};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_report::{ReproFile, create};
@@ -19,18 +19,24 @@ pub fn input_name(input: &[u8]) -> String {
         .collect()
 }
 
-/// Returns whether libFuzzer has written an input to a file.
-pub fn is_kept(prefix: &str, exact: Option<&str>, input: &[u8]) -> bool {
-    // The recorder truncates inputs to its capacity, so the file may be longer.
-    let contains = |path: &str| fs::read(path).is_ok_and(|bytes| bytes.starts_with(input));
-    if exact.is_some_and(contains) {
-        return true;
-    }
-
+/// Returns the file to which libFuzzer has written an input, if any.
+pub fn kept_at(prefix: &str, exact: Option<&str>, input: &[u8]) -> Option<String> {
     let name = input_name(input);
-    ["crash", "timeout", "oom", "slow-unit"]
-        .iter()
-        .any(|kind| contains(&format!("{prefix}{kind}-{name}")))
+    let usual =
+        ["crash", "timeout", "oom", "slow-unit"].map(|kind| format!("{prefix}{kind}-{name}"));
+
+    // The recorder truncates inputs to its capacity, so the file may be longer.
+    let mut paths = exact.map(str::to_owned).into_iter().chain(usual);
+    paths.find(|path| fs::read(path).is_ok_and(|bytes| bytes.starts_with(input)))
+}
+
+/// Returns the recorder's file of a dead process, and the input that it was executing, if any.
+pub(crate) fn last_input(prefix: &str, process: u32) -> Option<(PathBuf, Vec<u8>)> {
+    let (directory, start) = location(prefix);
+    let path = directory.join(format!("{start}{process}-0"));
+
+    let input = RecorderFile::parse(&fs::read(&path).ok()?)?.input?;
+    Some((path, input))
 }
 
 /// Saves the inputs of dead processes and returns a message for each. Files belonging to live
@@ -91,7 +97,7 @@ fn recover_file(
     let mut message = None;
     if let Some(recorded) = RecorderFile::parse(&bytes)
         && let Some(input) = &recorded.input
-        && !is_kept(prefix, None, input)
+        && kept_at(prefix, None, input).is_none()
     {
         message = Some(write_input(prefix, input, &recorded.description, current)?);
     }

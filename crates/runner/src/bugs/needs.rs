@@ -8,7 +8,7 @@ use modelfuzz_engine::minimize::NormalForm;
 use serde::{Deserialize, Serialize};
 
 /// The faults and operations in a schedule.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Needs {
     faults: BTreeSet<String>,
     operations: BTreeSet<String>,
@@ -68,9 +68,10 @@ impl Needs {
 
 /// A failure's normal form. Failures with the same cause are reported as one bug.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Cause {
+pub struct Cause {
     /// The signature of the simplest symptom, or `None` for any wrong answer.
     pub symptom: Option<String>,
+    /// The faults and operations that it needs.
     pub needs: BTreeSet<String>,
 }
 

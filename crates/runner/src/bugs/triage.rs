@@ -1,0 +1,403 @@
+//! Minimises a store's failures in turns, within a budget.
+//!
+//! Each turn runs in a child process. The next one resumes from its result with twice the executions,
+//! so that it gets past the candidates already rejected. Every result is saved as it arrives.
+
+use std::collections::BTreeSet;
+use std::time::Instant;
+
+use modelfuzz_core::Target;
+use modelfuzz_engine::minimize::default_limit;
+use modelfuzz_report::ReproFile;
+
+use super::store::signature_in;
+use super::{BugStore, Cause, Failing, KnownBugs, Storage};
+use crate::child::{Finished, Message, Task, TaskRunner, executions};
+use crate::error::sanitize;
+use crate::fuzz::shutdown;
+use crate::minimize::Turn;
+use crate::{Activity, CommandError, MinimizeLimits, Settings, warn};
+
+/// In a run, a first turn gets the usual number of executions divided by this.
+const FIRST_TURNS_IN_LIMIT: u64 = 5;
+
+/// The number of search executions that earn the minimiser one execution.
+const SEARCH_EXECUTIONS: u64 = 4;
+
+/// How much a triage may do.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Budget {
+    /// The limits for one schedule.
+    pub limits: MinimizeLimits,
+    /// The number of executions of a run's search, which must keep most of the time. If it is `None`, each
+    /// schedule gets its whole limit at once.
+    ///
+    /// Executions rather than seconds set this pace, so that a seed reproduces a run and its files.
+    pub searched: Option<u64>,
+    pub deadline: Option<Instant>,
+    /// Whether to use all cores, which makes the order of the results depend on timing.
+    pub is_parallel: bool,
+    /// Whether to find the normal forms that group failures into bugs.
+    pub normalizes: bool,
+    pub writes_pages: bool,
+}
+
+impl Budget {
+    #[expect(clippy::disallowed_methods, reason = "the user limits the time")]
+    pub(crate) fn must_stop(&self) -> bool {
+        self.deadline.is_some_and(|end| Instant::now() >= end) || shutdown::is_requested()
+    }
+
+    pub(crate) fn processes(&self) -> usize {
+        match std::thread::available_parallelism() {
+            Ok(cores) if self.is_parallel => cores.get(),
+            _ => 1,
+        }
+    }
+}
+
+/// A schedule that needs a turn.
+struct Candidate {
+    /// The stored failure, or `None` for a waiting schedule.
+    id: Option<u32>,
+    signature: String,
+    failing: Failing,
+}
+
+/// What a turn has produced.
+struct Minimized {
+    file: ReproFile,
+    is_final: bool,
+    cause: Option<Cause>,
+    page: Option<String>,
+}
+
+pub(crate) struct Triage<'a> {
+    target: &'a dyn Target,
+    settings: &'a Settings,
+    /// A schedule file without choices.
+    pub template: ReproFile,
+    pub known_bugs: KnownBugs,
+    pub budget: Budget,
+    /// The number of executions in all turns so far.
+    pub used: u64,
+    /// The schedules that get no further turn, because theirs has timed out or had an error.
+    abandoned: BTreeSet<Vec<u8>>,
+    /// The schedules for which a smaller one has killed or hung the minimiser.
+    dangerous: BTreeSet<Vec<u8>>,
+}
+
+impl<'a> Triage<'a> {
+    pub(crate) fn new(
+        target: &'a dyn Target,
+        settings: &'a Settings,
+        budget: Budget,
+    ) -> Triage<'a> {
+        Triage {
+            target,
+            settings,
+            template: settings.template(target),
+            known_bugs: KnownBugs::of(target, &settings.options),
+            budget,
+            used: 0,
+            abandoned: BTreeSet::new(),
+            dangerous: BTreeSet::new(),
+        }
+    }
+
+    /// Takes all turns that the budget allows.
+    pub(crate) fn run(
+        &mut self,
+        store: &mut BugStore,
+        storage: &mut dyn Storage,
+    ) -> Result<(), CommandError> {
+        let budget = self.budget;
+        let must_stop = || budget.must_stop();
+        let mut runner = TaskRunner::new(self.target, self.settings);
+        (runner.processes, runner.must_stop) = (budget.processes(), &must_stop);
+
+        loop {
+            let mut candidates = self.candidates(store);
+            if candidates.is_empty() || must_stop() {
+                return Ok(());
+            }
+            if !budget.is_parallel {
+                candidates.truncate(1);
+            }
+
+            let _activity = Activity::start("minimising");
+            let tasks = Vec::from_iter(candidates.iter().map(|it| self.task(&it.failing)));
+            runner.run_all(&tasks, |index, child| {
+                self.accept(&candidates[index], child, store, storage)?;
+                storage.commit(store)
+            })?;
+        }
+    }
+
+    /// Lists the schedules that may take a turn now, with the most urgent first.
+    fn candidates(&self, store: &BugStore) -> Vec<Candidate> {
+        let mut all = Vec::new();
+        let mut add = |id, signature: &String, failing: &Failing| {
+            if !self.abandoned.contains(&failing.bytes) && self.can_afford(failing, id) {
+                all.push(Candidate {
+                    id,
+                    signature: signature.clone(),
+                    failing: failing.clone(),
+                });
+            }
+        };
+
+        for failure in store
+            .failures
+            .iter()
+            .filter(|it| it.reproduces && !it.is_minimized)
+        {
+            add(Some(failure.id), &failure.signature, &failure.failing);
+        }
+
+        // A waiting schedule can only be compared with minimised ones.
+        for (signature, failing) in store.waiting() {
+            if store.reproducing(signature).all(|it| it.is_minimized) {
+                add(None, signature, failing);
+            }
+        }
+
+        all.sort_by_key(|it| {
+            let explanation = self
+                .known_bugs
+                .explanation(&it.signature, &it.failing.needs);
+            (it.id.is_none(), explanation.is_some(), it.failing.turns)
+        });
+        all
+    }
+
+    fn can_afford(&self, failing: &Failing, id: Option<u32>) -> bool {
+        let Some(searched) = self.budget.searched else {
+            return true;
+        };
+
+        // Even a short run should produce a minimised schedule, so one turn is held in reserve for
+        // the next new signature.
+        let free_turns = if id.is_some() && failing.turns == 0 {
+            2
+        } else {
+            1
+        };
+        let allowed = free_turns * self.executions(0) + searched / SEARCH_EXECUTIONS;
+
+        // A fatal failure needs a process for each execution, and a hang also needs a timeout.
+        !failing.is_fatal && self.used + self.executions(failing.turns) <= allowed
+    }
+
+    fn limit(&self) -> u64 {
+        let default = default_limit(self.target.description().runtime);
+        self.budget.limits.runs.unwrap_or(default)
+    }
+
+    /// Returns the number of executions for a schedule that has had some turns.
+    fn executions(&self, turns: u32) -> u64 {
+        match self.budget.searched {
+            Some(_) => self
+                .limit()
+                .min((self.limit() / FIRST_TURNS_IN_LIMIT) << turns),
+            None => self.limit(),
+        }
+    }
+
+    fn needs_isolation(&self, failing: &Failing) -> bool {
+        failing.is_fatal || self.dangerous.contains(&failing.bytes)
+    }
+
+    fn task(&self, failing: &Failing) -> Task {
+        let runs = self.executions(failing.turns);
+        Task::Minimize(Turn {
+            schedule: failing.bytes.clone(),
+            limits: MinimizeLimits {
+                runs: Some(runs),
+                ..self.budget.limits
+            },
+            is_last: runs == self.limit(),
+            in_child: self.needs_isolation(failing),
+            is_fatal: failing.is_fatal,
+            normalizes: self.budget.normalizes,
+            writes_page: self.budget.writes_pages,
+        })
+    }
+
+    /// Applies the result of a turn to the store.
+    fn accept(
+        &mut self,
+        candidate: &Candidate,
+        mut child: Finished,
+        store: &mut BugStore,
+        storage: &mut dyn Storage,
+    ) -> Result<(), CommandError> {
+        let Candidate {
+            signature, failing, ..
+        } = candidate;
+        let error = match child.error.take() {
+            Some(error @ CommandError::Internal(_)) => return Err(error),
+            error => error,
+        };
+        let has_passed = child
+            .messages
+            .iter()
+            .any(|it| matches!(it, Message::Ended(None)));
+
+        match self.read(failing, std::mem::take(&mut child.messages)) {
+            Some(minimized) if signature_in(&minimized.file) == signature => {
+                return candidate.replace(minimized, store, storage);
+            }
+            // Ctrl-C also reaches the minimiser's children, and their death looks like another symptom.
+            _ if self.budget.must_stop() => {}
+            Some(other) => {
+                candidate.withdraw(store);
+                store.add_other_symptom(&other.file, failing.is_fatal, storage)?;
+            }
+            None if has_passed => candidate.withdraw(store),
+            None if error.is_none() && !self.needs_isolation(failing) => {
+                self.dangerous.insert(failing.bytes.clone());
+            }
+            None => {
+                let reason = error.map_or_else(|| executions::ending(&child), |it| it.to_string());
+                warn(sanitize(&format!(
+                    "could not minimise `{signature}`: {reason}"
+                )));
+                self.abandoned.insert(failing.bytes.clone());
+            }
+        }
+        Ok(())
+    }
+
+    /// Collects a turn's results, and counts its executions. A stopped turn may lack the later parts.
+    fn read(&mut self, failing: &Failing, messages: Vec<Message>) -> Option<Minimized> {
+        let mut result: Option<Minimized> = None;
+        let mut may_continue = false;
+
+        for message in messages {
+            match (message, &mut result) {
+                (
+                    Message::Minimized {
+                        file,
+                        executions,
+                        is_final,
+                    },
+                    _,
+                ) => {
+                    self.used += executions;
+                    may_continue = !is_final && executions >= self.executions(failing.turns);
+                    result = Some(Minimized {
+                        file: ReproFile::parse(&file, &self.template.text_format).ok()?,
+                        is_final: is_final && !self.budget.normalizes,
+                        cause: None,
+                        page: None,
+                    });
+                }
+                (Message::Normalized(cause, executions), Some(result)) => {
+                    self.used += executions;
+                    (result.cause, result.is_final) = (Some(cause), true);
+                }
+                (Message::Page(html), Some(result)) => result.page = Some(html),
+                _ => {}
+            }
+        }
+
+        let result = result?;
+        if !result.is_final && !may_continue {
+            self.abandoned.insert(result.file.schedule.to_bytes());
+        }
+        Some(result)
+    }
+}
+
+impl Candidate {
+    /// Records that the schedule does not fail with its signature, or removes it if it was waiting.
+    fn withdraw(&self, store: &mut BugStore) {
+        let waiting = &mut store.symptom_mut(&self.signature).waiting;
+        waiting.retain(|other| other.bytes != self.failing.bytes);
+
+        if let Some(failure) = self.id.and_then(|id| store.failure_mut(id)) {
+            failure.reproduces = false;
+        }
+    }
+
+    /// Replaces the schedule with a smaller one.
+    fn replace(
+        &self,
+        minimized: Minimized,
+        store: &mut BugStore,
+        storage: &mut dyn Storage,
+    ) -> Result<(), CommandError> {
+        let failing = Failing {
+            turns: self.failing.turns + 1,
+            is_fatal: self.failing.is_fatal,
+            ..Failing::of(&minimized.file)
+        };
+
+        let failure = if let Some(id) = self.id {
+            store
+                .failure_mut(id)
+                .expect("a failure stays while it reproduces")
+        } else {
+            self.withdraw(store);
+            let is_duplicate = store.reproducing(&self.signature).any(|stored| {
+                stored.cause == minimized.cause
+                    || failing.needs.is_explained_by(&stored.failing.needs)
+            });
+
+            if is_duplicate {
+                return Ok(());
+            }
+            if !minimized.is_final {
+                store
+                    .symptom_mut(&self.signature)
+                    .waiting
+                    .insert(0, failing);
+                return Ok(());
+            }
+            store.insert(&self.signature, failing.clone())
+        };
+
+        storage.save(failure, &minimized.file)?;
+        (failure.failing, failure.page) = (failing, None);
+        (failure.is_minimized, failure.cause) = (minimized.is_final, minimized.cause);
+        if let Some(html) = minimized.page {
+            storage.save_page(failure, &html)?;
+        }
+
+        store.prune(&self.signature);
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::bugs::store::tests::failing;
+    use crate::toy::Toy;
+
+    #[test]
+    fn the_search_must_run_before_the_minimiser_goes_on() {
+        let settings = Settings::defaults(&Toy);
+        let mut triage = Triage::new(&Toy, &settings, Budget::default());
+        triage.budget.limits.runs = Some(500);
+
+        let mut search_needed = |used, turns, id| {
+            triage.used = used;
+            let failing = Failing {
+                turns,
+                ..failing("heal")
+            };
+            (0..1000).find(|&searched| {
+                triage.budget.searched = Some(searched);
+                triage.can_afford(&failing, id)
+            })
+        };
+
+        // After one turn of 100 executions, only a new signature gets a turn at once.
+        assert_eq!(search_needed(100, 0, Some(1)), Some(0));
+        assert_eq!(search_needed(100, 0, None), Some(400));
+        assert_eq!(search_needed(100, 1, Some(1)), Some(800));
+        assert_eq!(search_needed(200, 0, Some(1)), Some(400));
+    }
+}

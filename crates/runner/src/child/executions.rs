@@ -1,0 +1,224 @@
+//! Runs schedules in a child process, so that a crash or a hang is a failure like any other.
+//!
+//! The child reports each choice before applying the next, so the parent can tell how far it got.
+
+use std::os::unix::process::ExitStatusExt;
+use std::time::Duration;
+
+use modelfuzz_core::Target;
+use modelfuzz_core::schedule::{Choice, Schedule};
+use modelfuzz_core::system::Applied;
+use modelfuzz_engine::execution::Observer;
+use modelfuzz_engine::failure::{CRASH, Signature};
+use modelfuzz_engine::minimize::FailedRun;
+
+use super::{Finished, Message, Task, TaskRunner, send};
+use crate::{CommandError, MinimizeLimits, Runner, Settings};
+
+/// The signals that usually come from another process.
+const EXTERNAL_SIGNALS: [i32; 4] = [libc::SIGHUP, libc::SIGINT, libc::SIGKILL, libc::SIGTERM];
+
+/// Carries out [`Task::Execute`] in the child process.
+pub(super) fn send_all(
+    target: &dyn Target,
+    mut settings: Settings,
+    schedules: &[Schedule],
+) -> Result<(), CommandError> {
+    // A stored schedule may be longer than those that a search tries now.
+    for schedule in schedules {
+        settings = settings.allowing(schedule);
+    }
+
+    let mut runner = Runner::new(target, &settings.options)?;
+    for schedule in schedules {
+        send(&Message::Began)?;
+        let failure = runner.run(schedule, &mut ChoiceSender)?;
+        send(&Message::Ended(failure.map(|it| it.signature.to_string())))?;
+    }
+    Ok(())
+}
+
+struct ChoiceSender;
+
+impl Observer for ChoiceSender {
+    fn choice(&mut self, _: usize, _: Choice, applied: &Applied) {
+        let effect = match applied {
+            Applied::Done(done) => Schedule(vec![*done]).to_bytes(),
+            Applied::Skipped => Vec::new(),
+        };
+        // An observer cannot return an error, but sending the result will fail in the same way.
+        let _ = send(&Message::Applied(effect));
+    }
+}
+
+/// Runs schedules in child processes.
+pub(crate) struct ChildRunner(TaskRunner<'static>);
+
+/// The result of an execution in a child process.
+#[derive(Clone, Debug)]
+pub(crate) struct ChildOutcome {
+    pub failure: Option<FailedRun>,
+    /// Whether the schedule killed or hung the child process.
+    pub died: bool,
+    /// Whether the signal that killed the child usually comes from another process.
+    pub was_killed: bool,
+}
+
+impl ChildRunner {
+    /// Creates a runner. An execution that makes no progress for `seconds` seconds is a hang.
+    pub(crate) fn new(
+        target: &dyn Target,
+        settings: &Settings,
+        seconds: Option<u64>,
+    ) -> ChildRunner {
+        let default = MinimizeLimits::default_timeout(target.description().runtime);
+
+        let mut runner = TaskRunner::new(target, settings);
+        runner.timeout = Some(Duration::from_secs(seconds.unwrap_or(default)));
+        ChildRunner(runner)
+    }
+
+    /// Runs schedules in sequence. Fails if no process can be started or the setup is invalid.
+    pub(crate) fn run_all(
+        &self,
+        schedules: &[Schedule],
+    ) -> Result<Vec<ChildOutcome>, CommandError> {
+        let mut all = Vec::new();
+
+        // After a crash, a new process continues with the next schedule.
+        while all.len() < schedules.len() {
+            let rest = &schedules[all.len()..];
+            let child = self
+                .0
+                .run(Task::Execute(rest.iter().map(Schedule::to_bytes).collect()))?;
+
+            // The child could not set up the system, which is not the schedule's fault.
+            let outcomes = outcomes(&child, rest);
+            if outcomes.is_empty() {
+                return Err(CommandError::usage(format!(
+                    "the system did not start in a child process: {}\n{}",
+                    ending(&child),
+                    child.output
+                )));
+            }
+            all.extend(outcomes);
+        }
+        Ok(all)
+    }
+
+    /// Runs one schedule. Fails like [`ChildRunner::run_all`].
+    pub(crate) fn run(&self, schedule: &Schedule) -> Result<ChildOutcome, CommandError> {
+        Ok(self.run_all(std::slice::from_ref(schedule))?.remove(0))
+    }
+}
+
+/// Returns the outcome of each execution that a child has begun.
+fn outcomes(child: &Finished, schedules: &[Schedule]) -> Vec<ChildOutcome> {
+    let executions = child.messages.split(|it| matches!(it, Message::Began));
+    let executions = executions.skip(1).zip(schedules);
+    executions
+        .map(|(messages, schedule)| outcome(messages, schedule, child))
+        .collect()
+}
+
+fn outcome(messages: &[Message], schedule: &Schedule, child: &Finished) -> ChildOutcome {
+    let mut done = Vec::new();
+    let mut applied = 0;
+
+    for message in messages {
+        if let Message::Applied(effect) = message {
+            applied += 1;
+            done.extend(Schedule::from_bytes(effect, 1).0);
+        } else if let Message::Ended(signature) = message {
+            let failure = signature.as_deref().map(|text| FailedRun {
+                signature: Signature::parse(text).expect("the child has the same oracles"),
+                done,
+            });
+            return ChildOutcome {
+                failure,
+                died: false,
+                was_killed: false,
+            };
+        }
+    }
+
+    // The child never reported the choice that killed it.
+    done.extend(schedule.0.get(applied));
+    let signature = Signature {
+        oracle: CRASH,
+        detail: ending(child),
+    };
+    let signal = child.status.and_then(|status| status.signal());
+    ChildOutcome {
+        failure: Some(FailedRun { signature, done }),
+        died: true,
+        was_killed: signal.is_some_and(|signal| EXTERNAL_SIGNALS.contains(&signal)),
+    }
+}
+
+/// Describes how a process terminated. This becomes a failure signature, so it must stay stable.
+pub(crate) fn ending(child: &Finished) -> String {
+    let Some(status) = child.status else {
+        return "the execution timed out".to_owned();
+    };
+
+    // Rust's runtime aborts after this message, and offers no other way to recognise the cause.
+    if child.output.contains("has overflowed its stack") {
+        return "stack overflow".to_owned();
+    }
+
+    match (status.signal(), status.code()) {
+        (Some(signal), _) => format!("signal {signal}{}", signal_name(signal)),
+        (None, Some(code)) => format!("the process exited with code {code}"),
+        (None, None) => unreachable!("a process ends with a signal or a code"),
+    }
+}
+
+/// Returns the name of a signal that has the same number on all systems.
+fn signal_name(signal: i32) -> &'static str {
+    match signal {
+        4 => " (SIGILL)",
+        5 => " (SIGTRAP)",
+        6 => " (SIGABRT)",
+        8 => " (SIGFPE)",
+        9 => " (SIGKILL)",
+        11 => " (SIGSEGV)",
+        _ => "",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use modelfuzz_core::schedule::NodeRef;
+
+    use super::*;
+
+    #[test]
+    fn the_messages_show_how_far_each_execution_got() {
+        let [first, second, third] = [0, 1, 2].map(|node| Choice::Timeout {
+            node: NodeRef(node),
+        });
+        let child = Finished {
+            messages: vec![
+                Message::Began,
+                Message::Ended(None),
+                Message::Began,
+                Message::Applied(Vec::new()),
+                Message::Applied(Schedule(vec![second]).to_bytes()),
+            ],
+            error: None,
+            status: None,
+            output: String::new(),
+        };
+
+        let schedules = vec![Schedule(vec![first, second, third, Choice::Heal]); 3];
+        let [passed, hung] = &outcomes(&child, &schedules)[..] else {
+            panic!("two executions began");
+        };
+        assert!(passed.failure.is_none() && hung.died);
+
+        let failure = hung.failure.as_ref().unwrap();
+        assert_eq!(failure.signature.detail, "the execution timed out");
+        assert_eq!(failure.done, [second, third]);
+    }
+}

@@ -1,0 +1,241 @@
+//! Work that runs in a child process, because the system may crash or hang.
+//!
+//! The child is this program with the hidden `task` subcommand, and reads its [`Task`] from standard
+//! input.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::process::{ExitStatus, Stdio};
+use std::time::{Duration, Instant};
+
+use modelfuzz_core::Target;
+use modelfuzz_core::schedule::Schedule;
+use serde::{Deserialize, Serialize};
+
+use super::{Event, Mailbox, Message, Supervisor, executions, has_parent, own_command};
+use crate::minimize::Turn;
+use crate::{
+    CommandError, Console, Exit, Outcome, Settings, TaskArgs, check_target, files, stored_failure,
+};
+
+/// The name of the hidden subcommand.
+const TASK_COMMAND: &str = "task";
+
+/// The flag of a task whose parent detects and describes its crashes and hangs.
+pub const WATCHED: &str = "--watched";
+
+/// The time that a stopped task gets for finishing its execution and sending its result.
+const GRACE_PERIOD: Duration = Duration::from_secs(10);
+
+/// How much of the end of a child's standard error is kept.
+const MAX_OUTPUT_BYTES: u64 = 8192;
+
+/// What a child process is to do. Schedules are in binary form.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum Task {
+    /// Run schedules, and report each choice.
+    Execute(Vec<Vec<u8>>),
+    /// Run schedules, and report everything that is observable.
+    Observe(Vec<Vec<u8>>),
+    Minimize(Turn),
+    /// Find out whether the failure in this file, which has this many choices, is fixed.
+    Recheck(String, usize),
+}
+
+/// Runs the subcommand in the child process.
+pub(crate) fn run_task(target: &dyn Target, args: &TaskArgs, console: &mut Console<'_>) -> Outcome {
+    if !has_parent() {
+        return Err(CommandError::usage(format!(
+            "'{TASK_COMMAND}' is for internal use"
+        )));
+    }
+
+    let settings = Settings::from_args(target, &args.execution.to_search_args())?;
+    let task = serde_json::from_reader(io::stdin().lock()).expect("the parent has written a task");
+    let decode = |schedules: Vec<Vec<u8>>| {
+        Vec::from_iter(
+            schedules
+                .iter()
+                .map(|it| Schedule::from_bytes(it, usize::MAX)),
+        )
+    };
+
+    match task {
+        Task::Execute(schedules) => executions::send_all(target, settings, &decode(schedules))?,
+        Task::Observe(schedules) => {
+            check_target::send_observations(target, &settings, &decode(schedules))?;
+        }
+        Task::Minimize(turn) => turn.run(target, settings)?,
+        Task::Recheck(path, length) => {
+            let mut args = args.execution.clone();
+            args.choices = Some(settings.options.max_choices.max(length));
+            stored_failure::send_recheck(target, &args, &path, console)?;
+        }
+    }
+    Ok(Exit::Success)
+}
+
+/// A task whose process has exited.
+#[derive(Debug)]
+pub(crate) struct Finished {
+    pub messages: Vec<Message>,
+    /// Why the child gave up, unless the system was responsible.
+    pub error: Option<CommandError>,
+    /// `None` if the child was killed for taking too long.
+    pub status: Option<ExitStatus>,
+    /// The end of its standard error.
+    pub output: String,
+}
+
+/// Runs tasks in child processes.
+pub(crate) struct TaskRunner<'a> {
+    options: Vec<String>,
+    /// The number of tasks that run at once.
+    pub processes: usize,
+    /// Kills the children if they send no message for this long.
+    pub timeout: Option<Duration>,
+    /// Once this returns true, running tasks are stopped and the others never start.
+    pub must_stop: &'a dyn Fn() -> bool,
+}
+
+impl TaskRunner<'_> {
+    /// Creates a runner with one process and no limits.
+    pub(crate) fn new(target: &dyn Target, settings: &Settings) -> Self {
+        TaskRunner {
+            options: settings.replay_args(target),
+            processes: 1,
+            timeout: None,
+            must_stop: &|| false,
+        }
+    }
+
+    /// Runs a task that is never stopped. Fails if the child has an error.
+    pub(crate) fn run(&self, task: Task) -> Result<Finished, CommandError> {
+        let mut result = None;
+        self.run_all(&[task], |_, finished| {
+            result = Some(finished);
+            Ok(())
+        })?;
+
+        let mut finished = result.expect("the task has started");
+        finished.error.take().map_or(Ok(finished), Err)
+    }
+
+    /// Calls `accept` with the index and result of each task, as soon as it has finished.
+    #[expect(clippy::disallowed_methods, reason = "only a clock can detect a hang")]
+    pub(crate) fn run_all(
+        &self,
+        tasks: &[Task],
+        mut accept: impl FnMut(usize, Finished) -> Result<(), CommandError>,
+    ) -> Result<(), CommandError> {
+        let mut supervisor = Supervisor::default();
+        let mut waiting = tasks.iter().enumerate();
+        let mut running = BTreeMap::new();
+        let mut last_message = Instant::now();
+        let mut stopped_at = None;
+        let mut has_killed = false;
+
+        loop {
+            if (self.must_stop)() {
+                supervisor.stop();
+                stopped_at.get_or_insert_with(Instant::now);
+            } else {
+                for (index, task) in waiting.by_ref().take(self.processes - running.len()) {
+                    running.insert(index, self.start(&mut supervisor, index, task)?);
+                }
+            }
+
+            match supervisor.next_event()? {
+                None => return Ok(()),
+                Some(Event::Message(index, message)) => {
+                    last_message = Instant::now();
+                    running
+                        .get_mut(&index)
+                        .expect("it runs")
+                        .messages
+                        .push(message);
+                }
+                Some(Event::Exited(index, status, _)) => {
+                    let task = running.remove(&index).expect("it ran");
+                    accept(index, task.finish((!has_killed).then_some(status))?)?;
+                }
+                Some(Event::Idle) => {
+                    if self
+                        .timeout
+                        .is_some_and(|limit| last_message.elapsed() > limit)
+                        || stopped_at.is_some_and(|time| time.elapsed() > GRACE_PERIOD)
+                    {
+                        supervisor.kill();
+                        has_killed = true;
+                    }
+                }
+            }
+        }
+    }
+
+    fn start(
+        &self,
+        supervisor: &mut Supervisor,
+        index: usize,
+        task: &Task,
+    ) -> Result<RunningTask, CommandError> {
+        let mut input = files::temporary()?;
+        let json = serde_json::to_vec(task).expect("a task has no maps");
+        let written = input.write_all(&json).and_then(|()| input.rewind());
+        written.map_err(files::no_temporary)?;
+
+        let output = files::temporary()?;
+        let mut command = own_command()?;
+        command
+            .arg(TASK_COMMAND)
+            .args(self.timeout.map(|_| WATCHED))
+            .args(&self.options);
+        command
+            .stdin(input)
+            .stdout(Stdio::null())
+            .stderr(output.try_clone()?);
+
+        supervisor.start(index, command, Mailbox::create(None)?)?;
+        Ok(RunningTask {
+            messages: Vec::new(),
+            output,
+        })
+    }
+}
+
+struct RunningTask {
+    messages: Vec<Message>,
+    output: File,
+}
+
+impl RunningTask {
+    fn finish(mut self, status: Option<ExitStatus>) -> io::Result<Finished> {
+        let start = self
+            .output
+            .metadata()?
+            .len()
+            .saturating_sub(MAX_OUTPUT_BYTES);
+        let mut output = Vec::new();
+        self.output.seek(SeekFrom::Start(start))?;
+        self.output.read_to_end(&mut output)?;
+
+        let error = self.messages.iter().find_map(|message| match message {
+            Message::Error(exit, text) => Some(CommandError::of_child(*exit, text.clone())),
+            _ => None,
+        });
+        Ok(Finished {
+            messages: self.messages,
+            error,
+            status,
+            output: String::from_utf8_lossy(&output).into_owned(),
+        })
+    }
+}
+
+impl Finished {
+    /// Returns whether the child ran to its end.
+    pub(crate) fn is_success(&self) -> bool {
+        self.status.is_some_and(|status| status.success())
+    }
+}

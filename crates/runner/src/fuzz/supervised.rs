@@ -1,0 +1,397 @@
+//! `run --jobs` and `run --keep-going`: the parent process, which shows the jobs' progress, minimises
+//! their failures and gives the verdict.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
+use std::fs::{self, File};
+use std::io::{BufRead, BufReader, ErrorKind};
+use std::path::{Path, PathBuf};
+use std::process::{ExitCode, ExitStatus};
+use std::time::{Duration, Instant};
+
+use modelfuzz_core::Target;
+use modelfuzz_engine::search::Statistics;
+use modelfuzz_report::{counted, printable};
+use modelfuzz_tla::shorten;
+
+use super::artifacts::Artifacts;
+use super::flags::CommandLine;
+use super::jobs::{JobEvent, Jobs, Plan, job_file};
+use super::recorded_input::recover;
+use super::shutdown;
+use super::status::Status;
+use super::verdict::{self, Evidence};
+use crate::bugs::triage::{Budget, Triage};
+use crate::bugs::{BugStore, Sighting};
+use crate::child::Message;
+use crate::log::Sample;
+use crate::printed_command::shell_command;
+use crate::{CommandError, Exit, print_message, warn};
+
+/// The time by which minimising may exceed `--seconds`.
+const EXTRA_TIME: Duration = Duration::from_secs(5);
+
+/// libFuzzer comments on its flags within this many lines.
+const STARTUP_LINES: usize = 1000;
+
+/// Runs jobs with these arguments until all have exited.
+///
+/// # Errors
+///
+/// Returns an error if a file cannot be written, or if a job has one.
+pub fn run(
+    target: &dyn Target,
+    line: &CommandLine,
+    arguments: &[OsString],
+) -> Result<ExitCode, CommandError> {
+    shutdown::defer();
+    let seconds = line
+        .number("max_total_time")
+        .filter(|&seconds| seconds != 0);
+    let mut run = Run::new(target, line, seconds)?;
+    run.recover_inputs();
+
+    let mut jobs = Jobs::start(Plan {
+        target,
+        settings: &line.settings,
+        arguments: arguments.to_vec(),
+        artifacts: line.artifacts.clone(),
+        count: line.jobs.into(),
+        seed: line.number("seed").filter(|&seed| seed != 0),
+        seconds,
+        keeps_going: line.keep_going,
+        directory: run.directory.clone(),
+        writes_journals: false,
+    })?;
+
+    // An error stops the jobs, but their failures are still reported.
+    while let Some(event) = jobs.next_event().transpose() {
+        if let Err(error) = event.and_then(|event| run.accept(event)) {
+            jobs.stop();
+            run.error.get_or_insert(error);
+        }
+    }
+    run.conclude()
+}
+
+struct Run<'a> {
+    target: &'a dyn Target,
+    line: &'a CommandLine,
+    /// Where the jobs' output goes, if there are several.
+    directory: Option<PathBuf>,
+    status: Status,
+    store: BugStore,
+    triage: Triage<'a>,
+    artifacts: Artifacts,
+    jobs: BTreeMap<usize, JobState>,
+    /// The warnings and the signatures that have been printed.
+    shown: BTreeSet<String>,
+    /// How the first lost job has ended.
+    lost: Option<ExitStatus>,
+    error: Option<CommandError>,
+}
+
+/// The latest that a job has reported.
+#[derive(Default)]
+struct JobState {
+    progress: Sample,
+    searched: u64,
+    evidence: Option<Evidence>,
+    summary: String,
+}
+
+impl<'a> Run<'a> {
+    #[expect(clippy::disallowed_methods, reason = "the user limits the time")]
+    fn new(
+        target: &'a dyn Target,
+        line: &'a CommandLine,
+        seconds: Option<u32>,
+    ) -> Result<Run<'a>, CommandError> {
+        let time = seconds.map(|seconds| Duration::from_secs(seconds.into()) + EXTRA_TIME);
+        let budget = Budget {
+            deadline: time.map(|time| Instant::now() + time),
+            normalizes: true,
+            writes_pages: line.follows_up,
+            ..Budget::default()
+        };
+
+        Ok(Run {
+            target,
+            line,
+            directory: (line.jobs > 1)
+                .then(|| create_directory(line))
+                .transpose()?,
+            status: Status::new(!line.is_quiet()),
+            store: BugStore::default(),
+            triage: Triage::new(target, &line.settings, budget),
+            artifacts: line.artifacts.clone(),
+            jobs: BTreeMap::new(),
+            shown: BTreeSet::new(),
+            lost: None,
+            error: None,
+        })
+    }
+
+    fn accept(&mut self, event: JobEvent) -> Result<(), CommandError> {
+        match event {
+            JobEvent::Message(number, message) => self.receive(number, message)?,
+            JobEvent::Idle => self
+                .status
+                .update(self.statistics(), self.store.symptoms.len()),
+            JobEvent::Lost(number, status) => {
+                self.lost.get_or_insert(status);
+                print_message(format_args!(
+                    "job {number} ended with {status}\n{}",
+                    self.output_line(number)
+                ));
+                self.recover_inputs();
+            }
+        }
+        Ok(())
+    }
+
+    fn receive(&mut self, number: usize, message: Message) -> Result<(), CommandError> {
+        let job = self.jobs.entry(number).or_default();
+        match message {
+            Message::Error(exit, text) => return Err(CommandError::of_child(exit, text)),
+            Message::Warning(text) => self.warn_once(&text),
+            Message::Failures(sighting) => self.add_failures(number, sighting)?,
+            Message::Evidence(evidence) => job.evidence = Some(*evidence),
+            Message::Summary(text) => job.summary += &text,
+            Message::Progress(sample) => {
+                if std::mem::replace(&mut job.progress, sample).executions == 0 {
+                    self.warn_about_flags(number);
+                }
+            }
+            Message::Searched(executions) => {
+                job.searched = executions;
+                self.minimize()?;
+            }
+            Message::Done => self.minimize()?,
+            other => unreachable!("a job has sent {other:?}"),
+        }
+        Ok(())
+    }
+
+    fn warn_once(&mut self, text: &str) {
+        if self.shown.insert(text.to_owned()) {
+            warn(text);
+        }
+    }
+
+    /// Repeats libFuzzer's complaints about unknown flags, which it only prints.
+    fn warn_about_flags(&mut self, number: usize) {
+        let Some(Ok(output)) = self.output_path(number).map(File::open) else {
+            return;
+        };
+        for line in BufReader::new(output).lines().take(STARTUP_LINES).flatten() {
+            if let Some((_, rest)) = line.split_once("WARNING: unrecognized flag") {
+                self.warn_once(&format!("unrecognized flag{rest}"));
+            }
+        }
+    }
+
+    fn output_path(&self, number: usize) -> Option<PathBuf> {
+        Some(job_file(self.directory.as_ref()?, number, "txt"))
+    }
+
+    fn output_line(&self, number: usize) -> String {
+        let path = self.output_path(number);
+        path.map_or(String::new(), |path| {
+            format!("  output: {}\n", path.display())
+        })
+    }
+
+    /// Saves the inputs of killed processes and prints their paths.
+    fn recover_inputs(&self) {
+        match recover(self.artifacts.prefix(), &self.triage.template) {
+            Ok(messages) => print_message(messages.concat()),
+            Err(error) => warn(error),
+        }
+    }
+
+    fn add_failures(&mut self, number: usize, sighting: Sighting) -> Result<(), CommandError> {
+        if let (Some(report), Some(file)) = (&sighting.report, &sighting.file)
+            && self.shown.insert(sighting.signature.clone())
+        {
+            let (output, replay) = (self.output_line(number), self.command("replay", file));
+            print_message(format_args!("\n{report}{output}  replay: {replay}\n\n"));
+        }
+        self.store
+            .add(sighting, &self.triage.template, &mut self.artifacts)
+    }
+
+    fn command(&self, name: &str, path: &str) -> String {
+        let options = self.line.settings.replay_args(self.target);
+        shell_command(name, self.target.name(), &[path], &options)
+    }
+
+    /// Takes the turns that the search has earned. With one job, they follow from its messages alone, so
+    /// they are the same however far the job is ahead.
+    fn minimize(&mut self) -> Result<(), CommandError> {
+        if self.error.is_some() || !self.line.keep_going && !self.line.follows_up {
+            return Ok(());
+        }
+
+        let before = Vec::from_iter(self.store.failures.iter().map(|it| it.file.clone()));
+        self.triage.budget.searched = Some(self.jobs.values().map(|job| job.searched).sum());
+        self.triage.run(&mut self.store, &mut self.artifacts)?;
+
+        for failure in self
+            .store
+            .failures
+            .iter()
+            .filter(|it| !before.contains(&it.file))
+        {
+            let line = format!(
+                "modelfuzz: minimised `{}` to {} in {}\n",
+                shorten(&failure.signature),
+                counted(failure.failing.schedule().0.len(), "choice"),
+                failure.file.as_ref().expect("it was saved")
+            );
+            print_message(printable(&line));
+        }
+        Ok(())
+    }
+
+    fn statistics(&self) -> Statistics {
+        let mut total = Statistics::default();
+        for sample in self.jobs.values().map(|job| job.progress) {
+            total.executions += sample.executions;
+            total.checked += sample.checked;
+            total.planned += sample.planned;
+            total.selected += sample.selected;
+
+            // Jobs have most of their features in common, so a sum would be far too high.
+            total.features = total.features.max(sample.features as usize);
+            total.counters = total.counters.max(sample.counters as usize);
+        }
+        total
+    }
+
+    /// Prints the results of all jobs, and returns the exit code.
+    fn conclude(mut self) -> Result<ExitCode, CommandError> {
+        self.recover_inputs();
+        for (number, job) in self.jobs.iter().filter(|(_, job)| !job.summary.is_empty()) {
+            if self.jobs.len() > 1 {
+                print_message(format_args!("job {number}:\n"));
+            }
+            print_message(&job.summary);
+        }
+
+        let evidence =
+            Evidence::combine(self.jobs.values_mut().filter_map(|job| job.evidence.take()));
+        if let Some(evidence) = evidence
+            .as_ref()
+            .filter(|_| self.line.directories.is_some())
+        {
+            print_message(verdict::missing_text(
+                &evidence.reached,
+                &evidence.ledger,
+                self.line.scope,
+            ));
+        }
+        if self.statistics().executions > 0 {
+            self.status.finish(self.statistics());
+        }
+
+        let has_failed = !self.store.symptoms.is_empty();
+        if has_failed {
+            self.print_bugs();
+            self.save_waiting()?;
+        }
+
+        if let Some(error) = self.error {
+            Err(error)
+        } else if has_failed {
+            Ok(ExitCode::from(self.line.failure_code() as u8))
+        } else {
+            Ok(self.exit_without_failure(evidence))
+        }
+    }
+
+    fn exit_without_failure(&self, evidence: Option<Evidence>) -> ExitCode {
+        let reason = match (self.lost.map(|status| status.code()), evidence) {
+            (Some(None), _) => return Exit::Internal.into(),
+            (Some(Some(code @ 1..)), _) => return ExitCode::from(code as u8),
+            _ if shutdown::is_requested() => return Exit::Interrupted.into(),
+            (None, Some(evidence)) => self.line.scope.and_then(|it| evidence.ledger.unknown(it)),
+            _ => Some("unknown: a job did not report what it had checked\n".to_owned()),
+        };
+
+        let Some(reason) = reason else {
+            return Exit::Success.into();
+        };
+        print_message(reason);
+        Exit::Unknown.into()
+    }
+
+    fn print_bugs(&self) {
+        let known = &self.triage.known_bugs;
+        let bugs = self.store.bugs(known);
+        print_message(format_args!(
+            "\nmodelfuzz: the run found {}:\n",
+            counted(bugs.len(), "bug")
+        ));
+
+        for bug in bugs {
+            print_message(bug.text("execution", known));
+            print_message(bug.failures[0].next_steps(self.target, &self.line.settings));
+        }
+    }
+
+    /// Saves the schedules that the minimiser has not got to.
+    fn save_waiting(&mut self) -> Result<(), CommandError> {
+        for (signature, failing) in self.store.waiting() {
+            let file = self
+                .triage
+                .template
+                .clone()
+                .with_schedule(failing.schedule());
+            self.artifacts.add(&file.with_signature(signature))?;
+        }
+
+        let count = self.store.waiting().count();
+        if count > 0 {
+            print_message(format_args!(
+                "note: {} may show other bugs; to find out, run: {}\n",
+                counted(count, "further schedule"),
+                self.command("minimize", &self.artifacts.directory().to_string_lossy())
+            ));
+        }
+        Ok(())
+    }
+}
+
+/// Creates the first unused directory among `jobs/run-1`, `jobs/run-2` and so on, next to the artifacts.
+fn create_directory(line: &CommandLine) -> Result<PathBuf, CommandError> {
+    if line.log.is_some() {
+        return Err(CommandError::usage(
+            "the argument '--log' cannot be used with '--jobs': each job writes its own log",
+        ));
+    }
+
+    let jobs = line.artifacts.directory().join("jobs");
+    fs::create_dir_all(&jobs).map_err(|error| CommandError::unwritable(&jobs, error))?;
+
+    let directory = create_numbered(&jobs)?;
+    let output = job_file(&directory, 1, "txt");
+    print_message(format_args!(
+        "running {} jobs; job 1's output is in {}\n",
+        line.jobs,
+        output.display()
+    ));
+    Ok(directory)
+}
+
+fn create_numbered(parent: &Path) -> Result<PathBuf, CommandError> {
+    let mut number = 1;
+    loop {
+        let directory = parent.join(format!("run-{number}"));
+        match fs::create_dir(&directory) {
+            Ok(()) => return Ok(directory),
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => number += 1,
+            Err(error) => return Err(CommandError::unwritable(&directory, error)),
+        }
+    }
+}
