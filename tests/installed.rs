@@ -239,8 +239,8 @@ fn child_processes_of_a_built_in_target_run_the_same_target() {
         "--keep-going corpus -runs=10 -artifact_prefix=./",
         77,
     );
-    assert_contains(&found, ".min ");
-    assert_contains(&found, ".min.html");
+    assert_contains(&found, ".short.txt ");
+    assert_contains(&found, ".short.html");
 
     let groups = run("minimize", "corpus", 1);
     assert_contains(&groups, "conformance");

@@ -168,7 +168,7 @@ fn an_ignored_failure_does_not_end_a_run() {
 fn a_campaign_does_not_take_a_suppressed_or_disabled_bug_for_fixed() {
     let cluster = Cluster::new("");
     cluster.run(
-        "campaign night --workers=1 --runs=4 --disable=crash",
+        "campaign night --jobs=1 --runs=4 --disable=crash",
         SUCCESS,
         &[],
     );
@@ -184,7 +184,7 @@ fn a_campaign_does_not_take_a_suppressed_or_disabled_bug_for_fixed() {
         &["ignored: ", "suppressed as a known failure: a test"],
     );
 
-    let round = "campaign night --workers=1 --runs=4 --disable=crash";
+    let round = "campaign night --jobs=1 --runs=4 --disable=crash";
     cluster.run(
         round,
         SUCCESS,
@@ -200,7 +200,7 @@ fn a_campaign_does_not_take_a_bug_that_weaker_options_hide_for_fixed() {
     cluster.write("night/corpus/lose.txt", POWER_FAILURE);
 
     // Without a stable phase to restart the node, the failure needs both choices.
-    let round = "campaign night --workers=1 --runs=4";
+    let round = "campaign night --jobs=1 --runs=4";
     let line = format!("{round} --oracles=none --max-choices=2");
     cluster.run(&line, FAILURE, &[LOST_DATA]);
 
@@ -218,7 +218,7 @@ fn a_campaign_follows_a_bug_that_a_code_change_has_moved() {
         let command = format!("server.command = ['sh', '-c', '{script}', '{{here}}/a.out']");
         cluster.write("cluster.toml", &format!("nodes = 2\n{command}"));
     };
-    let round = "campaign night --workers=1 --runs=4 --max-choices=5";
+    let round = "campaign night --jobs=1 --runs=4 --max-choices=5";
     let merge = "campaign night --merge --max-choices=5";
 
     break_restart_of("n1");
@@ -248,7 +248,7 @@ fn a_campaign_discards_its_evidence_when_a_cluster_file_or_the_api_spec_changes(
     cluster.write("notes", "");
 
     let keeps_evidence = || {
-        let round = "campaign night --workers=1 --runs=4 --max-choices=5 --disable=crash";
+        let round = "campaign night --jobs=1 --runs=4 --max-choices=5 --disable=crash";
         cluster.run(round, SUCCESS, &[]);
 
         let state: Value = cluster.read("night/state.json").parse().unwrap();
@@ -278,11 +278,13 @@ fn a_campaign_reports_executions_that_were_only_partly_checked() {
 
         // Reaching the real limits would take too long.
         for worker in fs::read_dir(cluster.0.path().join("night/workers")).unwrap() {
-            let path = worker.unwrap().path().join("1.evidence");
-            let mut evidence: Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
-            let tally = &mut evidence["ledger"]["tallies"]["api"];
+            let path = worker.unwrap().path().join("1.messages");
+            let messages = fs::read_to_string(&path).unwrap();
+            let line = messages.lines().rfind(|line| line.contains("Evidence"));
+            let mut message: Value = line.unwrap().parse().unwrap();
+            let tally = &mut message["Evidence"]["ledger"]["tallies"]["api"];
             (tally["undecided"], tally["held"]) = (1.into(), held.into());
-            fs::write(path, evidence.to_string()).unwrap();
+            fs::write(path, format!("{message}\n")).unwrap();
         }
 
         let warnings = ["undecided in 2 of "];
@@ -537,7 +539,7 @@ fn http_register(read: &str) -> Cluster {
 fn an_unclassified_404_is_a_setup_error() {
     let run = "-runs=20 -seed=1 --disable=crash";
     let parts = [
-        "`operations.read`: no error pattern matches",
+        "`operations.read`: this reply is not a result",
         "expected_errors = \"^404\"",
     ];
 

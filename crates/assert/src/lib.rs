@@ -36,9 +36,10 @@ macro_rules! assert_always {
     ($condition:expr, $name:literal $(,)?) => {
         $crate::assert_always!($condition, $name, "")
     };
-    ($condition:expr, $name:literal, $($details:tt)+) => {
+    ($condition:expr, $name:literal, $($details:tt)+) => {{
+        $crate::inventory::submit!($crate::recording::Declared($name));
         $crate::evaluate!(Always, $condition, $name, $($details)+)
-    };
+    }};
 }
 
 /// Asserts that a condition holds at least once during a run.

@@ -46,13 +46,13 @@ impl Claim {
     }
 }
 
-/// The name of an `assert_sometimes!` that is linked into this binary.
+/// The name of an `assert_always!` or `assert_sometimes!` that is linked into this binary.
 #[derive(Debug)]
 pub struct Declared(pub &'static str);
 
 inventory::collect!(Declared);
 
-/// Returns the name of every `assert_sometimes!` in this binary, in alphabetical order.
+/// Returns the name of every [`Declared`] assertion in this binary, in alphabetical order.
 pub fn declared() -> Vec<&'static str> {
     let mut names = Vec::from_iter(inventory::iter::<Declared>().map(|declared| declared.0));
     names.sort_unstable();
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sometimes_is_declared_even_if_its_code_never_runs() {
+    fn an_assertion_is_declared_even_if_its_code_never_runs() {
         #[expect(dead_code, reason = "the test needs code that never runs")]
         fn never_called<T>(_: T) {
             assert_sometimes!(true, "second");
@@ -262,6 +262,9 @@ mod tests {
             assert_sometimes!(false, "second");
         }
 
-        assert_eq!(declared(), ["first", "second"]);
+        assert_eq!(
+            declared(),
+            ["again", "first", "second", "the number is small"]
+        );
     }
 }

@@ -1,5 +1,6 @@
 //! Target properties that depend on the options.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use crate::obligation::{Obligation, Waiver};
@@ -44,10 +45,14 @@ pub struct Profile {
     pub required: Vec<String>,
     /// The obligations of the checks that the system carries out itself.
     pub obligations: Vec<Obligation>,
+    /// The text that defines each check, so that a weaker check cannot pass for a fix. A key is the name
+    /// of an oracle, `operation/NAME` or `condition/NAME`.
+    pub definitions: BTreeMap<String, String>,
     /// The obligations that a run may leave unchecked.
     pub waivers: Vec<Waiver>,
-    /// The names of all `sometimes` assertions, or `None` if they are only discovered at run time.
-    pub sometimes: Option<Vec<&'static str>>,
+    /// The names of all `always` and `sometimes` assertions, or `None` if they are only
+    /// discovered at run time.
+    pub assertions: Option<Vec<&'static str>>,
     /// Whether the spec is modelfuzz's own and only guides the search, in which case a run does not
     /// list unreached actions.
     pub has_generic_spec: bool,

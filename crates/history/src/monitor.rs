@@ -10,7 +10,7 @@ use modelfuzz_tla::hash::{Map, stable64};
 
 use super::checker::{Found, Group};
 use super::search::{Model, Request, State};
-use super::transactions::{can_end_transaction, join};
+use super::transactions::{can_end_transaction, has_committed_write, join};
 use super::{ApiError, Call, Checker, History, Outcome, Verdict};
 
 /// A state of the API spec, at the end of an order that explains the calls so far. If the spec
@@ -92,7 +92,7 @@ impl Monitor {
 
         // A spec whose only variable is `result` has no state to change.
         self.has_write =
-            self.checker.joins_transactions() || self.checker.model.spec.variables().len() == 1;
+            !self.checker.joins_transactions() && self.checker.model.spec.variables().len() == 1;
         self.has_read_after_write = false;
         for (_, has_succeeded) in &mut self.required_actions {
             *has_succeeded = false;
@@ -129,7 +129,9 @@ impl Monitor {
         observation: &Observation,
     ) -> Result<Verdict, ApiError> {
         let call = &history.calls[index];
-        if !self.has_write {
+        if !self.has_write && self.checker.joins_transactions() {
+            self.has_write = has_committed_write(self.checker.api(), history, call);
+        } else if !self.has_write {
             let initial = self.checker.model.initial();
             let mut states = self.parts.values().filter_map(|part| part.state);
             self.has_write = states.any(|state| state != initial[0]);

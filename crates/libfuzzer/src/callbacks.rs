@@ -5,6 +5,7 @@
 
 pub use crate::driver::test_bytes;
 pub use crate::engine::{cross_over, initialize, mutate};
+pub use crate::system_exit::exit_immediately;
 
 /// Defines the functions that libFuzzer calls. A binary that calls [`run`](crate::run) needs them.
 #[macro_export]
@@ -43,6 +44,16 @@ macro_rules! define_callbacks {
                 // SAFETY: libFuzzer passes a corpus input, which is never empty.
                 let second = unsafe { ::std::slice::from_raw_parts(second, second_size) };
                 $crate::callbacks::cross_over(second)
+            }
+
+            #[unsafe(no_mangle)]
+            extern "C" fn _exit(code: c_int) -> ! {
+                $crate::callbacks::exit_immediately(code)
+            }
+
+            #[unsafe(no_mangle)]
+            extern "C" fn _Exit(code: c_int) -> ! {
+                $crate::callbacks::exit_immediately(code)
             }
 
             // `libfuzzer-sys` refers to this symbol.

@@ -38,7 +38,9 @@ use crate::engine::{self, Input};
 use crate::leaks::LeakCheck;
 use crate::parent::{self, Parent};
 use crate::signature::OriginalSignature;
-use crate::{input_recorder, leaks, panic_handlers, report, signals, timeout_watchdog};
+use crate::{
+    input_recorder, leaks, panic_handlers, report, signals, system_exit, timeout_watchdog,
+};
 
 /// How often to check that the output directories are still writable.
 const DIRECTORY_CHECK_INTERVAL: Duration = Duration::from_secs(30);
@@ -470,7 +472,7 @@ impl Driver {
 
     /// Prints what the run never reached. Returns an explanation if that makes the verdict
     /// "unknown".
-    fn report_missing(&self) -> Option<String> {
+    fn report_missing(&mut self) -> Option<String> {
         if self.parent.is_some() {
             self.send_evidence();
             return None;
@@ -495,8 +497,12 @@ impl Driver {
     }
 
     /// Tells the parent process what this job has checked so far.
-    fn send_evidence(&self) {
-        let mut evidence = Evidence::new(&self.file, self.search.totals(), self.runner.execution());
+    fn send_evidence(&mut self) {
+        let mut evidence = Evidence::new(
+            &self.file,
+            self.search.totals(),
+            self.runner.execution_mut(),
+        );
         evidence.skipped_inputs.clone_from(&self.seeds.warnings);
         parent::send(&Message::Evidence(Box::new(evidence)));
     }
@@ -634,9 +640,10 @@ pub fn test_bytes(bytes: &[u8]) -> i32 {
 /// Executes one input. On failure, saves the input and exits, or just rejects it under
 /// `--keep-going`.
 pub(crate) fn test(mut input: Input) -> libc::c_int {
-    // Both calls replace signal handlers that libFuzzer installs only once it has started.
+    // These calls override handlers that libFuzzer installs only once it has started.
     shutdown::poll(finish);
     timeout_watchdog::install();
+    system_exit::install();
 
     let mut driver = driver().borrow_mut();
     report::INPUTS.fetch_add(1, Ordering::Relaxed);

@@ -14,7 +14,7 @@ use modelfuzz_engine::panics::current_execution;
 use modelfuzz_runner::fuzz::signals::write;
 use modelfuzz_runner::{Exit, is_descriptor, this_program};
 
-use crate::signals;
+use crate::{signals, system_exit};
 
 /// Whether a command is running.
 static IS_RUNNING: AtomicBool = AtomicBool::new(false);
@@ -42,6 +42,7 @@ pub(crate) fn install(words: &[String], timeout_seconds: u32) {
     IS_RUNNING.store(true, Ordering::Relaxed);
     signals::at_exit(report_exit);
     signals::report_and_exit();
+    system_exit::install();
 
     std::thread::Builder::new()
         .spawn(move || report_hang(timeout_seconds))

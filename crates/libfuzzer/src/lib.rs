@@ -36,6 +36,7 @@ mod report;
 mod run;
 mod signals;
 mod signature;
+mod system_exit;
 mod timeout_watchdog;
 
 pub use ordinary::execute;

@@ -204,8 +204,9 @@ fn write_message(signal: libc::c_int) {
 
 /// Exits without running exit handlers. Async-signal-safe.
 pub(crate) fn exit(code: libc::c_int) -> ! {
-    // SAFETY: the function has no preconditions, and signal handlers may call it.
-    unsafe { libc::_exit(code) }
+    // SAFETY: the system call has no preconditions. `_exit` would lead to `system_exit`.
+    unsafe { libc::syscall(libc::SYS_exit_group, code) };
+    unreachable!("the process has exited")
 }
 
 /// Registers a function that runs when the process exits. It must not use thread-local values that

@@ -29,6 +29,7 @@ enum Bug {
     ReachesFour,
     FailsAtStart,
     FailsInDestructor,
+    Exits,
     Refuses,
     /// Calls succeed only after many timeouts, which happens only in the stable phase.
     AnswersLate,
@@ -97,6 +98,8 @@ impl Node for Counter {
 
     fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
         match self.bug {
+            #[expect(clippy::disallowed_methods, reason = "this is the bug")]
+            Bug::Exits => std::process::exit(0),
             Bug::Refuses => cx.fail(request.number(), "no leader"),
             Bug::AnswersLate => self.waiting.push(request.number()),
             _ => cx.succeed(request.number(), ()),
@@ -202,7 +205,7 @@ fn a_misspelled_requirement_is_an_error_if_the_target_has_a_spec() {
     let TestError::Setup(message) = error else {
         panic!("{error:?}");
     };
-    assert!(message.contains(r#"expected one of "Add", "Reset", "the count"#));
+    assert!(message.contains(r#"expected one of "Add", "Reset", "only unused"#));
 
     let text = unknown(without_spec(Bug::None).require(&["Ad"]));
     assert!(text.contains("warning: the required name \"Ad\" is not a spec action"));
@@ -254,4 +257,59 @@ fn each_outcome_of_an_assertion_is_a_feature() {
     }
 
     assert_eq!(features, [features[0], features[0] + 1, features[0] + 1]);
+}
+
+#[test]
+#[expect(clippy::disallowed_methods, reason = "the test starts itself again")]
+fn a_node_that_exits_fails_the_test() {
+    if std::env::var_os("NODE_EXITS").is_some() {
+        let _ = run(simulation(Bug::Exits));
+        return;
+    }
+
+    let mut command = std::process::Command::new(std::env::current_exe().unwrap());
+    let output = command
+        .arg("a_node_that_exits")
+        .env("NODE_EXITS", "1")
+        .output()
+        .unwrap();
+    assert!(!output.status.success());
+    assert!(String::from_utf8_lossy(&output.stderr).contains("exited during a modelfuzz test"));
+}
+
+#[test]
+fn removing_a_condition_fixes_nothing() {
+    let base = || without_spec(Bug::None).after_healing("other", |_| true);
+    let checked: [&dyn Fn(bool) -> _; 2] = [
+        &|holds| base().invariant("a = b", move |_| holds),
+        &|holds| base().after_healing("a = b", move |_| holds),
+    ];
+
+    for with_condition in checked {
+        let directory = tempdir().unwrap();
+        let test = |simulation, runs| {
+            modelfuzz::test(&simulation)
+                .failures(directory.path())
+                .runs(runs)
+                .try_run()
+        };
+        assert!(matches!(
+            test(with_condition(false), 20),
+            Err(TestError::Failure { .. })
+        ));
+
+        let error = test(base(), 0).unwrap_err().to_string();
+        assert!(
+            error.contains("`condition/a = b` was changed or removed"),
+            "{error}"
+        );
+        assert_eq!(test(with_condition(true), 0).unwrap().fixed.len(), 1);
+    }
+}
+
+#[test]
+#[should_panic(expected = "`api` was called twice")]
+fn a_second_api_spec_does_not_replace_the_first() {
+    let spec = || modelfuzz::ApiSpec::built_in("Register");
+    let _ = without_spec(Bug::None).api(spec()).api(spec());
 }

@@ -10,11 +10,13 @@
 //! # nodes 5
 //! # options --nodes=5 '--set=name=a b'
 //! # defaults pre-vote=off          the settings that apply unless the schedule configures others
+//! # pinned batch=1                 the settings that the schedule could not choose
 //! # spec 1:8f3d0c5b7a9e1f24        version of the hash, and XXH3-64 of the modules
 //! # config 1:02a4b1c93d5e6f70      the same for the configuration
 //! # uses program etcd = 1:5c0e...  a dependency of the system, with its version
 //! # finding conformance: ...       the signature of the failure
 //! # obligation restart/get         what else must hold before the failure counts as fixed
+//! # checks restart=5e1f03aa        hashes of the checks that took part in the failure
 //! # note The leader forgets ...    a description of the bug, which the user adds
 //! #> Event(...)                    an event of the start, or of the choice above
 //! #= 51b0e2f7a3c4d689              XXH3-64 of the spec states that match these events
@@ -34,8 +36,10 @@ use std::fmt;
 use modelfuzz_core::schedule::text::{TextError, TextFormat};
 use modelfuzz_core::schedule::{Choice, Schedule};
 use modelfuzz_core::{Options, SpecFiles, Target};
-use modelfuzz_engine::failure::Failure;
-use modelfuzz_engine::regression::{FIXED_AT, Script, Step, StoredFailure};
+use modelfuzz_engine::failure::{Failure, Signature};
+use modelfuzz_engine::regression::{
+    FIXED_AT, RecordedSetup, Script, Step, StoredFailure, check_hashes, is_involved,
+};
 use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
 
 use super::execution_log::{ExecutionLog, LoggedStep};
@@ -78,6 +82,12 @@ pub struct ReproFile {
     /// The result of [`System::dependencies`](modelfuzz_core::system::System::dependencies).
     /// The names are only compared, and never used as paths.
     dependencies: Vec<(String, String)>,
+    /// The words of the `# defaults` line, if the file was read.
+    defaults: Vec<String>,
+    /// The settings that the schedule could not choose, as `NAME=VALUE`.
+    pinned: Vec<String>,
+    /// See [`RecordedSetup::checks`].
+    checks: BTreeMap<String, String>,
     spec: Option<String>,
     config: Option<String>,
     /// The recorded start of the system, then one step for each executed choice. Empty if nothing
@@ -135,10 +145,15 @@ impl ReproFile {
             target: Some(target.name().to_owned()),
             schedule: schedule.clone(),
             nodes: Some(options.nodes.to_string()),
-            // Without operations, calls have numbers instead of names. The execution reports the error.
-            text_format: TextFormat::of(target, options).unwrap_or_default(),
             ..ReproFile::default()
         };
+
+        // Without operations, calls have numbers instead of names. The execution reports the error.
+        if let Ok(profile) = target.profile(options) {
+            file.text_format = TextFormat::new(target, &profile);
+            file.pinned = settings_text::pinned(&file.text_format, options);
+            file.checks = check_hashes(&profile);
+        }
 
         // A missing spec is reported when the execution is set up.
         if options.model
@@ -200,9 +215,29 @@ impl ReproFile {
             script: self.script.as_ref()?,
             signature: self.failure.as_deref()?,
             obligation: self.obligation.as_deref(),
+            setup: self.setup(),
             successes: self.successes(),
             fixed_at: self.fixed_at,
         })
+    }
+
+    /// Returns what a file that was read says about its setup.
+    pub fn setup(&self) -> RecordedSetup {
+        let options = settings_text::pairs(&self.options);
+        let pinned = settings_text::pairs(&self.pinned);
+
+        let mut settings = BTreeMap::new();
+        for name in settings_text::pairs(&self.defaults).into_keys() {
+            let value = pinned.get(&name).or(options.get(&name));
+            settings.insert(name, value.filter(|it| *it != Options::ANY).cloned());
+        }
+
+        RecordedSetup {
+            nodes: self.nodes.clone(),
+            options,
+            settings,
+            checks: self.checks.clone(),
+        }
     }
 
     /// Reads [`StoredFailure::successes`] from the recorded events.
@@ -324,6 +359,7 @@ impl ReproFile {
 
     fn set(&mut self, key: &str, value: &str) -> Result<(), ReproFileError> {
         let text = Some(value.to_owned());
+        let words = || split_options(value).ok_or(ReproFileError::OpenQuote);
         match key {
             "target" => self.target = text,
             "nodes" => self.nodes = text,
@@ -332,7 +368,10 @@ impl ReproFile {
             "finding" => self.failure = text,
             "obligation" => self.obligation = text,
             "note" => self.note = text,
-            "options" => self.options = split_options(value).ok_or(ReproFileError::OpenQuote)?,
+            "options" => self.options = words()?,
+            "defaults" => self.defaults = words()?,
+            "pinned" => self.pinned = words()?,
+            "checks" => self.checks = settings_text::checks(&words()?),
             "uses" => {
                 if let Some((name, version)) = value.rsplit_once(" = ") {
                     self.dependencies
@@ -434,15 +473,40 @@ impl ReproFile {
         }
     }
 
+    /// Returns the words of the `# checks` line.
+    fn involved_checks(&self) -> Vec<String> {
+        let Some(signature) = self.failure.as_deref().and_then(Signature::parse) else {
+            return Vec::new();
+        };
+
+        // The schedule need not call a compared read, but its obligation names it.
+        let mut operations = self.text_format.faults_and_operations(&self.schedule.0);
+        operations.extend(
+            self.obligation
+                .iter()
+                .flat_map(|it| it.split('/'))
+                .map(str::to_owned),
+        );
+
+        let involved = self
+            .checks
+            .iter()
+            .filter(|(key, _)| is_involved(key, &signature, &operations));
+        involved
+            .map(|(key, hash)| format!("{key}={hash}"))
+            .collect()
+    }
+
     /// Returns the text of the file.
     pub fn text(&self) -> String {
         let mut text = format!("{MAGIC}{FORMAT}\n");
-        let options = Some(join_options(&self.options)).filter(|options| !options.is_empty());
+        let line = |words: &[String]| Some(join_options(words)).filter(|line| !line.is_empty());
         let head = [
             ("target", &self.target),
             ("nodes", &self.nodes),
-            ("options", &options),
+            ("options", &line(&self.options)),
             ("defaults", &settings_text::defaults(&self.text_format)),
+            ("pinned", &line(&self.pinned)),
             ("spec", &self.spec),
             ("config", &self.config),
         ];
@@ -463,6 +527,9 @@ impl ReproFile {
         }
         if let Some(name) = &self.obligation {
             push_line!(text, "# obligation {name}");
+        }
+        if let Some(checks) = line(&self.involved_checks()) {
+            push_line!(text, "# checks {checks}");
         }
         if let Some(number) = self.fixed_at {
             push_line!(text, "{FIXED_AT}{number}");

@@ -1,4 +1,4 @@
-//! The `# defaults` line of a schedule file.
+//! The lines of a schedule file that describe its settings and checks.
 //!
 //! ```text
 //! # defaults sync=never batch=1
@@ -8,6 +8,9 @@
 //! `configure` omits each setting's first value. Without the line, reordering the values would
 //! silently change what the schedule runs.
 
+use std::collections::BTreeMap;
+
+use modelfuzz_core::Options;
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::schedule::text::TextFormat;
 
@@ -16,6 +19,32 @@ pub(crate) fn defaults(format: &TextFormat) -> Option<String> {
     let options = format.varying.iter();
     let words = Vec::from_iter(options.map(|it| format!("{}={}", it.name, it.values[0])));
     (!words.is_empty()).then(|| words.join(" "))
+}
+
+/// Returns the words of the `# pinned` line.
+pub(crate) fn pinned(format: &TextFormat, options: &Options) -> Vec<String> {
+    let pinned = format.varying.iter().filter(|it| !it.is_free(options));
+    pinned
+        .map(|it| format!("{}={}", it.name, options.extra_or(it.name, it.default)))
+        .collect()
+}
+
+/// Splits words such as `sync=never` and `--sync=never`.
+pub(crate) fn pairs(words: &[String]) -> BTreeMap<String, String> {
+    let pairs = words
+        .iter()
+        .filter_map(|word| word.trim_start_matches('-').split_once('='));
+    pairs
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .collect()
+}
+
+/// Splits the words of the `# checks` line, whose names may contain `=`.
+pub(crate) fn checks(words: &[String]) -> BTreeMap<String, String> {
+    let pairs = words.iter().filter_map(|word| word.rsplit_once('='));
+    pairs
+        .map(|(name, hash)| (name.to_owned(), hash.to_owned()))
+        .collect()
 }
 
 /// Returns the choice that restores a file's settings, if the defaults have changed since. The error

@@ -12,9 +12,9 @@ use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::shorten;
 use serde::Serialize;
 
-use crate::stored_failure::DOES_NOT_FAIL;
 use crate::plot::{Curve, Plot};
 use crate::schedule_files::{self as files, Input};
+use crate::stored_failure::DOES_NOT_FAIL;
 use crate::{Activity, CausalityArgs, CommandError, Console, Exit, Outcome, ReportFormat, Runner};
 
 /// The default number of branches from each prefix, for fast and for slow systems.

@@ -21,11 +21,6 @@
 //!
 //! The `fuzz` module implements the `run` command line.
 
-#![cfg_attr(
-    not(target_os = "linux"),
-    allow(unused, reason = "target binaries only exist on Linux")
-)]
-
 /// Appends a formatted line to a `String`. Unlike `writeln!`, the macro returns no `Result`.
 macro_rules! push_line {
     ($text:expr, $($format:tt)+) => {{
@@ -36,6 +31,10 @@ macro_rules! push_line {
 }
 
 mod arguments;
+#[cfg_attr(
+    not(target_os = "linux"),
+    allow(unused, reason = "a triage needs Linux")
+)]
 pub mod bugs;
 #[cfg(target_os = "linux")]
 mod campaign;

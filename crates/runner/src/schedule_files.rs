@@ -417,6 +417,31 @@ pub(crate) fn files_in(directory: &str) -> Result<Vec<String>, CommandError> {
     Ok(files)
 }
 
+/// Like [`files_in`], but includes the subdirectories that libFuzzer would read.
+#[cfg(target_os = "linux")]
+pub(crate) fn seeds_in(directory: &str) -> Result<Vec<String>, CommandError> {
+    let mut seeds = files_in(directory)?;
+    for subdirectory in subdirectories(directory) {
+        seeds.extend(seeds_in(&subdirectory)?);
+    }
+    Ok(seeds)
+}
+
+/// Lists the subdirectories that are neither hidden nor symbolic links, by name.
+#[cfg(target_os = "linux")]
+pub(crate) fn subdirectories(directory: &str) -> Vec<String> {
+    let mut paths = Vec::new();
+    for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
+        let path = entry.path();
+        if entry.file_type().is_ok_and(|it| it.is_dir()) && !files::name(&path).starts_with('.') {
+            paths.push(path.display().to_string());
+        }
+    }
+
+    paths.sort();
+    paths
+}
+
 /// Returns whether a file is an HTML report, or the text form of a binary schedule beside it.
 fn is_description(file: &Path) -> bool {
     if file

@@ -28,11 +28,17 @@ pub(crate) fn send_recheck(
     target: &dyn modelfuzz_core::Target,
     args: &crate::ExecutionArgs,
     path: &str,
+    recorded_options: Vec<String>,
     console: &mut Console<'_>,
 ) -> Result<(), CommandError> {
     use crate::child::{Message, send};
 
     let mut input = Input::read(target, path, args, console)?;
+    input
+        .recorded
+        .as_mut()
+        .expect("the merge writes text")
+        .options = recorded_options;
     let runner = &mut input.runner(target, console)?;
     let exit = revisit(&mut input, runner, console)?;
 
@@ -49,10 +55,7 @@ pub(crate) fn follow(
     input: &mut Input,
     runner: &mut Runner<'_>,
 ) -> Result<Option<regression::Outcome>, CommandError> {
-    // A binary input does not take its options from the text file beside it.
-    let options = input.settings.file_args(runner.target());
-    let applies = |file: &&ReproFile| input.recorded.is_some() || file.options == options;
-    let Some(file) = input.text_file().filter(applies) else {
+    let Some(file) = input.text_file() else {
         return Ok(None);
     };
     let Some(stored) = file.stored_failure() else {
@@ -143,16 +146,22 @@ fn lacks_evidence(
 
     let reason = if is_cut_off {
         Some("unknown: the options keep a part of the recorded schedule from running\n".to_owned())
+    } else if crate::name(input.path.as_ref()).starts_with("oom-") {
+        let text = "unknown: the input ran out of memory, but only `run` has a memory limit\n\
+                    help: pass the file to `modelfuzz run`\n";
+        Some(text.to_owned())
     } else if input.has_outdated_recording {
         let text = "unknown: the input no longer decodes to the schedule that failed\n\
                     help: replay the text file beside it\n";
         Some(text.to_owned())
     } else {
+        let change = then.and_then(|then| then.setup().change(runner, &input.schedule));
         let signature = then.and_then(|then| then.failure.as_deref());
         let obligation = then.and_then(|then| then.obligation.as_deref());
         runner
             .evidence(&input.schedule)?
             .unknown_replay(signature, obligation)
+            .or(change.map(|text| sanitize(&text) + "\n"))
     };
 
     if let Some(reason) = &reason {

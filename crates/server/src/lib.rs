@@ -63,7 +63,6 @@ use modelfuzz_core::{
 use config::changes::{self, Changes};
 pub use config::images::open as open_image;
 pub use config::schema::{SCHEMA, SCHEMA_FILE};
-use config::settings::Setting;
 pub use config::template::escape_placeholders;
 use config::{ClusterFile, disabled};
 pub use draft::{Containers, Draft, DraftError, to_toml};
@@ -119,7 +118,7 @@ impl Target for Server {
         Ok(Profile {
             fixed_nodes: file.nodes.and_then(|nodes| nodes.try_into().ok()),
             operations: file.plans.operations.clone(),
-            settings: file.settings.iter().map(Setting::option).collect(),
+            settings: file.settings.iter().map(|it| it.option(&file)).collect(),
             api: file.api()?,
             ignored_fields: None,
             observe: Some(declared),
@@ -130,9 +129,10 @@ impl Target for Server {
             unused: unused_choices(&file),
             has_generic_spec: file.check.spec.is_none(),
             needs_new_threads: false,
-            sometimes: None,
+            assertions: None,
             required: file.check.require.clone(),
             obligations: obligations::of(&file, options)?,
+            definitions: obligations::definitions(&file),
             waivers: file.waivers().collect(),
             disabled: file.disabled,
             known_failures: file.suppressions.entries.clone(),

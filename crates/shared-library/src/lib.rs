@@ -21,7 +21,9 @@
 //! # Ok::<(), modelfuzz_core::TargetError>(())
 //! ```
 
+use std::collections::BTreeSet;
 use std::path::Path;
+use std::sync::OnceLock;
 
 use modelfuzz_core::interned::permanent;
 use modelfuzz_core::obligation::Waiver;
@@ -128,7 +130,11 @@ impl Target for SharedLibrary {
         };
 
         let path = required_file(options, LIBRARY)?;
-        let code = std::fs::read(path).map_err(|error| format!("{}: {error}", path.display()))?;
+        let mut code =
+            std::fs::read(path).map_err(|error| format!("{}: {error}", path.display()))?;
+        for dependency in DEPENDENCIES.get().into_iter().flatten() {
+            code.extend(std::fs::read(dependency).unwrap_or_default());
+        }
 
         Ok(Profile {
             source: code,
@@ -176,7 +182,7 @@ impl Target for SharedLibrary {
 
 fn open(options: &Options) -> Result<Library, String> {
     let path = required_file(options, LIBRARY)?;
-    Library::open(path).map_err(|error| format!("--library={}: {error}", path.display()))
+    load(path).map_err(|error| format!("--library={}: {error}", path.display()))
 }
 
 /// Returns the value of an option. An empty value means that the option is not set.
@@ -212,6 +218,26 @@ fn for_library(options: &Options) -> Result<Vec<(String, String)>, String> {
         pairs.push((key.to_owned(), value.to_owned()));
     }
     Ok(pairs)
+}
+
+/// The files that loading the library has added to this process.
+static DEPENDENCIES: OnceLock<BTreeSet<String>> = OnceLock::new();
+
+fn load(path: &Path) -> Result<Library, TargetError> {
+    let before = mapped_code();
+    let library = Library::open(path)?;
+
+    DEPENDENCIES.get_or_init(|| &mapped_code() - &before);
+    Ok(library)
+}
+
+/// Lists the files from which this process can run code.
+fn mapped_code() -> BTreeSet<String> {
+    let maps = std::fs::read_to_string("/proc/self/maps").unwrap_or_default();
+    let executable = maps.lines().filter(|line| line.contains(" r-xp "));
+    executable
+        .filter_map(|line| Some(line[line.find('/')?..].to_owned()))
+        .collect()
 }
 
 fn waivers(options: &Options) -> Result<Vec<Waiver>, String> {

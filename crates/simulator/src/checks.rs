@@ -74,6 +74,14 @@ impl<N: Node> Checks<N> {
         self.after_healing.push((name, Rc::new(condition)));
     }
 
+    /// Lists the names of all conditions.
+    pub fn names(&self) -> impl Iterator<Item = &'static str> {
+        self.invariants
+            .iter()
+            .chain(&self.after_healing)
+            .map(|(name, _)| *name)
+    }
+
     /// Returns whether any condition must hold after the cluster has healed.
     pub fn needs_healing(&self) -> bool {
         !self.after_healing.is_empty()

@@ -45,7 +45,7 @@ fn with_failing_seed() -> Directory {
 /// Returns a campaign that has stored a panic, which no later worker finds in the corpus.
 fn with_stored_panic() -> Directory {
     let directory = with_failing_seed();
-    campaign(&directory, "--workers=1 --runs=10 --inject=panic", FAILURE);
+    campaign(&directory, "--jobs=1 --runs=10 --inject=panic", FAILURE);
     fs::remove_file(directory.path().join("night/corpus/seed.txt")).unwrap();
     directory
 }
@@ -64,7 +64,7 @@ fn worker_files(directory: &Directory, part: &str) -> Vec<PathBuf> {
 #[test]
 fn later_rounds_start_from_the_merged_corpus() {
     let directory = Directory::new();
-    let options = "--workers=2 --runs=10 --coverage=view";
+    let options = "--jobs=2 --runs=10 --coverage=view";
     campaign(&directory, &format!("{options} --rounds=2"), SUCCESS).prints("passed: 0 new bugs");
 
     let [first, second] = &report(&directory)["rounds"].as_array().unwrap().clone()[..] else {
@@ -126,7 +126,7 @@ fn a_worker_loads_text_seeds_with_any_name_and_with_or_without_a_header() {
     directory.write("night/corpus/typo.txt", "timeout nobody");
     directory.write("night/corpus/latin.txt", b"# caf\xe9\nheal");
 
-    let output = campaign(&directory, "--workers=1 --runs=1 --inject=panic", FAILURE);
+    let output = campaign(&directory, "--jobs=1 --runs=1 --inject=panic", FAILURE);
     output.prints("skipping a seed: night/corpus/typo.txt");
     output.prints("skipping a seed: night/corpus/latin.txt");
     assert!(report(&directory)["bugs"][0]["count"].as_u64() >= Some(4));
@@ -135,7 +135,7 @@ fn a_worker_loads_text_seeds_with_any_name_and_with_or_without_a_header() {
 #[test]
 fn a_bug_is_new_then_known_and_then_no_longer_seen() {
     let directory = with_failing_seed();
-    let output = campaign(&directory, "--workers=1 --runs=10 --inject=panic", FAILURE);
+    let output = campaign(&directory, "--jobs=1 --runs=10 --inject=panic", FAILURE);
     output.prints("new: crash: panic at injected_bugs.rs");
     output.prints("needs crash;");
 
@@ -172,7 +172,7 @@ fn a_bug_is_new_then_known_and_then_no_longer_seen() {
     );
     campaign(&directory, "--merge --inject=panic", FAILURE).prints("new: crash: panic");
 
-    campaign(&directory, "--workers=1 --runs=10", SUCCESS).prints("no longer seen: crash: panic");
+    campaign(&directory, "--jobs=1 --runs=10", SUCCESS).prints("no longer seen: crash: panic");
     assert!(
         !directory
             .text("night/report/junit.xml")
@@ -200,12 +200,12 @@ fn a_campaign_that_checked_nothing_is_unknown() {
     campaign(&directory, "--worker=0 --runs=10", SUCCESS);
     campaign(&directory, "--merge --inject=panic", USAGE).reports("ran with other options");
 
-    let output = campaign(&directory, "--merge --workers=2", SUCCESS);
+    let output = campaign(&directory, "--merge --jobs=2", SUCCESS);
     output.prints("worker 1 was lost: it never started");
 
     // An earlier round does not make up for other options, or for a round without workers.
     campaign(&directory, "--merge --inject=panic", UNKNOWN).prints("ran with other options");
-    campaign(&directory, "--merge --workers=2", UNKNOWN).prints("no worker has delivered");
+    campaign(&directory, "--merge --jobs=2", UNKNOWN).prints("no worker has delivered");
     assert_eq!(report(&directory)["verdict"], "unknown");
     assert!(
         directory
@@ -226,12 +226,13 @@ fn a_leftover_worker_with_other_options_adds_no_evidence() {
         SUCCESS,
     );
 
-    let own = fs::read(&worker_files(&directory, ".evidence")[0]).unwrap();
-    let own: Value = serde_json::from_slice(&own).unwrap();
+    let messages = fs::read_to_string(&worker_files(&directory, ".messages")[0]).unwrap();
+    let own = messages.lines().rfind(|line| line.contains("Evidence"));
+    let own: Value = own.unwrap().parse().unwrap();
     campaign(&directory, "--merge", SUCCESS);
 
     let state: Value = serde_json::from_str(&directory.text("night/state.json")).unwrap();
-    assert_eq!(state["evidence"], own);
+    assert_eq!(state["evidence"], own["Evidence"]);
 }
 
 #[test]
@@ -248,16 +249,16 @@ fn a_failure_that_does_not_reproduce_is_never_taken_for_fixed() {
     campaign(&directory, "--worker=0 --runs=10", SUCCESS);
 
     let needs = json!({ "faults": [], "operations": [] });
-    let failing = json!({ "bytes": [], "needs": needs, "is_sample": false });
-    let message = json!({ "signature": "crash: flaky", "failures": 1, "failing": failing });
-    let path = worker_files(&directory, "lock")[0].with_extension("failures");
-    fs::write(path, message.to_string()).unwrap();
+    let failing = json!({ "bytes": [], "needs": needs, "is_fatal": false, "turns": 0 });
+    let message = json!({ "signature": "crash: flaky", "count": 1, "failing": failing });
+    let path = worker_files(&directory, "lock")[0].with_file_name("2.messages");
+    fs::write(path, format!("{}\n", json!({ "Failures": message }))).unwrap();
 
     campaign(&directory, "--merge", FAILURE).prints("its schedule does not reproduce it");
-    campaign(&directory, "--workers=1 --runs=10", FAILURE).prints("new: crash: flaky");
+    campaign(&directory, "--jobs=1 --runs=10", FAILURE).prints("new: crash: flaky");
     campaign(
         &directory,
-        "--workers=1 --runs=10 --max-matching-states=99",
+        "--jobs=1 --runs=10 --max-matching-states=99",
         UNKNOWN,
     )
     .prints("unverified: crash: flaky");
@@ -266,8 +267,8 @@ fn a_failure_that_does_not_reproduce_is_never_taken_for_fixed() {
 #[test]
 fn a_failure_that_a_worker_could_not_record_prevents_a_pass() {
     for (damaged, code, text) in [
-        (&[".failures"][..], FAILURE, "new: crash: panic"),
-        (&[".failures", "-crash-"], UNKNOWN, "could not record"),
+        (&[".messages"][..], FAILURE, "new: crash: panic"),
+        (&[".messages", "crash-"], UNKNOWN, "could not record"),
     ] {
         let directory = with_failing_seed();
         campaign(&directory, "--worker=0 --runs=10 --inject=panic", SUCCESS);
@@ -317,19 +318,19 @@ fn a_killed_replay_does_not_make_a_bug_disappear() {
 #[test]
 fn a_merge_keeps_schedules_from_other_options_and_other_campaigns() {
     let directory = Directory::new();
-    campaign(&directory, "--workers=1 --runs=10 --coverage=view", SUCCESS);
+    campaign(&directory, "--jobs=1 --runs=10 --coverage=view", SUCCESS);
     let corpus = directory.files("night/corpus");
     assert!(!corpus.is_empty());
 
     campaign(
         &directory,
-        "--workers=1 --runs=10 --rounds=2 --coverage=none",
+        "--jobs=1 --runs=10 --rounds=2 --coverage=none",
         SUCCESS,
     );
     assert_eq!(directory.files("night/corpus"), corpus);
 
     fs::remove_file(directory.path().join("night/state.json")).unwrap();
-    campaign(&directory, "--workers=1 --runs=10 --coverage=none", SUCCESS);
+    campaign(&directory, "--jobs=1 --runs=10 --coverage=none", SUCCESS);
     assert_eq!(directory.files("night/corpus"), corpus);
 }
 
@@ -353,7 +354,7 @@ fn a_running_worker_is_left_alone_and_a_killed_one_is_merged() {
         )
     };
     wait_until(|| journal() > Some(0));
-    campaign(&directory, "--merge --workers=1", UNKNOWN).reports("leaving 1 running worker");
+    campaign(&directory, "--merge --jobs=1", UNKNOWN).reports("leaving 1 running worker");
 
     worker.kill().unwrap();
     worker.wait().unwrap();
@@ -365,7 +366,7 @@ fn a_running_worker_is_left_alone_and_a_killed_one_is_merged() {
 #[test]
 fn an_interrupted_campaign_resumes() {
     let directory = Directory::new();
-    let options = "--workers=1 --rounds=2";
+    let options = "--jobs=1 --rounds=2";
     let mut command = directory.command("canary", &format!("{CAMPAIGN} {options}"));
     let mut child = command
         .stdout(Stdio::null())

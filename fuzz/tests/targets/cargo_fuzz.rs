@@ -93,7 +93,7 @@ fn libfuzzer_preserves_the_signature_while_minimising() {
     assert!(minimized.len() >= 2, "{minimized:?}");
 
     for minimized in minimized {
-        let file = minimized.strip_suffix(".min").unwrap();
+        let file = minimized.strip_suffix(".short.txt").unwrap();
         let flags = format!("-minimize_crash=1 -runs=300 -exact_artifact_path={file}.small");
         let output = directory.canary(&format!("{options} {flags} {file}"), SUCCESS);
         assert!(!output.stderr.contains("mismatch"), "{output:#?}");

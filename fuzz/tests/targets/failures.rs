@@ -175,8 +175,7 @@ fn check_hidden_bug(bug: &str, timeout: u32) {
     output.prints("from 14 to 8 choices");
 
     let output = directory.canary(&format!("minimize found {options}"), FAILURE);
-    output.reports("a smaller schedule crashes or hangs");
-    output.prints("minimised to 8 choices");
+    output.prints("; 8 choices;");
 }
 
 fn check_minimize(bug: &str, signature: &str) {
@@ -211,8 +210,8 @@ fn check_directory(bug: &str, signature: &str) {
 
     let output = directory.canary(&format!("minimize found --out=out {options}"), FAILURE);
     output.prints(signature);
-    output.prints("2 files, such as found/file; minimised to 6 choices:");
-    output.prints("1 signature; 2 files did not fail");
+    output.prints("6 choices; 2 files");
+    output.prints("1 bug; 2 files did not fail");
     assert_eq!(
         directory.files("out").len(),
         2,

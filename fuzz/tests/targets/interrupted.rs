@@ -349,38 +349,31 @@ fn an_interrupted_run_lists_the_failures_after_which_it_kept_going() {
         let status = child.wait();
         let printed = corpus.directory.text("printed");
         assert_eq!(status.code(), Some(CRASH), "{printed}");
-        assert!(
-            printed.contains("the run found 1 failure signature"),
-            "{printed}"
-        );
-        assert!(!printed.contains("this list omits"), "{printed}");
+        assert!(printed.contains("the run found 1 bug"), "{printed}");
         assert!(corpus.recorder_files().is_empty());
     }
 }
 
 #[test]
-fn the_summary_warns_that_it_omits_a_crash() {
-    for jobs in [1, 2] {
-        let corpus = Corpus::new();
-        let printed = || corpus.directory.text("printed");
-        let mut child = corpus.start(&format!("--keep-going --inject=forbidden --jobs={jobs}"));
-        wait_until(|| printed().contains("modelfuzz: minimised "));
-        // A job that is still starting could not report the signal.
-        wait_until(|| corpus.recorder_files().len() == jobs);
+fn a_run_does_not_pass_if_its_job_is_killed() {
+    let corpus = Corpus::new();
+    let mut child = corpus.start("--keep-going");
+    wait_until(|| corpus.recorder_files().len() == 1);
 
-        let process = child.0.id();
-        if jobs == 1 {
-            send("ABRT", process);
-        } else {
-            let children = format!("/proc/{process}/task/{process}/children");
-            for job in fs::read_to_string(children).unwrap().split_whitespace() {
-                send("ABRT", job.parse().unwrap());
-            }
-        }
+    let children = format!("/proc/{0}/task/{0}/children", child.0.id());
+    send(
+        "KILL",
+        fs::read_to_string(children)
+            .unwrap()
+            .trim()
+            .parse()
+            .unwrap(),
+    );
 
-        assert_eq!(child.wait().code(), Some(CRASH), "{}", printed());
-        assert!(printed().contains("this list omits"), "{}", printed());
-    }
+    assert_eq!(child.wait().code(), Some(INTERNAL));
+    let printed = corpus.directory.text("printed");
+    assert!(printed.contains("job 1 ended with signal: 9"), "{printed}");
+    assert!(!printed.contains("failure: "), "{printed}");
 }
 
 #[test]
@@ -404,8 +397,9 @@ fn a_signal_during_an_endless_execution_keeps_the_input() {
 fn a_job_ends_with_its_parent_process() {
     for signal in ["TERM", "KILL"] {
         let corpus = Corpus::new();
-        let script =
-            format!("MODELFUZZ_PARENT=$$ \"$0\" {BASE} --log=log & echo $! >process; wait");
+        let script = format!(
+            "MODELFUZZ_PARENT=$$:3 3>messages \"$0\" {BASE} --log=log & echo $! >process; wait"
+        );
         let mut shell = Command::new("sh");
         shell
             .args(["-c", &script])
@@ -428,7 +422,8 @@ fn a_job_ends_with_its_parent_process() {
             let status = fs::read_to_string(format!("/proc/{job}/stat"));
             status.map_or(true, |status| status.contains(") Z "))
         });
-        check_stopped(&corpus);
+        assert!(corpus.directory.text("messages").ends_with("\"Done\"\n"));
+        assert!(corpus.recorder_files().is_empty());
     }
 }
 
@@ -439,7 +434,7 @@ fn a_job_does_not_start_without_its_parent_process() {
         corpus
             .directory
             .command("canary", "corpus -runs=10")
-            .env("MODELFUZZ_PARENT", "1"),
+            .env("MODELFUZZ_PARENT", "1:3"),
     );
     output
         .with_code(INTERNAL)

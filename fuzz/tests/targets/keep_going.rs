@@ -13,55 +13,49 @@ const FORBIDDEN_COPY: &str = "timeout n3\ntimeout n2\n\
                               timeout n1\ntimeout n1\ntimeout n1\ntimeout n1\ntimeout n1\n\
                               crash n2 lose\ndeliver n2->n1";
 
-/// A signature in the list at the end of a run.
-#[derive(Debug)]
-struct FailureGroup {
-    text: String,
-    failures: u64,
-    /// The arguments of `replay` for each stored schedule.
-    replays: Vec<String>,
+/// A bug in the list at the end of a run.
+#[derive(Debug, Default)]
+struct Bug {
+    signature: String,
+    /// The arguments of `replay`.
+    replay: String,
 }
 
-fn listed_signatures(output: &Output) -> Vec<FailureGroup> {
-    let (_, summary) = output.stderr.split_once(" failure signature").unwrap();
+fn listed_bugs(output: &Output) -> Vec<Bug> {
+    let (_, summary) = output.stderr.split_once("the run found ").unwrap();
 
-    let mut signatures: Vec<FailureGroup> = Vec::new();
+    let mut bugs = Vec::new();
+    let mut bug = Bug::default();
     for line in summary.lines().skip(1) {
         if let Some((_, arguments)) = line.split_once("replay: modelfuzz replay canary ") {
-            let signature = signatures.last_mut().unwrap();
-            signature.replays.push(arguments.to_owned());
-        } else if !line.starts_with("    ") {
-            let (times, text) = line.trim().split_once(": ").unwrap();
-            signatures.push(FailureGroup {
-                text: text.to_owned(),
-                failures: times.split_once(' ').unwrap().0.parse().unwrap(),
-                replays: Vec::new(),
-            });
+            bug.replay = arguments.to_owned();
+            bugs.push(std::mem::take(&mut bug));
+        } else if !line.starts_with(' ') {
+            bug.signature = line.to_owned();
         }
     }
-    signatures
+    bugs
 }
 
-/// Checks that every signature was printed once, that its listed schedules reproduce it, and that
-/// the first of them is minimised.
+/// Checks that every signature was printed once, and is listed with a minimised schedule that
+/// reproduces it.
 #[track_caller]
 fn check_signatures(directory: &Directory, output: &Output, count: usize) {
     let printed = output.stderr.matches("failure: ").count();
     assert_eq!(printed, count, "{output:#?}");
 
-    let signatures = listed_signatures(output);
-    assert_eq!(signatures.len(), count, "{output:#?}");
+    let bugs = listed_bugs(output);
+    assert_eq!(bugs.len(), count, "{output:#?}");
 
-    for signature in signatures {
-        for arguments in &signature.replays {
-            let replayed = directory.canary(&format!("replay {arguments}"), FAILURE);
-            assert_eq!(replayed.failure(), signature.text);
-        }
+    for bug in bugs {
+        let replayed = directory.canary(&format!("replay {}", bug.replay), FAILURE);
+        assert_eq!(replayed.failure(), bug.signature);
 
         // With two bugs, many smaller schedules have the other signature, so the size varies.
-        let (file, _) = signature.replays[0].split_once(' ').unwrap();
+        let (file, _) = bug.replay.split_once(' ').unwrap();
         let (original, _) = file.split_once('.').unwrap();
-        assert!(directory.size(file) < directory.size(original), "{file}");
+        let size = bytes(&directory.text(file)).len() as u64;
+        assert!(size < directory.size(original), "{file}");
     }
 }
 
@@ -124,23 +118,39 @@ fn a_run_counts_failures_and_keeps_schedules_with_other_faults() {
             directory.write(&format!("corpus/{name}"), bytes(&schedule));
         }
 
-        // A conflicting file stops the minimiser, so the schedules keep their faults.
-        for name in directory.files("corpus") {
-            let input = std::fs::read(directory.path().join("corpus").join(name)).unwrap();
-            directory.write(&format!("crash-{}.min", input_name(&input)), "notes");
-        }
-
         let options = format!("{BASE} --inject=panic -runs=0 --jobs={jobs} corpus");
         let output = directory.canary(&options, CRASH);
+        check_signatures(&directory, &output, 1);
+        output.reports(&format!("needs crash; 6 choices; {} executions", 3 * jobs));
 
-        let [signature] = &listed_signatures(&output)[..] else {
-            panic!("{output:#?}");
-        };
-        assert_eq!(signature.failures, 3 * jobs, "{output:#?}");
-        assert_eq!(signature.replays.len(), 2, "{output:#?}");
-        output.reports("duplicate");
-        output.reports("partition");
+        // The search was too short to pay for minimising the others.
+        output.reports("may show other bugs; to find out, run: modelfuzz minimize canary . ");
+        let mut texts = directory.files(".");
+        texts.retain(|name| name.ends_with(".txt"));
+        for fault in ["\nduplicate ", "\npartition "] {
+            assert!(
+                texts
+                    .iter()
+                    .any(|name| directory.text(name).contains(fault)),
+                "{fault}"
+            );
+        }
     }
+}
+
+#[test]
+fn a_seed_reproduces_the_files_and_the_list_of_bugs() {
+    let run = || {
+        let directory = Directory::new();
+        directory.create("corpus");
+        directory.write("corpus/panic", bytes(FAILING_SCHEDULE));
+        directory.write("corpus/forbidden", bytes(FORBIDDEN_COPY));
+
+        let output = directory.canary(&format!("{BASE} --inject=two-bugs -runs=100 corpus"), CRASH);
+        let (_, list) = output.stderr.split_once("the run found").unwrap();
+        (list.to_owned(), directory.files("."))
+    };
+    assert_eq!(run(), run());
 }
 
 #[test]
@@ -198,7 +208,7 @@ fn a_timed_run_exits_with_the_failure_code() {
     let flags = "-max_total_time=1 -error_exitcode=9";
     directory
         .canary(&format!("{BASE} --inject=panic {flags} corpus"), 9)
-        .reports("the run found 1 failure signature");
+        .reports("the run found 1 bug");
 }
 
 #[test]
@@ -209,24 +219,30 @@ fn a_run_without_failures_succeeds() {
 }
 
 #[test]
-fn a_crash_ends_the_run_with_an_explanation() {
-    for jobs in [1, 2] {
+fn a_run_continues_after_the_system_has_ended_the_process() {
+    for (bug, jobs, signature) in [
+        ("segfault", 1, "crash: signal 11 (SIGSEGV)"),
+        ("segfault", 2, "crash: signal 11 (SIGSEGV)"),
+        ("exit", 1, "crash: the process exited with code 0"),
+    ] {
         let directory = Directory::new();
         directory.create("corpus");
         directory.write("corpus/input", bytes(FAILING_SCHEDULE));
 
-        let output = directory.canary(
-            &format!("{BASE} --inject=segfault --jobs={jobs} corpus"),
-            CRASH,
-        );
-        output.reports("--keep-going cannot continue after a failure that terminates the process");
+        let options = format!("{BASE} --inject={bug} --jobs={jobs} -runs=0 corpus");
+        let output = directory.canary(&options, CRASH);
         output.reports(&directory.schedule(".", "crash-"));
+        assert_eq!(listed_bugs(&output)[0].signature, signature);
+
+        // Each job's successor has skipped the input, and run the empty one again.
+        output.reports(&format!("choices; {jobs} execution"));
+        assert!(output.statistics().executions >= 2 * jobs, "{output:#?}");
     }
 }
 
 #[test]
 fn existing_files_stay() {
-    for suffix in ["", ".txt", ".min"] {
+    for suffix in ["", ".txt", ".short.txt"] {
         let directory = Directory::new();
         let input = bytes(FAILING_SCHEDULE);
         let notes = format!("crash-{}{suffix}", input_name(&input));

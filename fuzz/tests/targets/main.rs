@@ -20,6 +20,7 @@ mod interrupted;
 mod keep_going;
 mod leaks;
 #[cfg(feature = "shared_library")]
+mod minimize_directory;
 mod operations;
 mod runner;
 mod security;

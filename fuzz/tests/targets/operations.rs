@@ -232,7 +232,7 @@ fn keep_going_stores_and_minimises_calls() {
     );
 
     let small = &directory.minimized(".")[0];
-    let text = directory.text(&format!("{small}.txt"));
+    let text = directory.text(small);
     assert!(calls(&text)[0].contains(" put key="), "{text}");
     run(&directory, &format!("replay {small} {STALE}"), FAILURE);
 }

@@ -173,7 +173,7 @@ impl Directory {
     /// Returns the names of the minimised schedules in a directory.
     pub fn minimized(&self, directory: &str) -> Vec<String> {
         let mut names = self.files(directory);
-        names.retain(|name| name.ends_with(".min"));
+        names.retain(|name| name.ends_with(".short.txt"));
         names
     }
 

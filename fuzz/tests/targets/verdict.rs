@@ -82,7 +82,7 @@ fn c_libraries_support_assertions() {
 
     let output = run(&directory, "-runs=300 -seed=1 --keep-going", CRASH);
     for part in [
-        "the run found 2 failure signatures",
+        "the run found 2 bugs",
         "failure: assertion: the list is short",
         "failure: assertion: a drop of the second position",
         "modelfuzz: assertions that never held: \"the length is negative\"\n",

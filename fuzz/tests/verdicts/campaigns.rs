@@ -7,7 +7,7 @@ pub const POKE: &str = "grammar.d = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]
     operations.poke = { request = 'GET /get/{d}{d}{d}{d}{d}{d}', check = false }";
 pub const RARE_CALL: &str = "call n1 poke `GET /get/271828`";
 
-const ROUND: &str = "campaign night --workers=1 --runs=2 --max-choices=4";
+const ROUND: &str = "campaign night --jobs=1 --runs=2 --max-choices=4";
 
 impl Project {
     pub fn start_campaign(&self, seed: &str) {
@@ -134,4 +134,21 @@ fn the_user_can_confirm_a_fix_that_prevents_the_scenario() {
     let text = fs::read_to_string(project.path("night/failures/1.txt")).unwrap();
     project.write("night/failures/1.txt", &(text + "# fixed at choice 1\n"));
     project.expect(ROUND, PASSED, "no longer seen: ");
+}
+
+#[test]
+fn evidence_expires_with_a_file_that_only_executions_read() {
+    let script = "[ -e started ] && . {here}/restart.sh; : >started; exec {here}/store {port} 1";
+    let command = format!("server.command = ['sh', '-c', '{script}', '{{var.words}}']");
+    let project = Project::store("", &[API, &command]);
+    project.write("restart.sh", "true");
+    project.start_campaign(LOST_WRITE);
+    project.expect(ROUND, PASSED, "");
+
+    project.write("restart.sh", "exit 1");
+    project.expect(
+        "campaign night --merge --max-choices=4",
+        UNKNOWN,
+        "has changed since",
+    );
 }

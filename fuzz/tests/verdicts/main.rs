@@ -7,6 +7,8 @@
 
 mod campaigns;
 mod controls;
+#[cfg(feature = "shared_library")]
+mod libraries;
 mod obligations;
 mod stored_failures;
 mod table;
@@ -20,6 +22,7 @@ use tempfile::TempDir;
 
 const PASSED: i32 = 0;
 const FAILED: i32 = 1;
+const INVALID: i32 = 2;
 const DIFFERS: i32 = 3;
 const UNKNOWN: i32 = 5;
 const FOUND: i32 = 77;
@@ -80,21 +83,19 @@ impl Project {
     /// Compiles a version of the store that always has these words.
     fn build(&self, words: &str) {
         let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/verdicts/store.c");
-        let mut compiler = Command::new("cc");
-        compiler.args([
+        self.compile(&[
             source,
             "-static",
             "-o",
             "store",
             &format!("-DWORDS=\"{words}\""),
         ]);
-        assert!(
-            compiler
-                .current_dir(&self.directory)
-                .status()
-                .unwrap()
-                .success()
-        );
+    }
+
+    fn compile(&self, arguments: &[&str]) {
+        let mut compiler = Command::new("cc");
+        compiler.args(arguments).current_dir(&self.directory);
+        assert!(compiler.status().unwrap().success());
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -121,7 +122,7 @@ impl Project {
     fn expect(&self, command: &str, code: i32, part: &str) -> String {
         let output = Command::new(self.binary)
             .args(command.split_whitespace())
-            .arg(self.option)
+            .args(self.option.split(' '))
             .env("WORDS", self.words)
             .current_dir(&self.directory)
             .output()

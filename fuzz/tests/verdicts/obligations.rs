@@ -193,3 +193,22 @@ fn a_read_that_waits_for_lost_data_is_a_failure() {
     let project = Project::store("forget", &[RESTART, "client.indefinite_errors = 'null'"]);
     project.replay(WRITE, FAILED, "get changes after a restart");
 }
+
+#[test]
+fn a_misnamed_test_command_is_a_gap() {
+    let project = Project::store("", &[TESTS]);
+    for name in ["parallel_driver_a", "helper_b", "final_check"] {
+        project.write_test(&format!("a/{name}"), "true");
+    }
+    project.search(
+        "call n1 parallel_driver_a",
+        UNKNOWN,
+        "does not check `test/a/final_check`\n",
+    );
+}
+
+#[test]
+fn an_error_pattern_cannot_hide_missing_data() {
+    let project = Project::store("forget not-found", &[API, "client.definite_errors = '^4'"]);
+    project.replay(LOST_WRITE, INVALID, "could hide data loss");
+}

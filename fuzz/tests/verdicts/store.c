@@ -66,6 +66,8 @@ static int handle(const char *request, const char **body) {
 
     /* A bug that a search will not find without a seed. */
     static int pokes;
+    if (has("not-found") && !strncmp(path, "/get/", 5) && !find(path + 5)->key[0])
+        return 404;
     if (!strcmp(path, "/get/271828") && has("rare") && ++pokes > has("twice"))
         abort();
 

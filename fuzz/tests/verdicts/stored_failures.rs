@@ -3,7 +3,7 @@
 use super::*;
 
 impl Project {
-    fn record(&self, schedule: &str, options: &str) {
+    pub fn record(&self, schedule: &str, options: &str) {
         self.write_schedule("found.txt", schedule);
         fs::create_dir(self.path("stored")).unwrap();
         self.expect(
@@ -15,7 +15,7 @@ impl Project {
 
     /// Checks what has become of the recorded failure, as a file and in its directory.
     #[track_caller]
-    fn revisit(&self, options: &str, code: i32, part: &str) {
+    pub fn revisit(&self, options: &str, code: i32, part: &str) {
         self.expect(&format!("replay stored/bug.txt {options}"), code, part);
         self.expect(&format!("minimize stored {options}"), code, part);
     }
@@ -82,7 +82,7 @@ fn a_failure_is_followed_after_a_change() {
     project.expect("minimize found.txt --out=binary", PASSED, "");
 
     project.words = "twice";
-    project.expect("replay binary", FAILED, "in a variation");
+    project.expect("replay binary --max-choices=77", FAILED, "in a variation");
     project.revisit("", FAILED, "in a variation");
 }
 
@@ -98,4 +98,68 @@ fn a_test_command_that_now_hangs_is_not_fixed() {
         UNKNOWN,
         "parallel_driver_check/exit",
     );
+}
+
+#[test]
+fn another_setting_is_no_fix() {
+    let setting = "variables.words = ['forget', 'safe']";
+    for recorded in ["", "--set=words=forget"] {
+        let project = Project::store("safe", &[API, setting]);
+        project.record(LOST_WRITE, recorded);
+        project.revisit(
+            "--set=words=safe",
+            UNKNOWN,
+            r#"`words` was "forget", and is now "safe""#,
+        );
+
+        project.configure(&[API]);
+        project.revisit("--set=words=safe", UNKNOWN, "`words` no longer exists");
+    }
+}
+
+#[test]
+fn an_unchecked_operation_or_another_cluster_size_is_no_fix() {
+    let mut project = Project::store("", &[API]);
+    project.words = "forget";
+    project.record(LOST_WRITE, "");
+
+    project.configure(&[
+        API,
+        "operations.get = { request = 'GET /get/{key}', check = false }",
+    ]);
+    project.revisit("", UNKNOWN, "`operation/get` was changed");
+
+    project.words = "";
+    project.configure(&[API, "nodes = 2", "client.called_nodes = ['n1']"]);
+    project.revisit("", UNKNOWN, "the number of nodes was 1");
+}
+
+#[test]
+fn a_weaker_check_is_no_fix() {
+    let mut project = Project::store("", &["check.restart = 'crash lose'"]);
+    project.words = "forget";
+    project.record(WRITE, "");
+
+    let blind = "operations.get = { request = 'GET /get/{key}', compare = true, result = '1' }";
+    project.configure(&["check.restart = 'crash lose'", blind]);
+    project.revisit("", UNKNOWN, "`operation/get` was changed");
+
+    project.words = "";
+    project.configure(&[RESTART]);
+    project.revisit("", UNKNOWN, "`restart` was changed");
+
+    let text = fs::read_to_string(project.path("stored/bug.txt")).unwrap();
+    project.write("stored/bug.txt", &text.replace("# checks", "# accepted"));
+    project.revisit("", PASSED, "fixed: ");
+}
+
+#[test]
+fn a_directory_may_have_a_known_failure_but_must_have_files() {
+    let known = "known_failures.exit = { signature = 'code 4', reason = 'a test' }";
+    let mut project = Project::store("", &[known]);
+    project.words = "exit-on-set";
+    project.write("all/found/bug", WRITE);
+
+    project.expect("minimize all/found", PASSED, "known failure: a test");
+    project.expect("minimize all", INVALID, "such as all/found");
 }

@@ -46,7 +46,7 @@ fn check(project: &Project, schedule: &str, verdict: Verdict) {
 
     project.start_campaign(schedule);
     expect(
-        "campaign night --workers=1 --runs=2",
+        "campaign night --jobs=1 --runs=2",
         [PASSED, FAILED, UNKNOWN],
     );
 
@@ -58,7 +58,7 @@ fn check(project: &Project, schedule: &str, verdict: Verdict) {
     project.write("other.txt", "heal");
     expect(
         "coverage other.txt seeds --format=json --out=report.json",
-        [PASSED; 3],
+        [PASSED, FAILED, PASSED],
     );
     for report in ["report.json", "night/report/report.json"] {
         check_rows(&fs::read_to_string(project.path(report)).unwrap(), verdict);
@@ -66,6 +66,7 @@ fn check(project: &Project, schedule: &str, verdict: Verdict) {
 
     // `check-target` reads no corpus, and takes longest.
     if let Unknown(_) = verdict {
+        expect("coverage --runs=20", [PASSED, FAILED, UNKNOWN]);
         expect("check-target --runs=20", [PASSED, FAILED, UNKNOWN]);
     }
 }

@@ -339,6 +339,11 @@ pub trait Processes {
     /// A stored failure records the list, and `replay` warns if a version differs.
     fn dependencies(&self) -> Vec<(String, String)>;
 
+    /// Lists the host's files that only executions have read, which the dependencies do not cover.
+    fn files_read_later(&self) -> Vec<std::path::PathBuf> {
+        Vec::new()
+    }
+
     /// Measures the system and suggests settings, for `check-target`. Each string has a suggestion
     /// on its first line, followed by the evidence for it.
     ///

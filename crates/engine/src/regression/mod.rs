@@ -7,11 +7,12 @@
 //! 2. following its [`Script`], which identifies messages by their contents;
 //! 3. following variations of the script.
 //!
-//! If nothing fails, "fixed" still needs evidence: the recorded check has run and held, and the
-//! scenario has taken place, with operations that still succeed.
+//! If nothing fails, "fixed" still needs evidence: the recorded check has run and held with the
+//! recorded settings, and the scenario has taken place, with operations that still succeed.
 
 mod follower;
 mod script;
+mod setup;
 mod similarity;
 mod successes;
 mod variations;
@@ -20,6 +21,7 @@ use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::{Runtime, without_numbers};
 
 pub use script::{Recorder, Script, Step};
+pub use setup::{RecordedSetup, check_hashes, is_involved};
 
 use crate::execution::SetUpError;
 use crate::failure::{CRASH, Failure, KnownFailures, LIVENESS};
@@ -41,6 +43,8 @@ pub struct StoredFailure<'a> {
     pub signature: &'a str,
     /// See [`Failure::obligation`].
     pub obligation: Option<&'a str>,
+    /// The options and settings with which it failed.
+    pub setup: RecordedSetup,
     /// The calls that succeeded, as the index of their choice and the name of their operation.
     pub successes: Vec<(usize, &'a str)>,
     /// The 1-based number of the choice that, according to the user, a fix has made impossible.
@@ -59,7 +63,8 @@ pub enum Verdict {
     /// Nothing fails, but the recorded scenario no longer takes place. Either a fix or an unrelated
     /// change can cause this.
     NoLongerApplies,
-    /// Nothing fails, but the check that found the failure did not run, or reached a limit.
+    /// Nothing fails, but the check that found the failure did not run or reached a limit, or the
+    /// settings have changed.
     Unchecked,
 }
 
@@ -117,6 +122,7 @@ pub fn check(runner: &mut Runner<'_>, stored: StoredFailure<'_>) -> Result<Outco
         && let Some(text) = runner
             .evidence(&outcome.schedule)?
             .unknown_replay(Some(stored.signature), stored.obligation)
+            .or_else(|| stored.setup.change(runner, stored.schedule))
     {
         (outcome.verdict, outcome.text) = (Verdict::Unchecked, text.trim_end().to_owned());
     }

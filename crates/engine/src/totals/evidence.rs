@@ -1,6 +1,7 @@
 //! Records what each execution has shown about the engine's obligations.
 
 use modelfuzz_core::assertion::{Assertion, Claim};
+use modelfuzz_core::node::NodeId;
 use modelfuzz_core::obligation::Checked;
 use modelfuzz_core::schedule::{Choice, Configuration};
 use modelfuzz_history::Outcome;
@@ -10,7 +11,8 @@ use crate::execution::{CallCheck, Execution};
 use crate::model::{Model, PropertyKind, PropertyStatus};
 use crate::observer::Observer;
 use crate::verdict::obligations::{
-    self, ACTIVITY, API, ASSERTION_PREFIX, CALLS, CONFORMANCE, EXECUTIONS, READ_AFTER_WRITE, STEP,
+    self, ACTIVITY, API, ASSERTION_PREFIX, CALLS, CONFORMANCE, EXECUTIONS, READ_AFTER_WRITE,
+    STATE_PREFIX, STEP,
 };
 
 /// What the current execution has done.
@@ -21,6 +23,8 @@ pub(super) struct Current {
     pub has_activity: bool,
     /// Whether a step other than a fault was taken. Faults happen even if the nodes report nothing.
     pub has_step: bool,
+    /// A bit for each node that has reported its state.
+    pub reporting_nodes: u64,
     pub has_call: bool,
     pub has_success: bool,
     pub has_finished_stable_phase: bool,
@@ -44,6 +48,16 @@ impl Totals {
         let has_inferred_step = self.has_model && self.current.has_step;
         self.record_if(ACTIVITY, self.current.has_activity || has_inferred_step);
         self.record_if(STEP, self.checks_spec && self.current.has_step);
+
+        if self.checks_spec && self.current.reporting_nodes != 0 {
+            for node in (0..execution.nodes()).map(NodeId) {
+                let name = format!("{STATE_PREFIX}{node}");
+                if !self.ledger.tallies.contains_key(&name) {
+                    self.ledger.declare(obligations::of_state(&name));
+                }
+                self.record_if(&name, self.current.reporting_nodes & 1 << node.0 != 0);
+            }
+        }
 
         for name in &execution.profile().required {
             let is_taken = |name: &str| self.last_taken.get(name) == Some(&self.ledger.executions);
@@ -130,7 +144,7 @@ impl Totals {
             .holds
             .unwrap_or(assertion.claim == Claim::Unreachable);
         self.record_if(&name, holds);
-        if holds && assertion.claim == Claim::Sometimes {
+        if assertion.holds == Some(true) {
             self.checked(&obligations::requirement(&assertion.name), &Checked::Held);
         }
     }

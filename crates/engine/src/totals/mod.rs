@@ -16,7 +16,7 @@ use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::state::STATE_EVENT;
 use modelfuzz_core::system::{Applied, CHECKED};
-use modelfuzz_core::trace::{Event, OBSERVATION, SIMULATOR_EVENTS};
+use modelfuzz_core::trace::{Event, OBSERVATION, SIMULATOR_EVENTS, Value};
 use modelfuzz_core::{Disabled, Options};
 use modelfuzz_tla::hash::Map;
 
@@ -315,6 +315,12 @@ impl Observer for Totals {
 
     #[inline]
     fn event(&mut self, event: &Event) {
+        for state in event.report.iter().flat_map(|report| &report.nodes) {
+            if let Value::Node(node) = state.node {
+                self.current.reporting_nodes |= 1 << node.0;
+            }
+        }
+
         match event.name.strip_prefix(OBSERVATION) {
             Some("Called") => {
                 self.current.has_call = true;
@@ -328,13 +334,13 @@ impl Observer for Totals {
                 self.calls.add_outcome(name, event);
                 match Assertion::from_event(event) {
                     Some(assertion) => self.record_assertion(&assertion),
-                    None => self.current.has_activity = true,
+                    // The cluster reports states and faults even if the nodes do nothing.
+                    None => self.current.has_activity |= event.name != STATE_EVENT,
                 }
             }
             None => {
-                // The cluster reports faults and states even if the nodes do nothing.
-                self.current.has_activity = self.current.has_activity
-                    || event.name != STATE_EVENT && !SIMULATOR_EVENTS.contains(&&*event.name);
+                self.current.has_activity =
+                    self.current.has_activity || !SIMULATOR_EVENTS.contains(&&*event.name);
 
                 // With a spec, an event counts only if the spec accepts the event.
                 if !self.has_model {

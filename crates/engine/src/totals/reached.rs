@@ -119,7 +119,7 @@ impl Reached {
 /// Without a spec, any name may be an event. If the assertions of the system are not known in
 /// advance, any name may be an assertion.
 pub(crate) fn check_required(profile: &Profile, spec: Option<&Spec>) -> Result<(), String> {
-    let (Some(spec), Some(sometimes)) = (spec, &profile.sometimes) else {
+    let (Some(spec), Some(assertions)) = (spec, &profile.assertions) else {
         return Ok(());
     };
     if profile.required.is_empty() {
@@ -128,7 +128,7 @@ pub(crate) fn check_required(profile: &Profile, spec: Option<&Spec>) -> Result<(
 
     let actions = actions(spec);
     let mut known = Vec::from_iter(actions.iter().map(|(name, _)| name.as_str()));
-    known.extend(sometimes);
+    known.extend(assertions);
 
     // An inferred step may belong to an instance, whose actions the root module does not define.
     let steps = spec.action_names();
@@ -136,7 +136,7 @@ pub(crate) fn check_required(profile: &Profile, spec: Option<&Spec>) -> Result<(
     for name in &profile.required {
         if !known.contains(&name.as_str()) && !steps.contains(name) {
             return Err(format!(
-                "the required name {name:?} is neither a spec action nor a `sometimes` assertion: \
+                "the required name {name:?} is neither a spec action nor an assertion: \
                  expected one of {}",
                 quoted(&known)
             ));

@@ -8,7 +8,9 @@
 
 use modelfuzz_core::obligation::Need;
 
-use super::obligations::{ACTIVITY, ASSERTION_PREFIX, CALLS, EXECUTIONS, LEAKS, check_of};
+use super::obligations::{
+    ACTIVITY, ASSERTION_PREFIX, CALLS, CONFORMANCE, EXECUTIONS, LEAKS, STATE_PREFIX, check_of,
+};
 use super::{Ledger, Scope, Tally, Verdict};
 use crate::failure::Signature;
 use crate::totals::{MIN_EXECUTIONS, percent};
@@ -108,7 +110,17 @@ impl Ledger {
                 .map_or(text.to_owned(), check_of)
         });
 
-        let mut needed = check.as_deref().into_iter().chain(obligation);
+        // The spec cannot reject what a node no longer reports.
+        let is_of_spec = check
+            .as_ref()
+            .is_some_and(|it| it == CONFORMANCE || it.starts_with("property/"));
+        let gaps = self
+            .gaps(Scope::Search)
+            .into_iter()
+            .map(|gap| &*gap.obligation.name);
+        let silent = gaps.filter(|name| is_of_spec && name.starts_with(STATE_PREFIX));
+
+        let mut needed = check.as_deref().into_iter().chain(obligation).chain(silent);
         let Some(name) = needed.find(|name| !self.has_passed(name)) else {
             return self.unknown(Scope::Schedules);
         };
@@ -124,7 +136,8 @@ impl Ledger {
         ))
     }
 
-    /// Returns one line for each waiver, and one for the optional assertions that never held.
+    /// Returns one line for each waiver and each check that is turned off, and one for the optional
+    /// assertions that never held.
     pub fn notes(&self) -> Vec<String> {
         let mut assertions = Vec::new();
         for (name, tally) in &self.tallies {
@@ -141,6 +154,13 @@ impl Ledger {
                 "assertions that never held: {}",
                 assertions.join(", ")
             ));
+        }
+        for (name, tally) in self.tallies.iter().filter(|(name, _)| !name.contains('/')) {
+            if let (Verdict::NeverHeld, Some(reason)) =
+                (tally.verdict(), &tally.obligation.obstacle)
+            {
+                lines.push(format!("`{name}` was not checked: {reason}"));
+            }
         }
         for (pattern, reason) in &self.waivers {
             lines.push(plain(&format!("waived `{pattern}`: {reason}")));

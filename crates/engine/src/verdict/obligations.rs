@@ -14,6 +14,7 @@ pub(crate) const ACTIVITY: &str = "activity";
 pub(crate) const CALLS: &str = "calls";
 pub(crate) const CONFORMANCE: &str = OracleKind::Conformance.name();
 pub(crate) const STEP: &str = "conformance/step";
+pub(crate) const STATE_PREFIX: &str = "conformance/state/";
 pub(crate) const API: &str = "api";
 pub(crate) const READ_AFTER_WRITE: &str = "api/read-after-write";
 pub(super) const LEAKS: &str = "leaks";
@@ -87,6 +88,12 @@ pub(crate) fn of_calls() -> Obligation {
     Obligation::new(CALLS, Soon, "a call succeeds", help)
 }
 
+/// Returns a node's obligation in a system whose nodes report their state.
+pub(crate) fn of_state(name: &str) -> Obligation {
+    let help = "report the state of every node, after each of its steps";
+    Obligation::new(name, Eventually, "the node reports its state", help)
+}
+
 /// Returns the obligation of an assertion. Most are optional, because a program also contains the
 /// assertions of code that the target does not use.
 pub(crate) fn of_assertion(name: &str, must_be_reached: bool) -> Obligation {
@@ -136,10 +143,10 @@ fn of_system(options: &Options, execution: &Execution) -> Vec<Obligation> {
 
     for name in &profile.required {
         let claim = "the action occurs or the assertion holds";
-        let help = "check that an event, an inferred step or a `sometimes` assertion has exactly this name";
+        let help = "check that an event, an inferred step or an assertion has exactly this name";
         all.push(Obligation::new(requirement(name), Eventually, claim, help));
     }
-    for name in profile.sometimes.iter().flatten() {
+    for name in profile.assertions.iter().flatten() {
         all.push(of_assertion(name, false));
     }
     all
@@ -238,6 +245,19 @@ fn of_oracles(options: &Options, execution: &Execution) -> Vec<Obligation> {
             need,
             "the oracle accepts its observations",
             help,
+        ));
+    }
+
+    if execution.has_liveness_goal() && !execution.has_stable_phase() {
+        let obligation = Obligation::new(
+            LIVENESS,
+            Soon,
+            "the system makes progress after healing",
+            "",
+        );
+        all.push(deselected(
+            obligation,
+            "the `liveness` oracle is not enabled",
         ));
     }
 

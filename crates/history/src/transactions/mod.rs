@@ -18,7 +18,7 @@ use modelfuzz_core::operation::Operation;
 use modelfuzz_core::{Api, ApiSpec};
 
 pub use anomaly::{Anomaly, AnomalyKind, Fact};
-pub(super) use sessions::{Role, can_end_transaction, join, session};
+pub(super) use sessions::{Role, can_end_transaction, has_committed_write, join, session};
 pub use transaction::{Access, Statement, Status, Transaction};
 
 use super::checker::Group;

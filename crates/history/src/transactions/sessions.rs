@@ -16,7 +16,7 @@ use modelfuzz_core::trace::Value;
 use modelfuzz_tla::shorten;
 
 use super::transaction::{Access, STEPS, Statement, Status, Transaction};
-use crate::{ApiError, Call, Outcome};
+use crate::{ApiError, Call, History, Outcome};
 
 /// The help message for malformed steps.
 const FORM_OF_STEPS: &str =
@@ -70,6 +70,22 @@ pub(crate) fn can_end_transaction(api: &Api, call: &Call) -> bool {
         Outcome::Success(_) => !is_statement || session(call).is_none(),
         Outcome::Failed(_) | Outcome::Unknown(_) => true,
     }
+}
+
+/// Returns whether a transaction with a write has committed, now that `call` has changed.
+pub(crate) fn has_committed_write(api: &Api, history: &History, call: &Call) -> bool {
+    if !matches!(call.outcome, Outcome::Success(_)) || !can_end_transaction(api, call) {
+        return false;
+    }
+
+    // The check itself reports a malformed history.
+    let transactions = join(api, &Vec::from_iter(&history.calls))
+        .into_iter()
+        .flatten();
+    let committed = transactions.filter(|transaction| transaction.status == Status::Committed);
+    committed
+        .flat_map(|transaction| transaction.steps)
+        .any(|step| !step.is_read())
 }
 
 /// Returns a call's session, treating `Nil` as none.

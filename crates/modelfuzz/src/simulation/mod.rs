@@ -190,7 +190,15 @@ impl<N> Simulation<N> {
     ///
     /// By default the history must be linearizable. Pass an [`Api`] to change the consistency model
     /// or other settings.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the simulation already has an API spec.
     pub fn api(mut self, api: impl Into<Api>) -> Self {
+        assert!(
+            self.api.is_none(),
+            "`api` was called twice: use one simulation for each API spec"
+        );
         self.api = Some(api.into());
         self
     }

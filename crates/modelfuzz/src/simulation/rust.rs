@@ -157,7 +157,12 @@ impl<N: Node + 'static> Nodes for RustNodes<N> {
                 has_conditions: self.checks.needs_healing(),
                 ..Liveness::default()
             },
-            sometimes: Some(modelfuzz_assert::recording::declared()),
+            definitions: self
+                .checks
+                .names()
+                .map(|name| (format!("condition/{name}"), String::new()))
+                .collect(),
+            assertions: Some(modelfuzz_assert::recording::declared()),
             unused,
             needs_new_threads: self.needs_new_threads,
             ..Profile::default()

@@ -1,6 +1,7 @@
 //! Searches for failures under `cargo test`.
 
 mod determinism;
+mod exit_guard;
 mod failure;
 mod stored;
 
@@ -245,6 +246,7 @@ impl Test<'_> {
     /// Returns the first failure, or the reason that the test could not reach a verdict.
     pub fn try_run(self) -> Result<Summary, TestError> {
         let _scope = Owner::Modelfuzz.enter();
+        let _guard = exit_guard::ExitGuard::new();
 
         let replayed = match &self.failures {
             Some(directory) => stored::replay_all(&self.target, directory)?,

@@ -130,8 +130,15 @@ impl Bug<'_> {
             self.count_text(unit)
         );
 
-        for signature in self.signatures.iter().filter(|it| ***it != first.signature) {
-            push_line!(text, "  also: {}", shorten(signature));
+        // The grouping is a heuristic, so the user needs a way to the other schedules.
+        for other in &self.failures[1..] {
+            let file = other.file.as_ref().map(|file| format!(" ({file})"));
+            push_line!(
+                text,
+                "  also: {}{}",
+                shorten(&other.signature),
+                file.unwrap_or_default()
+            );
         }
         for note in known.notes(&first.signature, &first.failing.needs) {
             push_line!(text, "  {note}");

@@ -216,13 +216,14 @@ impl Files<'_> {
                 && let Some(mut file) = self.read(failure)
             {
                 let draft = format!("{DRAFTS}/{}", failure.id);
-                file.options = settings.file_args(*target);
+                let recorded_options = std::mem::take(&mut file.options);
                 directory.write(&draft, file.text().as_bytes())?;
 
-                tasks.push(Task::Recheck(
-                    directory.argument(&draft),
-                    file.schedule.0.len(),
-                ));
+                tasks.push(Task::Recheck {
+                    path: directory.argument(&draft),
+                    choices: file.schedule.0.len(),
+                    recorded_options,
+                });
                 subjects.push((failure.id, file));
             }
         }
@@ -285,7 +286,7 @@ fn doubt(file: &ReproFile, exit: Option<Exit>) -> Option<&'static str> {
         Some(Exit::Success) => "its schedule passes, but has no recording to follow",
         Some(Exit::Failure) => "its schedule now fails in another way",
         Some(Exit::Differs) => "its scenario no longer takes place",
-        Some(Exit::Unknown) => "the check that found it does not run",
+        Some(Exit::Unknown) => "its check or its settings have changed",
         _ => "its schedule could not be replayed",
     })
 }

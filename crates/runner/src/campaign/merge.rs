@@ -15,7 +15,7 @@ use super::state::{LostWorker, Round, State};
 use super::worker_directory::{Setup, WorkerDirectory, hash_binary};
 use super::{Campaign, failures, report};
 use crate::fuzz::shutdown;
-use crate::fuzz::verdict::hash_setup;
+use crate::fuzz::verdict::{Evidence, hash_setup};
 use crate::{Activity, CommandError, Console, log};
 
 /// Merges a round with `expected` workers, minimises for at most `limit`, and writes the report.
@@ -50,6 +50,7 @@ pub(super) fn run(
 
     // Repeating a merge adds no round, but an earlier round must not pass for the expected one.
     state.lacks_results = dead.is_empty() && expected.is_some();
+    state.running_workers = alive.len();
     if !dead.is_empty() {
         let _activity = Activity::start("merging");
         check_options(campaign, &dead)?;
@@ -86,7 +87,9 @@ fn is_outdated(campaign: &Campaign<'_>, state: &State) -> Result<bool, CommandEr
     }
 
     let binary = hash_binary().map_err(|error| CommandError::Internal(error.to_string()))?;
-    Ok(binary != state.setup.binary || hash_setup(&file, &campaign.profile) != evidence.setup)
+    Ok(binary != state.setup.binary
+        || hash_setup(&file, &campaign.profile) != evidence.setup
+        || evidence.has_changed_file())
 }
 
 /// Removes what the last merge has committed or abandoned.
@@ -157,7 +160,11 @@ fn add_round(
     let mut corpus = CorpusMerge::new(directory)?;
 
     if let Some((version, setup)) = newest_version(campaign, workers)
-        && version != state.version
+        && (version != state.version
+            || state
+                .evidence
+                .as_ref()
+                .is_some_and(Evidence::has_changed_file))
     {
         start_version(state, version, setup);
         corpus.forget_features();
@@ -175,6 +182,7 @@ fn add_round(
 
         if let Some(evidence) = worker.evidence()
             && worker.version().as_ref() == Some(&state.version)
+            && !evidence.has_changed_file()
         {
             round.has_evidence = true;
             match &mut state.evidence {
@@ -238,6 +246,9 @@ fn start_version(state: &mut State, version: String, setup: Setup) {
     (state.version, state.setup) = (version, setup);
     state.evidence = None;
     state.unrecorded_failures = 0;
+    for history in state.histories.values_mut() {
+        history.fixed_in = None;
+    }
     for recent in state.recent.values_mut() {
         recent.count = 0;
     }

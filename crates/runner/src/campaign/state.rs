@@ -22,6 +22,8 @@ pub(super) struct State {
     pub merged_workers: Vec<String>,
     /// Whether the last merge has waited for workers in vain.
     pub lacks_results: bool,
+    /// The number of workers that the last merge has left to the next one.
+    pub running_workers: usize,
     /// A hash of the code and the options in the last round.
     pub version: String,
     /// Whether the last merge has found other code than the last round has tested.

@@ -15,7 +15,7 @@ use crate::fuzz::artifacts::Artifacts;
 use crate::fuzz::flags::project_dictionary;
 use crate::fuzz::jobs::{JobEvent, Jobs, Plan};
 use crate::fuzz::shutdown;
-use crate::schedule_files::files_in;
+use crate::schedule_files::seeds_in;
 use crate::{CommandError, Console, Exit, Outcome};
 
 /// A worker spends at most this fraction of a round on loading the corpus.
@@ -55,12 +55,18 @@ fn select_seeds(
     state: &State,
     rng: &mut Rng,
 ) -> Result<Vec<String>, CommandError> {
-    let mut seeds = files_in(&campaign.directory.argument(CORPUS))?;
+    let mut seeds = seeds_in(&campaign.directory.argument(CORPUS))?;
     if let Some(root) = &campaign.args.project {
         let own = root.join("corpus").join(campaign.target.name());
         if own.is_dir() {
-            seeds.extend(files_in(&own.to_string_lossy())?);
+            seeds.extend(seeds_in(&own.to_string_lossy())?);
         }
+    }
+
+    if let Some(path) = seeds.iter().find(|path| path.contains(',')) {
+        return Err(CommandError::usage(format!(
+            "libFuzzer cannot load the seed {path}; remove the comma from its name"
+        )));
     }
 
     // Searches name their schedules by their SHA-1 hashes. The user's own schedules always run.

@@ -39,8 +39,13 @@ pub(crate) enum Task {
     /// Run schedules, and report everything that is observable.
     Observe(Vec<Vec<u8>>),
     Minimize(Turn),
-    /// Find out whether the failure in this file, which has this many choices, is fixed.
-    Recheck(String, usize),
+    /// Find out whether the failure in a file is fixed.
+    Recheck {
+        path: String,
+        choices: usize,
+        /// The options with which it failed. They are only compared with the child's own.
+        recorded_options: Vec<String>,
+    },
 }
 
 /// Runs the subcommand in the child process.
@@ -67,10 +72,14 @@ pub(crate) fn run_task(target: &dyn Target, args: &TaskArgs, console: &mut Conso
             check_target::send_observations(target, &settings, &decode(schedules))?;
         }
         Task::Minimize(turn) => turn.run(target, settings)?,
-        Task::Recheck(path, length) => {
+        Task::Recheck {
+            path,
+            choices,
+            recorded_options,
+        } => {
             let mut args = args.execution.clone();
-            args.choices = Some(settings.options.max_choices.max(length));
-            stored_failure::send_recheck(target, &args, &path, console)?;
+            args.choices = Some(settings.options.max_choices.max(choices));
+            stored_failure::send_recheck(target, &args, &path, recorded_options, console)?;
         }
     }
     Ok(Exit::Success)
@@ -156,7 +165,10 @@ impl TaskRunner<'_> {
                         .messages
                         .push(message);
                 }
-                Some(Event::Exited(index, status, _)) => {
+                Some(Event::Exited(index, status, mailbox)) => {
+                    // If the disk is full, the child could not report, and the system is not to blame.
+                    mailbox.send(&Message::Done)?;
+
                     let task = running.remove(&index).expect("it ran");
                     accept(index, task.finish((!has_killed).then_some(status))?)?;
                 }

@@ -13,8 +13,9 @@ use functions::Functions;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::{Profile, Runtime, Target};
 use modelfuzz_engine::execution::Execution;
-use modelfuzz_engine::failure::{Failure, Signature};
+use modelfuzz_engine::failure::{Failure, KnownFailures, Signature};
 use modelfuzz_engine::search::Search;
+use modelfuzz_engine::verdict::{Ledger, Scope};
 use modelfuzz_tla::fast::BranchCounts;
 use report::Report;
 pub(super) use statistics::Counts;
@@ -22,6 +23,7 @@ use statistics::SpecCoverage;
 
 use super::random::RandomSchedules;
 use super::{Runner, schedule_files as files};
+use crate::error::sanitize;
 use crate::log;
 use crate::{Activity, CommandError, Console, CoverageArgs, Exit, Outcome, ReportFormat, Settings};
 
@@ -41,7 +43,7 @@ pub(super) fn run(target: &dyn Target, args: &CoverageArgs, console: &mut Consol
         ));
     }
 
-    let mut report = measure(target, &mut inputs, console)?;
+    let (mut report, ledger) = measure(target, &mut inputs, console)?;
     report.log = samples;
 
     let text = match args.format {
@@ -55,6 +57,18 @@ pub(super) fn run(target: &dyn Target, args: &CoverageArgs, console: &mut Consol
 
     if lcov.is_some() {
         files::print_or_write(lcov, report.functions.lcov()?, console)?;
+    }
+
+    let known = KnownFailures::of(&inputs.profile);
+    let is_known =
+        |text: &String| Signature::parse(text).is_some_and(|it| known.entry(&it).is_some());
+    if let Some(signature) = report.failures.keys().find(|it| !is_known(it)) {
+        writeln!(console.err, "failure: {}", sanitize(signature))?;
+        return Ok(Exit::Failure);
+    }
+    if let Some(reason) = ledger.unknown(Scope::Sample) {
+        write!(console.err, "{reason}")?;
+        return Ok(Exit::Unknown);
     }
     Ok(Exit::Success)
 }
@@ -176,7 +190,7 @@ fn measure(
     target: &dyn Target,
     inputs: &mut Inputs,
     console: &mut Console<'_>,
-) -> Result<Report, CommandError> {
+) -> Result<(Report, Ledger), CommandError> {
     let activity = Activity::for_schedules("measuring coverage", inputs.count as usize);
     let mut runner = Runner::new(target, &inputs.settings.options)?;
     if let Some(processes) = runner.execution_mut().system_mut().processes() {
@@ -224,9 +238,15 @@ fn measure(
     }
 
     let ledger = search.totals().ledger().clone();
-    let mut report = Report::new(target, inputs, runner.execution().model(), measured, ledger);
+    let mut report = Report::new(
+        target,
+        inputs,
+        runner.execution().model(),
+        measured,
+        ledger.clone(),
+    );
     if let Some(processes) = runner.execution_mut().system_mut().processes() {
         report.functions = Functions(processes.function_coverage());
     }
-    Ok(report)
+    Ok((report, ledger))
 }

@@ -552,11 +552,10 @@ mod tests {
     }
 
     #[test]
-    fn reproducible_runs_and_jobs_disable_reloading() {
+    fn reproducible_runs_disable_reloading() {
         let reload = |line| parse(line, "").unwrap().number::<u8>("reload");
 
         assert_eq!(reload("canary -seed=1 -runs=9"), Some(0));
-        assert_eq!(reload("canary --job-directory=jobs"), Some(0));
         assert_eq!(reload("canary -runs=9"), None);
     }
 

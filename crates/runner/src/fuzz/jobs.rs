@@ -23,7 +23,7 @@ use crate::child::{Event, Mailbox, Message, Supervisor, own_command};
 use crate::fuzz::artifacts::Artifacts;
 use crate::fuzz::recorded_input::{self, input_name};
 use crate::fuzz::shutdown;
-use crate::{CommandError, Settings, warn};
+use crate::{CommandError, Exit, Settings, warn};
 
 /// How many jobs may follow each other in one place.
 pub(crate) const MAX_STARTS: usize = 10;
@@ -77,12 +77,14 @@ pub(crate) struct Jobs<'a> {
     is_stopping: bool,
 }
 
+#[derive(Clone, Copy, Default)]
 struct Job {
     process: u32,
     /// The number of jobs that it replaces.
     restarts: usize,
-    /// Whether the job has said why it ends.
-    has_concluded: bool,
+    is_done: bool,
+    has_failure: bool,
+    has_error: bool,
 }
 
 impl<'a> Jobs<'a> {
@@ -138,7 +140,7 @@ impl<'a> Jobs<'a> {
         self.started.push(Job {
             process: self.supervisor.start(number, command, mailbox)?,
             restarts,
-            has_concluded: false,
+            ..Job::default()
         });
         Ok(())
     }
@@ -163,8 +165,10 @@ impl<'a> Jobs<'a> {
                 Some(self.examine_exit(number, status, &mailbox)?)
             }
             Some(Event::Message(number, message)) => {
-                let concludes = matches!(message, Message::Done | Message::Error(..));
-                self.started[number - 1].has_concluded |= concludes;
+                let job = &mut self.started[number - 1];
+                job.is_done |= matches!(message, Message::Done);
+                job.has_failure |= matches!(message, Message::Failures(_));
+                job.has_error |= matches!(message, Message::Error(..));
                 Some(JobEvent::Message(number, message))
             }
         })
@@ -176,41 +180,64 @@ impl<'a> Jobs<'a> {
         status: ExitStatus,
         mailbox: &Mailbox,
     ) -> Result<JobEvent, CommandError> {
-        let Job {
-            process,
-            restarts,
-            has_concluded,
-        } = self.started[number - 1];
+        let job = self.started[number - 1];
         let is_interrupted = status.code() == Some(shutdown::EXIT_CODE)
             || matches!(status.signal(), Some(libc::SIGINT | libc::SIGTERM));
 
-        if is_interrupted && self.is_stopping || has_concluded && !is_interrupted {
+        // Even a job that is done can still crash, in a library's destructor.
+        let is_explained = job.has_error || job.is_done && (status.success() || job.has_failure);
+        if is_explained || is_interrupted && self.is_stopping {
             return Ok(JobEvent::Idle);
         }
 
-        // libFuzzer handles the signals of a crash, so any other has come from outside.
-        let prefix = self.plan.artifacts.prefix();
-        let (Some(code), false, Some((recorder, input))) = (
-            status.code(),
-            is_interrupted,
-            recorded_input::last_input(prefix, process),
-        ) else {
+        let last = recorded_input::last_input(self.plan.artifacts.prefix(), job.process);
+        let Some((recorder, input)) = last.filter(|_| !is_interrupted) else {
+            return Ok(JobEvent::Lost(number, status));
+        };
+        let Some(signature) = self.fatal_signature(&input, status) else {
             return Ok(JobEvent::Lost(number, status));
         };
 
         // A campaign's merge reads the mailbox.
-        let message = Message::Failures(self.describe_fatal(&input, code)?);
+        let message = Message::Failures(self.save_fatal(&input, signature)?);
         mailbox.send(&message)?;
         recorded_input::remove(&recorder);
 
         if self.plan.keeps_going && !self.is_stopping {
-            self.restart(&input, restarts + 1)?;
+            self.restart(&input, job.restarts + 1)?;
         }
         Ok(JobEvent::Message(number, message))
     }
 
     /// Runs the input that has ended a job again, to give it the signature that `minimize` will see.
-    fn describe_fatal(&self, input: &[u8], code: i32) -> Result<Sighting, CommandError> {
+    /// Returns `None` if the input is not to blame.
+    fn fatal_signature(&self, input: &[u8], status: ExitStatus) -> Option<String> {
+        // Without libFuzzer's limit, this input could exhaust the machine's memory.
+        if status.code() == Some(OUT_OF_MEMORY) {
+            return Some("crash: the process ran out of memory".to_owned());
+        }
+
+        let Plan {
+            target, settings, ..
+        } = self.plan;
+        let schedule = Schedule::from_bytes(input, settings.options.max_choices);
+        if let Ok(outcome) = ChildRunner::new(target, settings, None).run(&schedule)
+            && let Some(failure) = outcome.failure
+            && !(outcome.was_killed && shutdown::is_requested())
+        {
+            return Some(failure.signature.to_string());
+        }
+
+        // libFuzzer handles the signals of a crash, so any other has come from outside. And a job that
+        // cannot write to its mailbox has only the exit code for its error.
+        match status.code()? {
+            TIMED_OUT => Some("crash: the execution timed out".to_owned()),
+            code if code == Exit::Usage as i32 || code == Exit::Internal as i32 => None,
+            _ => Some("crash: the process was terminated".to_owned()),
+        }
+    }
+
+    fn save_fatal(&self, input: &[u8], signature: String) -> Result<Sighting, CommandError> {
         let Plan {
             target,
             settings,
@@ -218,22 +245,6 @@ impl<'a> Jobs<'a> {
             ..
         } = self.plan;
         let schedule = Schedule::from_bytes(input, settings.options.max_choices);
-
-        // Without libFuzzer's limit, an input that needs too much memory could exhaust the machine's.
-        let mut failure = None;
-        if code != OUT_OF_MEMORY {
-            let outcome = ChildRunner::new(target, settings, None).run(&schedule);
-            failure = outcome
-                .ok()
-                .filter(|it| !it.was_killed)
-                .and_then(|it| it.failure);
-        }
-        let signature = match (failure, code) {
-            (Some(failure), _) => failure.signature.to_string(),
-            (None, TIMED_OUT) => "crash: the execution timed out".to_owned(),
-            (None, OUT_OF_MEMORY) => "crash: the process ran out of memory".to_owned(),
-            (None, _) => "crash: the process was terminated".to_owned(),
-        };
 
         let file = settings
             .template(target)

@@ -16,7 +16,7 @@ use super::artifacts::inputs;
 use super::flags::{CommandLine, flag_value};
 use crate::CommandError;
 use crate::error::sanitize;
-use crate::schedule_files::{files_in, has_text_name, parse_text, profile, read_bytes};
+use crate::schedule_files::{has_text_name, parse_text, profile, read_bytes, seeds_in};
 
 /// Binary copies of a run's text schedules. Dropping this value removes them.
 #[derive(Debug, Default)]
@@ -58,7 +58,7 @@ impl TextSeeds {
         for source in &line.seeds {
             let path = source.to_string_lossy().into_owned();
             if source.is_dir() {
-                for path in files_in(&path)? {
+                for path in seeds_in(&path)? {
                     schedules.extend(seeds.read(target, &path, &format, line));
                 }
             } else if let Some(schedule) = seeds.read(target, &path, &format, line) {

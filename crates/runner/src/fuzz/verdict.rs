@@ -4,6 +4,7 @@
 //! the campaign's merge combines them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
 use modelfuzz_core::obligation::{Need, Obligation};
 use modelfuzz_core::{ApiSpec, Profile};
@@ -18,6 +19,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 pub struct Evidence {
     /// A hash of the cluster file, the specs and the programs under test.
     pub(crate) setup: String,
+    /// The hash of each file that the servers read only after their startup, by its path.
+    later_files: BTreeMap<String, String>,
     #[serde(with = "ReachedFields")]
     pub(crate) reached: Reached,
     pub(crate) operations: BTreeMap<String, Calls>,
@@ -144,9 +147,20 @@ pub(crate) fn hash_setup(file: &ReproFile, profile: &Profile) -> String {
     file_name(text.as_bytes())
 }
 
+fn hash_file(path: &Path) -> Option<String> {
+    crate::regular(path).ok()?;
+    Some(file_name(&std::fs::read(path).ok()?))
+}
+
 impl Evidence {
     /// Collects a job's evidence. `file` describes the run.
-    pub fn new(file: &ReproFile, totals: &Totals, execution: &Execution) -> Evidence {
+    pub fn new(file: &ReproFile, totals: &Totals, execution: &mut Execution) -> Evidence {
+        let mut later_files = BTreeMap::new();
+        let processes = execution.system_mut().processes();
+        for path in processes.iter().flat_map(|it| it.files_read_later()) {
+            later_files.extend(hash_file(&path).map(|hash| (path.display().to_string(), hash)));
+        }
+
         let mut operations = BTreeMap::new();
         for operation in totals.operations() {
             let calls = Calls {
@@ -160,10 +174,18 @@ impl Evidence {
         Evidence {
             setup: hash_setup(file, execution.profile()),
             reached: totals.reached().clone(),
+            later_files,
             operations,
             ledger: totals.ledger().clone(),
             skipped_inputs: BTreeSet::new(),
         }
+    }
+
+    /// Returns whether a file that `setup` does not cover has other contents now. A merge may run on a
+    /// machine that lacks some of them.
+    pub(crate) fn has_changed_file(&self) -> bool {
+        let mut files = self.later_files.iter();
+        files.any(|(path, then)| hash_file(path.as_ref()).is_some_and(|now| now != *then))
     }
 
     /// Combines the evidence of several jobs. Returns `None` if none of them has reported.
@@ -176,6 +198,7 @@ impl Evidence {
 
     /// Adds the evidence of other jobs with the same setup.
     pub(crate) fn merge(&mut self, other: Evidence) {
+        self.later_files.extend(other.later_files);
         self.reached.merge(other.reached);
         self.ledger.merge(other.ledger);
         self.skipped_inputs.extend(other.skipped_inputs);

@@ -44,6 +44,15 @@ pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Consol
             .push(input);
     }
 
+    let mut subdirectories = files::subdirectories(&args.path);
+    subdirectories.retain(|path| !path.ends_with("/jobs"));
+    if let Some(path) = subdirectories.first().filter(|_| batches.is_empty()) {
+        return Err(CommandError::usage(format!(
+            "{} contains no schedules; pass one of its subdirectories, such as {path}",
+            args.path
+        )));
+    }
+
     for mut inputs in batches.into_values() {
         inputs.sort_by_key(|input| input.schedule.0.len());
         let settings = inputs.last().expect("a batch has a file").settings.clone();

@@ -16,8 +16,8 @@ use super::schedule_files::{self as files, Input};
 use crate::bugs::Cause;
 use crate::child::executions::ChildRunner;
 use crate::fuzz::shutdown;
-use crate::stored_failure::DOES_NOT_FAIL;
 use crate::printed_command::shell_command;
+use crate::stored_failure::DOES_NOT_FAIL;
 use crate::{
     Activity, CommandError, Console, Exit, MinimizeArgs, MinimizeLimits, Outcome, ReproFile,
     Settings, is_descriptor, stored_failure,
@@ -79,9 +79,7 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
     drop(activity);
 
     let Some((minimized, time)) = minimizer.minimize(&input.schedule, in_child)? else {
-        return Err(CommandError::usage(format!(
-            "{path} {DOES_NOT_FAIL}"
-        )));
+        return Err(CommandError::usage(format!("{path} {DOES_NOT_FAIL}")));
     };
 
     // Print the result first, so that it is not lost if the file cannot be written.

@@ -24,7 +24,7 @@ fn help_lists_all_commands_options_and_injected_bugs() {
             "{command} is missing in\n{out}"
         );
     }
-    assert!(!out.contains("verdict"), "{out}");
+    assert!(!out.contains("task"), "{out}");
     assert_eq!(run_line("--help").0, out);
 
     let (out, _, exit) = run_line("replay --help");

@@ -56,74 +56,6 @@ fn minimize_needs_a_failure_and_respects_its_limits() {
 }
 
 #[test]
-fn the_files_of_a_directory_are_grouped_by_signature() {
-    let directory = Directory::new();
-    for count in [2, 3, 5, 8] {
-        directory.file(&format!("{count}"), &writes(count));
-    }
-
-    let path = directory.path().to_str().unwrap().to_owned();
-    let (out, _, exit) = run_line(&format!("minimize {path} --inject=bad --out={path}/out"));
-    assert_eq!(exit, Exit::Failure);
-    let expected = format!(
-        "conformance: Bad needs count > 7\n  \
-         3 files, such as {path}/3; minimised to 3 choices:\n    \
-         call n1 0\n    \
-         call n1 0\n    \
-         call n1 0\n"
-    );
-    assert!(out.starts_with(&expected), "{out}");
-    assert!(
-        out.ends_with("1 signature; 1 file did not fail with these options\n"),
-        "{out}"
-    );
-
-    let written: Vec<_> = fs::read_dir(directory.path().join("out"))
-        .unwrap()
-        .collect();
-    assert_eq!(written.len(), 2, "bytes and text");
-
-    assert_eq!(run_line(&format!("minimize {path}")).2, Exit::Success);
-    assert_eq!(run_line(&format!("minimize {path}/3")).2, Exit::Usage);
-}
-
-#[test]
-fn the_results_for_a_directory_overwrite_no_file() {
-    let (failures, directory) = (Directory::new(), Directory::new());
-    failures.file("found", &writes(5));
-    let command = format!("minimize {} --inject=bad", failures.path().display());
-    let line = format!("{command} --out={}", directory.path().display());
-    assert_eq!(run_line(&line).2, Exit::Failure);
-    assert_eq!(
-        run_line(&line).2,
-        Exit::Failure,
-        "files with the same contents are no error"
-    );
-
-    let names: Vec<_> = fs::read_dir(directory.path())
-        .unwrap()
-        .map(|entry| entry.unwrap().path())
-        .collect();
-    assert_eq!(names.len(), 2, "bytes and text");
-
-    for name in names {
-        let own = fs::read(&name).unwrap();
-        fs::write(&name, "somebody's").unwrap();
-        let (_, err, exit) = run_line(&line);
-        assert_eq!(exit, Exit::Usage);
-        assert!(err.contains("already exists"), "{err}");
-        assert_eq!(fs::read(&name).unwrap(), b"somebody's");
-        fs::write(&name, own).unwrap();
-    }
-
-    let (_, err, exit) = run_line(&format!("{command} --out="));
-    assert!(
-        exit == Exit::Usage && err.contains("the directory name is empty"),
-        "{err}"
-    );
-}
-
-#[test]
 fn an_output_file_named_txt_contains_text() {
     let directory = Directory::new();
     let file = directory.file("found", &writes(7));
@@ -142,7 +74,6 @@ fn an_output_file_named_txt_contains_text() {
 fn a_time_limit_keeps_the_best_schedule_so_far() {
     let directory = Directory::new();
     let args = MinimizeArgs {
-        print_cause: false,
         in_child: false,
         path: directory.file("found", &writes(7)),
         out: None,

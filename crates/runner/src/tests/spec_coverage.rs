@@ -87,7 +87,7 @@ impl Scripted {
 
         let line = format!("coverage {} {options}", directory.path().display());
         let (out, err, exit) = run_line_on(self, &line);
-        assert_eq!(exit, Exit::Success, "{err}");
+        assert_eq!(exit == Exit::Failure, out.contains("violated"), "{err}");
         out
     }
 

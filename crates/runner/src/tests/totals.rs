@@ -397,17 +397,11 @@ fn the_minimiser_does_not_change_to_an_ignored_failure() {
 }
 
 #[test]
-fn minimize_and_merge_do_not_fail_for_an_ignored_failure() {
+fn merge_does_not_fail_for_an_ignored_failure() {
     let store = ignoring(&["is lost"]);
     let (directory, merged) = (Directory::new(), Directory::new());
     directory.file("schedule", b"crash n1 lose");
     let (directory, merged) = (directory.path().display(), merged.path().display());
-
-    let (out, _, exit) = run_line_on(&store, &format!("minimize {directory}"));
-    assert!(
-        exit == Exit::Success && out.contains("known failure: a test"),
-        "{out}"
-    );
 
     let (out, _, exit) = run_line_on(&store, &format!("merge {merged} {directory}"));
     assert!(exit == Exit::Success && out.contains("added 0"), "{out}");

@@ -74,12 +74,16 @@ impl Setting {
         })
     }
 
-    pub(crate) fn option(&self) -> TargetOption {
+    pub(crate) fn option(&self, file: &ClusterFile) -> TargetOption {
         // A process reads its cluster file only a few times.
         let values = Vec::from_iter(self.values.iter().map(|value| permanent(value))).leak();
 
         let mut option = TargetOption::varying(permanent(&self.name), values, "");
-        option.default = if self.is_pinned { "" } else { Options::ANY };
+        option.default = if self.is_pinned {
+            permanent(&file.values.variables[&self.name])
+        } else {
+            Options::ANY
+        };
         option
     }
 }

@@ -26,8 +26,8 @@ pub(crate) struct Source {
     files: Vec<File>,
     /// The position of every value, by its dotted key.
     positions: BTreeMap<String, usize>,
-    /// The string values that had variables, after their expansion.
-    expansions: Vec<String>,
+    /// The strings under each dotted key, one per line, after their variables have been expanded.
+    strings: BTreeMap<String, String>,
 }
 
 #[derive(Clone, Debug)]
@@ -92,7 +92,17 @@ impl Source {
     /// Concatenates all files, and the values that their variables have produced.
     pub(crate) fn text(&self) -> String {
         let files = self.files.iter().map(|file| file.text.trim_start());
-        String::from_iter(files) + &self.expansions.join("\n")
+        files
+            .chain(self.strings.values().map(String::as_str))
+            .collect()
+    }
+
+    /// Returns a text that changes whenever one of the strings under these keys does.
+    pub(crate) fn strings_of(&self, table: &str, keys: &[&str]) -> String {
+        let values = keys
+            .iter()
+            .map(|key| self.strings.get(&format!("{table}.{key}")));
+        Vec::from_iter(values.map(|value| value.map_or("", String::as_str))).join("\0")
     }
 
     /// Returns the file and line of a position, such as `cluster.toml:7`.
@@ -226,10 +236,8 @@ impl Source {
             DeValue::String(text) => {
                 let expanded = variables.expand(text, key, false);
                 let expanded = expanded.map_err(|error| self.error(key, error))?;
-                if *text != expanded {
-                    self.expansions.push(expanded.clone());
-                    *text = expanded.into();
-                }
+                *self.strings.entry(key.to_owned()).or_default() += &format!("{expanded}\n");
+                *text = expanded.into();
             }
             _ => {}
         }

@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 use std::fs::{self, File};
 use std::io::{self, Read};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
@@ -27,6 +27,7 @@ const RELEVANT_FLAGS: &str =
 pub(crate) struct Dependencies {
     /// The files that were read before the first execution. Later files depend on the schedules.
     files: Vec<UsedFile>,
+    all_files: UsedFiles,
     /// Names and versions, computed lazily because many subcommands never need them.
     list: OnceCell<Vec<(String, String)>>,
 }
@@ -36,8 +37,16 @@ impl Dependencies {
     pub(crate) fn new(used_files: &UsedFiles) -> Dependencies {
         Dependencies {
             files: used_files.list(),
+            all_files: used_files.clone(),
             list: OnceCell::new(),
         }
+    }
+
+    pub(crate) fn files_read_later(&self) -> Vec<PathBuf> {
+        let paths = self.all_files.list().into_iter().map(|file| file.path);
+        paths
+            .filter(|path| self.files.iter().all(|file| file.path != *path))
+            .collect()
     }
 
     /// Returns one entry for each program, one for all other files, and one for the processor. No

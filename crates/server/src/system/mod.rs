@@ -373,6 +373,10 @@ impl Processes for Servers {
         notes
     }
 
+    fn files_read_later(&self) -> Vec<std::path::PathBuf> {
+        self.dependencies.files_read_later()
+    }
+
     fn dependencies(&self) -> Vec<(String, String)> {
         self.dependencies.list(&self.file, self.nodes())
     }

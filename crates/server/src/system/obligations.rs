@@ -1,5 +1,7 @@
 //! The obligations of the checks that servers carry out themselves.
 
+use std::collections::BTreeMap;
+
 use modelfuzz_core::Options;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::obligation::Need::{Eventually, Optional, Soon};
@@ -80,6 +82,38 @@ pub(crate) fn of(file: &ClusterFile, options: &Options) -> Result<Vec<Obligation
     Ok(all)
 }
 
+/// Returns [`Profile::definitions`](modelfuzz_core::Profile::definitions).
+pub(crate) fn definitions(file: &ClusterFile) -> BTreeMap<String, String> {
+    let source = &file.source;
+    let mut all = BTreeMap::new();
+
+    for (check, key) in [
+        (StableCheck::Replicas, "shard"),
+        (StableCheck::Restart, "restart"),
+    ] {
+        all.insert(
+            check.name().to_owned(),
+            source.strings_of("check", &[key, "ignore", "sort"]),
+        );
+    }
+
+    let keys = [
+        "result",
+        "action",
+        "expected_errors",
+        "definite_errors",
+        "indefinite_errors",
+    ];
+    for plan in &file.plans.calls {
+        let own = source.strings_of(&format!("operations.{}", plan.name), &keys);
+        all.insert(
+            format!("operation/{}", plan.name),
+            own + &source.strings_of("client", &keys),
+        );
+    }
+    all
+}
+
 fn of_comparison(file: &ClusterFile, check: StableCheck, nodes: &[NodeId]) -> Vec<Obligation> {
     let claim = match check {
         StableCheck::Replicas => "replicas give the same answers",
@@ -100,7 +134,8 @@ fn of_comparison(file: &ClusterFile, check: StableCheck, nodes: &[NodeId]) -> Ve
         .any(|it| it.placeholders().next().is_some())
     {
         let claim = "the answers to a client with a token are compared";
-        let help = "make sure that a login succeeds, and that its token is valid on every node and after a restart";
+        let help = "make sure that a login succeeds, and that its token is valid on every \
+                    node and after a restart";
         all.push(Obligation::new(with_token(check), Eventually, claim, help));
     }
 
@@ -163,6 +198,13 @@ fn of_tests(file: &ClusterFile) -> Vec<Obligation> {
     let help = "check that a driver can start, and finishes within `check.stable_rounds`";
     let claim = "the test commands succeed";
     let mut all = vec![Obligation::new(StableCheck::Test.name(), Soon, claim, help)];
+
+    for path in tests.misnamed_commands() {
+        let help = "give the file a prefix such as `finally_`, or `helper_` if it is not a command";
+        let obligation =
+            Obligation::new(format!("test/{path}"), Eventually, "the command runs", help);
+        all.push(obligation.blocked_if(true, "the executable's name has no known prefix"));
+    }
 
     for command in &tests.commands {
         if command.role.is_driver() {

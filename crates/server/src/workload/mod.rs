@@ -94,6 +94,8 @@ pub(crate) struct Plan {
     pub failed: Option<Regex>,
     /// Matches replies that look like successes but are errors.
     pub unknown: Option<Regex>,
+    /// Whether the operation overrides one of these two patterns.
+    pub has_own_patterns: bool,
     pub check: Check,
     /// The calls with which comparisons read the data. It is empty unless the plan has `compare`.
     pub reads: Vec<Call>,

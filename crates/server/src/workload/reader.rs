@@ -273,6 +273,8 @@ impl Reader<'_> {
         plan.succeeded = pattern(&table.expected_errors)?;
         plan.failed = pattern(&table.definite_errors)?.or(plan.failed);
         plan.unknown = pattern(&table.indefinite_errors)?.or(plan.unknown);
+        plan.has_own_patterns =
+            table.definite_errors.is_some() || table.indefinite_errors.is_some();
         plan.check = Check {
             is_off: !table.check,
             action: table.action,

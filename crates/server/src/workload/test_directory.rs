@@ -9,6 +9,7 @@
 //! `bank` is a template, and the start of a command's name says when it may run. An execution uses
 //! one template and one of its `first_` commands, which the schedule chooses like a setting.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -85,6 +86,29 @@ pub(crate) struct TestCommand {
 }
 
 impl TestDirectory {
+    /// Lists the executables beside the commands that never run, as `TEMPLATE/FILE`.
+    pub(crate) fn misnamed_commands(&self) -> BTreeSet<String> {
+        let mut names = BTreeSet::new();
+        for template in BTreeSet::from_iter(self.commands.iter().map(|it| &it.template)) {
+            // The directory may itself be the only template.
+            let files = children(&self.path.join(template)).or_else(|_| children(&self.path));
+
+            for path in files.into_iter().flatten() {
+                let file = path.file_name().unwrap_or_default().to_string_lossy();
+                let is_known =
+                    file.starts_with("helper_") || self.commands.iter().any(|it| it.file == file);
+                if !is_known
+                    && path
+                        .metadata()
+                        .is_ok_and(|it| it.is_file() && it.mode() & 0o100 != 0)
+                {
+                    names.insert(format!("{template}/{file}"));
+                }
+            }
+        }
+        names
+    }
+
     /// Reads `client.test_directory`, which is a template or a directory of templates.
     pub(crate) fn read(file: &ClusterFile) -> Result<Option<Rc<TestDirectory>>, String> {
         let Some(path) = &file.client.test_directory else {

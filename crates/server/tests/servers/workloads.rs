@@ -379,7 +379,7 @@ fn the_error_for_missing_data_must_be_classified() {
     };
 
     let error = with("put {key} {value}", "get {key}").start_error();
-    assert_contains(&error, "`operations.get`: no error pattern matches");
+    assert_contains(&error, "`operations.get`: this reply is not a result");
     assert_contains(&error, "error: missing");
 
     // This read also starts to work after the writes, but only because they take time.

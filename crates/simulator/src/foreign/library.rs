@@ -47,7 +47,7 @@ impl fmt::Display for LibraryError {
             LibraryError::Load(error) => f.write_str(&reason(error)),
             LibraryError::Missing(path, name) => {
                 write!(f, "{} does not export `{name}`: ", path.display())?;
-                f.write_str("a library must export all functions at the end of sdk/c/modelfuzz.h")
+                f.write_str("a library must export all symbols at the end of sdk/c/modelfuzz.h")
             }
             LibraryError::Version(found) => {
                 write!(
@@ -161,16 +161,16 @@ impl Library {
             check_version(unsafe { mf_abi() })?;
         }
 
-        // A library that was not compiled with the header has no assertions.
+        let missing = |name| LibraryError::Missing(path.to_path_buf(), name);
+        let functions = find(library).map_err(missing)?;
+
+        // If a version script hid the variable, every assertion would silently hold.
         // SAFETY: the header defines the variable as a pointer, and the symbol is its address.
         let handler = unsafe { library.get::<*const AssertionHandler>(b"mf_assertion_handler\0") };
-        if let Ok(handler) = handler {
-            // SAFETY: the library is never unloaded.
-            connect_assertions(unsafe { &**handler });
-        }
+        let handler = handler.map_err(|_| missing("mf_assertion_handler"))?;
+        // SAFETY: the library is never unloaded.
+        connect_assertions(unsafe { &**handler });
 
-        let functions =
-            find(library).map_err(|name| LibraryError::Missing(path.to_path_buf(), name))?;
         // SAFETY: a library that exports all functions of the header must follow its rules.
         unsafe { Library::linked(functions) }
     }

@@ -27,6 +27,7 @@ pub use records::SchemaError;
 
 use super::{Cluster, NODES, check_nodes};
 use instance::{Instance, Plan};
+use modelfuzz_assert::recording::{self, Claim, Recorder};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::Declaration;
 use modelfuzz_core::schedule::{Choice, ChoiceKind};
@@ -96,12 +97,23 @@ impl Foreign {
 
         let options = option_lines(&library.options)?;
         let operations = library.declaration.operations();
+
+        let assertions = Recorder::start();
+        recording::clear();
         let instance = Instance::new(Plan {
             library: library.clone(),
             nodes,
             seed: library.seed,
             options,
         })?;
+
+        // No execution is running that could report these.
+        let mut outcomes = assertions.take().into_iter();
+        if let Some(failed) = outcomes.find(|it| !it.holds && it.claim != Claim::Sometimes) {
+            return Err(format!("the assertion {:?} failed in mf_create", failed.name).into());
+        }
+        drop(assertions);
+
         let instance = Rc::new(RefCell::new(instance));
 
         let cluster = Cluster::new(nodes, Rc::clone(&instance))?.with_operations(operations);

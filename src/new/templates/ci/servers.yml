@@ -73,7 +73,7 @@ jobs:
           pattern: worker-${{ env.NAME }}-*
           merge-multiple: true
           path: modelfuzz-campaign
-      - run: modelfuzz campaign server modelfuzz-campaign --cluster="$CLUSTER" --seconds=1800 --workers=4 --merge
+      - run: modelfuzz campaign server modelfuzz-campaign --cluster="$CLUSTER" --seconds=1800 --jobs=4 --merge
       - uses: actions/cache/save@v4
         if: ${{ !cancelled() }}
         with:

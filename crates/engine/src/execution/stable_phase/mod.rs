@@ -72,14 +72,18 @@ struct StablePhase<'a> {
 impl Execution {
     /// Returns whether a stable phase would check anything.
     pub(crate) fn has_stable_phase(&self) -> bool {
-        let has_goal = self.profile.liveness.has_conditions
+        self.has_liveness_goal() && self.selection.has(OracleKind::Liveness)
+    }
+
+    /// Like [`Execution::has_stable_phase`], but ignores whether the oracle is enabled.
+    pub(crate) fn has_liveness_goal(&self) -> bool {
+        self.profile.liveness.has_conditions
             || !self.stable_operations.is_empty()
             || self
                 .calls
                 .as_ref()
                 .is_some_and(|calls| calls.awaits_streams)
-            || self.checked_model().is_some_and(Model::has_liveness);
-        has_goal && self.selection.has(OracleKind::Liveness)
+            || self.checked_model().is_some_and(Model::has_liveness)
     }
 
     /// Returns whether some operation must succeed after healing.

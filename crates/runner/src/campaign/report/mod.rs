@@ -171,6 +171,12 @@ fn doubts(campaign: &Campaign<'_>, state: &State, bugs: &[Bug]) -> Vec<String> {
                 .to_owned(),
         );
     }
+    if state.running_workers > 0 {
+        let count = counted(state.running_workers, "running worker");
+        reasons.push(format!(
+            "the results of {count} are missing; merge again later"
+        ));
+    }
     if state.unrecorded_failures > 0 {
         let count = counted(state.unrecorded_failures, "failure");
         reasons.push(format!(

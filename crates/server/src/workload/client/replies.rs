@@ -268,8 +268,8 @@ impl Clients {
                 self.answers.insert(self.tasks[&id].node, answer);
                 return self.end_task(id);
             }
-            if is_checked && !is_classified && reply.is_error {
-                self.handle_unclassified(&plan, &reply);
+            if is_checked && reply.is_error {
+                self.handle_checked_error(&plan, &reply, is_classified);
             }
             if reply.is_error || is_classified {
                 return self.fail(id, reply.text, is_definite, trace);
@@ -305,14 +305,19 @@ impl Clients {
         }
     }
 
-    /// Handles an error reply to a checked call that no pattern matches. Most are normal under
-    /// faults, but "Not Found" and "Gone" describe the data.
-    fn handle_unclassified(&mut self, plan: &Plan, reply: &Reply) {
-        if matches!(reply.status, Some(404 | 410)) || reply.text.starts_with("NOT_FOUND:") {
+    /// Handles an error reply to a checked call. Most are normal under faults, but "Not Found" and "Gone"
+    /// describe the data. If only a pattern for all operations matches them, the trial requests
+    /// decide whether that is safe.
+    fn handle_checked_error(&mut self, plan: &Plan, reply: &Reply, is_classified: bool) {
+        let is_about_data =
+            matches!(reply.status, Some(404 | 410)) || reply.text.starts_with("NOT_FOUND:");
+        if is_about_data && !is_classified {
             self.setup_errors
                 .add_error(describe_unclassified(plan, reply));
         }
-        if let Some(record) = self.records.of(plan) {
+        if let Some(record) = self.records.of(plan)
+            && (!is_classified || is_about_data && !plan.has_own_patterns)
+        {
             record.last_unclassified = Some(reply.clone());
         }
     }
@@ -563,9 +568,9 @@ pub(crate) fn describe_unclassified(plan: &Plan, reply: &Reply) -> String {
     };
 
     format!(
-        "{}: no error pattern matches this reply, and ignoring it could hide data loss\n  {}\n\
+        "{}: this reply is not a result, and ignoring it could hide data loss\n  {}\n\
          help: if it means that the data is missing, {remedy}. Otherwise, correct the request, or \
-         match the reply with `definite_errors` or `indefinite_errors`",
+         match the reply with the operation's own `definite_errors` or `indefinite_errors`",
         plan.place,
         shorten(&reply.text)
     )

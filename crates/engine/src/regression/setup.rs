@@ -1,0 +1,146 @@
+//! Compares the setup in which a failure was recorded with the current one.
+//!
+//! A schedule that passes with another setting, or without its check, says nothing about the bug.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use modelfuzz_core::schedule::{Configuration, Schedule};
+use modelfuzz_core::system::StableCheck;
+use modelfuzz_core::{ApiSpec, Options, Profile};
+use modelfuzz_tla::hash::stable64;
+
+use crate::failure::Signature;
+use crate::runner::Runner;
+
+/// What a file says about the setup of its failure.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RecordedSetup {
+    /// The number of nodes, as text.
+    pub nodes: Option<String>,
+    /// The options that differed from the defaults, without their dashes.
+    pub options: BTreeMap<String, String>,
+    /// The value of each setting, or `None` if the schedule chose it.
+    pub settings: BTreeMap<String, Option<String>>,
+    /// The [`check_hashes`] of the checks that took part in the failure.
+    pub checks: BTreeMap<String, String>,
+}
+
+/// Hashes the [definitions](Profile::definitions) of a target's checks, and that of its `api` check. The
+/// text of a spec is not included, because the bug may be in the spec.
+pub fn check_hashes(profile: &Profile) -> BTreeMap<String, String> {
+    let mut definitions = profile.definitions.clone();
+
+    if let Some(api) = &profile.api {
+        let spec = match &api.spec {
+            ApiSpec::BuiltIn(name) => name.as_str(),
+            ApiSpec::Files(_) => "",
+        };
+        definitions.insert("api".to_owned(), format!("{spec} {:?}", api.consistency));
+
+        for name in profile.operations.iter().map(|it| &*it.name) {
+            let uses = [&api.unchecked, &api.linearizable].map(|names| names.contains(name));
+            *definitions.entry(format!("operation/{name}")).or_default() += &format!("{uses:?}");
+        }
+    }
+
+    for text in definitions.values_mut() {
+        *text = format!("{:08x}", stable64(text.as_bytes()) as u32);
+    }
+    definitions
+}
+
+/// Returns whether the definition with this key takes part in a failure that involves these operations.
+pub fn is_involved(key: &str, signature: &Signature, operations: &BTreeSet<String>) -> bool {
+    let comparisons = [StableCheck::Replicas, StableCheck::Restart].map(StableCheck::name);
+    let checks_results = signature.is_about_history() || comparisons.contains(&signature.oracle);
+
+    match key.split_once('/') {
+        Some(("operation", name)) => checks_results && operations.contains(name),
+        Some((_, name)) => signature.detail.contains(&format!("`{name}`")),
+        None if key == "api" => signature.is_about_history(),
+        None => key == signature.oracle,
+    }
+}
+
+impl RecordedSetup {
+    /// Describes a difference that could hide the failure of this schedule, if there is one.
+    pub fn change(&self, runner: &Runner<'_>, schedule: &Schedule) -> Option<String> {
+        let option = self.changed_option(runner);
+        let (change, remedy) = match option.or_else(|| self.changed_setting(runner, schedule)) {
+            Some(change) => (change, "the file"),
+            None => (
+                self.changed_check(runner.execution().profile())?,
+                "the file's `# checks` line",
+            ),
+        };
+
+        Some(format!(
+            "unknown: the recorded failure does not occur, but {change}\n\
+             help: undo that change, or accept it by removing {remedy}"
+        ))
+    }
+
+    fn changed_option(&self, runner: &Runner<'_>) -> Option<String> {
+        let nodes = runner.execution().nodes().to_string();
+        if let Some(then) = self.nodes.as_ref().filter(|then| **then != nodes) {
+            return Some(format!(
+                "the number of nodes was {then}, and is now {nodes}"
+            ));
+        }
+
+        // The other options name the code under test, which a fix is meant to replace.
+        let defaults = runner.target().defaults();
+        for option in runner.target().description().options {
+            let is_compared = option.schedule_may_set || option.weakens_checks;
+            let default = defaults.extra_or(option.name, option.default);
+            let then = self
+                .options
+                .get(option.name)
+                .map_or(default, String::as_str);
+            let now = runner.options().extra_or(option.name, option.default);
+
+            if is_compared && !option.is_filter && option.values.is_empty() && then != now {
+                return Some(format!(
+                    "`--{}` was {then:?}, and is now {now:?}",
+                    option.name
+                ));
+            }
+        }
+        None
+    }
+
+    fn changed_setting(&self, runner: &Runner<'_>, schedule: &Schedule) -> Option<String> {
+        let varying = &runner.execution().text_format().varying;
+
+        for (name, pinned) in &self.settings {
+            let Some(index) = varying.iter().position(|option| option.name == name) else {
+                return Some(format!("the setting `{name}` no longer exists"));
+            };
+
+            let option = varying[index];
+            let chosen =
+                option.values[Configuration::of(&schedule.0).get(index) % option.values.len()];
+            let then = pinned.as_deref().unwrap_or(chosen);
+            let now = match runner.options().extra_or(name, option.default) {
+                Options::ANY => chosen,
+                pinned => pinned,
+            };
+
+            if then != now {
+                return Some(format!(
+                    "the setting `{name}` was {then:?}, and is now {now:?}"
+                ));
+            }
+        }
+        None
+    }
+
+    fn changed_check(&self, profile: &Profile) -> Option<String> {
+        let now = check_hashes(profile);
+        let (key, _) = self
+            .checks
+            .iter()
+            .find(|(key, hash)| now.get(*key) != Some(hash))?;
+        Some(format!("the check `{key}` was changed or removed"))
+    }
+}

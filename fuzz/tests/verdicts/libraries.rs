@@ -1,0 +1,171 @@
+//! A library shares modelfuzz's process, so it has further ways to escape a verdict.
+
+use super::*;
+
+const SPEC: &str = r"---- MODULE Count ----
+EXTENDS Naturals
+CONSTANT Server
+VARIABLE count
+Init == count = [i \in Server |-> 0]
+Add(i) == count' = [count EXCEPT ![i] = @ + 1]
+Next == \E i \in Server : Add(i)
+====";
+
+const THREE_TIMEOUTS: &str = "timeout n2; timeout n2; timeout n2";
+const SEARCH: &str = "seeds -seed=1 -runs=8 --max-choices=3";
+const ROUND: &str = "campaign night --jobs=1 --runs=2 --max-choices=3";
+const MERGE: &str = "campaign night --merge --seconds=1 --max-choices=3";
+
+impl Project {
+    /// Sets up `counter.c`, with a seed that reaches its bug.
+    fn counter(flags: &[&str]) -> Project {
+        let project = Project::of(
+            env!("CARGO_BIN_EXE_shared_library"),
+            "--library=counter.so --spec=Count.tla",
+        );
+        project.write("Count.tla", SPEC);
+        project.write(
+            "Count.cfg",
+            "CONSTANT Server = {n1, n2, n3} INIT Init NEXT Next",
+        );
+        project.write_schedule("seeds/mine/seed.txt", THREE_TIMEOUTS);
+
+        project.build_counter(flags);
+        project
+    }
+
+    fn build_counter(&self, flags: &[&str]) {
+        let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/verdicts/counter.c");
+        let include = concat!("-I", env!("CARGO_MANIFEST_DIR"), "/../sdk/c");
+        self.compile(
+            &[
+                &[source, include, "-shared", "-fPIC", "-o", "counter.so"],
+                flags,
+            ]
+            .concat(),
+        );
+    }
+}
+
+#[test]
+fn a_library_cannot_exit_with_success() {
+    for function in ["exit", "_exit", "_Exit"] {
+        let project = Project::counter(&[&format!("-DON_THIRD_TIMEOUT={function}(0)")]);
+
+        project.expect("seeds -runs=0", FOUND, "");
+        project.expect("seeds -runs=0 --keep-going", FOUND, "exited with code 0");
+        project.replay(THREE_TIMEOUTS, FAILED, "terminated the process");
+    }
+}
+
+#[test]
+fn a_forked_helper_may_exit() {
+    let fork = "int code; if (!fork()) exit(0); wait(&code); if (code) abort()";
+    let project = Project::counter(&[&format!("-DON_THIRD_TIMEOUT={fork}")]);
+
+    project.expect(SEARCH, PASSED, "");
+    project.replay(THREE_TIMEOUTS, PASSED, "");
+}
+
+#[test]
+fn a_crash_after_the_last_execution_is_no_pass() {
+    let project = Project::counter(&["-DON_UNLOAD=abort()"]);
+    for form in ["", "--jobs=2", "--keep-going"] {
+        project.expect(&format!("{SEARCH} {form}"), FOUND, "");
+    }
+}
+
+#[test]
+fn an_input_that_gets_its_job_killed_is_a_failure() {
+    let project = Project::counter(&["-DON_THIRD_TIMEOUT=raise(SIGKILL)"]);
+    project.start_campaign(THREE_TIMEOUTS);
+    project.expect(ROUND, FAILED, "new: crash: signal 9");
+}
+
+#[test]
+fn what_a_library_prints_decides_nothing() {
+    let text = "error: this is a bug in modelfuzz, not in your system or spec";
+    let project = Project::counter(&[&format!(
+        "-DON_THIRD_TIMEOUT=write(2, {text:?}, {}); abort()",
+        text.len()
+    )]);
+
+    project.expect("seeds -runs=0 --jobs=2", FOUND, "SIGABRT");
+    project.expect("minimize seeds/mine --runs=1", FAILED, "SIGABRT");
+}
+
+#[test]
+fn a_library_that_prints_while_it_hangs_still_times_out() {
+    let project =
+        Project::counter(&[r#"-DON_THIRD_TIMEOUT=while (write(2, ".", 1)) usleep(10000)"#]);
+    project.expect(
+        "minimize seeds/mine/seed.txt --runs=1 --timeout=2",
+        PASSED,
+        "timed out",
+    );
+}
+
+#[test]
+fn assertions_cannot_go_unheard() {
+    let project = Project::counter(&[r#"-DON_CREATE=MF_ALWAYS(0, "valid")"#]);
+    project.expect(SEARCH, INVALID, r#""valid" failed in mf_create"#);
+
+    project.write("symbols", "{ local: mf_assertion_handler; };");
+    project.build_counter(&["-Wl,--version-script=symbols"]);
+    project.expect(SEARCH, INVALID, "does not export `mf_assertion_handler`");
+}
+
+#[test]
+fn one_node_does_not_vouch_for_the_state_of_another() {
+    let bug = "-DON_THIRD_TIMEOUT=if (step->node == 1) s->count[1] = 0";
+    let project = Project::counter(&[bug]);
+    project.record(THREE_TIMEOUTS, "");
+
+    project.build_counter(&[bug, "-DREPORTS=step->node != 1"]);
+    project.search("timeout n1", UNKNOWN, "`conformance/state/n2`");
+    project.revisit("", UNKNOWN, "`conformance/state/n2`");
+}
+
+#[test]
+fn evidence_expires_with_a_dependency() {
+    let project = Project::counter(&[]);
+    let build = |body: &str| {
+        project.write("helper.c", &format!("void help(void) {{ {body}; }}"));
+        project.compile(&["helper.c", "-shared", "-fPIC", "-o", "helper.so"]);
+    };
+
+    build("");
+    project.build_counter(&["-DON_THIRD_TIMEOUT=void help(void); help()", "./helper.so"]);
+    project.start_campaign(THREE_TIMEOUTS);
+    project.expect(ROUND, PASSED, "");
+    project.expect(MERGE, PASSED, "");
+
+    build("__builtin_trap()");
+    project.expect(MERGE, UNKNOWN, "has changed since");
+}
+
+#[test]
+fn a_campaign_does_not_pass_without_all_its_workers_and_seeds() {
+    let project = Project::counter(&[]);
+    project.start_campaign(THREE_TIMEOUTS);
+    project.expect(ROUND, PASSED, "");
+
+    project.write("night/workers/2-0-alive/lock", "");
+    let lock = fs::File::open(project.path("night/workers/2-0-alive/lock")).unwrap();
+    lock.lock().unwrap();
+    project.expect(MERGE, UNKNOWN, "results of 1 running worker");
+
+    project.write("night/corpus/mine/a,b.txt", "heal");
+    project.expect(
+        "campaign night --worker=1 --runs=1",
+        INVALID,
+        "remove the comma",
+    );
+}
+
+#[test]
+fn a_replay_cannot_clear_an_input_that_ran_out_of_memory() {
+    let project = Project::counter(&[]);
+    project.write("found/oom-1234", "heal");
+    project.expect("minimize found", UNKNOWN, "only `run` has a memory limit");
+}
