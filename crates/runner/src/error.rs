@@ -79,6 +79,7 @@ impl CommandError {
     }
 
     /// Recreates the error that a child process has sent.
+    #[cfg_attr(not(target_os = "linux"), expect(dead_code))]
     pub(crate) fn of_child(exit: Exit, message: String) -> CommandError {
         match exit {
             Exit::Usage => CommandError::Usage(message),

@@ -82,6 +82,7 @@ pub fn name(path: &Path) -> String {
 }
 
 /// Creates a file without a name.
+#[cfg_attr(not(target_os = "linux"), expect(dead_code))]
 pub(crate) fn temporary() -> Result<std::fs::File, CommandError> {
     tempfile::tempfile().map_err(no_temporary)
 }

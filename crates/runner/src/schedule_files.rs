@@ -518,6 +518,7 @@ pub(crate) fn create_directory(path: &str) -> Result<PathBuf, CommandError> {
 /// # Errors
 ///
 /// Returns an error if a file cannot be written.
+#[cfg_attr(not(target_os = "linux"), expect(dead_code))]
 pub(crate) fn write_failure(directory: &Path, file: &ReproFile) -> Result<PathBuf, CommandError> {
     let mut path = directory.join(format!("failure-{}", file_name(&file.schedule.to_bytes())));
     while has_other_recording(&path, file) {
@@ -564,6 +565,7 @@ pub fn write_text_beside(path: &Path, file: &ReproFile) -> Result<PathBuf, Comma
 }
 
 /// Returns whether a file name promises text.
+#[cfg_attr(not(target_os = "linux"), expect(dead_code))]
 pub(crate) fn has_text_name(path: &str) -> bool {
     path.to_ascii_lowercase().ends_with(".txt")
 }
@@ -610,6 +612,7 @@ pub fn write_schedule(path: &Path, schedule: &Schedule) -> Result<(), CommandErr
 ///
 /// Returns an error if the path exists and is not a regular file, or if no file can be created
 /// there.
+#[cfg_attr(not(target_os = "linux"), expect(dead_code))]
 pub(crate) fn check_schedule_path(path: &Path) -> Result<(), CommandError> {
     match files::creatable(path) {
         // The file may already have the same schedule, which `write_schedule` accepts.

@@ -115,6 +115,7 @@ impl Settings {
     /// # Errors
     ///
     /// Fails like [`Runner::run`].
+    #[cfg_attr(not(target_os = "linux"), expect(dead_code))]
     pub(crate) fn record(
         &self,
         runner: &mut Runner<'_>,

@@ -12,6 +12,7 @@ pub(crate) const DOES_NOT_FAIL: &str =
 
 /// Decides what `replay` would say about a schedule that passes as written. If its recorded failure
 /// occurs in a variation, that replaces the input's schedule.
+#[cfg_attr(not(target_os = "linux"), expect(dead_code))]
 pub(crate) fn revisit(
     input: &mut Input,
     runner: &mut Runner<'_>,

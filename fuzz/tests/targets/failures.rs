@@ -222,5 +222,5 @@ fn check_directory(bug: &str, signature: &str) {
     // The text files of schedules are not counted.
     directory
         .canary(&format!("minimize out --runs=1 {options}"), FAILURE)
-        .prints("1 file, such as out/");
+        .prints("6 choices; 1 file");
 }

@@ -105,7 +105,7 @@ fn a_correct_library_passes_and_its_injected_bug_is_found() {
 
     let file = directory.schedule(".", "crash-");
     run(&format!("replay {file} {bug}"), FAILURE);
-    run(&format!("replay {file}"), SUCCESS);
+    run(&format!("replay {file}"), DIFFERS).prints("no failure in");
 
     // The text file records the options, but only the command line may set them.
     run(&format!("replay {file}.txt"), USAGE).reports(bug);

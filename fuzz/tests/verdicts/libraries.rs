@@ -169,3 +169,22 @@ fn a_replay_cannot_clear_an_input_that_ran_out_of_memory() {
     project.write("found/oom-1234", "heal");
     project.expect("minimize found", UNKNOWN, "only `run` has a memory limit");
 }
+
+#[test]
+fn a_forgotten_or_changed_option_is_no_fix() {
+    let project = Project::counter(&[r#"-DON_THIRD_TIMEOUT=MF_ALWAYS(0, "few")"#]);
+    project.expect(
+        "minimize seeds/mine/seed.txt --out=bug --options=a=1",
+        PASSED,
+        "",
+    );
+
+    project.build_counter(&[]);
+    project.expect("replay bug", UNKNOWN, "`--options` was");
+    project.expect(
+        "replay bug --options=a=1 --library-seed=2",
+        UNKNOWN,
+        "`--library-seed` was",
+    );
+    project.expect("replay bug --options=a=1", PASSED, "fixed: ");
+}

@@ -88,10 +88,8 @@ impl RecordedSetup {
             ));
         }
 
-        // The other options name the code under test, which a fix is meant to replace.
         let defaults = runner.target().defaults();
         for option in runner.target().description().options {
-            let is_compared = option.schedule_may_set || option.weakens_checks;
             let default = defaults.extra_or(option.name, option.default);
             let then = self
                 .options
@@ -99,6 +97,8 @@ impl RecordedSetup {
                 .map_or(default, String::as_str);
             let now = runner.options().extra_or(option.name, option.default);
 
+            // The other options may name the code that a fix replaces, but must not be forgotten.
+            let is_compared = option.schedule_may_set || option.weakens_checks || now == default;
             if is_compared && !option.is_filter && option.values.is_empty() && then != now {
                 return Some(format!(
                     "`--{}` was {then:?}, and is now {now:?}",

@@ -316,7 +316,10 @@ impl Observer for Totals {
     #[inline]
     fn event(&mut self, event: &Event) {
         for state in event.report.iter().flat_map(|report| &report.nodes) {
-            if let Value::Node(node) = state.node {
+            // A fault names its node, but has no fields.
+            if let Value::Node(node) = state.node
+                && !state.fields.is_empty()
+            {
                 self.current.reporting_nodes |= 1 << node.0;
             }
         }

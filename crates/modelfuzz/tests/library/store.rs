@@ -140,6 +140,10 @@ impl Node for Store {
 }
 
 fn simulation(bug: Bug) -> Simulation<Store> {
+    with_api(bug, ApiSpec::built_in("KeyValue"))
+}
+
+fn with_api(bug: Bug, api: ApiSpec) -> Simulation<Store> {
     let put = Operation::new("put")
         .with("key", Domain::keys(2))
         .with("value", Domain::Fresh);
@@ -148,7 +152,7 @@ fn simulation(bug: Bug) -> Simulation<Store> {
     Simulation::with_options("store", bug)
         .operation(put)
         .operation(get)
-        .api(ApiSpec::built_in("KeyValue"))
+        .api(api)
         .max_choices(60)
 }
 
@@ -177,7 +181,7 @@ Get(key) == result' = store[key] /\ UNCHANGED store
 
 #[test]
 fn a_custom_spec_checks_the_results() {
-    let with_spec = |bug| simulation(bug).api(ApiSpec::module("Store.tla", API));
+    let with_spec = |bug| with_api(bug, ApiSpec::module("Store.tla", API));
 
     modelfuzz::test(&with_spec(Bug::None)).runs(100).run();
     modelfuzz::test(&with_spec(Bug::TimeoutFails)).expect_failure("linearizability: ");

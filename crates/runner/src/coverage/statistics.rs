@@ -27,6 +27,7 @@ impl Counts {
     }
 
     /// Returns one event for each name and list of fields.
+    #[cfg_attr(not(target_os = "linux"), expect(dead_code))]
     pub(crate) fn examples(&self) -> impl Iterator<Item = &Event> {
         self.examples.values()
     }

@@ -87,7 +87,11 @@ impl Scripted {
 
         let line = format!("coverage {} {options}", directory.path().display());
         let (out, err, exit) = run_line_on(self, &line);
-        assert_eq!(exit == Exit::Failure, out.contains("violated"), "{err}");
+        assert_eq!(
+            exit != Exit::Success,
+            out.to_lowercase().contains("violated"),
+            "{err}"
+        );
         out
     }
 
