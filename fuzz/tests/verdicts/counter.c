@@ -6,6 +6,8 @@
 
 #include "modelfuzz.h"
 
+#pragma GCC diagnostic ignored "-Wunused-parameter"
+
 #ifndef ON_CREATE
 #define ON_CREATE
 #endif
