@@ -173,6 +173,32 @@ def unwanted_message(is_control):
         return len(set(counts)) > 1
 
 
+def removed_filter(is_control):
+    def set_consumer(**settings):
+        settings |= {"durable_name": "worker", "ack_policy": "explicit"}
+        request("$JS.API.CONSUMER.CREATE.test.worker", {"stream_name": "test", "config": settings})
+
+    with tempfile.TemporaryDirectory() as directory, Cluster(directory, "always") as cluster:
+        cluster.form(retention="interest", subjects=["test.>"])
+        set_consumer(filter_subject="test.a")
+        print("publish:", request("test.a", "first"))
+        time.sleep(1)
+        if not is_control:
+            set_consumer()
+        print("publish:", request("test.a", "second"))
+
+        time.sleep(3)
+        before = [count_messages(node) for node in NODES]
+        print("messages before the crash:", before)
+
+        cluster.kill(*NODES)
+        cluster.start(*NODES)
+
+        after = [count_messages(node) for node in NODES]
+        print("messages after the restart:", after)
+        return min(before) < 2
+
+
 def purged_stream(is_control):
     with Disk() as disk, Cluster(disk.path, "always") as cluster:
         cluster.form()
@@ -271,6 +297,7 @@ BUGS = {
         replayed_delete,
         evicted_message,
         unwanted_message,
+        removed_filter,
         purged_stream,
         cut_block,
         cut_log,
