@@ -107,3 +107,11 @@ fn a_flaky_failure_in_a_directory_is_not_an_internal_error() {
 
     run(&directory, "minimize found", DIFFERS).reports("does not fail in the same way");
 }
+
+#[test]
+fn a_run_names_the_checks_that_its_options_turn_off() {
+    let output = Directory::new().micro_raft("-runs=20 -seed=1 --oracles=leader", SUCCESS);
+    for check in ["conformance", "liveness"] {
+        output.reports(&format!("modelfuzz: `{check}` was not checked"));
+    }
+}

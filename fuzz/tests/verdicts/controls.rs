@@ -38,10 +38,12 @@ fn a_missed_control_needs_a_waiver() {
 
 #[test]
 fn an_api_spec_notices_a_wipe_without_a_restart_check() {
-    let project = Project::store("", &[API, "check.stable_calls = ['get']"]);
-    project.expect(
-        "check-target --runs=6",
-        PASSED,
-        "their writes (linearizability)",
-    );
+    for (words, code) in [("", PASSED), ("forget", FAILED)] {
+        let project = Project::store(words, &[API, "check.stable_calls = ['get']"]);
+        project.expect(
+            "check-target --runs=20",
+            code,
+            "their writes (linearizability)",
+        );
+    }
 }

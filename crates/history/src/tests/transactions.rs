@@ -355,10 +355,11 @@ fn malformed_calls_are_errors() {
     assert!(error.unwrap_err().to_string().contains("has none"));
 }
 
-#[test]
-fn the_monitor_rejects_the_commit_that_completes_an_anomaly() {
-    let complete = history(&statements("a?x b?y a+y1 b+x2 a. b."));
+/// Passes statements to a monitor, and returns it with whether it has accepted each one.
+fn monitor(text: &str) -> (Monitor, Vec<bool>) {
+    let complete = history(&statements(text));
     let mut monitor = Monitor::new(Checker::new(&built_in("Serializable")).unwrap());
+    monitor.begin();
 
     let mut accepted = Vec::new();
     for (index, call) in complete.calls.iter().enumerate() {
@@ -371,7 +372,24 @@ fn the_monitor_rejects_the_commit_that_completes_an_anomaly() {
         let verdict = monitor.update(&History { calls }, index, &returned);
         accepted.push(verdict == Ok(Verdict::Accepted));
     }
+    (monitor, accepted)
+}
+
+#[test]
+fn the_monitor_rejects_the_commit_that_completes_an_anomaly() {
+    let (_, accepted) = monitor("a?x b?y a+y1 b+x2 a. b.");
     assert_eq!(accepted, [true, true, true, true, true, false]);
+}
+
+#[test]
+fn a_read_is_evidence_only_after_a_write_has_committed() {
+    for (text, expected) in [
+        ("a?x a. b?y", false),
+        ("a+x1 b?y b. b?y", false),
+        ("a+x1 a. b?y", true),
+    ] {
+        assert_eq!(monitor(text).0.has_read_after_write, expected, "{text}");
+    }
 }
 
 #[test]

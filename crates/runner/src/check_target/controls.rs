@@ -67,20 +67,26 @@ pub(super) fn check_control(
 fn notices(
     runner: &mut Runner<'_>,
     control: Control,
-    schedule: &Schedule,
+    original: &Schedule,
 ) -> Result<Option<&'static str>, CommandError> {
     // The restart check takes the nodes down by itself, and an earlier wipe would leave nothing to lose.
     let mut obligations = runner.execution().profile().obligations.iter();
     let has_restart_check = obligations.any(|it| it.name == StableCheck::Restart.name());
 
-    let mut schedule = schedule.clone();
+    let mut schedule = original.clone();
     if control == Control::Wipe && !has_restart_check {
         crash_all_nodes(&mut schedule, runner);
     }
 
     set_control(runner, None);
-    if runner.run(&schedule, &mut ())?.is_some() {
-        return Ok(None);
+    if let Some(failure) = runner.run(&schedule, &mut ())? {
+        // A server without a disk loses its writes through the added crashes alone.
+        let loses_writes = schedule != *original
+            && failure.signature.is_about_history()
+            && runner.run(original, &mut ())?.is_none();
+        if !loses_writes {
+            return Ok(None);
+        }
     }
 
     set_control(runner, Some(control));
