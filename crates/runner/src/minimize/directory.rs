@@ -59,6 +59,14 @@ pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Consol
 
         let sightings = command.find_failures(&settings, inputs, console)?;
         command.triage(&settings, sightings, console)?;
+
+        if shutdown::is_requested() {
+            writeln!(
+                console.err,
+                "note: stopped by a signal, so the list may be incomplete"
+            )?;
+            break;
+        }
     }
 
     writeln!(
