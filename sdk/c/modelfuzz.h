@@ -313,6 +313,9 @@ __attribute__((weak, visibility("default"))) void (*mf_assertion_handler)(uint32
                                                                           const char *name,
                                                                           int holds) = NULL;
 
+/* This lets modelfuzz notice a hidden variable even in a stripped library. */
+__attribute__((used)) static const char mf_handler_name[] = "mf_assertion_handler";
+
 #define MF_EVALUATE(claim, condition, name)                                                        \
     (mf_assertion_handler ? mf_assertion_handler(claim, "" name, (condition) ? 1 : 0) : (void)0)
 

@@ -111,7 +111,7 @@ fn assertions_cannot_go_unheard() {
     project.expect(SEARCH, INVALID, r#""valid" failed in mf_create"#);
 
     project.write("symbols", "{ local: mf_assertion_handler; };");
-    project.build_counter(&["-Wl,--version-script=symbols"]);
+    project.build_counter(&["-Wl,--version-script=symbols", "-s", "-O2"]);
     project.expect(SEARCH, INVALID, "does not export `mf_assertion_handler`");
 }
 

@@ -164,16 +164,26 @@ impl Library {
         let missing = |name| LibraryError::Missing(path.to_path_buf(), name);
         let functions = find(library).map_err(missing)?;
 
-        // If a version script hid the variable, every assertion would silently hold.
         // SAFETY: the header defines the variable as a pointer, and the symbol is its address.
-        let handler = unsafe { library.get::<*const AssertionHandler>(b"mf_assertion_handler\0") };
-        let handler = handler.map_err(|_| missing("mf_assertion_handler"))?;
-        // SAFETY: the library is never unloaded.
-        connect_assertions(unsafe { &**handler });
+        match unsafe { library.get::<*const AssertionHandler>(HANDLER.as_bytes()) } {
+            // SAFETY: the library is never unloaded.
+            Ok(handler) => connect_assertions(unsafe { &**handler }),
+            // A version script has hidden the variable, so every assertion would silently hold.
+            Err(_) if uses_header(&file) => return Err(missing(HANDLER)),
+            Err(_) => {}
+        }
 
         // SAFETY: a library that exports all functions of the header must follow its rules.
         unsafe { Library::linked(functions) }
     }
+}
+
+/// The variable through which a library reports its assertions.
+const HANDLER: &str = "mf_assertion_handler";
+
+/// Returns whether a library was compiled with the header, which leaves this name in the file.
+fn uses_header(file: &Path) -> bool {
+    std::fs::read(file).is_ok_and(|bytes| String::from_utf8_lossy(&bytes).contains(HANDLER))
 }
 
 fn check_version(version: u32) -> Result<(), LibraryError> {
