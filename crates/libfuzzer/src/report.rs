@@ -171,7 +171,7 @@ fn store_leak(context: &Context, input: &[u8]) -> Result<String, CommandError> {
         count: 1,
         failing: Some(failing),
         file: Some(path.clone()),
-        report: None,
+        report: Some(format!("failure: {}\n", Signature::memory_leak())),
     });
     Ok(path)
 }

@@ -2,6 +2,7 @@
 
 use modelfuzz_engine::regression::{self, Verdict};
 
+use crate::bugs::sanitizer;
 use crate::error::sanitize;
 use crate::schedule_files::Input;
 use crate::{CommandError, Console, Exit, Outcome, ReproFile, Runner};
@@ -150,6 +151,13 @@ fn lacks_evidence(
     } else if crate::name(input.path.as_ref()).starts_with("oom-") {
         let text = "unknown: the input ran out of memory, but only `run` has a memory limit\n\
                     help: pass the file to `modelfuzz run`\n";
+        Some(text.to_owned())
+    } else if then
+        .and_then(|it| it.failure.as_deref())
+        .is_some_and(sanitizer::is_needed_for)
+    {
+        let text = "unknown: a sanitizer found the recorded failure\n\
+                    help: pass the binary file to `cargo fuzz run`\n";
         Some(text.to_owned())
     } else if input.has_outdated_recording {
         let text = "unknown: the input no longer decodes to the schedule that failed\n\

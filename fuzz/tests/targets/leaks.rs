@@ -51,6 +51,17 @@ fn the_artifact_of_a_leak_reproduces_it() {
 }
 
 #[test]
+fn the_parent_reports_the_leak_of_a_job() {
+    let Some(run) = Sanitized::new() else { return };
+    run.directory.create("corpus");
+    run.directory.write("corpus/leaks", bytes(FAILING_SCHEDULE));
+
+    let output = run.canary("--inject=leak -runs=0 --jobs=2 corpus", CRASH);
+    output.reports("failure: crash: memory leak\n  output: ");
+    output.reports("replay: cargo fuzz run canary leak-");
+}
+
+#[test]
 fn a_leak_in_the_last_batch_is_traced_to_its_input() {
     let Some(run) = Sanitized::new() else { return };
 

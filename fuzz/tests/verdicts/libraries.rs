@@ -188,3 +188,19 @@ fn a_forgotten_or_changed_option_is_no_fix() {
     );
     project.expect("replay bug --options=a=1", PASSED, "fixed: ");
 }
+
+#[test]
+fn a_sanitizer_error_has_its_own_signature_and_needs_the_sanitizer() {
+    let text = "SUMMARY: AddressSanitizer: double-free a.c:1 in f";
+    let project = Project::counter(&[&format!(
+        "-DON_THIRD_TIMEOUT=write(2, {text:?}, {}); _exit(1)",
+        text.len()
+    )]);
+
+    let command = "seeds -runs=0 --keep-going -artifact_prefix=stored/ -create_missing_dirs=1";
+    let output = project.expect(command, FOUND, "crash: AddressSanitizer: double-free\n");
+    assert!(output.contains("replay: cargo fuzz run "), "{output}");
+
+    project.build_counter(&[]);
+    project.expect("minimize stored", UNKNOWN, "a sanitizer found");
+}

@@ -6,6 +6,7 @@
 
 mod known;
 mod needs;
+pub(crate) mod sanitizer;
 pub(crate) mod store;
 pub(crate) mod summary;
 #[cfg(target_os = "linux")]

@@ -10,10 +10,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use modelfuzz_core::Target;
-use modelfuzz_report::{counted, printable};
+use modelfuzz_report::{counted, join_options, printable, quoted};
 use modelfuzz_tla::shorten;
 
-use super::{BugStore, KnownBugs, StoredFailure, needs};
+use super::{BugStore, KnownBugs, StoredFailure, needs, sanitizer};
 use crate::Settings;
 use crate::printed_command::shell_command;
 
@@ -81,6 +81,20 @@ impl StoredFailure {
         let options = settings
             .allowing(&self.failing.schedule())
             .replay_args(target);
+
+        if sanitizer::is_needed_for(&self.signature) {
+            let arguments = format!(
+                "{} {} -- {}",
+                target.name(),
+                quoted(file),
+                join_options(&options)
+            );
+            let arguments = arguments.trim_end_matches(" -- ");
+            return format!(
+                "  minimise: cargo fuzz tmin {arguments}\n  replay: cargo fuzz run {arguments}\n"
+            );
+        }
+
         let command = |name| shell_command(name, target.name(), &[file], &options);
 
         let mut text = String::new();

@@ -13,6 +13,7 @@ use modelfuzz_engine::failure::{CRASH, Signature};
 use modelfuzz_engine::minimize::FailedRun;
 
 use super::{Finished, Message, Task, TaskRunner, send};
+use crate::bugs::sanitizer;
 use crate::{CommandError, MinimizeLimits, Runner, Settings};
 
 /// The signals that usually come from another process.
@@ -161,6 +162,10 @@ pub(crate) fn ending(child: &Finished) -> String {
     let Some(status) = child.status else {
         return "the execution timed out".to_owned();
     };
+
+    if let Some(error) = sanitizer::error_in(&child.output) {
+        return error;
+    }
 
     // Rust's runtime aborts after this message, and offers no other way to recognise the cause.
     if child.output.contains("has overflowed its stack") {

@@ -23,7 +23,7 @@ use crate::child::{Event, Mailbox, Message, Supervisor, own_command};
 use crate::fuzz::artifacts::Artifacts;
 use crate::fuzz::recorded_input::{self, input_name};
 use crate::fuzz::shutdown;
-use crate::{CommandError, Exit, Settings, warn};
+use crate::{CommandError, Exit, Settings, warn, write_text_beside};
 
 /// How many jobs may follow each other in one place.
 pub(crate) const MAX_STARTS: usize = 10;
@@ -251,7 +251,12 @@ impl<'a> Jobs<'a> {
             .with_schedule(schedule)
             .with_signature(&signature);
         let path = match recorded_input::kept_at(artifacts.prefix(), artifacts.exact(), input) {
-            Some(path) => path,
+            Some(path) => {
+                if let Err(error) = write_text_beside(path.as_ref(), &file) {
+                    warn(error);
+                }
+                path
+            }
             None => artifacts.add(&file)?,
         };
         Ok(Sighting {

@@ -22,7 +22,7 @@ use super::shutdown;
 use super::status::Status;
 use super::verdict::{self, Evidence};
 use crate::bugs::triage::{Budget, Triage};
-use crate::bugs::{BugStore, Sighting};
+use crate::bugs::{BugStore, Sighting, sanitizer};
 use crate::child::Message;
 use crate::log::Sample;
 use crate::printed_command::shell_command;
@@ -214,8 +214,11 @@ impl<'a> Run<'a> {
         if let (Some(report), Some(file)) = (&sighting.report, &sighting.file)
             && self.shown.insert(sighting.signature.clone())
         {
-            let (output, replay) = (self.output_line(number), self.command("replay", file));
-            print_message(format_args!("\n{report}{output}  replay: {replay}\n\n"));
+            print_message(format_args!("\n{report}{}", self.output_line(number)));
+            if !sanitizer::is_needed_for(&sighting.signature) {
+                print_message(format_args!("  replay: {}\n", self.command("replay", file)));
+            }
+            print_message("\n");
         }
         self.store
             .add(sighting, &self.triage.template, &mut self.artifacts)
