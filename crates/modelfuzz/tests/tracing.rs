@@ -146,7 +146,7 @@ fn the_spec_checks_the_events() {
 
     let misspelled = with_spec(|_| elect("None")).events_from_tracing("specs");
     let result = modelfuzz::test(&misspelled).runs(10).try_run();
-    assert!(matches!(result, Err(TestError::Setup(text)) if text.contains("checked nothing")));
+    assert!(matches!(result, Err(TestError::Unknown(text)) if text.contains("`conformance/step`")));
 }
 
 #[test]

@@ -139,11 +139,7 @@ impl Node for Store {
     }
 }
 
-fn simulation(bug: Bug) -> Simulation<Store> {
-    with_api(bug, ApiSpec::built_in("KeyValue"))
-}
-
-fn with_api(bug: Bug, api: ApiSpec) -> Simulation<Store> {
+fn without_api(bug: Bug) -> Simulation<Store> {
     let put = Operation::new("put")
         .with("key", Domain::keys(2))
         .with("value", Domain::Fresh);
@@ -152,7 +148,11 @@ fn with_api(bug: Bug, api: ApiSpec) -> Simulation<Store> {
     Simulation::with_options("store", bug)
         .operation(put)
         .operation(get)
-        .api(api)
+}
+
+fn simulation(bug: Bug) -> Simulation<Store> {
+    without_api(bug)
+        .api(ApiSpec::built_in("KeyValue"))
         .max_choices(60)
 }
 
@@ -181,7 +181,11 @@ Get(key) == result' = store[key] /\ UNCHANGED store
 
 #[test]
 fn a_custom_spec_checks_the_results() {
-    let with_spec = |bug| with_api(bug, ApiSpec::module("Store.tla", API));
+    let with_spec = |bug| {
+        without_api(bug)
+            .api(ApiSpec::module("Store.tla", API))
+            .max_choices(60)
+    };
 
     modelfuzz::test(&with_spec(Bug::None)).runs(100).run();
     modelfuzz::test(&with_spec(Bug::TimeoutFails)).expect_failure("linearizability: ");
