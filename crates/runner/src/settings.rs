@@ -104,9 +104,8 @@ impl Settings {
         system: &mut dyn System,
         schedule: &Schedule,
     ) -> ReproFile {
-        let mut file = ReproFile::new(target, &self.options, schedule);
+        let mut file = self.template(target).with_schedule(schedule.clone());
         file.nodes = Some(system.nodes().to_string());
-        file.options = self.file_args(target);
         file.with_dependencies(&dependencies(system))
     }
 

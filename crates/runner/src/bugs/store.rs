@@ -136,7 +136,7 @@ pub(crate) trait Storage {
     /// Writes the HTML report of a failure's current schedule.
     fn save_page(&mut self, failure: &mut StoredFailure, html: &str) -> Result<(), CommandError>;
 
-    /// Is called after each of the minimiser's results.
+    /// Makes the store durable after each of the minimiser's results, if the command can resume.
     fn commit(&mut self, _: &BugStore) -> Result<(), CommandError> {
         Ok(())
     }

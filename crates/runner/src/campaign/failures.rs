@@ -162,6 +162,7 @@ impl Files<'_> {
         }
 
         let version = self.state.current_version();
+        let template = settings.template(*target);
         let mut outcomes = outcomes?.into_iter();
         let mut other_symptoms = Vec::new();
 
@@ -183,7 +184,7 @@ impl Files<'_> {
             failure.reproduces = false;
 
             if let Some(failed) = outcome.failure {
-                let now = settings.template(*target).with_schedule(file.schedule);
+                let now = template.clone().with_schedule(file.schedule);
                 let now = now.with_signature(&failed.signature);
                 failure.reproduces = failure.is_in(&now);
                 history.fixed_in = None;

@@ -25,7 +25,7 @@ use crate::fuzz::recorded_input::{self, input_name};
 use crate::fuzz::shutdown;
 use crate::{CommandError, Exit, Settings, warn, write_text_beside};
 
-/// How many jobs may follow each other in one place.
+/// How often a job may start, including its restarts.
 pub(crate) const MAX_STARTS: usize = 10;
 
 /// libFuzzer's exit codes.
