@@ -55,5 +55,9 @@ def get(port, key):
     return query(port, "SELECT value FROM store WHERE name = %s", key)
 
 
+def rows(port):
+    return query(port, "SELECT GROUP_CONCAT(name, '=', value ORDER BY name) FROM store")
+
+
 if __name__ == "__main__":
-    serve(create=create, put=put, get=get)
+    serve(create=create, put=put, get=get, rows=rows)

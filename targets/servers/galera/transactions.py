@@ -26,6 +26,10 @@ def create(port):
     query(port, "INSERT IGNORE INTO lists VALUES ('x', '')")
 
 
+def rows(port):
+    return query(port, "SELECT GROUP_CONCAT(name, '=', elements ORDER BY name) FROM lists")
+
+
 def shut_down(port):
     """Lets a member leave the cluster. The others then count their majority without the member."""
     query(port, "SHUTDOWN")
@@ -54,6 +58,7 @@ begin = functools.partial(
 )
 serve(
     create=create,
+    rows=rows,
     shut_down=shut_down,
     desynchronise=desynchronise,
     rebuild_table=rebuild_table,

@@ -1,21 +1,22 @@
 """Sends each call to the first server that accepts writes. The node of the call is tried first."""
 
+import contextlib
 import select
 import sys
 
 import psycopg2
 from calls import Pool, serve
 
+DATABASE = "dbname=postgres sslmode=disable gssencmode=disable"
+
 
 def connect(port):
     ports = [str(port)] + [other for other in sys.argv[1:] if other != str(port)]
     connection = psycopg2.connect(
+        DATABASE,
         host=",".join("127.0.0.1" for _ in ports),
         port=",".join(ports),
-        dbname="postgres",
         target_session_attrs="read-write",
-        sslmode="disable",
-        gssencmode="disable",
     )
     connection.autocommit = True
     return connection
@@ -57,5 +58,13 @@ def get(port, key):
     return query(port, statement, key)
 
 
+def rows(port, table="store"):
+    """Reads a server's own copy of a table, even if it is a standby."""
+    connection = psycopg2.connect(DATABASE, host="127.0.0.1", port=port)
+    with contextlib.closing(connection), connection.cursor() as cursor:
+        cursor.execute(f"SELECT * FROM {table} ORDER BY 1")
+        return cursor.fetchall()
+
+
 if __name__ == "__main__":
-    serve(create=create, put=put, get=get)
+    serve(create=create, put=put, get=get, rows=rows)

@@ -7,7 +7,7 @@ import urllib.request
 
 import psycopg2.extensions
 from calls import serve
-from client import POOL, query
+from client import POOL, query, rows
 from sessions import Sessions, SqlTransaction
 
 
@@ -69,6 +69,7 @@ begin = functools.partial(
 )
 serve(
     create=create,
+    rows=functools.partial(rows, table="lists"),
     cancel=cancel,
     checkpoint=checkpoint,
     switchover=switchover,
