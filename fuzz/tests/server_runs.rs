@@ -319,7 +319,10 @@ fn the_verdict_is_unknown_if_no_final_test_command_runs() {
         ("anytime_a", quick, "eventually_b", UNKNOWN),
         ("anytime_a", quick, "anytime_b", SUCCESS),
     ] {
-        let cluster = Cluster::new("client.test_directory = 'main'");
+        let cluster = Cluster::new(
+            "client.test_directory = 'main'
+             waivers.'test/main/parallel_driver_a' = 'It may run for ever.'",
+        );
         fs::create_dir(cluster.0.path().join("main")).unwrap();
 
         let others = others.split(' ').map(|name| (name, quick));

@@ -144,6 +144,21 @@ fn a_background_child_does_not_hide_an_exit_code() {
 }
 
 #[test]
+fn a_driver_that_never_exits_needs_a_waiver() {
+    let project = Project::store("", &[TESTS]);
+    project.write_test("a/parallel_driver_slow", "sleep 10000; exit 1");
+
+    let seed = "call n1 parallel_driver_slow; call n1 set key=key1";
+    project.search(seed, UNKNOWN, "`test/a/parallel_driver_slow`");
+
+    project.configure(&[
+        TESTS,
+        "waivers.'test/a/parallel_driver_slow' = 'It only adds load.'",
+    ]);
+    project.search(seed, PASSED, "");
+}
+
+#[test]
 fn one_template_does_not_vouch_for_another() {
     let project = Project::store("", &[TESTS]);
     project.write_test("a/parallel_driver_load", "exit 0");

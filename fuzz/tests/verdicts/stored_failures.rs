@@ -96,7 +96,7 @@ fn a_test_command_that_now_hangs_is_not_fixed() {
     project.expect(
         "replay stored/bug.txt",
         UNKNOWN,
-        "parallel_driver_check/exit",
+        "parallel_driver_check` was not checked",
     );
 }
 

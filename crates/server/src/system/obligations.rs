@@ -36,19 +36,8 @@ pub(super) fn availability_after(operation: &str) -> String {
     format!("availability/after/{operation}")
 }
 
-pub(super) fn test_command(command: &TestCommand) -> String {
+pub(crate) fn test_command(command: &TestCommand) -> String {
     format!("test/{}", command.path())
-}
-
-/// Names the obligation that holds when a command exits with 0. A driver may run for ever, so its own
-/// obligation holds as soon as it starts.
-pub(crate) fn test_exit(command: &TestCommand) -> String {
-    let suffix = if command.role.is_driver() {
-        "/exit"
-    } else {
-        ""
-    };
-    test_command(command) + suffix
 }
 
 /// Lists what a cluster file claims to check, apart from its specs.
@@ -207,20 +196,12 @@ fn of_tests(file: &ClusterFile) -> Vec<Obligation> {
     }
 
     for command in &tests.commands {
-        if command.role.is_driver() {
-            all.push(Obligation::new(
-                test_exit(command),
-                Optional,
-                "the driver exits with 0",
-                "",
-            ));
-        }
         if !file.disables(&command.operation().0) {
             let name = test_command(command);
             all.push(Obligation::new(
                 name,
                 Eventually,
-                "the command runs without failing",
+                "the command exits with 0",
                 help,
             ));
         }

@@ -63,11 +63,7 @@ impl Servers {
             if is_final && checked != Checked::Held {
                 whole = checked.clone();
             }
-            results.push((obligations::test_exit(command), checked));
-
-            if progress.started.contains(&command.name) {
-                results.push((obligations::test_command(command), Checked::Held));
-            }
+            results.push((obligations::test_command(command), checked));
         }
 
         results.push((StableCheck::Test.name().to_owned(), whole));
@@ -114,7 +110,7 @@ impl Servers {
             return Progress::Waiting(Vec::new());
         }
         let plan = &commands[self.cluster.clients.tests.final_commands - 1];
-        self.cluster.clients.violated = plan.test.as_ref().map(obligations::test_exit);
+        self.cluster.clients.violated = plan.test.as_ref().map(obligations::test_command);
         Progress::Failed(format!(
             "{} does not exit\nhelp: if it needs more time, increase `check.stable_rounds`",
             plan.place

@@ -126,7 +126,7 @@ impl Clients {
             Reply::error(format!("exit code {code}: {output}"))
         };
         if code != 0 && self.violated.is_none() {
-            self.violated = plan.test.as_ref().map(obligations::test_exit);
+            self.violated = plan.test.as_ref().map(obligations::test_command);
         }
         self.tests.end(&plan, code, output);
         self.handle_reply(task, reply, None, trace);

@@ -19,8 +19,7 @@ const SHOWN_LINES: usize = 20;
 pub(crate) struct TestsInProgress {
     /// The role of the first driver.
     first_driver: Option<Role>,
-    /// The names of the drivers that have started, and of the commands that have succeeded.
-    pub started: BTreeSet<String>,
+    /// The names of the commands that have succeeded.
     pub passed: BTreeSet<String>,
     /// The description of the first command that has failed.
     pub failure: Option<String>,
@@ -32,7 +31,6 @@ impl TestsInProgress {
     pub(super) fn begin(&mut self, plan: &Plan) {
         if let Some(test) = plan.test.as_ref().filter(|test| test.role.is_driver()) {
             self.first_driver.get_or_insert(test.role);
-            self.started.insert(test.name.clone());
         }
     }
 
