@@ -90,8 +90,8 @@ enum mf_record {
     MF_FAILED = 6,    /* the call will never take effect; the value is the error */
     MF_GAVE_UP = 7,   /* the call may take effect at any time, or never; the value is the error */
     MF_STREAMED = 8,  /* the value is the next item in the stream that the call opened */
-    /* The node's state: one MF_FIELDS value whose fields are named after spec variables. It holds
-     * until the node's next MF_STATE record or crash, and is checked at the end of each step. */
+    /* The node's state: one MF_FIELDS value whose fields are named after spec variables. A node
+     * that reports its state must do so in every step except MF_CRASH. */
     MF_STATE = 9
 };
 
@@ -326,6 +326,12 @@ typedef struct mf_system mf_system;
 
 /* cgo declares the functions itself, without const. Go code therefore defines MF_TYPES_ONLY. */
 #ifndef MF_TYPES_ONLY
+/* By default, -fsanitize=undefined prints its report and carries on, so the run would pass. */
+__attribute__((weak, visibility("default"))) const char *__ubsan_default_options(void);
+const char *__ubsan_default_options(void) {
+    return "halt_on_error=1:abort_on_error=1";
+}
+
 
 /* Returns MF_ABI. */
 uint32_t mf_abi(void);
@@ -397,7 +403,7 @@ const char *mf_check(mf_system *system);
 const char *mf_error(mf_system *system);
 
 /* Resets the cluster to its state after mf_create. All disks are empty, and all nodes wait for
- * MF_START. */
+ * MF_START. modelfuzz calls it at the end of each execution. */
 void mf_reset(mf_system *system);
 
 /* Frees the cluster. */

@@ -5,7 +5,7 @@ use std::time::Duration;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::obligation::Checked;
 use modelfuzz_core::schedule::Choice;
-use modelfuzz_core::system::{Applied, Movement};
+use modelfuzz_core::system::{Applied, Movement, System};
 use modelfuzz_core::trace::Event;
 
 pub use modelfuzz_bridge::ModelState;
@@ -95,6 +95,11 @@ pub trait Observer {
     fn api_visit(&mut self, visit: ApiVisit<'_>) {
         let _ = visit;
     }
+
+    /// Shows the system after a runner has run a schedule without a panic, and before it cleans up.
+    fn before_stop(&mut self, system: &mut dyn System) {
+        let _ = system;
+    }
 }
 
 /// Observes nothing.
@@ -164,5 +169,10 @@ impl<A: Observer + ?Sized, B: Observer + ?Sized> Observer for (&mut A, &mut B) {
     fn rejected(&mut self, visit: Visit<'_>) {
         self.0.rejected(visit);
         self.1.rejected(visit);
+    }
+
+    fn before_stop(&mut self, system: &mut dyn System) {
+        self.0.before_stop(system);
+        self.1.before_stop(system);
     }
 }

@@ -17,7 +17,7 @@ use modelfuzz_core::environment;
 
 use crate::failure::{Failure, panicked};
 
-/// The line printed after an internal panic message. Parent processes look for it.
+/// The line printed after an internal panic message.
 pub const BUG_NOTICE: &str = "error: this is a bug in modelfuzz, not in your system or spec";
 
 /// A function that reports a panic and terminates the process. The panic does not unwind, so no

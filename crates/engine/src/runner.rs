@@ -137,7 +137,9 @@ impl<'a> Runner<'a> {
             if let Some(model) = execution.model_mut() {
                 model.compute_views();
             }
-            execution.run(schedule, &mut (&mut ChoiceCounter, observer))
+            let result = execution.run(schedule, &mut (&mut ChoiceCounter, &mut *observer));
+            observer.before_stop(execution.system_mut());
+            result
         })
     }
 
@@ -286,14 +288,13 @@ type Run<'a> = dyn FnMut(&mut Execution) -> Result<(), Failure> + 'a;
 type Outcome = std::thread::Result<Result<(), Failure>>;
 
 fn execute_here(execution: &mut Execution, run: &mut Run<'_>) -> Outcome {
-    let outcome = panics::executing(|| run(execution));
+    let outcome = panics::executing(|| {
+        run(execution)?;
+        execution.end()
+    });
 
-    // For example, a node may panic or fail a check because it cannot open a real socket.
-    unless_unsupported(outcome)
-}
-
-/// Replaces the outcome with a setup error if a node did something that cannot be simulated.
-fn unless_unsupported(outcome: Outcome) -> Outcome {
+    // A node may panic or fail a check because it does something that cannot be simulated, such as
+    // opening a real socket.
     match environment::error() {
         Some(error) => Ok(Err(Failure::from_setup_error(error))),
         None => outcome,
@@ -308,19 +309,15 @@ fn execute_on_new_thread(
     let nodes = execution.nodes();
     let mut result = None;
     let mut execute = || {
-        let mut outcome = execute_here(execution, run);
+        let outcome = execute_here(execution, run);
 
-        // Each node's destructor may panic.
+        // After a failure, the nodes are still there. Each one's destructor may panic.
         for _ in 0..=nodes {
             if panics::executing(|| execution.system_mut().stop()).is_ok() {
                 break;
             }
         }
 
-        // A node that cannot be stopped would leak a thread in every execution.
-        if matches!(outcome, Ok(Ok(()))) {
-            outcome = unless_unsupported(outcome);
-        }
         result = Some((outcome, panics::take()));
     };
 

@@ -234,11 +234,19 @@ fn only_a_failure_after_the_start_can_be_ignored() {
 }
 
 #[test]
-fn destructors_from_an_earlier_execution_cannot_cause_a_failure() {
-    run(simulation(Bug::FailsInDestructor).disable(&[modelfuzz::ChoiceKind::Crash])).unwrap();
+fn an_assertion_in_a_destructor_belongs_to_its_own_execution() {
+    let new = || simulation(Bug::FailsInDestructor);
+    for simulation in [new(), new().reuse_thread()] {
+        let mut runner = Runner::new(&simulation, &simulation.defaults()).unwrap();
+        let mut run = |text: &str| runner.run(&text.parse().unwrap(), &mut ()).unwrap();
 
-    let (signature, _) = failure(simulation(Bug::FailsInDestructor));
-    assert_eq!(signature, "assertion: only unused counters end");
+        for schedule in ["timeout n1\nheal", "timeout n1\ncrash n1 lose"] {
+            let failure = run(schedule).unwrap();
+            assert_eq!(failure.signature.detail, "only unused counters end");
+            assert!(failure.choice >= Some(1));
+            assert!(run("heal").is_none());
+        }
+    }
 }
 
 #[test]

@@ -14,6 +14,9 @@
 #ifndef ON_THIRD_TIMEOUT
 #define ON_THIRD_TIMEOUT
 #endif
+#ifndef ON_RESET
+#define ON_RESET
+#endif
 #ifndef ON_UNLOAD
 #define ON_UNLOAD
 #endif
@@ -69,6 +72,7 @@ const uint64_t *mf_take(mf_system *s, size_t *words) {
 }
 
 void mf_reset(mf_system *s) {
+    ON_RESET;
     s->count[0] = s->count[1] = s->count[2] = 0;
     mf_clear(&s->out);
 }

@@ -130,7 +130,7 @@ pub trait System {
         self.reset(trace);
     }
 
-    /// Drops any nodes that must not outlive their execution's thread. The system must be reset
+    /// Runs a library's cleanup code at the end of an execution. The system must be reset
     /// before it is used again. If a destructor panics, call this again to drop the remaining
     /// nodes.
     fn stop(&mut self) {}

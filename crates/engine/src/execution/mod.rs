@@ -128,6 +128,8 @@ pub struct Execution {
     /// conformance is not checked.
     model_stopped: bool,
     trace: Trace,
+    /// The index of the latest choice in this execution.
+    last_choice: Option<usize>,
     pub(crate) max_choices: usize,
     profile: Profile,
     pub(crate) runtime: Runtime,
@@ -210,6 +212,7 @@ impl Execution {
             model,
             model_stopped: false,
             trace: Trace::new(),
+            last_choice: None,
             max_choices: options.max_choices,
             runtime: target.description().runtime,
             text_format: TextFormat::new(target, &profile),
@@ -273,6 +276,19 @@ impl Execution {
             .map(drop)
     }
 
+    /// Stops the system after an execution that has passed, so that a failure in its cleanup code
+    /// belongs to this schedule rather than the next.
+    pub(crate) fn end(&mut self) -> Result<(), Failure> {
+        self.system.stop();
+
+        self.check_recorded_assertions(&mut ())
+            .map_err(|mut failure| {
+                failure.choice = self.last_choice;
+                failure.reason += "\nnote: this happened during the cleanup after the last choice";
+                failure
+            })
+    }
+
     /// Returns the system to its initial state, without any check.
     pub fn reset_system(&mut self) {
         self.checkpoint = None;
@@ -297,11 +313,6 @@ impl Execution {
     /// Returns the target's schedule text format.
     pub fn text_format(&self) -> &TextFormat {
         &self.text_format
-    }
-
-    /// Returns a hash of the current system state, if the system provides one.
-    pub fn digest(&mut self) -> Option<u64> {
-        self.system.digest()
     }
 
     /// Returns the system. Choices applied to it directly bypass all checks.
@@ -380,6 +391,7 @@ impl Execution {
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
         self.checkpoint = None;
+        self.last_choice = None;
         self.trace.clear();
         recording::clear();
         self.system.watch_messages(observer.watches_messages());
@@ -485,6 +497,8 @@ impl Execution {
         applied: &Applied,
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
+        self.last_choice = Some(index);
+
         // A configuration has taken effect when the nodes started.
         match (index, choice) {
             (0, Choice::Configure(_)) => observer.choice(index, choice, &Applied::Done(choice)),

@@ -2,6 +2,8 @@
 
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::system::System;
+use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::totals::Totals;
 
@@ -13,6 +15,16 @@ use crate::{Activity, CommandError, ExecutionLog, Runner, Settings};
 
 /// The kinds of [`Observations`].
 const KINDS: [&str; 5] = ["choice", "event", "spec state", "failure", "system hash"];
+
+/// The hash of the system's final state, if it provides one.
+#[derive(Default)]
+struct Digest(Option<u64>);
+
+impl Observer for Digest {
+    fn before_stop(&mut self, system: &mut dyn System) {
+        self.0 = system.digest();
+    }
+}
 
 /// Everything observable about an execution, as text.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -59,12 +71,9 @@ impl Observations {
 
     /// Runs a schedule and records all observations.
     fn record(runner: &mut Runner<'_>, schedule: &Schedule) -> Result<Observations, CommandError> {
-        let (log, failure) = run_logged(runner, schedule, &mut ())?;
-        Ok(Observations::new(
-            &log,
-            failure.as_ref(),
-            runner.execution_mut().digest(),
-        ))
+        let mut digest = Digest::default();
+        let (log, failure) = run_logged(runner, schedule, &mut digest)?;
+        Ok(Observations::new(&log, failure.as_ref(), digest.0))
     }
 
     /// Describes the first difference of each kind.
@@ -127,9 +136,10 @@ pub(super) fn check_repetition(
     for (run, schedule) in schedules.iter().enumerate() {
         activity.set_count(run as u64);
         let mut log = ExecutionLog::default();
-        let observer = &mut (&mut log, &mut *counts);
+        let mut digest = Digest::default();
+        let observer = &mut (&mut (&mut log, &mut digest), &mut *counts);
         let failure = runner.run_counted(schedule, &mut totals, observer)?;
-        let first = Observations::new(&log, failure.as_ref(), runner.execution_mut().digest());
+        let first = Observations::new(&log, failure.as_ref(), digest.0);
         same.compare(run, &first, &Observations::record(&mut runner, schedule)?);
         observations.push(first);
         failures.extend(failure.filter(|failure| !totals.count_if_known(failure)));

@@ -26,6 +26,8 @@ pub(super) struct Instance {
     system: *mut Opaque,
     /// A fatal error, which stops the cluster until the next reset.
     error: Option<String>,
+    /// Whether the cluster has taken a step since its last reset.
+    is_used: bool,
 }
 
 impl Instance {
@@ -36,6 +38,7 @@ impl Instance {
             plan,
             system,
             error: None,
+            is_used: false,
         })
     }
 
@@ -47,8 +50,10 @@ impl Instance {
     /// one.
     pub(super) fn reset(&mut self) {
         if self.error.is_none() {
-            // SAFETY: `system` is a valid cluster of this library.
-            unsafe { (self.functions().mf_reset)(self.system) };
+            if std::mem::take(&mut self.is_used) {
+                // SAFETY: `system` is a valid cluster of this library.
+                unsafe { (self.functions().mf_reset)(self.system) };
+            }
             return;
         }
 
@@ -70,6 +75,7 @@ impl Instance {
         if self.error.is_some() {
             return;
         }
+        self.is_used = true;
 
         // SAFETY: `system` is valid; `step` points to one step, and the bytes of its message
         // outlive the call.
@@ -117,6 +123,10 @@ impl Instance {
             each(record);
         }
         Ok(())
+    }
+
+    pub(super) fn has_failed(&self) -> bool {
+        self.error.is_some()
     }
 
     /// Returns whether a running node accepts a tick now.

@@ -131,6 +131,10 @@ impl System for Foreign {
         self.cluster.reset(trace);
     }
 
+    fn stop(&mut self) {
+        self.instance.borrow_mut().reset();
+    }
+
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
         self.cluster.apply(choice, trace)
     }
