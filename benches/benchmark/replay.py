@@ -15,9 +15,9 @@ from .binaries import prepare
 from .project import ROOT, Error
 from .trial import FAILURE
 
-# Exit codes of a completed replay: no failure, a failure, or events that differ from the file. Any
-# other code is not evidence that a version is free of the bug.
-COMPLETE = (0, 1, 3)
+# Exit codes of a completed replay: no failure, a failure, events that differ from the file, or a
+# pass that cannot show a fix. After any other code, the schedule may not have run at all.
+COMPLETE = (0, 1, 3, 5)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -78,6 +78,8 @@ pub(crate) struct Driver {
     fatal_inputs: Vec<String>,
     /// What the run must check to pass, if anything.
     scope: Option<Scope>,
+    /// See [`CommandLine::unverifiable_failure`].
+    unverifiable_failure: Option<String>,
     seeds: TextSeeds,
     status: Status,
     /// The failures so far, or `None` if the first failure ends the run.
@@ -152,6 +154,7 @@ impl Driver {
             parent: Parent::find(),
             fatal_inputs: line.fatal_inputs.clone(),
             scope: line.scope,
+            unverifiable_failure: line.unverifiable_failure(),
             seeds,
             status: Status::new(!line.is_quiet()),
             failures: line
@@ -493,7 +496,9 @@ impl Driver {
         if shutdown::is_requested() {
             return None;
         }
-        ledger.unknown(self.scope?)
+        ledger
+            .unknown(self.scope?)
+            .or(self.unverifiable_failure.take())
     }
 
     /// Tells the parent process what this job has checked so far.

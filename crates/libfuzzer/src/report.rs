@@ -13,7 +13,7 @@ use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::failure::{CRASH, Failure, Signature};
 use modelfuzz_engine::regression::Script;
 use modelfuzz_report::{ExecutionLog, ReproFile};
-use modelfuzz_runner::bugs::{Failing, Sighting};
+use modelfuzz_runner::bugs::Sighting;
 use modelfuzz_runner::child::{Message, has_parent, send};
 use modelfuzz_runner::fuzz::artifacts::Artifacts;
 use modelfuzz_runner::fuzz::flags::CommandLine;
@@ -164,15 +164,7 @@ fn store_leak(context: &Context, input: &[u8]) -> Result<String, CommandError> {
     let path = context.artifacts.store("leak", input, &file)?;
     write_text_beside(Path::new(&path), &file)?;
 
-    let mut failing = Failing::of(&file);
-    failing.is_fatal = true;
-    tell_parent(Sighting {
-        signature: Signature::memory_leak().to_string(),
-        count: 1,
-        failing: Some(failing),
-        file: Some(path.clone()),
-        report: Some(format!("failure: {}\n", Signature::memory_leak())),
-    });
+    tell_parent(Sighting::fatal(&file, path.clone()));
     Ok(path)
 }
 

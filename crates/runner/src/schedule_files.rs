@@ -327,6 +327,29 @@ fn head_beside(path: &str) -> Option<ReproFile> {
     ReproFile::parse_comments(std::str::from_utf8(&text).ok()?).ok()
 }
 
+/// Returns whether a file is named like those in which libFuzzer saves failing inputs.
+pub(crate) fn has_artifact_name(path: &Path) -> bool {
+    let name = files::name(path);
+    let prefixes = [
+        "crash-",
+        "leak-",
+        "oom-",
+        "timeout-",
+        "minimized-from-",
+        "clusterfuzz-testcase-",
+    ];
+    prefixes.iter().any(|prefix| name.starts_with(prefix))
+}
+
+/// Returns whether a libFuzzer input is known to have failed.
+#[cfg(target_os = "linux")]
+pub(crate) fn has_failed_before(path: &Path) -> bool {
+    match head_beside(&path.to_string_lossy()) {
+        Some(head) => head.failure.is_some(),
+        None => has_artifact_name(path),
+    }
+}
+
 /// Reads a file that was found implicitly. Returns `None` if it is missing or in another format.
 pub(crate) fn read_repro_file(path: &Path, format: &TextFormat) -> Option<ReproFile> {
     let bytes = read_bytes(path.to_str()?).ok()?;

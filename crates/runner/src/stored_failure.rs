@@ -1,10 +1,10 @@
 //! Tells `replay` and `minimize` what has become of the failure that a file records.
 
-use modelfuzz_engine::regression::{self, Verdict};
+use modelfuzz_engine::regression::{self, Unrecorded, Verdict};
+use modelfuzz_engine::verdict::Scope;
 
-use crate::bugs::sanitizer;
 use crate::error::sanitize;
-use crate::schedule_files::Input;
+use crate::schedule_files::{Input, has_artifact_name};
 use crate::{CommandError, Console, Exit, Outcome, ReproFile, Runner};
 
 /// Follows the name of a schedule that should fail, but passes.
@@ -84,17 +84,8 @@ pub(crate) fn conclude(
     console: &mut Console<'_>,
 ) -> Outcome {
     let then = input.text_file().filter(|file| file.failure.is_some());
-    if exit == Exit::Success && outcome.is_none() && lacks_evidence(input, then, runner, console)? {
-        return Ok(Exit::Unknown);
-    }
-    let Some(then) = then else {
-        return Ok(exit);
-    };
-
-    let target = runner.target();
-    let system = runner.execution_mut().system_mut();
-    let now = input.settings.repro_file(target, system, &input.schedule);
-    if exit == Exit::Success && then.differs_only_in_processor(&now) {
+    if exit == Exit::Success && then.is_some_and(|then| needs_other_processor(input, then, runner))
+    {
         writeln!(
             console.err,
             "no longer applies: the recorded failure did not reproduce, but only the processor has \
@@ -105,12 +96,11 @@ pub(crate) fn conclude(
     }
 
     let Some(outcome) = outcome else {
-        if exit == Exit::Success {
-            writeln!(
-                console.err,
-                "note: the recorded failure did not occur, but the bug may remain; modelfuzz can \
-                 only tell from an unedited `.txt` file with a `# choices` line"
-            )?;
+        if exit == Exit::Success
+            && let Some(text) = missing_evidence(input, then, runner)?
+        {
+            write!(console.err, "{text}")?;
+            return Ok(Exit::Unknown);
         }
         return Ok(exit);
     };
@@ -134,47 +124,34 @@ pub(crate) fn conclude(
     Ok(exit)
 }
 
-/// Prints why a schedule that has passed as written proves nothing, and returns whether that is so.
-/// `then` is its recorded failure.
-fn lacks_evidence(
+fn needs_other_processor(input: &Input, then: &ReproFile, runner: &mut Runner<'_>) -> bool {
+    let target = runner.target();
+    let system = runner.execution_mut().system_mut();
+    then.differs_only_in_processor(&input.settings.repro_file(target, system, &input.schedule))
+}
+
+/// Explains why a schedule that has passed as written proves nothing, if that is so. `then` is its
+/// recorded failure.
+fn missing_evidence(
     input: &Input,
     then: Option<&ReproFile>,
     runner: &mut Runner<'_>,
-    console: &mut Console<'_>,
-) -> Result<bool, CommandError> {
+) -> Result<Option<String>, CommandError> {
     let is_cut_off = then.is_some_and(|then| {
         input.schedule.0.len() < then.schedule.0.len() || input.disabled.is_some()
     });
 
-    let reason = if is_cut_off {
+    Ok(if is_cut_off {
         Some("unknown: the options keep a part of the recorded schedule from running\n".to_owned())
-    } else if crate::name(input.path.as_ref()).starts_with("oom-") {
-        let text = "unknown: the input ran out of memory, but only `run` has a memory limit\n\
-                    help: pass the file to `modelfuzz run`\n";
-        Some(text.to_owned())
-    } else if then
-        .and_then(|it| it.failure.as_deref())
-        .is_some_and(sanitizer::is_needed_for)
-    {
-        let text = "unknown: a sanitizer found the recorded failure\n\
-                    help: pass the binary file to `cargo fuzz run`\n";
-        Some(text.to_owned())
+    } else if then.is_some() {
+        Some(Unrecorded::Finding.explanation())
     } else if input.has_outdated_recording {
         let text = "unknown: the input no longer decodes to the schedule that failed\n\
                     help: replay the text file beside it\n";
         Some(text.to_owned())
+    } else if input.text_file().is_none() && has_artifact_name(input.path.as_ref()) {
+        Some(Unrecorded::Artifact.explanation())
     } else {
-        let change = then.and_then(|then| then.setup().change(runner, &input.schedule));
-        let signature = then.and_then(|then| then.failure.as_deref());
-        let obligation = then.and_then(|then| then.obligation.as_deref());
-        runner
-            .evidence(&input.schedule)?
-            .unknown_replay(signature, obligation)
-            .or(change.map(|text| sanitize(&text) + "\n"))
-    };
-
-    if let Some(reason) = &reason {
-        write!(console.err, "{reason}")?;
-    }
-    Ok(reason.is_some())
+        runner.evidence(&input.schedule)?.unknown(Scope::Schedules)
+    })
 }

@@ -164,10 +164,83 @@ fn a_campaign_does_not_pass_without_all_its_workers_and_seeds() {
 }
 
 #[test]
-fn a_replay_cannot_clear_an_input_that_ran_out_of_memory() {
+fn an_artifact_without_a_recording_is_never_cleared() {
     let project = Project::counter(&[]);
-    project.write("found/oom-1234", "heal");
-    project.expect("minimize found", UNKNOWN, "only `run` has a memory limit");
+    let check = |name: &str, code| {
+        project.write(&format!("{name}/{name}"), "\0\0\0\0");
+        for command in ["replay", "run", "run --keep-going"] {
+            project.expect(&format!("{command} {name}/{name}"), code, "");
+        }
+        project.expect(&format!("minimize {name}"), code, "");
+
+        // OSS-Fuzz would take any other exit code for a crash.
+        project.expect(&format!("{name}/{name}"), PASSED, "");
+    };
+
+    for name in [
+        "crash-1",
+        "leak-1",
+        "oom-1",
+        "timeout-1",
+        "minimized-from-1",
+    ] {
+        check(name, UNKNOWN);
+    }
+    check("seed", PASSED);
+}
+
+#[test]
+fn a_fatal_crash_that_has_moved_is_not_fixed() {
+    let project = Project::counter(&["-DON_THIRD_TIMEOUT=abort()"]);
+    project.record(THREE_TIMEOUTS, "--runs=1");
+
+    project.build_counter(&["-DON_THIRD_TIMEOUT=if (step->node == 2) abort()"]);
+    project.revisit("", UNKNOWN, "remove the `# finding` line");
+
+    let text = fs::read_to_string(project.path("stored/bug.txt")).unwrap();
+    project.write("stored/bug.txt", &text.replace("# finding", "# once"));
+    project.revisit("", PASSED, "");
+}
+
+#[test]
+fn a_failure_in_the_cleanup_belongs_to_the_schedule_that_caused_it() {
+    for (code, part) in [
+        (r#"MF_UNREACHABLE("dirty")"#, "during the cleanup"),
+        ("abort()", "SIGABRT"),
+    ] {
+        let project = Project::counter(&[&format!("-DON_RESET=if (s->count[1] == 3) {code}")]);
+
+        project.expect("seeds -runs=0", FOUND, part);
+        project.replay(THREE_TIMEOUTS, FAILED, part);
+        project.expect("minimize schedule.txt", PASSED, "to 3 choices");
+    }
+}
+
+#[test]
+fn undefined_behaviour_is_a_failure() {
+    let overflow = "-DON_THIRD_TIMEOUT=volatile int large = INT32_MAX; large++";
+    let project = Project::counter(&[overflow, "-fsanitize=undefined"]);
+
+    project.expect(SEARCH, FOUND, "signed integer overflow");
+    project.replay(THREE_TIMEOUTS, FAILED, "signed integer overflow");
+}
+
+#[test]
+fn a_user_signal_does_not_end_a_run_with_success() {
+    for signal in ["SIGUSR1", "SIGUSR2"] {
+        let project = Project::counter(&[&format!("-DON_THIRD_TIMEOUT=raise({signal})")]);
+        project.expect(&format!("{SEARCH} --keep-going"), FOUND, "crash: signal");
+    }
+}
+
+#[test]
+fn a_node_cannot_stop_reporting_its_state() {
+    let project = Project::counter(&["-DREPORTS=s->count[step->node] < 3"]);
+    project.expect(
+        SEARCH,
+        INVALID,
+        "n2 has reported its state before, but not in an MF_TIMEOUT step",
+    );
 }
 
 #[test]
@@ -202,5 +275,16 @@ fn a_sanitizer_error_has_its_own_signature_and_needs_the_sanitizer() {
     assert!(output.contains("replay: cargo fuzz run "), "{output}");
 
     project.build_counter(&[]);
-    project.expect("minimize stored", UNKNOWN, "a sanitizer found");
+    project.expect("minimize stored", UNKNOWN, "need a sanitizer");
+}
+
+#[test]
+fn each_job_has_its_own_seed() {
+    let project = Project::counter(&[]);
+    project.expect("seeds -seed=7 -runs=8 --jobs=2", PASSED, "");
+
+    for (job, seed) in [(1, 7), (2, 8)] {
+        let output = fs::read_to_string(project.path(&format!("jobs/1/{job}.txt"))).unwrap();
+        assert!(output.contains(&format!("Seed: {seed}\n")), "{output}");
+    }
 }

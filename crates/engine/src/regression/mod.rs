@@ -15,6 +15,7 @@ mod script;
 mod setup;
 mod similarity;
 mod successes;
+mod unrecorded;
 mod variations;
 
 use modelfuzz_core::schedule::Schedule;
@@ -22,6 +23,7 @@ use modelfuzz_core::{Runtime, without_numbers};
 
 pub use script::{Recorder, Script, Step};
 pub use setup::{RecordedSetup, check_hashes, is_involved};
+pub use unrecorded::Unrecorded;
 
 use crate::execution::SetUpError;
 use crate::failure::{CRASH, Failure, KnownFailures, LIVENESS};
@@ -121,7 +123,7 @@ pub fn check(runner: &mut Runner<'_>, stored: StoredFailure<'_>) -> Result<Outco
     if outcome.verdict == Verdict::Fixed
         && let Some(text) = runner
             .evidence(&outcome.schedule)?
-            .unknown_replay(Some(stored.signature), stored.obligation)
+            .unknown_replay(stored.signature, stored.obligation)
             .or_else(|| stored.setup.change(runner, stored.schedule))
     {
         (outcome.verdict, outcome.text) = (Verdict::Unchecked, text.trim_end().to_owned());

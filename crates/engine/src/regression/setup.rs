@@ -33,7 +33,8 @@ pub fn check_hashes(profile: &Profile) -> BTreeMap<String, String> {
     if let Some(api) = &profile.api {
         let spec = match &api.spec {
             ApiSpec::BuiltIn(name) => name.as_str(),
-            ApiSpec::Files(_) => "",
+            // The directory differs between machines.
+            ApiSpec::Files(files) => files.root.rsplit_once('/').map_or(&*files.root, |it| it.1),
         };
         definitions.insert("api".to_owned(), format!("{spec} {:?}", api.consistency));
 
@@ -64,7 +65,7 @@ pub fn is_involved(key: &str, signature: &Signature, operations: &BTreeSet<Strin
 
 impl RecordedSetup {
     /// Describes a difference that could hide the failure of this schedule, if there is one.
-    pub fn change(&self, runner: &Runner<'_>, schedule: &Schedule) -> Option<String> {
+    pub(super) fn change(&self, runner: &Runner<'_>, schedule: &Schedule) -> Option<String> {
         let option = self.changed_option(runner);
         let (change, remedy) = match option.or_else(|| self.changed_setting(runner, schedule)) {
             Some(change) => (change, "the file"),
@@ -142,5 +143,30 @@ impl RecordedSetup {
             .iter()
             .find(|(key, hash)| now.get(*key) != Some(hash))?;
         Some(format!("the check `{key}` was changed or removed"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use modelfuzz_core::{Api, SpecFiles};
+
+    use super::*;
+
+    #[test]
+    fn an_api_spec_is_identified_by_its_module() {
+        let hashes = |root: &str, text: &str| {
+            let files = SpecFiles {
+                files: vec![(root.into(), text.into())],
+                root: root.into(),
+                config: String::new(),
+            };
+            check_hashes(&Profile {
+                api: Some(Api::new(ApiSpec::Files(files))),
+                ..Profile::default()
+            })
+        };
+
+        assert_eq!(hashes("a/Strong.tla", "old"), hashes("b/Strong.tla", "new"));
+        assert_ne!(hashes("Strong.tla", "old"), hashes("Weak.tla", "old"));
     }
 }

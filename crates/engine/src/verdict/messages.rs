@@ -9,7 +9,7 @@
 use modelfuzz_core::obligation::Need;
 
 use super::obligations::{
-    ACTIVITY, ASSERTION_PREFIX, CALLS, CONFORMANCE, EXECUTIONS, LEAKS, STATE_PREFIX, check_of,
+    ACTIVITY, ASSERTION_PREFIX, CALLS, CONFORMANCE, EXECUTIONS, STATE_PREFIX, check_of,
 };
 use super::{Ledger, Scope, Tally, Verdict};
 use crate::failure::Signature;
@@ -97,37 +97,33 @@ impl Ledger {
         plain(&parts.join("; "))
     }
 
-    /// Like [`Ledger::unknown`], for a single schedule. If it once failed, the check behind its
-    /// signature must have held, and so must the failure's further obligation.
-    pub fn unknown_replay(
+    /// Like [`Ledger::unknown`], for a single schedule that once failed. The check behind its signature
+    /// must have held, and so must the failure's further obligation.
+    pub(crate) fn unknown_replay(
         &self,
-        signature: Option<&str>,
+        signature: &str,
         obligation: Option<&str>,
     ) -> Option<String> {
-        let check = signature.map(|text| {
-            Signature::parse(text)
-                .as_ref()
-                .map_or(text.to_owned(), check_of)
-        });
+        let check = match Signature::parse(signature) {
+            Some(signature) => check_of(&signature),
+            None => signature.to_owned(),
+        };
 
         // The spec cannot reject what a node no longer reports.
-        let is_of_spec = check
-            .as_ref()
-            .is_some_and(|it| it == CONFORMANCE || it.starts_with("property/"));
+        let is_of_spec = check == CONFORMANCE || check.starts_with("property/");
         let gaps = self
             .gaps(Scope::Search)
             .into_iter()
             .map(|gap| &*gap.obligation.name);
         let silent = gaps.filter(|name| is_of_spec && name.starts_with(STATE_PREFIX));
 
-        let mut needed = check.as_deref().into_iter().chain(obligation).chain(silent);
+        let mut needed = [&*check].into_iter().chain(obligation).chain(silent);
         let Some(name) = needed.find(|name| !self.has_passed(name)) else {
             return self.unknown(Scope::Schedules);
         };
 
         let reason = match self.tallies.get(name) {
             Some(tally) => self.evidence(tally),
-            None if name == LEAKS => "only `cargo fuzz run` has this check".to_owned(),
             None => "the current setup and options do not have this check".to_owned(),
         };
         Some(format!(

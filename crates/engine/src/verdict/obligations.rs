@@ -17,7 +17,7 @@ pub(crate) const STEP: &str = "conformance/step";
 pub(crate) const STATE_PREFIX: &str = "conformance/state/";
 pub(crate) const API: &str = "api";
 pub(crate) const READ_AFTER_WRITE: &str = "api/read-after-write";
-pub(super) const LEAKS: &str = "leaks";
+const LEAKS: &str = "leaks";
 pub(crate) const ASSERTION_PREFIX: &str = "assertion/";
 
 pub(crate) fn stable_call(operation: &str) -> String {

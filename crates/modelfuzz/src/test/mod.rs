@@ -271,7 +271,7 @@ impl Test<'_> {
             executions: statistics.executions,
             features: statistics.features,
             totals: totals.text(),
-            warnings: [replayed.warnings, totals.warnings()].concat(),
+            warnings: totals.warnings(),
             missing: Vec::new(),
         };
 

@@ -7,8 +7,9 @@ use std::path::{Path, PathBuf};
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::{Options, Target};
 use modelfuzz_engine::failure::KnownFailures;
-use modelfuzz_engine::regression::{self, Verdict};
+use modelfuzz_engine::regression::{self, Unrecorded, Verdict};
 use modelfuzz_engine::runner::Runner;
+use modelfuzz_engine::verdict::Scope;
 use modelfuzz_report::{ReproFile, file_name, printable};
 
 use super::determinism::DETERMINISM_HELP;
@@ -32,7 +33,6 @@ pub fn store(directory: &Path, file: &ReproFile) -> io::Result<PathBuf> {
 pub struct Replayed {
     pub count: usize,
     pub fixed: Vec<PathBuf>,
-    pub warnings: Vec<String>,
 }
 
 /// The result of a stored schedule that shows no new failure.
@@ -40,8 +40,6 @@ enum Status {
     /// The file records no failure, or it still has a failure that the target lists as known.
     AsExpected,
     Fixed,
-    /// The bug may remain, for this reason.
-    Unverified(&'static str),
     /// The schedule proves nothing, as these lines explain.
     Unknown(String),
 }
@@ -66,10 +64,6 @@ pub fn replay_all(target: &dyn Target, directory: &Path) -> Result<Replayed, Tes
         match replay(target, &path)? {
             Status::AsExpected => {}
             Status::Fixed => replayed.fixed.push(path),
-            Status::Unverified(reason) => replayed.warnings.push(format!(
-                "cannot tell whether the failure in {} is fixed: {reason}",
-                path.display()
-            )),
             Status::Unknown(text) => {
                 outdated.push(format!("{text}schedule: {}", path.display()));
             }
@@ -122,15 +116,6 @@ fn replay(target: &dyn Target, path: &Path) -> Result<Status, TestError> {
     }
 
     let passes = explanation.failure.is_none();
-    if passes
-        && verdict.is_none()
-        && let Some(text) = runner
-            .evidence(&schedule)?
-            .unknown_replay(file.failure.as_deref(), file.obligation.as_deref())
-    {
-        return Ok(Status::Unknown(text));
-    }
-
     Ok(match verdict {
         Some(Verdict::StillFails | Verdict::FailsDifferently) if passes => {
             return Err(unusable(format!(
@@ -142,10 +127,13 @@ fn replay(target: &dyn Target, path: &Path) -> Result<Status, TestError> {
         }
         Some(Verdict::Fixed) => Status::Fixed,
         Some(Verdict::NoLongerApplies | Verdict::Unchecked) => Status::Unknown(text),
-        None if passes && file.failure.is_some() => Status::Unverified(
-            "the file was edited, or does not record what its choices acted on; remove its \
-             `# finding` line to keep it as a plain schedule",
-        ),
+        None if passes && file.failure.is_some() => {
+            Status::Unknown(Unrecorded::Finding.explanation())
+        }
+        None if passes => match runner.evidence(&schedule)?.unknown(Scope::Schedules) {
+            Some(text) => Status::Unknown(text),
+            None => Status::AsExpected,
+        },
         None | Some(Verdict::StillFails) => Status::AsExpected,
     })
 }

@@ -138,11 +138,8 @@ fn a_fix_that_prevents_the_scenario_needs_a_confirmation() {
 }
 
 #[test]
-fn an_edited_schedule_passes_but_is_not_called_fixed() {
+fn an_edited_schedule_cannot_show_a_fix() {
     let stored = Stored::new();
     stored.append("heal");
-
-    let summary = stored.run(Version::Fixed, 0).unwrap();
-    assert!(summary.fixed.is_empty());
-    assert!(summary.warnings[0].starts_with("cannot tell whether the failure in "));
+    stored.expect_error(Version::Fixed, "remove the `# finding` line");
 }

@@ -81,6 +81,21 @@ impl Sighting {
         }
     }
 
+    /// Describes a failure that has ended its process, and whose `file` has been saved at `path`.
+    pub fn fatal(file: &ReproFile, path: String) -> Sighting {
+        let signature = signature_in(file).to_owned();
+        Sighting {
+            report: Some(format!("failure: {signature}\n")),
+            signature,
+            count: 1,
+            failing: Some(Failing {
+                is_fatal: true,
+                ..Failing::of(file)
+            }),
+            file: Some(path),
+        }
+    }
+
     /// Returns the signature as a schedule file would record it.
     pub(crate) fn stored_signature(&self) -> String {
         signature_in(&ReproFile::default().with_signature(&self.signature)).to_owned()

@@ -286,8 +286,16 @@ impl<'a> Triage<'a> {
                 ) => {
                     self.used += executions;
                     may_continue = !is_final && executions >= self.executions(failing.turns);
+
+                    // The child reads the setup again, which the user may have edited meanwhile.
+                    let file =
+                        ReproFile::parse(&file, &self.template.text_format).inspect_err(|error| {
+                            warn(sanitize(&format!(
+                                "could not read a minimised schedule: {error}"
+                            )));
+                        });
                     result = Some(Minimized {
-                        file: ReproFile::parse(&file, &self.template.text_format).ok()?,
+                        file: file.ok()?,
                         is_final: is_final && !self.budget.normalizes,
                         cause: None,
                         page: None,

@@ -284,7 +284,9 @@ impl Files<'_> {
 fn doubt(file: &ReproFile, exit: Option<Exit>) -> Option<&'static str> {
     Some(match exit {
         Some(Exit::Success) if file.script.is_some() => return None,
-        Some(Exit::Success) => "its schedule passes, but has no recording to follow",
+        Some(Exit::Success | Exit::Unknown) if file.script.is_none() => {
+            "its schedule passes, but has no recording to follow"
+        }
         Some(Exit::Failure) => "its schedule now fails in another way",
         Some(Exit::Differs) => "its scenario no longer takes place",
         Some(Exit::Unknown) => "its check or its settings have changed",

@@ -20,7 +20,7 @@ use crate::bugs::{Failing, Sighting};
 use crate::child::{Mailbox, Message};
 use crate::fuzz::jobs::{MAX_STARTS, job_file};
 use crate::fuzz::verdict::Evidence;
-use crate::schedule_files::{read_repro_file, text_path};
+use crate::schedule_files::{has_artifact_name, read_repro_file, text_path};
 
 /// The file that a living worker has locked. It holds the worker's [`Setup`].
 const LOCK: &str = "lock";
@@ -200,11 +200,9 @@ impl WorkerDirectory {
     fn artifacts(&self) -> Vec<PathBuf> {
         let mut artifacts = Vec::new();
         for entry in self.path.read_dir().into_iter().flatten().flatten() {
-            let name = entry.file_name().to_string_lossy().into_owned();
-            if let Some(("crash" | "timeout" | "oom" | "leak", _)) = name.split_once('-')
-                && !name.contains('.')
-            {
-                artifacts.push(entry.path());
+            let path = entry.path();
+            if has_artifact_name(&path) && path.extension().is_none() {
+                artifacts.push(path);
             }
         }
 

@@ -15,10 +15,11 @@ use modelfuzz_engine::verdict::Scope;
 use modelfuzz_report::{quoted, split_options};
 
 use crate::child::has_parent;
+use crate::error::sanitize;
 use crate::fuzz::artifacts::{Artifacts, Directories, missing_path};
 use crate::fuzz::options_file::{OptionsFile, add_options_of_input};
 use crate::fuzz::text_seeds;
-use crate::schedule_files::{has_text_name, parse_text, read_bytes};
+use crate::schedule_files::{has_failed_before, has_text_name, parse_text, read_bytes};
 use crate::{CommandError, FuzzArgs, SearchArgs, Settings, add_own_options, help, parse_options};
 
 /// The environment variable that passes options to child processes. libFuzzer forwards only its own
@@ -180,6 +181,20 @@ impl CommandLine {
         let mut arguments = self.arguments.iter().rev();
         let value = arguments.find_map(|argument| argument.to_str().ok()?.strip_prefix(&prefix))?;
         value.parse().ok()
+    }
+
+    /// Explains why the run cannot pass, if it only reruns files and one of them has failed before.
+    pub fn unverifiable_failure(&self) -> Option<String> {
+        let file = self
+            .artifacts
+            .files()
+            .iter()
+            .find(|file| has_failed_before(file))?;
+        Some(format!(
+            "unknown: {} passes as written, but has failed before\n  \
+             help: `modelfuzz replay` checks whether its failure is fixed\n",
+            sanitize(&file.to_string_lossy())
+        ))
     }
 
     /// Returns the exit code after a failure.
@@ -452,6 +467,13 @@ fn default_flags(target: &dyn Target, settings: &Settings, rest: &[OsString]) ->
         format!("-timeout={}", timeout_seconds(target)).into(),
     ];
 
+    // On these signals, libFuzzer exits with 0 and skips the verdict. A merge has none, and can resume.
+    if !["merge", "set_cover_merge", "merge_inner"]
+        .iter()
+        .any(|mode| is_flag_on(rest, mode))
+    {
+        flags.extend(["-handle_usr1=0".into(), "-handle_usr2=0".into()]);
+    }
     if target.description().runtime.detects_hangs() {
         flags.push(format!("-report_slow_units={LONG_TIMEOUT_SECONDS}").into());
     }
@@ -593,7 +615,8 @@ mod tests {
         .unwrap();
 
         let expected = "canary -len_control=0 -entropic=0 -mutate_depth=1 -use_cmp=0 \
-                        -detect_leaks=0 -timeout=60 -max_len=480 -runs=5 -max_len=19 corpus more";
+                        -detect_leaks=0 -timeout=60 -handle_usr1=0 -handle_usr2=0 -max_len=480 \
+                        -runs=5 -max_len=19 corpus more";
         assert_eq!(for_libfuzzer(&line), expected);
         assert_eq!(
             (
@@ -641,7 +664,7 @@ mod tests {
             let line = parse(&format!("canary {flag} file"), "").unwrap();
             let expected = format!(
                 "canary -len_control=0 -entropic=0 -mutate_depth=1 -use_cmp=0 -detect_leaks=0 \
-                 -timeout=60 {flag} file"
+                 -timeout=60 -handle_usr1=0 -handle_usr2=0 {flag} file"
             );
             assert_eq!(for_libfuzzer(&line), expected);
         }

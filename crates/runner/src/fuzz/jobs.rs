@@ -17,7 +17,7 @@ use std::time::Instant;
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
 
-use crate::bugs::{Failing, Sighting};
+use crate::bugs::Sighting;
 use crate::child::executions::ChildRunner;
 use crate::child::{Event, Mailbox, Message, Supervisor, own_command};
 use crate::fuzz::artifacts::Artifacts;
@@ -259,16 +259,7 @@ impl<'a> Jobs<'a> {
             }
             None => artifacts.add(&file)?,
         };
-        Ok(Sighting {
-            report: Some(format!("failure: {signature}\n")),
-            signature,
-            count: 1,
-            failing: Some(Failing {
-                is_fatal: true,
-                ..Failing::of(&file)
-            }),
-            file: Some(path),
-        })
+        Ok(Sighting::fatal(&file, path))
     }
 
     /// Replaces a job that an input has killed, for the time that is left.

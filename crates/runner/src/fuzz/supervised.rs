@@ -318,7 +318,12 @@ impl<'a> Run<'a> {
             (Some(None), _) => return Exit::Internal.into(),
             (Some(Some(code @ 1..)), _) => return ExitCode::from(code as u8),
             _ if shutdown::is_requested() => return Exit::Interrupted.into(),
-            (None, Some(evidence)) => self.line.scope.and_then(|it| evidence.ledger.unknown(it)),
+            (None, Some(evidence)) => self.line.scope.and_then(|scope| {
+                evidence
+                    .ledger
+                    .unknown(scope)
+                    .or_else(|| self.line.unverifiable_failure())
+            }),
             _ => Some("unknown: a job did not report what it had checked\n".to_owned()),
         };
 

@@ -16,6 +16,7 @@ use super::artifacts::inputs;
 use super::flags::{CommandLine, flag_value};
 use crate::CommandError;
 use crate::error::sanitize;
+use crate::files::no_temporary;
 use crate::schedule_files::{has_text_name, parse_text, profile, read_bytes, seeds_in};
 
 /// Binary copies of a run's text schedules. Dropping this value removes them.
@@ -69,10 +70,8 @@ impl TextSeeds {
         }
 
         if !schedules.is_empty() {
-            let failed =
-                |error| CommandError::usage(format!("could not write a temporary file: {error}"));
             line.arguments
-                .push(seeds.write(&schedules, listed).map_err(failed)?);
+                .push(seeds.write(&schedules, listed).map_err(no_temporary)?);
         }
         Ok(seeds)
     }

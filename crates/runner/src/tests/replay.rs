@@ -187,7 +187,7 @@ fn a_recorded_failure_whose_check_is_off_is_unknown() {
     // Without the model, the failure goes undetected.
     assert_eq!(exit, Exit::Unknown, "{out}");
     assert!(
-        err.contains("`conformance` was not checked") && !err.contains("fixed"),
+        err.contains("has no recording") && !err.contains("fixed"),
         "{err}"
     );
 

@@ -238,9 +238,9 @@ fn stored_failure(program: &str, processor: &str) -> String {
 fn a_failure_that_vanishes_on_another_processor_is_not_fixed() {
     for (program, processor, expected) in [
         ("v1", "6502", Exit::Differs),
-        ("v0", "6502", Exit::Success),
-        ("v0", "Z80", Exit::Success),
-        ("v1", "Z80", Exit::Success),
+        ("v0", "6502", Exit::Unknown),
+        ("v0", "Z80", Exit::Unknown),
+        ("v1", "Z80", Exit::Unknown),
     ] {
         let passing = stored_failure(program, processor).replace("call n1 1", "heal");
         for format in ["text", "html", "events"] {
