@@ -39,9 +39,9 @@ class Cluster:
 
     def form(self, **settings):
         self.start(*NODES)
-        request("$JS.API.STREAM.CREATE.test", {"name": "test", "num_replicas": 3, **settings})
+        create_stream("test", **settings)
 
-    def start(self, *nodes):
+    def start(self, *nodes, wait=15):
         """Starts servers, and leaves them time for their elections."""
         settings = Path(self.directory, "nats.conf")
         settings.write_text(f'jetstream {{ sync_interval: "{self.sync_interval}" }}')
@@ -53,7 +53,7 @@ class Cluster:
             command += [f"--http_port={MONITORS + node}", "--cluster_name=test"]
             command += [f"--cluster=nats://127.0.0.1:{ROUTES + node}", f"--routes={routes}"]
             self.servers[node] = subprocess.Popen([*command, f"--log={self.directory}/{node}.log"])
-        time.sleep(15)
+        time.sleep(wait)
 
     def kill(self, *nodes):
         for node in nodes:
@@ -74,7 +74,7 @@ class Cluster:
             print(f"n{node}:", *[line for line in lines if "[ERR]" in line][-1:])
 
 
-def replies(subject, body, headers=()):
+def replies(subject, body, headers=(), timeout=10):
     text = "" if body is None else json.dumps(body)
     command = f"PUB {subject} reply {len(text)}"
     if headers:
@@ -82,7 +82,7 @@ def replies(subject, body, headers=()):
         text = head + text
         command = f"HPUB {subject} reply {len(head)} {len(text)}"
 
-    with socket.create_connection(("127.0.0.1", CLIENTS + 1), timeout=10) as connection:
+    with socket.create_connection(("127.0.0.1", CLIENTS + 1), timeout) as connection:
         lines = ['CONNECT {"headers": true}', "SUB reply 1", command, text, ""]
         connection.sendall("\r\n".join(lines).encode())
         yield from (json.loads(line) for line in connection.makefile() if line.startswith("{"))
@@ -104,6 +104,19 @@ def fetch():
 def count_messages(node):
     with urllib.request.urlopen(f"http://127.0.0.1:{MONITORS + node}/jsz") as reply:
         return json.load(reply)["messages"]
+
+
+def wait_for_metadata_leader():
+    for _ in range(300):
+        with contextlib.suppress(TimeoutError):
+            if "error" not in next(replies("$JS.API.STREAM.NAMES", None, timeout=0.1)):
+                return
+            time.sleep(0.1)
+    raise TimeoutError("the servers have not elected a metadata leader")
+
+
+def create_stream(name, **settings):
+    request(f"$JS.API.STREAM.CREATE.{name}", {"name": name, "num_replicas": 3, **settings})
 
 
 def replayed_delete(is_control):
@@ -197,6 +210,134 @@ def removed_filter(is_control):
         after = [count_messages(node) for node in NODES]
         print("messages after the restart:", after)
         return min(before) < 2
+
+
+def missed_limit(is_control):
+    def set_limit(limit):
+        settings = {"name": "test", "num_replicas": 3, "max_msgs_per_subject": limit}
+        reply = request("$JS.API.STREAM.UPDATE.test", settings)
+        print("limit:", reply["config"]["max_msgs_per_subject"])
+
+    with tempfile.TemporaryDirectory() as directory, Cluster(directory) as cluster:
+        cluster.form()
+        print("publish:", request("test", "first"))
+        time.sleep(3)
+        cluster.kill(3)
+        time.sleep(15)
+
+        print("publish:", request("test", "second"))
+        set_limit(1)
+        time.sleep(1)
+        if not is_control:
+            set_limit(-1)
+        time.sleep(1)
+
+        # With these messages, the replicas differ whichever Raft group catches up first.
+        for message in ["third", "fourth"]:
+            print("publish:", request("test", message))
+        cluster.start(3)
+
+        counts = [count_messages(node) for node in NODES]
+        print("messages:", counts)
+        return len(set(counts)) > 1
+
+
+def purged_message(is_control):
+    # The bug needs a queue whose election ends after that of the metadata leader.
+    queues = [f"queue{number}" for number in range(20)]
+
+    with tempfile.TemporaryDirectory() as directory, Cluster(directory, "always") as cluster:
+        cluster.form()
+        for queue in queues:
+            create_stream(queue, retention="workqueue")
+        time.sleep(1)
+        for queue in queues:
+            request(queue, "purged")
+            request(f"$JS.API.STREAM.PURGE.{queue}", None)
+
+        time.sleep(3)
+        print("messages before the crash:", [count_messages(node) for node in NODES])
+        if is_control:
+            cluster.take_snapshots()
+
+        cluster.kill(*NODES)
+        cluster.start(*NODES, wait=3)
+        print("messages after the restart:", [count_messages(node) for node in NODES])
+
+        wait_for_metadata_leader()
+        for queue in queues:
+            create_stream(f"{queue}_mirror", mirror={"name": queue}, num_replicas=1)
+        time.sleep(15)
+
+        mirrors = [request(f"$JS.API.STREAM.INFO.{queue}_mirror", None) for queue in queues]
+        copies = sum(mirror["state"]["messages"] for mirror in mirrors)
+        print("messages in the mirrors:", copies)
+        return copies > 0
+
+
+def skipped_purge(is_control):
+    with tempfile.TemporaryDirectory() as directory, Cluster(directory, "always") as cluster:
+        cluster.form()
+        for message in range(3):
+            print("publish:", request("test", message))
+        body = {"seq": 3} if is_control else {"keep": 1}
+        print("purge:", request("$JS.API.STREAM.PURGE.test", body))
+        print("publish:", request("test", "last"))
+
+        time.sleep(3)
+        before = [count_messages(node) for node in NODES]
+        print("messages before the crash:", before)
+
+        cluster.kill(3)
+        cluster.start(3)
+
+        after = [count_messages(node) for node in NODES]
+        print("messages after the restart:", after)
+        return after != before
+
+
+def skipped_rollup(is_control):
+    with tempfile.TemporaryDirectory() as directory, Cluster(directory, "always") as cluster:
+        cluster.form(allow_rollup_hdrs=True)
+        print("publish:", request("test", "first"))
+        print("publish:", request("test", "second", ["Nats-Rollup: sub"]))
+        time.sleep(1)
+        settings = {"name": "test", "num_replicas": 3, "allow_rollup_hdrs": is_control}
+        request("$JS.API.STREAM.UPDATE.test", settings)
+
+        time.sleep(3)
+        before = [count_messages(node) for node in NODES]
+        print("messages before the crash:", before)
+
+        cluster.kill(3)
+        cluster.start(3)
+
+        after = [count_messages(node) for node in NODES]
+        print("messages after the restart:", after)
+        return after != before
+
+
+def empty_mirror(is_control):
+    with tempfile.TemporaryDirectory() as directory, Cluster(directory) as cluster:
+        cluster.form()
+        if not is_control:
+            for message in range(2):
+                request("test", message)
+            print("purge:", request("$JS.API.STREAM.PURGE.test", None))
+        create_stream("copy", mirror={"name": "test"})
+        time.sleep(5)
+
+        # Without the `mirror` setting, the mirror becomes an ordinary stream.
+        request("$JS.API.STREAM.UPDATE.copy", {"name": "copy", "num_replicas": 3})
+        request("$JS.API.STREAM.LEADER.STEPDOWN.copy", None)
+        time.sleep(10)
+        for message in range(3):
+            print("publish:", request("copy", message))
+
+        time.sleep(10)
+        counts = [count_messages(node) for node in NODES]
+        print("messages:", counts)
+        return min(counts) < 3
 
 
 def purged_stream(is_control):
@@ -298,6 +439,11 @@ BUGS = {
         evicted_message,
         unwanted_message,
         removed_filter,
+        missed_limit,
+        purged_message,
+        skipped_purge,
+        skipped_rollup,
+        empty_mirror,
         purged_stream,
         cut_block,
         cut_log,
