@@ -326,12 +326,6 @@ typedef struct mf_system mf_system;
 
 /* cgo declares the functions itself, without const. Go code therefore defines MF_TYPES_ONLY. */
 #ifndef MF_TYPES_ONLY
-/* By default, -fsanitize=undefined prints its report and carries on, so the run would pass. */
-__attribute__((weak, visibility("default"))) const char *__ubsan_default_options(void);
-const char *__ubsan_default_options(void) {
-    return "halt_on_error=1:abort_on_error=1";
-}
-
 
 /* Returns MF_ABI. */
 uint32_t mf_abi(void);

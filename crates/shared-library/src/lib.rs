@@ -21,9 +21,9 @@
 //! # Ok::<(), modelfuzz_core::TargetError>(())
 //! ```
 
-use std::collections::BTreeSet;
+mod loaded_code;
+
 use std::path::Path;
-use std::sync::OnceLock;
 
 use modelfuzz_core::interned::permanent;
 use modelfuzz_core::obligation::Waiver;
@@ -132,9 +132,7 @@ impl Target for SharedLibrary {
         let path = required_file(options, LIBRARY)?;
         let mut code =
             std::fs::read(path).map_err(|error| format!("{}: {error}", path.display()))?;
-        for dependency in DEPENDENCIES.get().into_iter().flatten() {
-            code.extend(std::fs::read(dependency).unwrap_or_default());
-        }
+        code.extend(loaded_code::bytes());
 
         Ok(Profile {
             source: code,
@@ -182,7 +180,7 @@ impl Target for SharedLibrary {
 
 fn open(options: &Options) -> Result<Library, String> {
     let path = required_file(options, LIBRARY)?;
-    load(path).map_err(|error| format!("--library={}: {error}", path.display()))
+    loaded_code::load(path).map_err(|error| format!("--library={}: {error}", path.display()))
 }
 
 /// Returns the value of an option. An empty value means that the option is not set.
@@ -218,26 +216,6 @@ fn for_library(options: &Options) -> Result<Vec<(String, String)>, String> {
         pairs.push((key.to_owned(), value.to_owned()));
     }
     Ok(pairs)
-}
-
-/// The files that loading the library has added to this process.
-static DEPENDENCIES: OnceLock<BTreeSet<String>> = OnceLock::new();
-
-fn load(path: &Path) -> Result<Library, TargetError> {
-    let before = mapped_code();
-    let library = Library::open(path)?;
-
-    DEPENDENCIES.get_or_init(|| &mapped_code() - &before);
-    Ok(library)
-}
-
-/// Lists the files from which this process can run code.
-fn mapped_code() -> BTreeSet<String> {
-    let maps = std::fs::read_to_string("/proc/self/maps").unwrap_or_default();
-    let executable = maps.lines().filter(|line| line.contains(" r-xp "));
-    executable
-        .filter_map(|line| Some(line[line.find('/')?..].to_owned()))
-        .collect()
 }
 
 fn waivers(options: &Options) -> Result<Vec<Waiver>, String> {
