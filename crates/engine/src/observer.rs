@@ -96,7 +96,7 @@ pub trait Observer {
         let _ = visit;
     }
 
-    /// Shows the system after a runner has run a schedule without a panic, and before it cleans up.
+    /// Shows the system at the end of an execution without a panic, before its cleanup code runs.
     fn before_stop(&mut self, system: &mut dyn System) {
         let _ = system;
     }

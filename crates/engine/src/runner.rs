@@ -137,9 +137,7 @@ impl<'a> Runner<'a> {
             if let Some(model) = execution.model_mut() {
                 model.compute_views();
             }
-            let result = execution.run(schedule, &mut (&mut ChoiceCounter, &mut *observer));
-            observer.before_stop(execution.system_mut());
-            result
+            execution.run(schedule, &mut (&mut ChoiceCounter, observer))
         })
     }
 
@@ -290,7 +288,10 @@ type Outcome = std::thread::Result<Result<(), Failure>>;
 fn execute_here(execution: &mut Execution, run: &mut Run<'_>) -> Outcome {
     let outcome = panics::executing(|| {
         run(execution)?;
-        execution.end()
+
+        // Even without a stable phase, a crash in the cleanup must not be blamed on the next schedule.
+        execution.system_mut().stop();
+        Ok(())
     });
 
     // A node may panic or fail a check because it does something that cannot be simulated, such as

@@ -240,12 +240,19 @@ fn an_assertion_in_a_destructor_belongs_to_its_own_execution() {
         let mut runner = Runner::new(&simulation, &simulation.defaults()).unwrap();
         let mut run = |text: &str| runner.run(&text.parse().unwrap(), &mut ()).unwrap();
 
-        for schedule in ["timeout n1\nheal", "timeout n1\ncrash n1 lose"] {
-            let failure = run(schedule).unwrap();
-            assert_eq!(failure.signature.detail, "only unused counters end");
-            assert!(failure.choice >= Some(1));
+        for (last, suffix) in [("heal", ", during the cleanup"), ("crash n1 lose", "")] {
+            let failure = run(&format!("timeout n1\n{last}")).unwrap();
+            assert_eq!(
+                failure.signature.detail,
+                format!("only unused counters end{suffix}")
+            );
+            assert_eq!(failure.choice, Some(1));
             assert!(run("heal").is_none());
         }
+
+        // This failure might not survive the stable phase of a replay.
+        let unfinished = runner.failed_choices(&"timeout n1".parse().unwrap());
+        assert!(unfinished.unwrap().is_none());
     }
 }
 

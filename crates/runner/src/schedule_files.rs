@@ -23,6 +23,9 @@ use crate::{CommandError, Console, ExecutionArgs, KnownBugs, Needs, ReproFile, w
 /// The maximum size of a schedule file.
 const MAX_BYTES: u64 = 16 << 20;
 
+/// The length of the hash in an artifact's name.
+const SHA1_DIGITS: usize = 40;
+
 /// A schedule from a file, with the settings to run it.
 #[derive(Debug)]
 pub(crate) struct Input {
@@ -338,7 +341,13 @@ pub(crate) fn has_artifact_name(path: &Path) -> bool {
         "minimized-from-",
         "clusterfuzz-testcase-",
     ];
-    prefixes.iter().any(|prefix| name.starts_with(prefix))
+
+    // `-artifact_prefix` can put anything in front of the name.
+    let stem = name.trim_end_matches(|c: char| c.is_ascii_hexdigit());
+    let has_hash = name.len() - stem.len() == SHA1_DIGITS;
+    prefixes
+        .iter()
+        .any(|prefix| name.starts_with(prefix) || has_hash && stem.ends_with(prefix))
 }
 
 /// Returns whether a libFuzzer input is known to have failed.

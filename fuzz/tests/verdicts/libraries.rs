@@ -186,7 +186,8 @@ fn an_artifact_without_a_recording_is_never_cleared() {
     ] {
         check(name, UNKNOWN);
     }
-    check("seed", PASSED);
+    check(&format!("my_crash-{:040}", 1), UNKNOWN);
+    check("after-crash-1", PASSED);
 }
 
 #[test]
@@ -212,7 +213,11 @@ fn a_failure_in_the_cleanup_belongs_to_the_schedule_that_caused_it() {
 
         project.expect("seeds -runs=0", FOUND, part);
         project.replay(THREE_TIMEOUTS, FAILED, part);
-        project.expect("minimize schedule.txt", PASSED, "to 3 choices");
+        project.expect(
+            "minimize schedule.txt",
+            PASSED,
+            "during the cleanup\nminimised from 3 to 3 choices",
+        );
     }
 }
 
@@ -220,8 +225,18 @@ fn a_failure_in_the_cleanup_belongs_to_the_schedule_that_caused_it() {
 fn undefined_behaviour_is_a_failure() {
     let overflow = "-DON_THIRD_TIMEOUT=volatile int large = INT32_MAX; large++";
     let project = Project::counter(&[overflow, "-fsanitize=undefined"]);
+    project.expect(SEARCH, INVALID, "-fno-sanitize-recover=all");
 
-    project.expect(SEARCH, FOUND, "signed integer overflow");
+    project.build_counter(&[
+        overflow,
+        "-fsanitize=undefined",
+        "-fno-sanitize-recover=all",
+    ]);
+    project.expect(
+        "seeds -runs=0 --keep-going",
+        FOUND,
+        "signed integer overflow",
+    );
     project.replay(THREE_TIMEOUTS, FAILED, "signed integer overflow");
 }
 
@@ -235,12 +250,23 @@ fn a_user_signal_does_not_end_a_run_with_success() {
 
 #[test]
 fn a_node_cannot_stop_reporting_its_state() {
-    let project = Project::counter(&["-DREPORTS=s->count[step->node] < 3"]);
-    project.expect(
-        SEARCH,
-        INVALID,
-        "n2 has reported its state before, but not in an MF_TIMEOUT step",
+    let silence = "-DREPORTS=s->count[step->node] < 3 && step->kind != MF_RESTART";
+    let project = Project::counter(&[silence]);
+    project.expect(SEARCH, FOUND, "an MF_TIMEOUT step reports no state");
+    project.replay(
+        "crash n1 keep; restart n1",
+        FAILED,
+        "an MF_RESTART step reports no state",
     );
+
+    project.build_counter(&[silence, r#"-DON_THIRD_TIMEOUT=MF_UNREACHABLE("cause")"#]);
+    project.replay(THREE_TIMEOUTS, FAILED, "failure: assertion: cause");
+}
+
+#[test]
+fn the_ledger_sees_the_assertions_in_the_cleanup() {
+    let project = Project::counter(&[r#"-DON_RESET=MF_SOMETIMES(0, "rare")"#]);
+    project.expect(SEARCH, PASSED, r#"never held: "rare""#);
 }
 
 #[test]
@@ -284,7 +310,7 @@ fn each_job_has_its_own_seed() {
     project.expect("seeds -seed=7 -runs=8 --jobs=2", PASSED, "");
 
     for (job, seed) in [(1, 7), (2, 8)] {
-        let output = fs::read_to_string(project.path(&format!("jobs/1/{job}.txt"))).unwrap();
+        let output = fs::read_to_string(project.path(&format!("jobs/run-1/{job}.txt"))).unwrap();
         assert!(output.contains(&format!("Seed: {seed}\n")), "{output}");
     }
 }

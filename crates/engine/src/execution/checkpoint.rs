@@ -62,7 +62,6 @@ impl Execution {
             return Ok(false);
         }
         self.model_stopped = checkpoint.model_stopped;
-        self.last_choice = prefix.len().checked_sub(1);
 
         self.trace.clear();
         recording::clear();

@@ -128,8 +128,6 @@ pub struct Execution {
     /// conformance is not checked.
     model_stopped: bool,
     trace: Trace,
-    /// The index of the latest choice in this execution.
-    last_choice: Option<usize>,
     pub(crate) max_choices: usize,
     profile: Profile,
     pub(crate) runtime: Runtime,
@@ -212,7 +210,6 @@ impl Execution {
             model,
             model_stopped: false,
             trace: Trace::new(),
-            last_choice: None,
             max_choices: options.max_choices,
             runtime: target.description().runtime,
             text_format: TextFormat::new(target, &profile),
@@ -233,15 +230,18 @@ impl Execution {
     /// Resets the system and the model, then runs a schedule. Choices beyond the configured maximum
     /// are ignored.
     ///
-    /// If the options select the `liveness` oracle, the stable phase follows.
+    /// If the options select the `liveness` oracle, the stable phase follows. The system then
+    /// [stops](System::stop).
     ///
     /// # Errors
     ///
     /// Returns the first failure that the model or an oracle reports. The execution ends there.
     pub fn run(&mut self, schedule: &Schedule, observer: &mut dyn Observer) -> Result<(), Failure> {
         let choices = &schedule.0[..schedule.0.len().min(self.max_choices)];
-        self.begin_with(choices, observer)?;
-        self.run_stable_phase(choices.len(), observer).map(drop)
+        let begun = self.begin_with(choices, observer);
+        begun.inspect_err(|_| observer.before_stop(&mut *self.system))?;
+
+        self.finish(choices.len(), observer).map(drop)
     }
 
     /// Resets the system and the model, then runs choices. No stable phase follows.
@@ -276,17 +276,25 @@ impl Execution {
             .map(drop)
     }
 
-    /// Stops the system after an execution that has passed, so that a failure in its cleanup code
-    /// belongs to this schedule rather than the next.
-    pub(crate) fn end(&mut self) -> Result<(), Failure> {
-        self.system.stop();
+    /// Runs the stable phase after a schedule of `count` choices, and then the system's cleanup code.
+    /// Returns the number of choices in the stable phase.
+    pub(crate) fn finish(
+        &mut self,
+        count: usize,
+        observer: &mut dyn Observer,
+    ) -> Result<usize, Failure> {
+        let stable_choices = self.run_stable_phase(count, observer);
+        observer.before_stop(&mut *self.system);
+        let stable_choices = stable_choices?;
 
-        self.check_recorded_assertions(&mut ())
-            .map_err(|mut failure| {
-                failure.choice = self.last_choice;
-                failure.reason += "\nnote: this happened during the cleanup after the last choice";
-                failure
-            })
+        self.system.stop();
+        self.check_recorded_assertions(observer)
+            .map_err(|failure| Failure {
+                signature: failure.signature.during_cleanup(),
+                choice: count.checked_sub(1),
+                ..failure
+            })?;
+        Ok(stable_choices)
     }
 
     /// Returns the system to its initial state, without any check.
@@ -391,7 +399,6 @@ impl Execution {
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
         self.checkpoint = None;
-        self.last_choice = None;
         self.trace.clear();
         recording::clear();
         self.system.watch_messages(observer.watches_messages());
@@ -497,8 +504,6 @@ impl Execution {
         applied: &Applied,
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
-        self.last_choice = Some(index);
-
         // A configuration has taken effect when the nodes started.
         match (index, choice) {
             (0, Choice::Configure(_)) => observer.choice(index, choice, &Applied::Done(choice)),

@@ -24,6 +24,8 @@ pub struct Signature {
     pub detail: String,
 }
 
+const CLEANUP: &str = ", during the cleanup";
+
 impl Signature {
     /// Returns the signature that all of LeakSanitizer's reports share.
     pub fn memory_leak() -> Signature {
@@ -51,7 +53,16 @@ impl Signature {
 
     /// Returns whether the stable phase is part of the check, rather than a cause of the failure.
     pub fn needs_stable_phase(&self) -> bool {
-        self.oracle == LIVENESS || STABLE_CHECKS.contains(&self.oracle)
+        self.oracle == LIVENESS
+            || STABLE_CHECKS.contains(&self.oracle)
+            || self.detail.ends_with(CLEANUP)
+    }
+
+    /// Marks a failure in the code that a library runs after the stable phase, such as a destructor.
+    #[must_use]
+    pub fn during_cleanup(mut self) -> Signature {
+        self.detail += CLEANUP;
+        self
     }
 
     /// Parses a signature. Returns `None` unless it starts with an oracle name.

@@ -88,7 +88,7 @@ pub(super) fn follow(
         }
 
         if manner.runs_stable_phase {
-            execution.run_stable_phase(recorder.steps().len(), successes)?;
+            execution.finish(recorder.steps().len(), successes)?;
         }
         Ok(())
     })?;

@@ -26,7 +26,7 @@ pub use setup::{RecordedSetup, check_hashes, is_involved};
 pub use unrecorded::Unrecorded;
 
 use crate::execution::SetUpError;
-use crate::failure::{CRASH, Failure, KnownFailures, LIVENESS};
+use crate::failure::{CRASH, Failure, KnownFailures, Signature};
 use crate::runner::Runner;
 use follower::{Attempt, Gap, Manner, Missing, follow};
 use successes::Successes;
@@ -188,8 +188,9 @@ impl Check<'_, '_> {
         let execution = self.runner.execution();
         let faults = execution.text_format().faults;
         let scripts = variations::of(self.stored.script, execution.nodes(), faults, count);
-        let runs_stable_phase =
-            self.stored.signature.starts_with(LIVENESS) || !execution.may_skip_stable_phase();
+        let runs_stable_phase = Signature::parse(self.stored.signature)
+            .is_some_and(|it| it.needs_stable_phase())
+            || !execution.may_skip_stable_phase();
 
         for (index, script) in scripts.iter().enumerate() {
             let manner = Manner {

@@ -18,13 +18,14 @@ impl Unrecorded {
     pub fn explanation(self) -> String {
         let remedy = match self {
             Unrecorded::Finding => "remove the `# finding` line from the text file",
-            Unrecorded::Artifact => "rename the file",
+            Unrecorded::Artifact => "give it a name without `crash-` or the like",
         };
 
         format!(
             "unknown: the schedule passes, but its failure has no recording that could show a fix\n  \
              the bug may have moved, or need a sanitizer, a memory limit or a shorter timeout\n  \
-             help: repeat the search that found it; to keep it as a plain schedule, {remedy}\n"
+             help: repeat the search that found it, and delete the file if that passes\n  \
+             help: to keep it as a plain schedule, {remedy}\n"
         )
     }
 }

@@ -198,10 +198,10 @@ impl Feedback {
         let count = run.choices.len();
         if self.is_from_corpus {
             let observer = &mut (&mut *run.totals, &mut *run.observer);
-            return run.execution.run_stable_phase(count, observer).map(drop);
+            return run.execution.finish(count, observer).map(drop);
         }
         if self.needs_stable_phase || !run.execution.may_skip_stable_phase() {
-            return run.execution.run_stable_phase(count, run.totals).map(drop);
+            return run.execution.finish(count, run.totals).map(drop);
         }
 
         let new_choices = count - run.repeated;
@@ -209,7 +209,7 @@ impl Feedback {
         *remaining = remaining.saturating_sub(new_choices);
 
         if *remaining == 0 {
-            let choices = run.execution.run_stable_phase(count, run.totals)?;
+            let choices = run.execution.finish(count, run.totals)?;
             let ratio = MIN_STABLE_RATIO + self.execution / STABLE_RATIO_INTERVAL;
             *remaining = ratio.min(MAX_STABLE_RATIO) as usize * choices;
         }

@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::{Choice, Schedule};
-use modelfuzz_core::system::Applied;
+use modelfuzz_core::system::{Applied, System};
 use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::failure::{CRASH, Signature};
-use modelfuzz_engine::minimize::FailedRun;
+use modelfuzz_engine::minimize::{AppliedChoices, FailedRun};
 
 use super::{Finished, Message, Task, TaskRunner, send};
 use crate::bugs::sanitizer;
@@ -49,6 +49,10 @@ impl Observer for ChoiceSender {
         };
         // An observer cannot return an error, but sending the result will fail in the same way.
         let _ = send(&Message::Applied(effect));
+    }
+
+    fn before_stop(&mut self, _: &mut dyn System) {
+        let _ = send(&Message::Stopping);
     }
 }
 
@@ -123,17 +127,19 @@ fn outcomes(child: &Finished, schedules: &[Schedule]) -> Vec<ChildOutcome> {
 }
 
 fn outcome(messages: &[Message], schedule: &Schedule, child: &Finished) -> ChildOutcome {
-    let mut done = Vec::new();
-    let mut applied = 0;
+    let mut applied = AppliedChoices::default();
+    let mut count = 0;
 
     for message in messages {
         if let Message::Applied(effect) = message {
-            applied += 1;
-            done.extend(Schedule::from_bytes(effect, 1).0);
+            for choice in Schedule::from_bytes(effect, 1).0 {
+                applied.choice(count, choice, &Applied::Done(choice));
+            }
+            count += 1;
         } else if let Message::Ended(signature) = message {
-            let failure = signature.as_deref().map(|text| FailedRun {
-                signature: Signature::parse(text).expect("the child has the same oracles"),
-                done,
+            let failure = signature.as_deref().map(|text| {
+                let signature = Signature::parse(text).expect("the child has the same oracles");
+                applied.failed_run(schedule, signature)
             });
             return ChildOutcome {
                 failure,
@@ -143,15 +149,20 @@ fn outcome(messages: &[Message], schedule: &Schedule, child: &Finished) -> Child
         }
     }
 
-    // The child never reported the choice that killed it.
-    done.extend(schedule.0.get(applied));
-    let signature = Signature {
+    let mut signature = Signature {
         oracle: CRASH,
         detail: ending(child),
     };
+    if let Some(Message::Stopping) = messages.last() {
+        signature = signature.during_cleanup();
+    } else if let Some(&choice) = schedule.0.get(count) {
+        // The child never reported the choice that killed it.
+        applied.before_choice(count, choice);
+    }
+
     let signal = child.status.and_then(|status| status.signal());
     ChildOutcome {
-        failure: Some(FailedRun { signature, done }),
+        failure: Some(applied.failed_run(schedule, signature)),
         died: true,
         was_killed: signal.is_some_and(|signal| EXTERNAL_SIGNALS.contains(&signal)),
     }

@@ -52,6 +52,8 @@ pub enum Message {
     Began,
     /// A choice has run. This is its effect in binary form, which is empty if it had none.
     Applied(Vec<u8>),
+    /// Only the execution's cleanup is left.
+    Stopping,
     /// An execution has ended, with this failure signature.
     Ended(Option<String>),
     /// The kind and description of everything that was observable about an execution.

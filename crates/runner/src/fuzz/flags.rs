@@ -192,7 +192,7 @@ impl CommandLine {
             .find(|file| has_failed_before(file))?;
         Some(format!(
             "unknown: {} passes as written, but has failed before\n  \
-             help: `modelfuzz replay` checks whether its failure is fixed\n",
+             help: `modelfuzz replay` looks for evidence of a fix\n",
             sanitize(&file.to_string_lossy())
         ))
     }

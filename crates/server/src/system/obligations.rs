@@ -184,7 +184,8 @@ fn of_tests(file: &ClusterFile) -> Vec<Obligation> {
         return Vec::new();
     };
 
-    let help = "check that a driver can start, and finishes within `check.stable_rounds`";
+    let help = "check that a driver can start, and finishes within `check.stable_rounds`; waive one \
+                that is meant to run for ever";
     let claim = "the test commands succeed";
     let mut all = vec![Obligation::new(StableCheck::Test.name(), Soon, claim, help)];
 

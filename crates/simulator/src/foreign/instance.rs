@@ -1,9 +1,10 @@
 //! A safe wrapper around a cluster inside a library.
 
+use std::collections::BTreeSet;
 use std::ffi::{CStr, CString, c_char};
 use std::ptr;
 
-use super::abi::{Config, Functions, NodeStep, Opaque};
+use super::abi::{Config, Functions, NodeStep, Opaque, StepKind};
 use super::library::Library;
 use super::records::{Reader, Record};
 use modelfuzz_core::node::NodeId;
@@ -28,6 +29,8 @@ pub(super) struct Instance {
     error: Option<String>,
     /// Whether the cluster has taken a step since its last reset.
     is_used: bool,
+    /// The nodes that have reported their state since then.
+    reporting_nodes: BTreeSet<NodeId>,
 }
 
 impl Instance {
@@ -39,6 +42,7 @@ impl Instance {
             system,
             error: None,
             is_used: false,
+            reporting_nodes: BTreeSet::new(),
         })
     }
 
@@ -49,6 +53,8 @@ impl Instance {
     /// Resets the cluster to its initial state. If the cluster has failed, it is replaced by a new
     /// one.
     pub(super) fn reset(&mut self) {
+        self.reporting_nodes.clear();
+
         if self.error.is_none() {
             if std::mem::take(&mut self.is_used) {
                 // SAFETY: `system` is a valid cluster of this library.
@@ -70,7 +76,7 @@ impl Instance {
     }
 
     /// Applies a step and calls `each` for every record that the library writes.
-    pub(super) fn step(&mut self, step: &NodeStep, each: impl FnMut(Record<'_>)) {
+    pub(super) fn step(&mut self, step: &NodeStep, mut each: impl FnMut(Record<'_>)) {
         // A failed cluster takes no more steps. `check` reports its error.
         if self.error.is_some() {
             return;
@@ -82,13 +88,21 @@ impl Instance {
         let failed = unsafe { (self.functions().mf_apply)(self.system, step, 1) } != 0;
 
         // Read the records even if the step failed, because they explain the failure.
-        if let Err(message) = self.read_records(NodeId(step.node), each) {
+        let mut has_state = false;
+        let read = self.read_records(NodeId(step.node), |record| {
+            has_state |= matches!(record, Record::State(_));
+            each(record);
+        });
+
+        if let Err(message) = read {
             self.error = Some(format!("invalid output from the library: {message}"));
         } else if failed {
             // SAFETY: `system` is valid; the string is read before any other call.
             let message = unsafe { text((self.functions().mf_error)(self.system)) };
             let no_message = "mf_apply failed, but mf_error returned NULL";
             self.error = Some(message.unwrap_or_else(|| no_message.to_owned()));
+        } else {
+            self.check_state_report(step, has_state);
         }
     }
 
@@ -125,8 +139,19 @@ impl Instance {
         Ok(())
     }
 
-    pub(super) fn has_failed(&self) -> bool {
-        self.error.is_some()
+    /// Rejects a node that has stopped reporting its state. The spec would accept its old state as a
+    /// stuttering step, whatever the node has done.
+    fn check_state_report(&mut self, step: &NodeStep, has_state: bool) {
+        let node = NodeId(step.node);
+        if has_state {
+            self.reporting_nodes.insert(node);
+        } else if step.kind != StepKind::Crash && self.reporting_nodes.contains(&node) {
+            let kind = format!("{:?}", step.kind).to_uppercase();
+            self.error = Some(format!(
+                "invalid output from the library: an MF_{kind} step reports no state\n\
+                 help: {node} has called `mf_state` before, so it must do so in every step except MF_CRASH"
+            ));
+        }
     }
 
     /// Returns whether a running node accepts a tick now.

@@ -54,11 +54,10 @@ impl LibraryNode {
     }
 
     fn apply(&mut self, step: &NodeStep, cx: &mut Context<'_, LibraryNode>) {
-        let mut new_state = None;
         let mut instance = self.instance.borrow_mut();
         instance.step(step, |record| match record {
             Record::Event(event) => cx.emit(event),
-            Record::State(state) => new_state = Some(state),
+            Record::State(state) => self.state = state,
             Record::Wrote => cx.disk.write(()),
             Record::Succeeded(call, result) => cx.succeed(call, result),
             Record::Failed(call, error) => cx.fail(call, error),
@@ -82,18 +81,6 @@ impl LibraryNode {
                 }
             }
         });
-
-        // The spec would accept the old state as a stuttering step, whatever the node has done.
-        if let Some(state) = new_state {
-            self.state = state;
-        } else if self.state != Value::NIL && !instance.has_failed() {
-            let kind = format!("{:?}", step.kind).to_uppercase();
-            cx.report_setup_error(format_args!(
-                "{} has reported its state before, but not in an MF_{kind} step\n\
-                 help: call `mf_state` at the end of every step except MF_CRASH",
-                self.id
-            ));
-        }
     }
 }
 

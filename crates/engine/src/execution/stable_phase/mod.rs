@@ -101,7 +101,7 @@ impl Execution {
     }
 
     /// Runs the stable phase after a schedule of `count` choices. Returns the number of its choices.
-    pub(crate) fn run_stable_phase(
+    pub(super) fn run_stable_phase(
         &mut self,
         count: usize,
         observer: &mut dyn Observer,
