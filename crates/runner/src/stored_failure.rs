@@ -141,6 +141,11 @@ fn missing_evidence(
         input.schedule.0.len() < then.schedule.0.len() || input.disabled.is_some()
     });
 
+    // The input of a killed run has a text file, but no signature.
+    let path = input.path.as_ref();
+    let is_artifact = input.text_file().is_none() && has_artifact_name(path)
+        || crate::name(path).starts_with("killed-");
+
     Ok(if is_cut_off {
         Some("unknown: the options keep a part of the recorded schedule from running\n".to_owned())
     } else if then.is_some() {
@@ -149,7 +154,7 @@ fn missing_evidence(
         let text = "unknown: the input no longer decodes to the schedule that failed\n\
                     help: replay the text file beside it\n";
         Some(text.to_owned())
-    } else if input.text_file().is_none() && has_artifact_name(input.path.as_ref()) {
+    } else if is_artifact {
         Some(Unrecorded::Artifact.explanation())
     } else {
         runner.evidence(&input.schedule)?.unknown(Scope::Schedules)

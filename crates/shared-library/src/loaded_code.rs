@@ -11,6 +11,8 @@ use object::{Object, ObjectSymbol};
 /// The UBSan handlers that never return, although their names do not end with `_abort`.
 const FATAL_HANDLERS: [&str; 2] = ["builtin_unreachable", "missing_return"];
 
+const RUNTIME_NAME: &[u8] = b"UndefinedBehaviorSanitizer";
+
 /// The result of [`read_new_code`]. A process loads only one library.
 static CODE: OnceLock<Result<Vec<u8>, String>> = OnceLock::new();
 
@@ -42,8 +44,8 @@ fn read_new_code(before: &BTreeSet<String>) -> Result<Vec<u8>, String> {
 
         if recovers_from_undefined_behaviour(&bytes) {
             return Err(format!(
-                "{path} would carry on after reporting undefined behaviour\n\
-                 help: compile it with -fno-sanitize-recover=all"
+                "{path} might carry on after reporting undefined behaviour\n\
+                 help: compile it with -fno-sanitize-recover=all, and without -static-libubsan"
             ));
         }
         code.extend(bytes);
@@ -64,6 +66,18 @@ fn recovers_from_undefined_behaviour(bytes: &[u8]) -> bool {
     let Ok(file) = object::File::parse(bytes) else {
         return false;
     };
+
+    // A library that contains the runtime imports nothing, so we cannot tell which handlers it calls.
+    let is_adapter = file
+        .dynamic_symbols()
+        .any(|symbol| symbol.name() == Ok("mf_abi"));
+    if is_adapter
+        && bytes
+            .windows(RUNTIME_NAME.len())
+            .any(|part| part == RUNTIME_NAME)
+    {
+        return true;
+    }
 
     file.dynamic_symbols()
         .filter(ObjectSymbol::is_undefined)

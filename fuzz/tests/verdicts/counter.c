@@ -17,6 +17,9 @@
 #ifndef ON_RESET
 #define ON_RESET
 #endif
+#ifndef ON_DESTROY
+#define ON_DESTROY
+#endif
 #ifndef ON_UNLOAD
 #define ON_UNLOAD
 #endif
@@ -78,6 +81,7 @@ void mf_reset(mf_system *s) {
 }
 
 void mf_destroy(mf_system *s) {
+    ON_DESTROY;
     mf_free(&s->out);
     mf_free(&s->taken);
     free(s);

@@ -110,6 +110,9 @@ fn assertions_cannot_go_unheard() {
     let project = Project::counter(&[r#"-DON_CREATE=MF_ALWAYS(0, "valid")"#]);
     project.expect(SEARCH, INVALID, r#""valid" failed in mf_create"#);
 
+    project.build_counter(&[r#"-DON_DESTROY=MF_ALWAYS(0, "clean")"#]);
+    project.expect(SEARCH, INVALID, r#""clean" failed in mf_destroy"#);
+
     project.write("symbols", "{ local: mf_assertion_handler; };");
     project.build_counter(&["-Wl,--version-script=symbols", "-s", "-O2"]);
     project.expect(SEARCH, INVALID, "does not export `mf_assertion_handler`");
@@ -188,6 +191,9 @@ fn an_artifact_without_a_recording_is_never_cleared() {
     }
     check(&format!("my_crash-{:040}", 1), UNKNOWN);
     check("after-crash-1", PASSED);
+
+    project.write("killed-1.txt", "heal");
+    project.expect("replay killed-1.txt", UNKNOWN, "a memory limit");
 }
 
 #[test]
@@ -226,6 +232,9 @@ fn undefined_behaviour_is_a_failure() {
     let overflow = "-DON_THIRD_TIMEOUT=volatile int large = INT32_MAX; large++";
     let project = Project::counter(&[overflow, "-fsanitize=undefined"]);
     project.expect(SEARCH, INVALID, "-fno-sanitize-recover=all");
+
+    project.build_counter(&[overflow, "-fsanitize=undefined", "-static-libubsan"]);
+    project.expect(SEARCH, INVALID, "-static-libubsan");
 
     project.build_counter(&[
         overflow,

@@ -98,22 +98,18 @@ impl Foreign {
         let options = option_lines(&library.options)?;
         let operations = library.declaration.operations();
 
-        let assertions = Recorder::start();
-        recording::clear();
-        let instance = Instance::new(Plan {
+        let plan = Plan {
             library: library.clone(),
             nodes,
             seed: library.seed,
             options,
-        })?;
+        };
 
-        // No execution is running that could report these.
-        let mut outcomes = assertions.take().into_iter();
-        if let Some(failed) = outcomes.find(|it| !it.holds && it.claim != Claim::Sometimes) {
-            return Err(format!("the assertion {:?} failed in mf_create", failed.name).into());
-        }
-        drop(assertions);
+        // A fuzz run never destroys its cluster, so try that once now.
+        let trial = checking_assertions("mf_create", || Instance::new(plan.clone()))??;
+        checking_assertions("mf_destroy", || drop(trial))?;
 
+        let instance = checking_assertions("mf_create", || Instance::new(plan))??;
         let instance = Rc::new(RefCell::new(instance));
 
         let cluster = Cluster::new(nodes, Rc::clone(&instance))?.with_operations(operations);
@@ -169,6 +165,22 @@ impl System for Foreign {
 
     fn take_movements(&mut self) -> Vec<Movement> {
         self.cluster.take_movements()
+    }
+}
+
+/// Calls a library function while no execution is running that could report its assertions.
+fn checking_assertions<T>(function: &str, call: impl FnOnce() -> T) -> Result<T, String> {
+    let assertions = Recorder::start();
+    recording::clear();
+    let result = call();
+
+    let mut outcomes = assertions.take().into_iter();
+    match outcomes.find(|it| !it.holds && it.claim != Claim::Sometimes) {
+        Some(failed) => Err(format!(
+            "the assertion {:?} failed in {function}",
+            failed.name
+        )),
+        None => Ok(result),
     }
 }
 
