@@ -332,8 +332,7 @@ fn head_beside(path: &str) -> Option<ReproFile> {
 
 /// Returns whether a file is named like those in which libFuzzer saves failing inputs.
 pub(crate) fn has_artifact_name(path: &Path) -> bool {
-    let name = files::name(path);
-    let prefixes = [
+    let kinds = [
         "crash-",
         "leak-",
         "oom-",
@@ -341,22 +340,30 @@ pub(crate) fn has_artifact_name(path: &Path) -> bool {
         "minimized-from-",
         "clusterfuzz-testcase-",
     ];
+    kinds.iter().any(|kind| has_kind(path, kind))
+}
+
+fn has_kind(path: &Path, kind: &str) -> bool {
+    let name = files::name(path);
+    let name = name.strip_suffix(".txt").unwrap_or(&name);
 
     // `-artifact_prefix` can put anything in front of the name.
     let stem = name.trim_end_matches(|c: char| c.is_ascii_hexdigit());
     let has_hash = name.len() - stem.len() == SHA1_DIGITS;
-    prefixes
-        .iter()
-        .any(|prefix| name.starts_with(prefix) || has_hash && stem.ends_with(prefix))
+    name.starts_with(kind) || has_hash && stem.ends_with(kind)
+}
+
+/// Returns whether only its name shows that a file has failed before. The input of a killed run has a
+/// text file, but no signature.
+pub(crate) fn is_unrecorded_artifact(path: &Path, has_text_file: bool) -> bool {
+    has_kind(path, "killed-") || !has_text_file && has_artifact_name(path)
 }
 
 /// Returns whether a libFuzzer input is known to have failed.
 #[cfg(target_os = "linux")]
 pub(crate) fn has_failed_before(path: &Path) -> bool {
-    match head_beside(&path.to_string_lossy()) {
-        Some(head) => head.failure.is_some(),
-        None => has_artifact_name(path),
-    }
+    let head = head_beside(&path.to_string_lossy());
+    is_unrecorded_artifact(path, head.is_some()) || head.is_some_and(|head| head.failure.is_some())
 }
 
 /// Reads a file that was found implicitly. Returns `None` if it is missing or in another format.

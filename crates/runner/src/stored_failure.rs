@@ -4,7 +4,7 @@ use modelfuzz_engine::regression::{self, Unrecorded, Verdict};
 use modelfuzz_engine::verdict::Scope;
 
 use crate::error::sanitize;
-use crate::schedule_files::{Input, has_artifact_name};
+use crate::schedule_files::{Input, is_unrecorded_artifact};
 use crate::{CommandError, Console, Exit, Outcome, ReproFile, Runner};
 
 /// Follows the name of a schedule that should fail, but passes.
@@ -141,10 +141,7 @@ fn missing_evidence(
         input.schedule.0.len() < then.schedule.0.len() || input.disabled.is_some()
     });
 
-    // The input of a killed run has a text file, but no signature.
-    let path = input.path.as_ref();
-    let is_artifact = input.text_file().is_none() && has_artifact_name(path)
-        || crate::name(path).starts_with("killed-");
+    let is_artifact = is_unrecorded_artifact(input.path.as_ref(), input.text_file().is_some());
 
     Ok(if is_cut_off {
         Some("unknown: the options keep a part of the recorded schedule from running\n".to_owned())

@@ -182,6 +182,7 @@ fn an_artifact_without_a_recording_is_never_cleared() {
 
     for name in [
         "crash-1",
+        "killed-1",
         "leak-1",
         "oom-1",
         "timeout-1",
@@ -190,6 +191,7 @@ fn an_artifact_without_a_recording_is_never_cleared() {
         check(name, UNKNOWN);
     }
     check(&format!("my_crash-{:040}", 1), UNKNOWN);
+    check(&format!("my_killed-{:040}", 1), UNKNOWN);
     check("after-crash-1", PASSED);
 
     project.write("killed-1.txt", "heal");

@@ -21,6 +21,14 @@ pub struct Library {
     pub(super) options: Vec<(String, String)>,
 }
 
+/// Makes undefined behaviour in a linked library fatal. By default, UBSan prints its report and carries
+/// on, and the run would pass.
+#[cfg(target_os = "linux")]
+#[unsafe(no_mangle)]
+extern "C" fn __ubsan_default_options() -> *const std::ffi::c_char {
+    c"halt_on_error=1".as_ptr()
+}
+
 /// An error in loading a [`Library`].
 #[derive(Debug)]
 #[non_exhaustive]
