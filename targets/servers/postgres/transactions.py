@@ -1,4 +1,4 @@
-"""Runs the statements of transactions, at the level of isolation that ISOLATION names."""
+"""Runs the statements of transactions, at the isolation level that ISOLATION names."""
 
 import functools
 import json
