@@ -215,9 +215,10 @@ impl Report<'_> {
             Cause::Tick | Cause::Timeout => return self.timeout(emit),
             Cause::Write(value) => {
                 // If the crate has dropped the proposal, there is no step to report.
-                if self.raft.raft_log.last_index() > self.before.last {
+                let index = self.proposed_index();
+                if index <= self.raft.raft_log.last_index() && self.change_at(index).is_none() {
                     let request = self.event("ClientRequest").with("v", Value::uint(value));
-                    emit(self.with_last_entry(request));
+                    emit(self.with_entry(request, index));
                 }
             }
             Cause::Read(read) => emit(self.event("ClientRead").with("r", Value::uint(read))),
@@ -462,10 +463,16 @@ impl Report<'_> {
         Event::new(name).with("i", Value::Node(self.id))
     }
 
-    /// Adds the index and the term of the entry that the leader has just appended.
-    pub(crate) fn with_last_entry(&self, event: Event) -> Event {
+    /// Returns the index of a client's entry. It need not be the last one, because the crate can end a
+    /// joint consensus in the same step.
+    pub(crate) fn proposed_index(&self) -> u64 {
+        self.before.last + 1
+    }
+
+    /// Adds the index and the term of an entry that the leader has just appended.
+    pub(crate) fn with_entry(&self, event: Event, index: u64) -> Event {
         event
-            .with("index", Value::uint(self.raft.raft_log.last_index()))
+            .with("index", Value::uint(index))
             .with("term", Value::uint(self.raft.term))
     }
 

@@ -12,7 +12,9 @@ impl Report<'_> {
     /// Reports that a leader appended a membership change, or an empty entry instead.
     pub(crate) fn change(&self, value: u64, change: Change, emit: &mut impl FnMut(Event)) {
         let value = Value::uint(value);
-        let event = if self.last_change().is_none() {
+        let index = self.proposed_index();
+
+        let event = if self.change_at(index).is_none() {
             self.event("RefuseChange")
         } else if let Some((node, adds)) = change.of_one() {
             self.event("ChangeMembers")
@@ -26,24 +28,25 @@ impl Report<'_> {
             event.fields.extend(change.fields());
             event
         };
-        emit(self.with_last_entry(event));
+        emit(self.with_entry(event, index));
     }
 
     /// Reports that a leader ends a joint consensus by itself.
     pub(crate) fn left_by_itself(&self, emit: &mut impl FnMut(Event)) {
-        let grew = self.raft.state == StateRole::Leader
-            && self.raft.raft_log.last_index() > self.before.last;
+        let last = self.raft.raft_log.last_index();
+        let grew = self.raft.state == StateRole::Leader && last > self.before.last;
 
         // The value 0 shows that no client has asked for the change.
-        if grew && self.last_change() == Some((0, Change::END)) {
-            emit(self.with_last_entry(self.event("LeaveByItself")));
+        if grew && self.change_at(last) == Some((0, Change::END)) {
+            emit(self.with_entry(self.event("LeaveByItself"), last));
         }
     }
 
-    /// Returns the client's value and the membership change in the last entry.
-    fn last_change(&self) -> Option<(u64, Change)> {
-        let last = Record::of(self.raft.raft_log.all_entries().last()?);
-        last.change.map(|change| (last.value, change))
+    /// Returns the client's value and the membership change in an entry.
+    pub(crate) fn change_at(&self, index: u64) -> Option<(u64, Change)> {
+        let entries = self.raft.raft_log.all_entries();
+        let entry = Record::of(entries.iter().find(|entry| entry.index == index)?);
+        entry.change.map(|change| (entry.value, change))
     }
 
     /// Returns the event for applying the membership change at an index.

@@ -85,6 +85,17 @@ fn one_response_completes_a_transfer_and_ends_a_joint_consensus() {
     assert_eq!(signature(schedule, &parts), None);
 }
 
+/// In the last choice, the leader appends a client's entry, and then ends the joint consensus by itself.
+#[test]
+fn one_step_appends_a_proposal_and_ends_a_joint_consensus() {
+    let change = include_str!("proposal_before_leave.txt");
+    assert_eq!(signature(change, &["oracles=all"]), None);
+
+    // The value of a call decides whether it is a membership change or a plain write.
+    let write = change.replacen("call n2 write\n", "call n2 write x2\n", 1);
+    assert_eq!(signature(&write, &["oracles=all"]), None);
+}
+
 /// Checks that a schedule fails with an injected bug, and only then.
 #[track_caller]
 fn check_injected(bug: &str, option: &str, schedule: &str, expected: &str) {
