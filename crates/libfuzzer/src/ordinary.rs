@@ -6,13 +6,15 @@ use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::{Owner, ScopedTarget, Target};
 use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_engine::failure::Failure;
-use modelfuzz_engine::features::{COUNTERS, CoverageSource};
+use modelfuzz_engine::features::COUNTERS;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::search::Search;
-use modelfuzz_runner::{Exit, print_message};
+use modelfuzz_runner::fuzz::flags::inherited_settings;
+use modelfuzz_runner::{CommandError, Exit, print_message};
 
 #[cfg(any(fuzzing, test))]
 use crate::edges::HiddenEdges;
+use crate::run::inherited_options;
 use crate::signature::{self, OriginalSignature};
 use crate::{panic_handlers, signals, timeout_watchdog};
 
@@ -40,7 +42,7 @@ pub fn execute<T: Target + 'static>(schedule: &Schedule, create: impl FnOnce() -
 
         #[cfg(any(fuzzing, test))]
         checker.hidden_edges.clear();
-        result
+        result.map_err(CommandError::from)
     });
 
     if let Err(error) = result {
@@ -59,21 +61,22 @@ struct Checker {
 }
 
 impl Checker {
-    fn new(target: &'static dyn Target) -> Result<Checker, SetUpError> {
+    fn new(target: &'static dyn Target) -> Result<Checker, CommandError> {
         let _scope = Owner::Modelfuzz.enter();
         let target = Box::leak(Box::new(ScopedTarget {
             target,
             after_choice: None,
         }));
 
-        let mut runner = Runner::new(target, &target.defaults())?;
+        let settings = inherited_settings(target, &inherited_options()?)?;
+        let mut runner = Runner::new(target, &settings.options)?;
 
         // The `libfuzzer-sys` panic hook would abort without printing the signature.
         panic_handlers::continue_after_panic();
         timeout_watchdog::install();
 
         // libFuzzer counts how often each feature occurs.
-        let mut search = runner.new_search(CoverageSource::default());
+        let mut search = runner.new_search(settings.coverage);
         search.report_all_features();
 
         Ok(Checker {

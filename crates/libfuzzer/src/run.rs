@@ -127,7 +127,7 @@ fn dispatch(
 
 /// Reads options from the environment, falling back to `NAME.modelfuzz` next to the binary. In that
 /// file, `$OUT` expands to the binary's directory.
-fn inherited_options() -> Result<String, CommandError> {
+pub(crate) fn inherited_options() -> Result<String, CommandError> {
     if let Some(options) = variable(OPTIONS_VARIABLE) {
         return Ok(options.to_string_lossy().into_owned());
     }

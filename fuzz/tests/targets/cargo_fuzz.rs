@@ -161,3 +161,20 @@ fn an_ordinary_target_gets_the_check_and_the_counters() {
     let replayed = directory.run("two_phase_commit", &replay, FAILURE);
     assert_eq!(replayed.failure(), output.failure());
 }
+
+#[cfg(feature = "two_phase_commit")]
+#[test]
+fn an_ordinary_target_takes_options_from_the_environment() {
+    let directory = Directory::new();
+    directory.create("corpus");
+    directory.write("corpus/seed", bytes("call n1 0\ndeliver n1->n2"));
+
+    let run = |options: &str| {
+        let mut command = directory.command("ordinary", "-seed=1 -runs=200 -max_len=48 corpus");
+        Output::of(command.env("MODELFUZZ_OPTIONS", options))
+    };
+
+    run("--nodes=many").with_code(USAGE).reports("'many'");
+    run("--coverage=none").with_code(SUCCESS);
+    assert_eq!(directory.files("corpus").len(), 1);
+}

@@ -115,9 +115,7 @@ impl CommandLine {
         flags.splice(..0, equivalent_flags(&args));
         add_own_options(target, &matches, &mut args.search.execution);
 
-        let inherited = split_options(inherited)
-            .ok_or_else(|| CommandError::usage(format!("unclosed quote in {OPTIONS_VARIABLE}")))?;
-        let mut search = args.search.or(parse_options(target, &inherited)?);
+        let mut search = args.search.or(parse_inherited(target, inherited)?);
         let options_file = add_options_of_input(target, &args.corpus, &mut search)?;
         let settings = Settings::from_args(target, &search)?;
         check_view(&search, &settings)?;
@@ -206,6 +204,22 @@ impl CommandLine {
     pub fn is_quiet(&self) -> bool {
         self.number("verbosity") == Some(0)
     }
+}
+
+/// Returns the settings of a process without a command line of its own, given the value of
+/// [`OPTIONS_VARIABLE`].
+///
+/// # Errors
+///
+/// Returns an error if an option is invalid.
+pub fn inherited_settings(target: &dyn Target, inherited: &str) -> Result<Settings, CommandError> {
+    Settings::from_args(target, &parse_inherited(target, inherited)?)
+}
+
+fn parse_inherited(target: &dyn Target, inherited: &str) -> Result<SearchArgs, CommandError> {
+    let words = split_options(inherited)
+        .ok_or_else(|| CommandError::usage(format!("unclosed quote in {OPTIONS_VARIABLE}")))?;
+    parse_options(target, &words)
 }
 
 /// Translates the options that libFuzzer implements into its flags.
