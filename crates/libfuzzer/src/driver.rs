@@ -7,11 +7,11 @@ use std::time::{Duration, Instant};
 
 // This links libFuzzer.
 use libfuzzer_sys as _;
-use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::{Runtime, Target};
 use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_engine::failure::{CRASH, Failure};
-use modelfuzz_engine::features::{COUNTERS, Feature};
+use modelfuzz_engine::features::{COUNTERS, CoverageSource, Feature};
 use modelfuzz_engine::regression::Recorder;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::search::{Plan, Search};
@@ -67,6 +67,8 @@ pub(crate) struct Driver {
     #[cfg(any(fuzzing, test))]
     hidden_edges: HiddenEdges,
     choices: usize,
+    /// Whether any coverage decides what the corpus holds. Otherwise it has one arbitrary input.
+    has_feedback: bool,
     /// The signature to preserve while libFuzzer minimises an input.
     original_signature: Option<OriginalSignature>,
     leak_check: LeakCheck,
@@ -147,6 +149,8 @@ impl Driver {
                 HiddenEdges::find(target.description().runtime)
             },
             choices: settings.options.max_choices,
+            has_feedback: settings.coverage != CoverageSource::None
+                || cfg!(fuzzing) && target.description().runtime == Runtime::Native,
             leak_check: LeakCheck::new(target, line, original_signature.as_ref()),
             original_signature,
             log,
@@ -570,7 +574,13 @@ pub(crate) fn plan(input: &Schedule, limit: usize, seed: u64) -> Plan {
     let mut driver = driver().borrow_mut();
     driver.is_searching = true;
     driver.seeds.copies = None;
-    driver.search.plan(&input.0, limit, seed)
+
+    let input = if driver.has_feedback {
+        &input.0[..]
+    } else {
+        &[]
+    };
+    driver.search.plan(input, limit, seed)
 }
 
 /// Sets the second input for the next crossovers.

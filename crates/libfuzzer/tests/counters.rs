@@ -7,7 +7,7 @@ use std::process::Command;
 
 // This links libFuzzer.
 use libfuzzer_sys as _;
-use modelfuzz_engine::features::{COUNTERS, Feature, SIZE, VIEW_SIZE};
+use modelfuzz_engine::features::{COUNTERS, Feature, SIZE};
 
 /// The number of inputs in the corpus. A counter can have this many values.
 const INPUTS: u8 = 4;
@@ -28,11 +28,8 @@ unsafe extern "C" fn execute(data: *const u8, size: usize) -> c_int {
     if size == 1 {
         // SAFETY: libFuzzer passes `size` bytes.
         let level = u64::from(unsafe { *data });
-        let hashes = |count: usize| level * count as u64..(level + 1) * count as u64;
-
-        let mut features = Vec::from_iter(hashes(SIZE - VIEW_SIZE).map(Feature::from_hash));
-        features.extend(hashes(VIEW_SIZE).map(Feature::of_view));
-        COUNTERS.set(&features);
+        let hashes = level * SIZE as u64..(level + 1) * SIZE as u64;
+        COUNTERS.set(&Vec::from_iter(hashes.map(Feature::from_hash)));
     }
     0
 }

@@ -62,7 +62,7 @@ fn random_bytes_cause_no_failure() {
 fn merge_keeps_all_features_in_fewer_schedules() {
     let directory = Directory::new();
     directory.create("corpus");
-    features(&directory, "-runs=40 -seed=1 corpus");
+    features(&directory, "-runs=100 -seed=1 corpus");
     let all = features(&directory, "-runs=0 corpus");
 
     directory.micro_raft(

@@ -167,6 +167,9 @@ View ==
 
 RawView == <<currentTerm, state, votedFor, log, commitIndex, votesGranted, matchIndex>>
 
+\* Steers the search towards logs to which many leaders have contributed.
+CommittedTerms == Cardinality({committed[k].term : k \in DOMAIN committed})
+
 FoldedView ==
   <<[i \in Server |-> IF state[i] = "Leader" THEN <<currentTerm[i], "Leader">> ELSE <<0, "Follower">>],
     votedFor, log, commitIndex, votesGranted, matchIndex>>

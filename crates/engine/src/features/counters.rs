@@ -6,18 +6,11 @@ use std::sync::atomic::{AtomicU8, Ordering};
 /// must clear them all before each one.
 pub const SIZE: usize = 1 << 19;
 
-/// The number of counters reserved for views at the end of the array. Many specs have millions of
-/// views, so this also limits how many inputs a corpus keeps for them.
-pub const VIEW_SIZE: usize = 1 << 14;
-
 /// The values of a counter that libFuzzer distinguishes.
 const BUCKETS: [u8; 8] = [1, 2, 3, 4, 8, 16, 32, 128];
 
 /// The number of values that each counter uses. libFuzzer distinguishes only 2^21 features.
 const VALUES: u64 = 4;
-
-/// The bit that marks the feature of a view.
-const VIEW_BIT: u64 = 1 << 63;
 
 /// The hash of something that an execution has reached. libFuzzer sees only a counter with one of
 /// four values, so it cannot tell all features apart.
@@ -27,13 +20,7 @@ pub struct Feature(u64);
 impl Feature {
     /// Returns the feature of a hash.
     pub fn from_hash(hash: u64) -> Feature {
-        Feature(hash & !VIEW_BIT)
-    }
-
-    /// Returns the feature for a view's hash. Views that libFuzzer cannot tell apart get the same
-    /// feature.
-    pub fn of_view(hash: u64) -> Feature {
-        Feature(VIEW_BIT | (hash % (VIEW_SIZE as u64 * VALUES)))
+        Feature(hash)
     }
 
     /// Returns a number that identifies the feature in every process.
@@ -41,23 +28,9 @@ impl Feature {
         self.0
     }
 
-    pub(crate) fn is_view(self) -> bool {
-        self.0 & VIEW_BIT != 0
-    }
-
     /// Returns the index of the counter, which is below [`SIZE`].
     pub fn counter(self) -> usize {
-        let (first, count) = self.counters();
-        first + (self.0 % count as u64) as usize
-    }
-
-    /// Returns the first counter for this kind of feature, and the number of its counters.
-    fn counters(self) -> (usize, usize) {
-        if self.is_view() {
-            (SIZE - VIEW_SIZE, VIEW_SIZE)
-        } else {
-            (0, SIZE - VIEW_SIZE)
-        }
+        (self.0 % SIZE as u64) as usize
     }
 
     /// Returns the value of the counter.
@@ -65,8 +38,7 @@ impl Feature {
     /// libFuzzer numbers a feature as `(8 * counter + bucket) % 2^21`, so the two halves of the
     /// counters overlap. The first half uses the even buckets, and the second half the odd buckets.
     fn value(self) -> u8 {
-        let (_, count) = self.counters();
-        let level = (self.0 / count as u64 % VALUES) as usize;
+        let level = (self.0 / SIZE as u64 % VALUES) as usize;
         BUCKETS[2 * level + self.counter() / (SIZE / 2)]
     }
 }
@@ -121,20 +93,12 @@ mod tests {
     #[test]
     fn the_order_of_features_in_one_counter_does_not_matter() {
         let small = Feature::from_hash(5);
-        let large = Feature::from_hash(5 + 3 * (SIZE - VIEW_SIZE) as u64);
+        let large = Feature::from_hash(5 + 3 * SIZE as u64);
 
         for features in [[small, large], [large, small]] {
             let counters = Counters::new();
             counters.set(&features);
             assert_eq!(counters.0[5].load(Ordering::Relaxed), 32);
-        }
-    }
-
-    #[test]
-    fn views_have_counters_of_their_own() {
-        for hash in (0..10_000_u64).map(|number| number.wrapping_mul(0x9e37_79b9_7f4a_7c15)) {
-            assert!(Feature::from_hash(hash).counter() < SIZE - VIEW_SIZE);
-            assert!((SIZE - VIEW_SIZE..SIZE).contains(&Feature::of_view(hash).counter()));
         }
     }
 }

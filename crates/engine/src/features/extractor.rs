@@ -16,7 +16,7 @@ use super::replies::Replies;
 use super::scalar::Units;
 use super::state::StateReader;
 use super::traffic::Traffic;
-use super::{CoverageSource, Feature, Place, Sink, Vocabulary};
+use super::{CoverageSource, Feature, Magnitude, Place, Sink, Vocabulary};
 use crate::model::Model;
 use crate::observer::{ApiVisit, ModelState, Observer, Visit};
 
@@ -220,6 +220,13 @@ impl Extractor {
             }
             self.report_messages(node, is_changed, sink);
         }
+    }
+
+    /// Takes the magnitudes that may have changed in the state of the last [`Extractor::report`].
+    pub fn take_magnitudes(&mut self) -> impl Iterator<Item = Magnitude> {
+        self.reader
+            .iter_mut()
+            .flat_map(|reader| reader.magnitudes.drain(..))
     }
 
     /// Returns whether the features are pairs of relations.

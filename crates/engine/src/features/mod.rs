@@ -15,8 +15,9 @@
 //! 3. `pairs` hashes each pair of relations to a [`Feature`].
 //! 4. [`Counters`] exposes the features to libFuzzer.
 //!
-//! Features also come from the API spec's state (`api`), servers' log templates and `replies`, and
-//! hashes of the spec's `VIEW`.
+//! Relations cannot tell 2 from 20, so each `magnitude` in the state is a feature too, as is the hash of
+//! the spec's `VIEW`. Further features come from the API spec's state (`api`), and from servers' log
+//! templates and `replies`.
 //!
 //! A schedule's features are the same in every process, so corpora can be merged. The exception is a
 //! source that finds something new in most executions, which `vocabulary` mutes.
@@ -24,6 +25,7 @@
 mod api;
 mod counters;
 mod extractor;
+mod magnitude;
 mod pairs;
 mod relations;
 mod replies;
@@ -37,8 +39,10 @@ mod vocabulary;
 
 use modelfuzz_core::node::NodeId;
 
-pub use counters::{COUNTERS, Counters, Feature, SIZE, VIEW_SIZE};
+pub use counters::{COUNTERS, Counters, Feature, SIZE};
 pub(crate) use extractor::Extractor;
+pub(crate) use magnitude::Magnitude;
+pub(crate) use scalar::mix;
 pub use source::CoverageSource;
 pub(crate) use vocabulary::{MAX_REJECTED, Vocabulary};
 

@@ -13,6 +13,7 @@ use modelfuzz_tla::Spec;
 use modelfuzz_tla::fast::{FastEvaluator, Kind, Word};
 use modelfuzz_tla::types::{Part, Types};
 
+use super::Magnitude;
 use super::scalar::{Content, MAX_SET_SIZE, Place, Scalar, Unit, Units};
 use crate::observer::ModelState;
 
@@ -37,6 +38,8 @@ pub struct StateReader {
     /// The fingerprints of the constants `n1`, `n2` and so on.
     names: Vec<u64>,
     nodes: usize,
+    /// The magnitudes in the variables that had changed at the last [`StateReader::read`].
+    pub magnitudes: Vec<Magnitude>,
 }
 
 #[derive(Debug)]
@@ -77,6 +80,7 @@ impl StateReader {
             variables,
             names: names.map(|name| name.fingerprint()).collect(),
             nodes: usize::from(nodes),
+            magnitudes: Vec::new(),
         }
     }
 
@@ -90,6 +94,8 @@ impl StateReader {
 
     /// Reads the variables that have changed since the last call.
     pub fn read(&mut self, state: ModelState<'_>, units: &mut Units) {
+        self.magnitudes.clear();
+
         let evaluator = state.evaluator();
         for (variable, value) in self.variables.iter_mut().zip(state.values()) {
             let current = Some((*value, evaluator.fingerprint(*value)));
@@ -104,12 +110,23 @@ impl StateReader {
                 units,
                 names: &self.names,
                 scalars: &mut variable.scalars,
+                magnitudes: &mut self.magnitudes,
             };
 
             if variable.is_per_node && evaluator.parts(*value).len() == self.nodes {
                 walk.function_of_nodes(*value, variable.place);
             } else {
                 walk.value(*value, variable.place);
+            }
+
+            for scalar in &variable.scalars {
+                if let Content::Number(value, _) = scalar.content {
+                    self.magnitudes.push(Magnitude {
+                        quantity: scalar.path,
+                        node: scalar.node,
+                        value,
+                    });
+                }
             }
         }
     }
@@ -133,6 +150,7 @@ struct Walk<'a> {
     units: &'a mut Units,
     names: &'a [u64],
     scalars: &'a mut Vec<Scalar>,
+    magnitudes: &'a mut Vec<Magnitude>,
 }
 
 impl Walk<'_> {
@@ -180,6 +198,8 @@ impl Walk<'_> {
 
     fn set(&mut self, set: Word, place: Place) {
         let elements = self.evaluator.parts(set);
+        self.size(elements.len(), place);
+
         let size = elements.len().min(MAX_SET_SIZE);
         let Some(last) = elements.last() else {
             self.scalars.push(place.label(0));
@@ -198,6 +218,15 @@ impl Walk<'_> {
         } else {
             self.largest_numbers(elements, inside);
         }
+    }
+
+    /// Records the exact size of a set or a domain, whose scalar stops at [`MAX_SET_SIZE`].
+    fn size(&mut self, size: usize, place: Place) {
+        self.magnitudes.push(Magnitude {
+            quantity: place.path,
+            node: place.node,
+            value: size as i64,
+        });
     }
 
     /// Records which nodes a set contains.
@@ -277,6 +306,7 @@ impl Walk<'_> {
         let last = values.len() - 1;
         let key = self.evaluator.key(function, last);
 
+        self.size(values.len(), place);
         self.scalars
             .push(place.label(values.len().min(MAX_SET_SIZE) as u64));
         if let Some(number) = key.to_int() {

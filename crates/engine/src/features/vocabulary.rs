@@ -77,6 +77,11 @@ impl Vocabulary {
         counts
     }
 
+    /// Returns the number of distinct values.
+    pub fn count(&self) -> usize {
+        self.values.len()
+    }
+
     /// Returns the number of distinct values that did not count.
     pub fn rejected(&self) -> usize {
         self.rejected

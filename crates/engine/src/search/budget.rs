@@ -15,12 +15,8 @@ pub enum Strategy {
     Input,
 }
 
-/// The share of [`Strategy::Input`] in all plans, in per cent. libFuzzer does not know which
-/// features are rare, so these plans find far fewer bugs than the archive's.
-const INPUT_PERCENT: u64 = 10;
-
-/// How the other strategies split their work, in per cent. The archive is several times better for
-/// some bugs, and new schedules for others.
+/// How the strategies split their work, in per cent. Guidance is several times better for some bugs, and
+/// new schedules for others. [`Strategy::Input`] competes for the archive's share.
 const SHARES: [(Strategy, u64); 3] = [
     (Strategy::New, 8),
     (Strategy::CheckOnly, 25),
@@ -29,6 +25,9 @@ const SHARES: [(Strategy, u64); 3] = [
 
 /// The shares for a slow system, where features are cheap enough to compute for every schedule.
 const SLOW_SHARES: [(Strategy, u64); 2] = [(Strategy::New, 44), (Strategy::Archive, 56)];
+
+/// The number of discoveries after which earlier results count half.
+const HALF_LIFE: u64 = 64;
 
 /// A unit of work.
 #[derive(Clone, Copy, Debug)]
@@ -50,8 +49,14 @@ pub enum Work {
 #[derive(Debug)]
 pub struct Budget {
     accounts: Vec<Account>,
-    /// The index of the account that pays for the current execution. Inputs have no account.
-    current: Option<usize>,
+    /// The index of the account that pays for the current execution.
+    current: usize,
+    /// The strategy of the current execution.
+    strategy: Strategy,
+    /// The recent results of the two guided strategies.
+    archive: Yield,
+    input: Yield,
+    has_archive: bool,
     /// The total number of plans.
     pub plans: u64,
     /// The number of plans with [`Strategy::Input`].
@@ -67,46 +72,83 @@ struct Account {
     spent: u64,
 }
 
-impl Budget {
-    pub fn new(has_coverage: bool, is_slow: bool) -> Budget {
-        let shares: &[_] = if is_slow { &SLOW_SHARES } else { &SHARES };
+#[derive(Debug, Default)]
+struct Yield {
+    work: u64,
+    /// The number of executions with new features.
+    discoveries: u64,
+}
 
-        let mut accounts = Vec::new();
-        for &(strategy, share) in shares {
-            if has_coverage || strategy != Strategy::Archive {
-                accounts.push(Account {
-                    strategy,
-                    share,
-                    spent: 0,
-                });
-            }
-        }
+impl Yield {
+    /// Keeping this equal for two strategies makes their work proportional to their discoveries per unit
+    /// of work. Neither starves, because its price stays the same while it waits.
+    fn price(&self) -> f64 {
+        self.work as f64 / (self.discoveries as f64 + 1.0).sqrt()
+    }
+}
+
+impl Budget {
+    pub fn new(has_archive: bool, is_slow: bool) -> Budget {
+        let shares: &[_] = if is_slow { &SLOW_SHARES } else { &SHARES };
+        let accounts = shares.iter().map(|&(strategy, share)| Account {
+            strategy,
+            share,
+            spent: 0,
+        });
 
         Budget {
-            accounts,
-            current: None,
+            accounts: accounts.collect(),
+            current: 0,
+            strategy: Strategy::New,
+            archive: Yield::default(),
+            input: Yield::default(),
+            has_archive,
             plans: 0,
             input_plans: 0,
             is_slow,
         }
     }
 
-    /// Selects the strategy that is furthest behind its share. The strategy may get up to
-    /// `next_plans` plans in a row.
-    pub fn select(&mut self, has_input: bool, next_plans: usize) -> Strategy {
-        let plans = self.plans + next_plans as u64;
-        if has_input && 100 * self.input_plans < INPUT_PERCENT * plans {
-            self.current = None;
-            return Strategy::Input;
-        }
-
-        let accounts = self.accounts.iter().enumerate();
-        let (index, account) = accounts
+    /// Selects the strategy that is furthest behind its share.
+    pub fn select(&mut self, has_input: bool) -> Strategy {
+        let is_guided = self.has_archive || has_input;
+        let (index, account) = self
+            .accounts
+            .iter()
+            .enumerate()
+            .filter(|(_, account)| is_guided || account.strategy != Strategy::Archive)
             .min_by_key(|(_, account)| account.spent / account.share)
             .expect("new schedules are always possible");
 
-        self.current = Some(index);
-        account.strategy
+        let is_input_due = !self.has_archive || self.input.price() < self.archive.price();
+        self.current = index;
+        self.strategy = match account.strategy {
+            Strategy::Archive if has_input && is_input_due => Strategy::Input,
+            strategy => strategy,
+        };
+        self.strategy
+    }
+
+    /// Credits the selected strategy with an execution that had new features.
+    pub fn count_discovery(&mut self) {
+        if let Some(current) = self.current_yield() {
+            current.discoveries += 1;
+        }
+
+        if self.archive.discoveries + self.input.discoveries == 2 * HALF_LIFE {
+            for recent in [&mut self.archive, &mut self.input] {
+                recent.work /= 2;
+                recent.discoveries /= 2;
+            }
+        }
+    }
+
+    fn current_yield(&mut self) -> Option<&mut Yield> {
+        match self.strategy {
+            Strategy::Archive => Some(&mut self.archive),
+            Strategy::Input => Some(&mut self.input),
+            Strategy::New | Strategy::CheckOnly => None,
+        }
     }
 
     /// Counts a plan.
@@ -124,8 +166,11 @@ impl Budget {
             Work::Model => 25,
             Work::Features => 38,
         };
-        if let Some(current) = self.current {
-            self.accounts[current].spent += relative_time * u64::from(count);
+        let work = relative_time * u64::from(count);
+
+        self.accounts[self.current].spent += work;
+        if let Some(current) = self.current_yield() {
+            current.work += work;
         }
     }
 }
@@ -134,11 +179,42 @@ impl Budget {
 mod tests {
     use super::*;
 
+    /// Runs guided turns, in which each strategy has a discovery at the given interval. Returns the
+    /// percentage that went to inputs.
+    fn input_percent(budget: &mut Budget, input_interval: u64, archive_interval: u64) -> u64 {
+        let (mut input_turns, mut archive_turns) = (0, 0);
+        while input_turns + archive_turns < 50_000 {
+            let strategy = budget.select(true);
+            budget.spend(Work::Model, 100);
+
+            let (turns, interval) = match strategy {
+                Strategy::Input => (&mut input_turns, input_interval),
+                Strategy::Archive => (&mut archive_turns, archive_interval),
+                Strategy::New | Strategy::CheckOnly => continue,
+            };
+            *turns += 1;
+            if *turns % interval == 0 {
+                budget.count_discovery();
+            }
+        }
+        input_turns / 500
+    }
+
+    #[test]
+    fn guided_work_follows_the_recent_yield() {
+        let budget = &mut Budget::new(true, false);
+
+        assert!((45..55).contains(&input_percent(budget, 10, 10)));
+        assert!((70..80).contains(&input_percent(budget, 10, 30)));
+        assert!((20..30).contains(&input_percent(budget, 30, 10)));
+        assert!((5..15).contains(&input_percent(budget, u64::MAX, 10)));
+    }
+
     #[test]
     fn shares_measure_work_rather_than_executions() {
         let mut budget = Budget::new(true, false);
         for _ in 0..10_000 {
-            match budget.select(false, 1) {
+            match budget.select(false) {
                 Strategy::Archive => budget.spend(Work::Model, 20),
                 _ => budget.spend(Work::Features, 240),
             }

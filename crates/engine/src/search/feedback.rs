@@ -7,12 +7,13 @@ use modelfuzz_core::schedule::{Choice, Configuration, Rng};
 use modelfuzz_core::trace::Event;
 
 use super::Recorder;
+use super::abstractions::{Abstractions, Half};
 use super::archive::Archive;
 use super::budget::{Budget, Work};
 use super::views::Views;
 use crate::execution::Execution;
 use crate::failure::Failure;
-use crate::features::{Extractor, Feature};
+use crate::features::{Extractor, Feature, Sink};
 use crate::observer::Observer;
 use crate::scheduler::{Effect, Scheduler, choose_effective};
 use crate::totals::Totals;
@@ -48,8 +49,8 @@ pub struct Feedback {
     pub budget: Budget,
     /// Whether schedules from a corpus report all their features.
     pub reports_all: bool,
-    /// Whether `VIEW` hashes count as features in addition to the extractor's.
-    pub counts_views: bool,
+    /// Whether views and magnitudes count as features in addition to the extractor's.
+    pub counts_states: bool,
     /// Whether the current execution has passed the checks of its last choice.
     pub has_run_all_choices: bool,
     /// Whether the current execution must run its stable phase.
@@ -58,6 +59,7 @@ pub struct Feedback {
     choices_until_stable_phase: usize,
     extractor: Extractor,
     views: Views,
+    abstractions: Abstractions,
     /// The number of the current execution.
     execution: u64,
     /// Whether computing a state's features takes longer than applying and checking a choice.
@@ -105,12 +107,13 @@ impl Feedback {
             archive: Archive::new(common_hits),
             budget,
             reports_all: false,
-            counts_views: false,
+            counts_states: false,
             has_run_all_choices: false,
             needs_stable_phase: false,
             choices_until_stable_phase: 0,
             extractor,
             views,
+            abstractions: Abstractions::default(),
             execution: 0,
             has_costly_features,
             prefix_cost: 0,
@@ -126,6 +129,8 @@ impl Feedback {
             self.extractor.forget_common();
         }
         self.extractor.begin(is_complete);
+        self.abstractions
+            .begin(self.views.count(), &mut self.archive);
 
         self.execution = number;
         self.is_from_corpus = is_from_corpus;
@@ -265,31 +270,36 @@ impl Feedback {
 
     /// Adds the features of the state after `length` choices.
     fn add_features(&mut self, run: &mut Run<'_>, length: usize, cost: u32) -> Result<(), Failure> {
+        let view = self
+            .current_view(run.execution)
+            .map_err(|failure| Failure {
+                choice: Some(length - 1),
+                ..failure
+            })?;
+
         let state = run.execution.model_state();
         let hits = self
             .archive
-            .add_prefix(&run.choices[..length], cost, |sink| {
-                self.extractor.report(state, sink);
+            .add_prefix(&run.choices[..length], cost, |archive| {
+                self.extractor.report(state, archive);
 
                 for view in self.extractor.views.drain(..).map(Feature::from_hash) {
                     if self.views.admits(view, self.execution) {
-                        sink.add(view);
+                        archive.add(view);
+                    }
+                }
+
+                if let Some(view) = view {
+                    self.abstractions.add_view(view, archive);
+                }
+                if self.counts_states {
+                    for magnitude in self.extractor.take_magnitudes() {
+                        self.abstractions
+                            .add_magnitude(magnitude, run.half(length), archive);
                     }
                 }
             });
         self.spend(Work::Hit, hits);
-
-        if self.counts_views && !self.views.is_given_up() {
-            let view = run.execution.current_view().map_err(|failure| Failure {
-                choice: Some(length - 1),
-                ..failure
-            })?;
-            if let Some(view) = view.map(Feature::of_view)
-                && self.views.admits(view, self.execution)
-            {
-                self.archive.add_view(view);
-            }
-        }
 
         // Users cannot change the view of the built-in spec for servers.
         if !run.execution.profile().has_generic_spec
@@ -299,6 +309,16 @@ impl Feedback {
             run.totals.add_warning(warning);
         }
         Ok(())
+    }
+
+    /// Returns the hash of the spec's `VIEW`, if it has one and this value counts.
+    fn current_view(&mut self, execution: &mut Execution) -> Result<Option<Feature>, Failure> {
+        if !self.counts_states || self.views.is_given_up() {
+            return Ok(None);
+        }
+
+        let view = execution.current_view()?.map(Feature::from_hash);
+        Ok(view.filter(|view| self.views.admits(*view, self.execution)))
     }
 
     fn spend(&mut self, work: Work, count: u32) {
@@ -314,6 +334,17 @@ impl Run<'_> {
         self.observed(observer, |execution, observer| {
             execution.begin(configuration, observer)
         })
+    }
+
+    /// Returns the half that contains choice number `length`, if the whole schedule is random.
+    fn half(&self, length: usize) -> Option<Half> {
+        if self.repeated > 0 || self.tail.is_none() {
+            None
+        } else if 2 * length <= self.choices.len() {
+            Some(Half::First)
+        } else {
+            Some(Half::Second)
+        }
     }
 
     fn scheduler_watches_messages(&self) -> bool {

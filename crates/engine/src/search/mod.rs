@@ -26,11 +26,13 @@
 //!
 //! Each plan has a strategy, which selects the first choices, and a scheduler, which makes the
 //! other choices while the system runs. Many plans continue the cheapest known prefix of a rare
-//! [feature](crate::features). If libFuzzer selects inputs, a tenth of the plans start with them.
+//! [feature](crate::features). The inputs that libFuzzer selects compete for the same effort.
 
+mod abstractions;
 mod archive;
 mod budget;
 mod feedback;
+mod inputs;
 mod mutation;
 #[cfg(test)]
 mod tests;
@@ -38,33 +40,27 @@ mod views;
 
 use std::ops::Range;
 
-use modelfuzz_core::schedule::codec::encode;
 use modelfuzz_core::schedule::{Choice, Configuration, Rng, Schedule};
 use modelfuzz_core::{Options, Runtime, Target, TargetOption};
-use modelfuzz_tla::hash::{Map, stable64};
 
 use crate::execution::{Execution, Observer};
 use crate::failure::Failure;
 use crate::features::{CoverageSource, Extractor, Feature, Place};
 use crate::scheduler::{Algorithm, Effect, Factory, Scheduler, one_of};
 use crate::totals::Totals;
-use archive::Discovery;
 use budget::{Budget, Strategy};
 use feedback::{Feedback, Run, Tail};
+use inputs::Inputs;
 pub use mutation::{MutateBytes, Mutation, Mutator};
 use views::Views;
 
 /// The number of choices that a long prefix leaves for its tail, unless schedules are very short.
 const MIN_TAIL_LENGTH: usize = 20;
 
-/// The percentage of inputs that keep all choices up to their last new feature. The other inputs
-/// keep a random number of choices.
-const DISCOVERY_PERCENT: u8 = 50;
-
 /// The percentage of plans that mutate the rest of an input rather than replace it with a tail.
-const MUTATION_PERCENT: u8 = 50;
+const MUTATION_PERCENT: u8 = 20;
 
-/// The percentage of new schedules that start with a dictionary entry, if any.
+/// The percentage of new schedules that start with a dictionary entry, if any. Half of them mutate it.
 const DICTIONARY_PERCENT: u8 = 25;
 
 /// The distributions from which a plan's length and scheduler are drawn.
@@ -178,12 +174,13 @@ pub struct Search {
     /// The options that a schedule can choose.
     varying: Vec<TargetOption>,
     mutator: Mutator,
-    /// The last new feature of each schedule that a corpus may have, by the schedule's hash.
-    discoveries: Map<u64, Discovery>,
+    inputs: Inputs,
     /// The prefix that the next `tails_left` plans continue.
     prefix: Vec<Choice>,
     /// The strategy that has selected the prefix.
     strategy: Strategy,
+    /// Whether the prefix is the last one that the archive has picked.
+    is_archived: bool,
     /// The choices after the prefix, if the prefix is the start of an input.
     rest: Vec<Choice>,
     /// The location of the prefix's rarest feature.
@@ -249,7 +246,10 @@ impl Search {
 
         let views = Views::new(coverage);
         let mut feedback = Feedback::new(extractor, views, budget, has_costly_features);
-        feedback.counts_views = coverage == CoverageSource::Model;
+
+        // The built-in spec for servers only follows their faults.
+        feedback.counts_states =
+            coverage == CoverageSource::Model && !execution.profile().has_generic_spec;
 
         Search {
             feedback,
@@ -267,9 +267,10 @@ impl Search {
             options: options.clone(),
             varying: execution.text_format().varying.clone(),
             mutator: Mutator::new(factory),
-            discoveries: Map::default(),
+            inputs: Inputs::default(),
             prefix: Vec::new(),
             strategy: Strategy::New,
+            is_archived: false,
             rest: Vec::new(),
             place: None,
             tails_left: 0,
@@ -295,22 +296,18 @@ impl Search {
         choices.find(|choice| self.mutator.factory.is_only_for_replay(*choice))
     }
 
-    /// Stops computing the features of views. They only help a search that has a corpus.
-    pub fn skip_views(&mut self) {
-        self.feedback.counts_views = false;
-    }
-
     /// Plans a schedule of 1 to `limit` choices. `input` is the schedule that libFuzzer has selected
     /// from its corpus, and may be empty.
     pub fn plan(&mut self, input: &[Choice], limit: usize, seed: u64) -> Plan {
         let mut rng = Rng::new(seed);
         let limit = limit.min(self.options.max_choices).max(1);
+        self.inputs.offer(input);
 
         let plan = if let Some(choices) = self.prefix_to_check(limit) {
             Plan::fixed(choices.len(), choices, Strategy::Archive, rng)
         } else {
             if self.tails_left == 0 {
-                self.select_prefix(input, &mut rng);
+                self.select_prefix(&mut rng);
             }
             self.tails_left -= 1;
             self.continue_prefix(limit, rng)
@@ -321,42 +318,42 @@ impl Search {
     }
 
     /// Selects the strategy and the prefix of the next plans.
-    fn select_prefix(&mut self, input: &[Choice], rng: &mut Rng) {
-        let budget = &mut self.feedback.budget;
-        self.strategy = budget.select(!input.is_empty(), self.mix.tails_per_prefix);
+    fn select_prefix(&mut self, rng: &mut Rng) {
+        self.strategy = self.feedback.budget.select(self.inputs.has_selection());
         self.tails_left = self.mix.tails_per_prefix;
         self.prefix_check = PrefixCheck::Unneeded;
+        self.is_archived = false;
         self.rest.clear();
 
+        let archive = &mut self.feedback.archive;
         match self.strategy {
             Strategy::Archive => {
-                self.prefix = self.feedback.archive.pick().to_vec();
-                self.place = self.feedback.archive.picked_place();
+                self.prefix = archive.pick().to_vec();
+                self.is_archived = true;
             }
             Strategy::Input => {
-                let Discovery { length, place } = self.split(input, rng);
-                self.prefix = input[..length].to_vec();
-                self.rest.extend(&input[length..]);
-                self.place = place;
+                let (mut input, best_prefix) = self.inputs.take_best(archive);
+                let length = match best_prefix {
+                    Some(index) => archive.pick_at(index).len(),
+                    // The first choice may configure the nodes.
+                    None => rng.within(1, input.len()),
+                };
+
+                self.rest = input.split_off(length);
+                self.prefix = input;
+                self.is_archived = best_prefix.is_some();
             }
             Strategy::New | Strategy::CheckOnly => {
                 self.prefix.clear();
-                self.place = None;
                 self.tails_left = 1;
             }
         }
-    }
 
-    /// Chooses the prefix of an input. The prefix has at least the first choice, which may configure
-    /// the nodes.
-    fn split(&self, input: &[Choice], rng: &mut Rng) -> Discovery {
-        match self.discoveries.get(&stable64(&encode(input))) {
-            Some(discovery) if rng.percent(DISCOVERY_PERCENT) => *discovery,
-            _ => Discovery {
-                length: rng.within(1, input.len()),
-                place: None,
-            },
-        }
+        self.place = if self.is_archived {
+            archive.picked_place()
+        } else {
+            None
+        };
     }
 
     /// Plans the choices after the current prefix.
@@ -435,7 +432,7 @@ impl Search {
         let mut choices = Vec::new();
         if self.mutator.has_dictionary() && rng.percent(DICTIONARY_PERCENT) {
             self.mutator.apply(Mutation::Dictionary, &mut choices, rng);
-            if rng.percent(MUTATION_PERCENT) {
+            if rng.percent(50) {
                 self.mutator.mutate(&mut choices, rng);
             }
         }
@@ -492,7 +489,7 @@ impl Search {
         self.feedback.needs_stable_phase =
             plan.needs_stable_phase || matches!(self.prefix_check, PrefixCheck::Running { .. });
         self.totals.begin(plan.repeated..plan.schedule.0.len());
-        if plan.strategy == Strategy::Archive {
+        if self.is_archived {
             self.used_prefix = plan.repeated;
         }
 
@@ -522,6 +519,9 @@ impl Search {
             _ => self.feedback.run_after_prefix(run, plan.repeated),
         };
 
+        if result.is_ok() && !self.features().is_empty() {
+            self.feedback.budget.count_discovery();
+        }
         self.end(execution, &plan.schedule.0, result)
     }
 
@@ -578,11 +578,10 @@ impl Search {
     ) -> Result<(), Failure> {
         self.totals.end(execution, choices, result.is_ok());
 
-        if result.is_ok()
-            && let Some(discovery) = self.feedback.archive.discovery()
-        {
-            self.discoveries
-                .insert(stable64(&encode(choices)), discovery);
+        // A search that reports all features never plans, and every schedule would be recorded.
+        if result.is_ok() && !self.features().is_empty() && !self.feedback.reports_all {
+            self.inputs
+                .add(choices, self.feedback.archive.new_prefixes());
         }
         result
     }

@@ -7,6 +7,7 @@ use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_core::{CheckError, Description, Runtime, SpecFiles, TargetError};
 
 use super::*;
+use crate::features::Sink;
 
 const SPEC: &str = r"---- MODULE Sum ----
 EXTENDS Naturals
@@ -135,10 +136,24 @@ fn features(schedule: &str, plans: u64) -> Vec<Feature> {
 }
 
 #[test]
-fn features_depend_on_the_order_of_numbers_and_not_on_their_size() {
-    let equal = features("call n1 0\ncall n1 1", 0);
-    assert_eq!(features("call n1 0\ncall n1 0\ncall n1 1", 0), equal);
-    assert!(features("call n1 0\ncall n1 1\ncall n1 0", 0).len() > equal.len());
+fn each_value_of_a_number_is_a_feature() {
+    let writes = |count| features(&"call n1 0\n".repeat(count), 0);
+    assert!(writes(21).len() > writes(20).len());
+}
+
+/// Returns the features that all schedules share if they end with `read = sum`.
+fn features_of_equality() -> Vec<Feature> {
+    let other = features("call n1 0\ncall n1 0\ncall n1 1", 0);
+    let mut shared = features("call n1 0\ncall n1 1", 0);
+    shared.retain(|feature| other.contains(feature));
+    shared
+}
+
+#[test]
+fn the_order_of_two_numbers_is_a_feature_whatever_their_size() {
+    let unequal = features("call n1 1\ncall n1 0\ncall n1 0", 0);
+    let equal = features_of_equality();
+    assert!(equal.iter().any(|feature| !unequal.contains(feature)));
 }
 
 #[test]
@@ -177,7 +192,7 @@ fn noticed_reads(target: &Sum, is_from_corpus: bool) -> Vec<usize> {
         };
         result.unwrap();
 
-        let equal = features("call n1 0\ncall n1 1", 0);
+        let equal = features_of_equality();
         if equal.iter().all(|one| search.features().contains(one)) {
             noticed.push(position);
         }
@@ -242,7 +257,7 @@ fn run_tail(search: &mut Search, execution: &mut Execution, tail: &[&str]) -> Op
 
 #[test]
 fn the_end_of_a_long_tail_is_checked_but_has_no_features() {
-    let equal = features("call n1 0\ncall n1 1", 0);
+    let equal = features_of_equality();
 
     for (position, is_noticed) in [(32, true), (36, false), (40, false)] {
         let (mut search, mut execution) = search(&Sum::default(), 0).unwrap();
@@ -291,7 +306,7 @@ fn the_scheduler_of_a_tail_gets_the_place_of_the_prefix() {
         });
 
     while search.strategy != Strategy::Archive {
-        search.select_prefix(&[], &mut Rng::new(1));
+        search.select_prefix(&mut Rng::new(1));
         search.feedback.budget.spend(budget::Work::Model, 100);
     }
     assert_eq!(
@@ -367,7 +382,7 @@ fn all_schedules_of_a_slow_system_have_features() {
 }
 
 #[test]
-fn a_tenth_of_the_plans_start_with_the_selected_input() {
+fn an_input_with_only_code_coverage_is_continued_and_mutated() {
     let (mut search, mut execution) = search(&Sum::default(), 0).unwrap();
     // No scheduler draws this choice twice in a row at the start.
     let input: Schedule = ["duplicate n9->n7"; 12].join("\n").parse().unwrap();
@@ -383,29 +398,57 @@ fn a_tenth_of_the_plans_start_with_the_selected_input() {
         search
             .run(&mut execution, &mut plan, &mut |_, _| {})
             .unwrap();
-
-        assert!(10 * selected >= plans, "{selected} of {plans}");
     }
 
     assert_eq!(search.statistics().selected, selected);
-    assert!(selected < 110 && (selected / 4..selected * 3 / 4).contains(&mutated));
+    assert!(selected > 90 && (selected / 10..selected / 2).contains(&mutated));
 }
 
 #[test]
-fn many_inputs_are_continued_at_their_last_new_feature() {
+fn the_selected_input_with_the_rarest_features_is_continued_where_it_reaches_them() {
     let (mut search, mut execution) = search(&Sum::default(), 0).unwrap();
-    let known = "call n1 0\ncall n1 0".parse().unwrap();
-    let input = one_read(4);
-    for schedule in [&known, &input] {
+    let common: Schedule = "call n1 0\n".repeat(10).parse().unwrap();
+    let rare = one_read(4);
+    for schedule in [&common; 10].into_iter().chain([&rare]) {
         search
             .add(&mut execution, schedule, &mut |_, _| {})
             .unwrap();
     }
 
+    for input in [&common, &rare, &common] {
+        search.inputs.offer(&input.0);
+    }
+    while search.strategy != Strategy::Input {
+        search.select_prefix(&mut Rng::new(1));
+        search.feedback.budget.spend(budget::Work::Model, 100);
+    }
+
     // The write after the read makes `sum` larger than `read`.
-    let rng = &mut Rng::new(1);
-    let lengths = (0..100).map(|_| search.split(&input.0, rng).length);
-    assert!((40..70).contains(&lengths.filter(|length| *length == 5).count()));
+    assert_eq!(search.prefix, rare.0[..5]);
+    assert_eq!(search.rest, rare.0[5..]);
+}
+
+#[test]
+fn a_view_has_features_and_prefixes_without_libfuzzer() {
+    let prefixes = |view: Option<&str>| {
+        let target = Sum::default();
+        let options = Options {
+            view: view.map(str::to_owned),
+            ..target.defaults()
+        };
+        let mut execution = Execution::new(&target, &options).unwrap();
+        let mut search = Search::new(&target, &options, CoverageSource::Model, &mut execution);
+
+        // The second schedule has new pairs at its read, and nothing but new views after that.
+        for schedule in [&one_read(10), &one_read(2)] {
+            search
+                .add(&mut execution, schedule, &mut |_, _| {})
+                .unwrap();
+        }
+        search.feedback.archive.new_prefixes().len()
+    };
+
+    assert!(prefixes(Some("Fine")) > prefixes(None) + 4);
 }
 
 /// Runs 600 schedules on a system whose sums never repeat. Returns how many of the last 200 a corpus

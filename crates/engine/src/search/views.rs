@@ -2,11 +2,14 @@
 
 use modelfuzz_tla::State;
 
-use crate::features::{CoverageSource, Feature, MAX_REJECTED, VIEW_SIZE, Vocabulary};
+use crate::features::{CoverageSource, Feature, MAX_REJECTED, Vocabulary};
 use crate::model::Model;
 
 /// The number of views that always count, if the search also has other features.
-const ALLOWANCE: usize = 64;
+const ALLOWANCE: usize = 1024;
+
+/// The same number, if views are the only features.
+const SOLE_ALLOWANCE: usize = 1 << 14;
 
 /// The number of states from which a view is diagnosed.
 const SAMPLES: usize = 128;
@@ -22,7 +25,7 @@ pub struct Views {
 impl Views {
     pub fn new(coverage: CoverageSource) -> Views {
         let allowance = match coverage {
-            CoverageSource::View => VIEW_SIZE,
+            CoverageSource::View => SOLE_ALLOWANCE,
             _ => ALLOWANCE,
         };
 
@@ -35,6 +38,11 @@ impl Views {
     /// Returns whether the view has proved too fine, so that computing it would waste time.
     pub fn is_given_up(&self) -> bool {
         self.vocabulary.is_given_up()
+    }
+
+    /// Returns the number of distinct views so far, including those that did not count.
+    pub fn count(&self) -> usize {
+        self.vocabulary.count()
     }
 
     /// Returns whether a view counts. `execution` is the current execution's number.

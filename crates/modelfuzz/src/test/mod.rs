@@ -293,7 +293,6 @@ impl Test<'_> {
         let start = Instant::now();
         let options = runner.options().clone();
         let mut search = runner.new_search(CoverageSource::default());
-        search.skip_views();
 
         // Without this factor, seed 1 would repeat most schedules of seed 0.
         let first_seed = self.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
