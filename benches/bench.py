@@ -10,6 +10,7 @@ import sys
 from benchmark import (
     admissions,
     build_time,
+    depth,
     determinism,
     experiment,
     find,
@@ -21,6 +22,7 @@ from benchmark.project import Error
 
 COMMANDS = {
     "find": find,
+    "depth": depth,
     "replay": replay,
     "signatures": signatures,
     "experiment": experiment,

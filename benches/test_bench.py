@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 from bench import main
-from benchmark import bugs, build_time, experiment, project, signatures
+from benchmark import bugs, build_time, depth, experiment, find, project, signatures
 from benchmark.binaries import Program, adapters
 from benchmark.bugs import Bug
 from benchmark.project import ROOT, Error
@@ -67,6 +67,23 @@ def test_a_failure_needs_the_choices_of_the_bug(trial):
         {WANTED}
         """
     result = trial(script, choices=["crash"])
+    assert (result.is_found, result.others) == (True, {"wanted": 1})
+
+
+@pytest.mark.parametrize(("options", "variables"), [(["--inject=x"], ()), ([], ("MUTANT=1",))])
+def test_a_failure_of_the_original_system_is_not_a_find(options, variables, tmp_path):
+    # Only the first seed's input fails without the bug.
+    script = f"""
+        if [ "$1" = replay ]; then
+            [ "$3$MUTANT$(cat "$2")" = -seed=1 ] || exit 0
+            echo failure: wanted; exit 1
+        fi
+        echo "$1" >"${{5#-artifact_prefix=}}crash-1"
+        {WANTED}
+        """
+    program = Program(write_script(tmp_path / "target", script), options, variables)
+
+    result = run_trial(Bug("bug", "target", [""]), program, 1, 10, tmp_path / "kept")
     assert (result.is_found, result.others) == (True, {"wanted": 1})
 
 
@@ -199,6 +216,29 @@ def trials(*seconds: float) -> list[Result]:
 def test_trials_without_a_find_count_as_time():
     pairs = [(trials(10, 10), trials(20, 60))]
     assert (speedup(pairs), *interval(pairs)) == pytest.approx((8, 2, 12))
+
+
+def test_shallow_bugs_are_reported_as_seconds_lost(capsys):
+    find.print_comparison("other", [(trials(3), trials(1)), (trials(5), trials(50))])
+    assert capsys.readouterr().out.endswith("seconds lost on each shallow bug: 2.0\n")
+
+
+@pytest.mark.parametrize(
+    ("failure", "code", "text"),
+    [
+        ("Finish needs ~cancelled", 0, "| random testing | 7 (2) | none |  |  |"),
+        ("something else", 2, "neither found the bug nor finished"),
+    ],
+)
+def test_a_depth_series_counts_only_its_bug(failure, code, text, tmp_path, monkeypatch, capsys):
+    script = f"""
+        case "$MODELFUZZ_OPTIONS" in --depth=5*) echo "failure: {failure}"; count=7 ;; esac
+        echo "stat::number_of_executed_units: ${{count:-3000}}"
+        """
+    monkeypatch.setattr(depth, "build", lambda _: write_script(tmp_path / "target", script))
+
+    assert main(["depth", "last_task", "--searches=random", "--trials=2"]) == code
+    assert text in "".join(capsys.readouterr())
 
 
 def test_a_bug_without_any_find_is_a_tie():

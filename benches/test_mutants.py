@@ -231,6 +231,17 @@ def test_the_end_of_a_run_decides_the_outcome(complete, script, row, capsys):
     assert f"| {row} | " in capsys.readouterr().out
 
 
+@pytest.mark.parametrize(("replayed", "outcome"), [("lost", Outcome.ERROR), ("x", Outcome.KILLED)])
+def test_a_failure_that_needs_no_mutant_is_not_a_kill(complete, replayed, outcome):
+    results = complete(
+        f"""
+        1*) touch "${{8#-artifact_prefix=}}crash-1"; echo failure: lost >&2; exit 77 ;;
+        "0 replay"*) echo failure: {replayed}; exit 1
+        """
+    )
+    assert results[1].outcome == outcome
+
+
 @pytest.mark.parametrize(
     ("script", "message"),
     [

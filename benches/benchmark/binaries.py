@@ -15,6 +15,7 @@ from .versions import write_workspace
 DIRECTORY = ROOT / "target/bench"
 
 SEARCH_OPTIONS = ("--coverage=", "--view=", "--symmetry", "--known-failure=")
+INJECTION_OPTIONS = ("--inject=", "--symptoms-only=")
 
 
 @dataclass
@@ -34,6 +35,12 @@ class Program:
         """Returns a `replay` or `minimize` command, without the search-only options."""
         words = self.command(name, *arguments)
         return [word for word in words if not word.startswith(SEARCH_OPTIONS)]
+
+    def without_bug(self) -> "Program | None":
+        """Returns the original of a mutant or an injected bug, or None for a real bug."""
+        options = [option for option in self.options if not option.startswith(INJECTION_OPTIONS)]
+        original = Program(self.binary, options)
+        return None if original == self else original
 
 
 def prepare(bug: Bug, binaries: Path | None) -> Program:

@@ -3,8 +3,9 @@
   bench.py find hard held-out
   bench.py find hard micro_raft --binaries=target/release --trials=3 --limit=20
   bench.py find servers etcd-14370 --trials=5 --compare=--coverage=none
+  bench.py find hard tuning --against=../older/target/bench
 
-Each trial starts from an empty corpus, with seeds 1, 2, 3 and so on. Failing schedules are kept in
+Each trial starts from an empty corpus, with consecutive seeds. Failing schedules are kept in
 target/bench/failures.
 """
 
@@ -13,16 +14,21 @@ import subprocess
 import sys
 import tempfile
 from dataclasses import replace
+from pathlib import Path
 
 from . import bugs, mutants
 from .binaries import DIRECTORY, Program, prepare
 from .bugs import Bug
 from .project import ROOT, Error, print_table
-from .speedup import interval, speedup, time_per_find
+from .speedup import Pair, interval, speedup, time_per_find
 from .trial import Result, run_trial
 
 DEFAULT = "default"
+BASELINE = "baseline"
 FAILURES = DIRECTORY / "failures"
+
+# A bug is shallow if both searches find it within this many CPU-seconds.
+SHALLOW_SECONDS = 10
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -38,6 +44,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="OPTION",
         help="also run each trial with this target option (repeatable)",
     )
+    add("--against", type=Path, metavar="DIRECTORY", help="also run another commit's binaries")
+    add("--seed", type=mutants.positive, default=1, help="the first seed [default: 1]")
 
 
 def run(args: argparse.Namespace) -> bool:
@@ -47,33 +55,41 @@ def run(args: argparse.Namespace) -> bool:
 
     # Build everything first, so that a build error does not surface hours later.
     selected = bugs.select(args)
-    programs = [
-        (mutants.prepare if bug.mutant else prepare)(bug, args.binaries) for bug in selected
-    ]
+    searches = [searches_for(bug, args) for bug in selected]
 
     results = {}
-    for bug, program in zip(selected, programs, strict=True):
-        results[bug.name] = measure(bug, program, args)
+    for bug, programs in zip(selected, searches, strict=True):
+        results[bug.name] = measure(bug, programs, args)
 
     print_results(results)
-    for option in args.compare:
-        pairs = [(trials[DEFAULT], trials[option]) for trials in results.values()]
-        low, high = interval(pairs)
-        print(f"speedup over {option}: {speedup(pairs):.2f} ({low:.2f} to {high:.2f})")
+    for name in list(searches[0])[1:]:
+        print_comparison(name, [(trials[DEFAULT], trials[name]) for trials in results.values()])
     return True
 
 
-def measure(bug: Bug, program: Program, args: argparse.Namespace) -> dict[str, list[Result]]:
-    """Returns the trials for the default search and for each `--compare` option."""
-    fill_caches(program)
+def searches_for(bug: Bug, args: argparse.Namespace) -> dict[str, Program]:
+    """Returns the default search, followed by those that it is compared with."""
+    program_in = mutants.prepare if bug.mutant else prepare
+    program = program_in(bug, args.binaries)
 
     searches = {DEFAULT: program}
     for option in args.compare:
         searches[option] = replace(program, options=[*program.options, option])
+    if args.against:
+        searches[BASELINE] = program_in(bug, args.against)
+    return searches
+
+
+def measure(
+    bug: Bug, searches: dict[str, Program], args: argparse.Namespace
+) -> dict[str, list[Result]]:
+    """Returns each search's trials."""
+    for program in searches.values():
+        fill_caches(program)
 
     # Interleave the searches so that load changes affect them equally.
     results = {name: [] for name in searches}
-    for seed in range(1, (args.trials or bug.trials) + 1):
+    for seed in range(args.seed, args.seed + (args.trials or bug.trials)):
         for name, search in searches.items():
             result = run_trial(bug, search, seed, args.limit or bug.limit, FAILURES / bug.name)
             results[name].append(result)
@@ -116,6 +132,22 @@ def print_results(results: dict[str, dict[str, list[Result]]]) -> None:
     for name, trials in totals.items():
         finds, seconds, executions = summarise(trials)
         print(f"total of {name}: {finds} finds, {seconds} CPU-seconds, {executions} executions")
+
+
+def print_comparison(name: str, pairs: list[Pair]) -> None:
+    low, high = interval(pairs)
+    print(f"speedup over {name}: {speedup(pairs):.2f} ({low:.2f} to {high:.2f})")
+
+    # For a shallow bug, a ratio exaggerates a difference that no user would notice.
+    losses = []
+    for pair in pairs:
+        ours, theirs = map(time_per_find, pair)
+        both_find = all(any(trial.is_found for trial in trials) for trials in pair)
+        if both_find and max(ours, theirs) < SHALLOW_SECONDS:
+            losses.append(f"{ours - theirs:.1f}")
+
+    if losses:
+        print(f"seconds lost on each shallow bug: {', '.join(losses)}")
 
 
 def summarise(trials: list[Result]) -> list[str]:

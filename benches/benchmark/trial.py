@@ -25,6 +25,9 @@ EXECUTIONS = re.compile(r"stat::number_of_executed_units: *(\d+)")
 # The exit code after a bug in modelfuzz itself.
 INTERNAL_ERROR = 4
 
+# The exit codes of a replay that passes, fails or is undecided.
+REPLAY_VERDICTS = (0, 1, 5)
+
 # The same seed would lead to the same failure, and the next seeds belong to other trials.
 SEED_STEP = 1_000_000
 
@@ -76,7 +79,11 @@ def run_trial(bug: Bug, program: Program, seed: int, limit: float, kept: Path) -
             if signature is None or result.cpu_seconds > limit:
                 break
 
-            result.is_found = bug.has_signature(signature) and has_choices(bug, program, failures)
+            result.is_found = (
+                bug.has_signature(signature)
+                and not fails_in(program.without_bug(), signature, failures)
+                and has_choices(bug, program, failures)
+            )
             shutil.copytree(failures, kept, dirs_exist_ok=True)
             if result.is_found:
                 break
@@ -133,12 +140,33 @@ def signature_in(line: str) -> str | None:
     return None
 
 
+def inputs_in(failures: Path) -> list[Path]:
+    return [path for path in failures.glob("crash-*") if not path.suffix]
+
+
+def fails_in(original: Program | None, signature: str, failures: Path, cwd: Path = ROOT) -> bool:
+    """Returns whether the system has the failure in a directory even without our bug."""
+    if original is None:
+        return False
+
+    for path in inputs_in(failures):
+        # The text file beside the input would switch the bug on again.
+        with tempfile.TemporaryDirectory(prefix="modelfuzz-original-") as name:
+            copy = shutil.copy(path, Path(name, "input"))
+            command = original.repeat("replay", copy)
+            output = project.run(command, REPLAY_VERDICTS, cwd, stderr=subprocess.STDOUT)
+
+        if signature in map(signature_in, output.splitlines()):
+            return True
+    return False
+
+
 def has_choices(bug: Bug, program: Program, failures: Path) -> bool:
     """Minimises the failure in a directory, if the signature alone does not identify the bug."""
     if not bug.choices:
         return True
 
-    schedules = [path for path in failures.glob("crash-*") if not path.suffix]
+    schedules = inputs_in(failures)
     if not schedules:
         raise Error(f"a trial for {bug.name} failed without storing a schedule")
 

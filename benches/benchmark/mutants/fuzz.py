@@ -10,8 +10,9 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from pathlib import Path
 
+from ..binaries import Program
 from ..project import Error
-from ..trial import EXECUTIONS, FAILURE
+from ..trial import EXECUTIONS, FAILURE, fails_in
 
 # The number that selects no mutant.
 UNMUTATED = 0
@@ -116,6 +117,12 @@ class Fuzzer:
 
             command = [self.binary, *FLAGS, *self.options, *flags, corpus]
             result = execute(command, self.directory, variables, limits.cpu_seconds, log.fileno())
+
+            # A mutant changes the course of the search, which may then run into a real bug.
+            original = Program(self.binary, [it for it in self.options if it.startswith("--")])
+            if mutant != UNMUTATED and fails_in(original, result.cause, Path(name), self.directory):
+                result.outcome = Outcome.ERROR
+                result.cause = f"the unmutated system fails too: {result.cause}"
 
             entries = [line.split() for line in log]
             result.reached = sorted({int(number) for _, number in entries})

@@ -1,0 +1,3 @@
+//! Searches the `early_handover` family.
+
+modelfuzz::fuzz_target!(deep_bugs::early_handover::simulation());

@@ -1,0 +1,3 @@
+//! Searches the `lagging_watch` family.
+
+modelfuzz::fuzz_target!(deep_bugs::lagging_watch::simulation());

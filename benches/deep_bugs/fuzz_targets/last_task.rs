@@ -1,0 +1,3 @@
+//! Searches the `last_task` family.
+
+modelfuzz::fuzz_target!(deep_bugs::last_task::simulation());

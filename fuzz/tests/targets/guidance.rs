@@ -1,0 +1,55 @@
+//! State hashes lead the search to states that random schedules do not reach.
+
+#![cfg(feature = "last_task")]
+
+use crate::runner::{CRASH, Directory, SUCCESS};
+
+#[test]
+fn cargo_test_finds_a_deep_bug() {
+    let simulation = last_task_target::simulation().inject("unchecked_task");
+    modelfuzz::test(&simulation)
+        .runs(1500)
+        .expect_failure("Finish needs ~cancelled");
+}
+
+#[test]
+fn a_pruned_corpus_carries_the_progress_towards_a_deep_bug() {
+    let directory = Directory::new();
+    let mut corpus = "corpus-0".to_owned();
+    directory.create(&corpus);
+
+    // Each run is far too short to get there by itself.
+    for seed in 1..=12 {
+        directory.run(
+            "last_task",
+            &format!("-runs=60 -seed={seed} {corpus}"),
+            SUCCESS,
+        );
+
+        let pruned = format!("corpus-{seed}");
+        directory.create(&pruned);
+        directory.run("last_task", &format!("-merge=1 {pruned} {corpus}"), SUCCESS);
+        corpus = pruned;
+    }
+
+    let run = "--inject=unchecked_task -runs=100 -seed=1";
+    directory.run("last_task", &format!("{run} corpus-0"), SUCCESS);
+    directory.run("last_task", &format!("{run} {corpus}"), CRASH);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_small_view_steers_the_search_of_a_large_spec() {
+    let [steered, usual] = ["CommittedTerms", "View"].map(|view| {
+        let directory = Directory::new();
+        directory.create("corpus");
+        directory.micro_raft(&format!("--view={view} -runs=2000 -seed=1 corpus"), SUCCESS);
+
+        let coverage = "coverage --view=CommittedTerms --coverage=none --format=json corpus";
+        let report = directory.micro_raft(coverage, SUCCESS).stdout;
+        let report: serde_json::Value = serde_json::from_str(&report).unwrap();
+        report["states"]["distinct"].as_u64().unwrap()
+    });
+
+    assert!(steered >= usual + 3, "{steered} and {usual}");
+}

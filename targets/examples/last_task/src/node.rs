@@ -1,0 +1,132 @@
+//! The four roles. Further nodes are idle workers, which only join.
+
+use std::collections::BTreeSet;
+
+use modelfuzz::{Boot, Context, Links, Node, NodeId, Value};
+use serde::Serialize;
+
+const MASTER: NodeId = NodeId(0);
+const CLIENT: NodeId = NodeId(1);
+const SUPERVISOR: NodeId = NodeId(2);
+const WORKER: NodeId = NodeId(3);
+
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Settings {
+    /// The number of tasks in the job.
+    pub depth: u64,
+    pub has_bug: bool,
+}
+
+#[derive(Clone, Debug, Serialize)]
+pub enum Message {
+    Join,
+    Job,
+    Task {
+        issued: u64,
+    },
+    Done,
+    /// The master asks the supervisor to cancel the job.
+    Stop,
+    /// The supervisor passes that on to the worker.
+    Cancel,
+}
+
+#[derive(Debug, Default)]
+pub struct Process {
+    id: u8,
+    /// The number of nodes that must join: the supervisor and all workers.
+    helpers: usize,
+    settings: Settings,
+    joined: BTreeSet<NodeId>,
+    job: &'static str,
+    /// The number of tasks that the master has issued, or the worker has finished.
+    count: u64,
+    is_stopped: bool,
+}
+
+impl Process {
+    fn issue(&mut self, cx: &mut Context<'_, Self>) {
+        if self.count < self.settings.depth {
+            self.count += 1;
+            cx.send(WORKER, Message::Task { issued: self.count });
+        }
+    }
+}
+
+impl Node for Process {
+    type Message = Message;
+    type Durable = ();
+    type Options = Settings;
+    const LINKS: Links = Links::Ordered;
+
+    fn start(
+        id: NodeId,
+        nodes: u8,
+        settings: &Settings,
+        _: Boot,
+        cx: &mut Context<'_, Self>,
+    ) -> Self {
+        match id {
+            MASTER => {}
+            CLIENT => cx.send(MASTER, Message::Job),
+            _ => cx.send(MASTER, Message::Join),
+        }
+
+        let helpers = usize::from(nodes) - 2;
+        Process {
+            id: id.0,
+            helpers,
+            settings: *settings,
+            job: "none",
+            ..Process::default()
+        }
+    }
+
+    fn receive(&mut self, from: NodeId, message: Message, cx: &mut Context<'_, Self>) {
+        match message {
+            Message::Join => {
+                self.joined.insert(from);
+            }
+            Message::Job if self.joined.len() < self.helpers => self.job = "refused",
+            Message::Job => {
+                self.job = "running";
+                self.issue(cx);
+                cx.send(SUPERVISOR, Message::Stop);
+            }
+            Message::Done => self.issue(cx),
+            Message::Stop => {
+                self.is_stopped = true;
+                cx.send(WORKER, Message::Cancel);
+            }
+            Message::Cancel => self.is_stopped = true,
+            Message::Task { issued } => {
+                // The bug: the last task does not check for a cancellation.
+                let skips_check = issued == self.settings.depth && self.settings.has_bug;
+                if skips_check || !self.is_stopped {
+                    self.count = issued;
+                    cx.send(MASTER, Message::Done);
+                }
+            }
+        }
+    }
+
+    fn state(&self) -> impl Serialize {
+        match NodeId(self.id) {
+            MASTER => Value::record([
+                ("joined", self.joined.clone().into()),
+                ("job", self.job.into()),
+                ("issued", self.count.into()),
+            ]),
+            SUPERVISOR => Value::record([("relayed", self.is_stopped.into())]),
+            WORKER => Value::record([
+                ("finished", self.count.into()),
+                ("cancelled", self.is_stopped.into()),
+            ]),
+            _ => Value::record([]),
+        }
+    }
+
+    fn describe(message: &Message) -> Value {
+        Value::from_serde(message)
+    }
+}
