@@ -9,7 +9,7 @@ use modelfuzz_core::schedule::codec::CHOICE_BYTES;
 use modelfuzz_core::schedule::text::{TextError, TextFormat};
 use modelfuzz_core::schedule::{Choice, ChoiceKind, Schedule};
 use modelfuzz_core::{Options, Profile, Target};
-use modelfuzz_engine::failure::{KnownFailures, Signature};
+use modelfuzz_engine::failure::{KnownFailures, SPEC, Signature};
 use modelfuzz_report::{file_name, join_options, printable, quoted_or};
 use modelfuzz_tla::shorten;
 
@@ -66,7 +66,7 @@ impl Input {
         let mut settings = Settings::from_args(target, &args.to_search_args())?;
 
         let bytes = read_bytes(path)?;
-        if let Some(head) = parse_head(target, path, &bytes)? {
+        if let Some(head) = parse_head(target, path, &bytes)?.or_else(|| view_beside(path)) {
             let merged = add_recorded_options(target, args, &head.options)
                 .and_then(|args| Settings::from_args(target, &args));
             settings = merged.map_err(|error| {
@@ -323,6 +323,14 @@ fn head_beside_calls(path: &str, bytes: &[u8]) -> Option<ReproFile> {
         return None;
     }
     head_beside(path)
+}
+
+/// Returns the header beside a binary schedule, with only its `--view`, if the spec could not be
+/// evaluated. The error may have been in that view, and `replay` has no option for it.
+fn view_beside(path: &str) -> Option<ReproFile> {
+    let mut head = head_beside(path)?;
+    head.options.retain(|option| option.starts_with("--view="));
+    head.failure.as_ref()?.starts_with(SPEC).then_some(head)
 }
 
 fn head_beside(path: &str) -> Option<ReproFile> {

@@ -199,6 +199,22 @@ fn an_artifact_without_a_recording_is_never_cleared() {
 }
 
 #[test]
+fn an_error_in_a_view_is_not_fixed_by_leaving_the_view_out() {
+    let project = Project::counter(&[]);
+    let view = "Partial == {<<0, 1, 2>>[count[i] + 1] : i \\in Server}\n====";
+    project.write("Count.tla", &SPEC.replace("====", view));
+
+    project.expect(
+        &format!("{SEARCH} --view=Partial -exact_artifact_path=found"),
+        FOUND,
+        "not an index",
+    );
+    for file in ["found", "found.txt"] {
+        project.expect(&format!("replay {file}"), FAILED, "still fails");
+    }
+}
+
+#[test]
 fn a_fatal_crash_that_has_moved_is_not_fixed() {
     let project = Project::counter(&["-DON_THIRD_TIMEOUT=abort()"]);
     project.record(THREE_TIMEOUTS, "--runs=1");
