@@ -5,7 +5,8 @@
   bench.py depth --results=benches/deep_bugs/results.jsonl --plot=docs/images/depth.svg
 
 Needs cargo-fuzz. Each trial starts from an empty corpus. A search that finds nothing at one depth
-skips the greater ones. Trials that are already in --results do not run again.
+skips the greater ones. Trials that are already in --results do not run again, so use a new file
+after changing the search.
 """
 
 import argparse
@@ -186,9 +187,7 @@ def run_trial(family: Family, search: Search, depth: int, seed: int, runs: int) 
 
         while executions < runs:
             if executions > 0:
-                project.run(
-                    cargo_fuzz("cmin", binary, corpus), env=environment, stderr=subprocess.STDOUT
-                )
+                prune(binary, corpus, environment)
 
             limit = min(search.restart_after or runs, runs - executions)
             command = (
@@ -219,6 +218,16 @@ def fuzz(command: list, environment: dict, family: Family, limit: int) -> tuple[
 
     words = shlex.join(map(str, command))
     raise Error(f"`{words}` neither found the bug nor finished\n{output[-4000:]}")
+
+
+def prune(binary: str, corpus: Path, environment: dict) -> None:
+    output = project.run(
+        cargo_fuzz("cmin", binary, corpus), env=environment, stderr=subprocess.STDOUT
+    )
+
+    # cargo-fuzz exits with 0 even if the merge fails.
+    if "Failed to minimize" in output or "new files with" not in output:
+        raise Error(f"could not prune the corpus of {binary}\n{output[-4000:]}")
 
 
 def scratch_directory() -> Path:

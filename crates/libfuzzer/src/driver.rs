@@ -591,7 +591,7 @@ pub(crate) fn set_other_input(input: Schedule) {
 fn driver() -> &'static RefCell<Driver> {
     DRIVER
         .get()
-        .expect("the driver is installed before libFuzzer starts")
+        .expect("the `main` of `modelfuzz::fuzz_target!` has not run: remove `#![no_main]`")
 }
 
 /// Sets the driver that executes all inputs. `directories` are checked periodically.

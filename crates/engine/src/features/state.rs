@@ -17,7 +17,7 @@ use super::Magnitude;
 use super::scalar::{Content, MAX_SET_SIZE, Place, Scalar, Unit, Units};
 use crate::observer::ModelState;
 
-/// How many set elements are read.
+/// How many set elements or map entries are read.
 const MAX_ELEMENTS: usize = 16;
 
 /// Set elements with at least this many fields are skipped. They are usually messages, and the
@@ -295,10 +295,14 @@ impl Walk<'_> {
 
     fn record(&mut self, record: Word, place: Place) {
         for (position, value) in self.evaluator.parts(record).iter().enumerate() {
-            let name = self.evaluator.text(self.evaluator.key(record, position));
-            let field = self.units.field(place, name.expect("fields have names"));
+            let field = self.field(record, position, place);
             self.value(*value, field);
         }
+    }
+
+    fn field(&mut self, record: Word, position: usize, place: Place) -> Place {
+        let name = self.evaluator.text(self.evaluator.key(record, position));
+        self.units.field(place, name.expect("fields have names"))
     }
 
     fn function(&mut self, function: Word, place: Place) {
@@ -313,7 +317,37 @@ impl Walk<'_> {
             self.scalars
                 .push(self.units.part(place, Part::Key).number(number));
         }
-        self.value(values[last], self.units.part(place, Part::Item));
+
+        let inside = self.units.part(place, Part::Item);
+        self.value(values[last], inside);
+        for value in values[..last].iter().rev().take(MAX_ELEMENTS - 1) {
+            self.only_magnitudes(*value, inside);
+        }
+    }
+
+    /// Reads a map entry that has no scalars. Any key's counter or queue may be the one that grows.
+    fn only_magnitudes(&mut self, value: Word, place: Place) {
+        if let Some(number) = value.to_int() {
+            self.magnitudes.push(Magnitude {
+                quantity: place.path,
+                node: place.node,
+                value: number,
+            });
+            return;
+        }
+
+        let parts = self.evaluator.parts(value);
+        match self.evaluator.kind(value) {
+            Kind::Set => self.size(parts.len(), place),
+            Kind::Seq => self.size(parts.len(), self.units.part(place, Part::Key)),
+            Kind::Record if !self.is_indexed(place) && !place.is_too_deep() => {
+                for (position, part) in parts.iter().enumerate() {
+                    let field = self.field(value, position, place);
+                    self.only_magnitudes(*part, field);
+                }
+            }
+            _ => {}
+        }
     }
 
     fn function_of_nodes(&mut self, function: Word, place: Place) {

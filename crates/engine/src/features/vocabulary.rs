@@ -52,6 +52,11 @@ impl Vocabulary {
         }
     }
 
+    /// Changes the allowance for later values.
+    pub fn set_allowance(&mut self, allowance: usize) {
+        self.allowance = allowance;
+    }
+
     /// Records a value, and returns whether it counts. `execution` identifies the current execution.
     pub fn admits(&mut self, value: u64, execution: u64) -> bool {
         if self.last_use != execution {

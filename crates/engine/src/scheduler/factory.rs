@@ -93,7 +93,7 @@ impl Factory {
         match (choice, &self.calls) {
             (Choice::Fault(fault), _) => self.kinds.is_turned_off(fault),
             (Choice::Call { call, .. }, Some(calls)) => calls.is_turned_off(call),
-            _ => false,
+            _ => self.disabled.contains(choice),
         }
     }
 

@@ -129,6 +129,7 @@ impl Feedback {
             self.extractor.forget_common();
         }
         self.extractor.begin(is_complete);
+        self.views.begin(is_from_corpus);
         self.abstractions
             .begin(self.views.count(), &mut self.archive);
 

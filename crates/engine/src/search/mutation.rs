@@ -257,6 +257,22 @@ mod tests {
     }
 
     #[test]
+    fn mutated_bytes_do_not_become_a_disabled_choice() {
+        let mut profile = Profile::default();
+        profile.disabled.kinds.push(ChoiceKind::Timeout);
+
+        let mut mutator = Mutator::new(Factory::new(&Description::default(), &profile));
+        mutator.mutate_bytes = Some(|buffer, size| {
+            buffer[..size].copy_from_slice(&Choice::from_parts(ChoiceKind::Timeout, 0, 0).encode());
+            size
+        });
+
+        let mut choices = vec![Choice::Heal];
+        mutator.apply(Mutation::Bytes, &mut choices, &mut Rng::new(1));
+        assert_eq!(choices, [Choice::Heal]);
+    }
+
+    #[test]
     fn no_mutation_adds_a_fault_or_an_operation_that_is_turned_off() {
         const FAULTS: FaultTable = FaultTable(&[FaultKind::new("on"), FaultKind::new("off")]);
         let operations = [Operation::new("on"), Operation::new("off").with_weight(0)];

@@ -23,6 +23,8 @@ Fine == <<read % 3, sum>>
 /// A correct system that adds an amount for each write.
 #[derive(Clone, Default)]
 struct Sum {
+    /// A replacement for [`SPEC`].
+    spec: Option<String>,
     total: i64,
     /// The total after a reset. The spec allows only 0.
     start: i64,
@@ -95,7 +97,10 @@ impl Target for Sum {
     fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
         Ok(SpecFiles {
             files: vec![
-                ("Sum.tla".into(), SPEC.into()),
+                (
+                    "Sum.tla".into(),
+                    self.spec.as_deref().unwrap_or(SPEC).into(),
+                ),
                 ("Sum.cfg".into(), "INIT Init NEXT Next".into()),
             ],
             root: "Sum.tla".into(),
@@ -147,6 +152,35 @@ fn features_of_equality() -> Vec<Feature> {
     let mut shared = features("call n1 0\ncall n1 1", 0);
     shared.retain(|feature| other.contains(feature));
     shared
+}
+
+#[test]
+fn every_entry_of_a_map_has_magnitudes() {
+    for entry in ["n", "1..n", "[k \\in 1..n |-> TRUE]", "[count |-> n]"] {
+        let spec = format!(
+            r"---- MODULE Sum ----
+            EXTENDS Naturals
+            VARIABLE map
+            Entry(n) == {entry}
+            Init == map = [key \in {{10, 20}} |-> Entry(0)]
+            Add(amount, total) == map' = [map EXCEPT ![10] = Entry(total)]
+            Next == Add(1, 1)
+            ===="
+        );
+        let target = Sum {
+            spec: Some(spec),
+            ..Sum::default()
+        };
+        let (mut search, mut execution) = search(&target, 0).unwrap();
+
+        for writes in [20, 21] {
+            let schedule = "call n1 0\n".repeat(writes).parse().unwrap();
+            search
+                .add(&mut execution, &schedule, &mut |_, _| {})
+                .unwrap();
+            assert_ne!(search.features(), [], "{entry}");
+        }
+    }
 }
 
 #[test]

@@ -8,6 +8,10 @@ use crate::model::Model;
 /// The number of views that always count, if the search also has other features.
 const ALLOWANCE: usize = 1024;
 
+/// The same number for corpus inputs. Nearly each of them has a new view, even if the search that
+/// found them rarely did, so a restart or a merge would otherwise take them for a flood.
+const CORPUS_ALLOWANCE: usize = 4096;
+
 /// The same number, if views are the only features.
 const SOLE_ALLOWANCE: usize = 1 << 14;
 
@@ -18,6 +22,7 @@ const SAMPLES: usize = 128;
 #[derive(Debug)]
 pub struct Views {
     vocabulary: Vocabulary,
+    allowance: usize,
     /// States whose views did not count, sampled at regular intervals.
     samples: Vec<State>,
 }
@@ -31,8 +36,15 @@ impl Views {
 
         Views {
             vocabulary: Vocabulary::new(allowance),
+            allowance,
             samples: Vec::new(),
         }
+    }
+
+    /// Starts an execution.
+    pub fn begin(&mut self, is_from_corpus: bool) {
+        let least = if is_from_corpus { CORPUS_ALLOWANCE } else { 0 };
+        self.vocabulary.set_allowance(self.allowance.max(least));
     }
 
     /// Returns whether the view has proved too fine, so that computing it would waste time.
@@ -74,5 +86,21 @@ impl Views {
         Some(format!(
             "the view is too fine, so its hashes no longer guide the search; {advice}"
         ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_corpus_keeps_more_views_than_a_flood_of_new_schedules() {
+        for (is_from_corpus, expected) in [(false, ALLOWANCE), (true, 3000)] {
+            let mut views = Views::new(CoverageSource::Model);
+            views.begin(is_from_corpus);
+
+            let admitted = (1..=3000).filter(|it| views.admits(Feature::from_hash(*it), *it));
+            assert_eq!(admitted.count(), expected);
+        }
     }
 }

@@ -85,7 +85,7 @@ impl Status {
 
         let selected = match (100 * statistics.selected).checked_div(statistics.planned) {
             Some(percent) if self.is_verbose => {
-                format!("; {percent} % of the new schedules began with libFuzzer's selection")
+                format!("; {percent} % of the schedules began with libFuzzer's selection")
             }
             _ => String::new(),
         };
