@@ -224,15 +224,17 @@ def test_shallow_bugs_are_reported_as_seconds_lost(capsys):
 
 
 @pytest.mark.parametrize(
-    ("failure", "code", "text"),
+    ("replay", "code", "text"),
     [
-        ("Finish needs ~cancelled", 0, "| random testing | 7 (2) | none |  |  |"),
-        ("something else", 2, "neither found the bug nor finished"),
+        ("exit 0", 0, "| random testing | 7 (2) | none |  |  |"),
+        ("exit 1", 2, "--depth=5` ended with exit code 1"),
     ],
 )
-def test_a_depth_series_counts_only_its_bug(failure, code, text, tmp_path, monkeypatch, capsys):
+def test_a_depth_series_counts_only_its_bug(replay, code, text, tmp_path, monkeypatch, capsys):
     script = f"""
-        case "$MODELFUZZ_OPTIONS" in --depth=5*) echo "failure: {failure}"; count=7 ;; esac
+        [ "$1" != replay ] || {replay}
+        touch "${{4#-artifact_prefix=}}crash-1"
+        case "$MODELFUZZ_OPTIONS" in --depth=5*) echo "failure: lost"; count=7 ;; esac
         echo "stat::number_of_executed_units: ${{count:-3000}}"
         """
     monkeypatch.setattr(depth, "build", lambda _: write_script(tmp_path / "target", script))

@@ -14,6 +14,7 @@ import functools
 import json
 import os
 import shlex
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -23,7 +24,7 @@ from pathlib import Path
 from . import project
 from .mutants import positive
 from .project import ROOT, Error, print_table, read_toml
-from .trial import EXECUTIONS, FAILURE, SEED_STEP
+from .trial import EXECUTIONS, FAILURE, SEED_STEP, inputs_in
 
 PACKAGE = "benches/deep_bugs"
 
@@ -74,7 +75,6 @@ class Family:
     name: str
     # The value for `--inject`.
     bug: str
-    signatures: list[str]
     depths: list[int]
     # What the depth counts.
     unit: str
@@ -179,6 +179,7 @@ def run_trial(family: Family, search: Search, depth: int, seed: int, runs: int) 
     coverage = "model" if search.has_states else "none"
     options = f"--depth={depth} --inject={family.bug} --coverage={coverage}"
     environment = os.environ | {"MODELFUZZ_OPTIONS": options, "FAMILY": family.name}
+    environment["RUST_BACKTRACE"] = "0"
 
     executions = 0
     with tempfile.TemporaryDirectory(prefix="depth-", dir=scratch_directory()) as name:
@@ -197,27 +198,35 @@ def run_trial(family: Family, search: Search, depth: int, seed: int, runs: int) 
             command += ["-verbosity=0", "-reload=0", "-print_final_stats=1"]
             command += FULL_LENGTH if search.is_ordinary else []
 
-            is_found, count = fuzz(command, environment, family, limit)
+            is_found, count = fuzz(command, environment, limit)
             executions += count
             if is_found:
+                check_without_bug(family, depth, Path(name))
                 break
             seed += SEED_STEP
 
     return {"is_found": is_found, "executions": executions}
 
 
-def fuzz(command: list, environment: dict, family: Family, limit: int) -> tuple[bool, int]:
-    """Runs one process. Returns whether it found the bug, and its number of executions."""
+def fuzz(command: list, environment: dict, limit: int) -> tuple[bool, int]:
+    """Runs one process. Returns whether it failed, and its number of executions."""
     output = project.run(command, VERDICTS, env=environment, stderr=subprocess.STDOUT)
     failure, count = FAILURE.search(output), EXECUTIONS.search(output)
 
-    if count and failure and any(part in failure[1] for part in family.signatures):
-        return True, int(count[1])
-    if count and not failure and int(count[1]) >= limit:
-        return False, int(count[1])
+    if count and (failure or int(count[1]) >= limit):
+        return failure is not None, int(count[1])
 
     words = shlex.join(map(str, command))
     raise Error(f"`{words}` neither found the bug nor finished\n{output[-4000:]}")
+
+
+def check_without_bug(family: Family, depth: int, failures: Path) -> None:
+    """Fails unless the failing input passes without the bug, which has several signatures."""
+    (failing,) = inputs_in(failures)
+    copy = shutil.copy(failing, failures / "input")
+
+    command = [build(f"deep_{family.name}"), "replay", copy, f"--depth={depth}"]
+    project.run(command, stderr=subprocess.STDOUT)
 
 
 def prune(binary: str, corpus: Path, environment: dict) -> None:
