@@ -7,6 +7,9 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 
+# Put before a command, these words make it end when the benchmark does.
+ENDING_WITH_US = ["setpriv", "--pdeathsig=KILL"]
+
 
 class Error(Exception):
     """A measurement that has no valid result."""

@@ -1,6 +1,5 @@
 """One trial: a fuzz run from an empty corpus, until it finds a bug or reaches a limit."""
 
-import os
 import re
 import shlex
 import shutil
@@ -13,7 +12,7 @@ from pathlib import Path
 from . import cpu, project
 from .binaries import Program
 from .bugs import Bug
-from .project import ROOT, Error
+from .project import ENDING_WITH_US, ROOT, Error
 
 # The target prints a failure's signature. If the process dies, only libFuzzer reports it.
 FAILURE = re.compile(r"failure: (.*)")
@@ -108,10 +107,8 @@ def fuzz(command: list[str], limit: float) -> tuple[str | None, int]:
 
     with cpu.counting_orphans():
         process = subprocess.Popen(
-            command,
+            [*ENDING_WITH_US, *command],
             cwd=ROOT,
-            # With this variable, the target ends when this process ends.
-            env={**os.environ, "MODELFUZZ_PARENT": str(os.getpid())},
             stdin=subprocess.DEVNULL,
             stdout=subprocess.DEVNULL,
             stderr=subprocess.PIPE,

@@ -11,7 +11,7 @@ from enum import StrEnum
 from pathlib import Path
 
 from ..binaries import Program
-from ..project import Error
+from ..project import ENDING_WITH_US, Error
 from ..trial import EXECUTIONS, FAILURE, fails_in
 
 # The number that selects no mutant.
@@ -108,8 +108,6 @@ class Fuzzer:
             variables = {
                 # modelfuzz rejects nodes that write to real files, but allows paths below /dev.
                 "MODELFUZZ_MUTANT_LOG": f"/dev/fd/{log.fileno()}",
-                # Makes the target exit when this process does.
-                "MODELFUZZ_PARENT": str(os.getpid()),
                 "RUST_BACKTRACE": "0",
             }
             if mutant != UNMUTATED:
@@ -141,7 +139,7 @@ def execute(
     last_lines = deque(maxlen=20)
 
     with subprocess.Popen(
-        command,
+        [*ENDING_WITH_US, *command],
         cwd=directory,
         env=os.environ | variables,
         pass_fds=[log],
