@@ -232,7 +232,7 @@ def test_shallow_bugs_are_reported_as_seconds_lost(capsys):
 )
 def test_a_depth_series_counts_only_its_bug(replay, code, text, tmp_path, monkeypatch, capsys):
     script = f"""
-        [ "$1" != replay ] || {replay}
+        [ -d "$1" ] || {replay}
         touch "${{4#-artifact_prefix=}}crash-1"
         case "$MODELFUZZ_OPTIONS" in --depth=5*) echo "failure: lost"; count=7 ;; esac
         echo "stat::number_of_executed_units: ${{count:-3000}}"

@@ -2,7 +2,7 @@
 
   bench.py depth --plot=depth.svg
   bench.py depth last_task --trials=3 --searches=random,model
-  bench.py depth --results=benches/deep_bugs/results.jsonl --plot=docs/images/depth.svg
+  bench.py depth --searches=random,edges,model --results=benches/deep_bugs/results.jsonl
 
 Needs cargo-fuzz. Each trial starts from an empty corpus. A search that finds nothing at one depth
 skips the greater ones. Trials that are already in --results do not run again, so use a new file
@@ -225,7 +225,8 @@ def check_without_bug(family: Family, depth: int, failures: Path) -> None:
     (failing,) = inputs_in(failures)
     copy = shutil.copy(failing, failures / "input")
 
-    command = [build(f"deep_{family.name}"), "replay", copy, f"--depth={depth}"]
+    # `replay` would refuse an ordinary target's input, which may contain disabled choices.
+    command = [build(f"deep_{family.name}"), copy, f"--depth={depth}"]
     project.run(command, stderr=subprocess.STDOUT)
 
 

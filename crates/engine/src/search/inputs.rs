@@ -15,6 +15,9 @@ use super::archive::{Archive, score};
 /// The number of hits that a turn adds to the code coverage of an input.
 const HITS_PER_TURN: u32 = 6;
 
+/// The cap on waiting selections, which bounds memory use. Late in a run, turns can be far apart.
+const MAX_SELECTED: usize = 4096;
+
 /// The inputs that libFuzzer has selected, and what the search knows about them.
 #[derive(Debug, Default)]
 pub struct Inputs {
@@ -41,7 +44,7 @@ impl Inputs {
 
     /// Records that libFuzzer has selected an input.
     pub fn offer(&mut self, input: &[Choice]) {
-        if !input.is_empty() {
+        if !input.is_empty() && self.selected.len() < MAX_SELECTED {
             self.selected.push(input.to_vec());
         }
     }
@@ -79,5 +82,19 @@ impl Inputs {
             *turns += 1;
         }
         (input, prefix)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn selections_do_not_pile_up() {
+        let mut inputs = Inputs::default();
+        for _ in 0..2 * MAX_SELECTED {
+            inputs.offer(&[Choice::Heal]);
+        }
+        assert_eq!(inputs.selected.len(), MAX_SELECTED);
     }
 }
