@@ -37,19 +37,27 @@ fn a_pruned_corpus_carries_the_progress_towards_a_deep_bug() {
     directory.run("last_task", &format!("{run} {corpus}"), CRASH);
 }
 
+/// Searches with a view, and returns how many values of `CommittedTerms` the corpus reaches.
+fn committed_terms(view: &str, seed: u32) -> u64 {
+    let directory = Directory::new();
+    directory.create("corpus");
+    directory.micro_raft(
+        &format!("--view={view} -runs=2000 -seed={seed} corpus"),
+        SUCCESS,
+    );
+
+    let coverage = "coverage --view=CommittedTerms --coverage=none --format=json corpus";
+    let report = directory.micro_raft(coverage, SUCCESS).stdout;
+    let report: serde_json::Value = serde_json::from_str(&report).unwrap();
+    report["states"]["distinct"].as_u64().unwrap()
+}
+
 #[test]
 #[ignore = "slow"]
 fn a_small_view_steers_the_search_of_a_large_spec() {
-    let [steered, usual] = ["CommittedTerms", "View"].map(|view| {
-        let directory = Directory::new();
-        directory.create("corpus");
-        directory.micro_raft(&format!("--view={view} -runs=2000 -seed=1 corpus"), SUCCESS);
+    // A single seed can go either way.
+    let total = |view| (1..=6).map(|seed| committed_terms(view, seed)).sum::<u64>();
 
-        let coverage = "coverage --view=CommittedTerms --coverage=none --format=json corpus";
-        let report = directory.micro_raft(coverage, SUCCESS).stdout;
-        let report: serde_json::Value = serde_json::from_str(&report).unwrap();
-        report["states"]["distinct"].as_u64().unwrap()
-    });
-
-    assert!(steered >= usual + 3, "{steered} and {usual}");
+    let (steered, usual) = (total("CommittedTerms"), total("View"));
+    assert!(steered >= usual + 10, "{steered} and {usual}");
 }
