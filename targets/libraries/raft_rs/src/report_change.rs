@@ -44,8 +44,11 @@ impl Report<'_> {
 
     /// Returns the client's value and the membership change in an entry.
     pub(crate) fn change_at(&self, index: u64) -> Option<(u64, Change)> {
-        let entries = self.raft.raft_log.all_entries();
-        let entry = Record::of(entries.iter().find(|entry| entry.index == index)?);
+        // The size limit of 0 still allows one entry. A compacted index is an error.
+        let context = raft::GetEntriesContext::empty(false);
+        let entries = self.raft.raft_log.entries(index, 0, context).ok()?;
+
+        let entry = Record::of(entries.first()?);
         entry.change.map(|change| (entry.value, change))
     }
 
