@@ -30,6 +30,9 @@ pub use inventory;
 /// Asserts that a condition holds whenever this line is reached. If it is false, the execution
 /// fails.
 ///
+/// A run that never reaches the assertion has the verdict "unknown". In code that need not run, use
+/// [`assert_unreachable!`] inside an `if` instead.
+///
 /// The name may be followed by a format string and arguments, which appear in the failure report.
 #[macro_export]
 macro_rules! assert_always {
@@ -37,7 +40,7 @@ macro_rules! assert_always {
         $crate::assert_always!($condition, $name, "")
     };
     ($condition:expr, $name:literal, $($details:tt)+) => {{
-        $crate::inventory::submit!($crate::recording::Declared($name));
+        $crate::declare!(Always, $name);
         $crate::evaluate!(Always, $condition, $name, $($details)+)
     }};
 }
@@ -49,7 +52,7 @@ macro_rules! assert_always {
 #[macro_export]
 macro_rules! assert_sometimes {
     ($condition:expr, $name:literal $(,)?) => {{
-        $crate::inventory::submit!($crate::recording::Declared($name));
+        $crate::declare!(Sometimes, $name);
         $crate::evaluate!(Sometimes, $condition, $name, "")
     }};
 }
@@ -64,6 +67,18 @@ macro_rules! assert_unreachable {
     };
     ($name:literal, $($details:tt)+) => {
         $crate::evaluate!(Unreachable, false, $name, $($details)+)
+    };
+}
+
+/// Makes an assertion known even if no execution reaches it.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! declare {
+    ($claim:ident, $name:literal) => {
+        $crate::inventory::submit!($crate::recording::Declared {
+            name: $name,
+            claim: $crate::recording::Claim::$claim,
+        });
     };
 }
 

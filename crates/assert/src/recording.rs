@@ -46,18 +46,24 @@ impl Claim {
     }
 }
 
-/// The name of an `assert_always!` or `assert_sometimes!` that is linked into this binary.
-#[derive(Debug)]
-pub struct Declared(pub &'static str);
+/// An `assert_always!` or `assert_sometimes!` that is linked into this binary.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Declared {
+    /// The name, which several source locations may share.
+    pub name: &'static str,
+    /// Never [`Claim::Unreachable`].
+    pub claim: Claim,
+}
 
 inventory::collect!(Declared);
 
-/// Returns the name of every [`Declared`] assertion in this binary, in alphabetical order.
-pub fn declared() -> Vec<&'static str> {
-    let mut names = Vec::from_iter(inventory::iter::<Declared>().map(|declared| declared.0));
-    names.sort_unstable();
-    names.dedup();
-    names
+/// Returns the assertions in this binary, in alphabetical order. A name with both claims is listed once,
+/// as [`Claim::Always`].
+pub fn declared() -> Vec<Declared> {
+    let mut all = Vec::from_iter(inventory::iter::<Declared>().copied());
+    all.sort_unstable();
+    all.dedup_by_key(|declared| declared.name);
+    all
 }
 
 /// An assertion at a particular source location.
@@ -263,7 +269,7 @@ mod tests {
         }
 
         assert_eq!(
-            declared(),
+            Vec::from_iter(declared().iter().map(|declared| declared.name)),
             ["again", "first", "second", "the number is small"]
         );
     }

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use modelfuzz_assert::recording::Declared;
+
 use crate::obligation::{Obligation, Waiver};
 use crate::observation::Observe;
 use crate::operation::Operations;
@@ -50,9 +52,9 @@ pub struct Profile {
     pub definitions: BTreeMap<String, String>,
     /// The obligations that a run may leave unchecked.
     pub waivers: Vec<Waiver>,
-    /// The names of all `always` and `sometimes` assertions, or `None` if they are only
+    /// All `always` and `sometimes` assertions, or `None` if they are only
     /// discovered at run time.
-    pub assertions: Option<Vec<&'static str>>,
+    pub assertions: Option<Vec<Declared>>,
     /// Whether the spec is modelfuzz's own and only guides the search, in which case a run does not
     /// list unreached actions.
     pub has_generic_spec: bool,

@@ -27,6 +27,7 @@ enum Bug {
     None,
     CountsTooFar,
     ReachesFour,
+    NeverCounts,
     FailsAtStart,
     FailsInDestructor,
     Exits,
@@ -85,6 +86,10 @@ impl Node for Counter {
     }
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
+        if self.bug == Bug::NeverCounts {
+            return;
+        }
+
         self.add();
         cx.emit(Event::new("Add"));
 
@@ -163,6 +168,16 @@ fn the_summary_lists_what_never_happened() {
         r#"assertions that never held: "the count is full", "the count overflows""#,
     ];
     assert_eq!(run(simulation(Bug::None)).unwrap().missing, expected);
+}
+
+#[test]
+fn an_always_assertion_must_be_reached_unless_it_is_waived() {
+    let idle = || without_spec(Bug::NeverCounts);
+    let text = unknown(idle());
+    assert!(text.contains("`assertion/the count is small`"), "{text}");
+
+    run(idle().waive("assertion", "Nothing counts.")).unwrap();
+    failure(without_spec(Bug::CountsTooFar).waive("assertion", "Nothing counts."));
 }
 
 #[test]

@@ -128,7 +128,7 @@ pub(crate) fn check_required(profile: &Profile, spec: Option<&Spec>) -> Result<(
 
     let actions = actions(spec);
     let mut known = Vec::from_iter(actions.iter().map(|(name, _)| name.as_str()));
-    known.extend(assertions);
+    known.extend(assertions.iter().map(|assertion| assertion.name));
 
     // An inferred step may belong to an instance, whose actions the root module does not define.
     let steps = spec.action_names();

@@ -1,5 +1,6 @@
 //! Derives the obligations from a setup. Servers add those of their own checks in their profile.
 
+use modelfuzz_core::assertion::Claim;
 use modelfuzz_core::obligation::Need::{Eventually, Optional, Soon};
 use modelfuzz_core::obligation::Obligation;
 use modelfuzz_core::oracle::{OracleKind, Selection};
@@ -90,12 +91,11 @@ pub(crate) fn of_calls() -> Obligation {
 
 /// Returns a node's obligation in a system whose nodes report their state.
 pub(crate) fn of_state(name: &str) -> Obligation {
-    let help = "report the state of every node, after each of its steps";
+    let help = "report the state of every node, or an empty record if it owns no variables";
     Obligation::new(name, Eventually, "the node reports its state", help)
 }
 
-/// Returns the obligation of an assertion. Most are optional, because a program also contains the
-/// assertions of code that the target does not use.
+/// Returns the obligation of an assertion. Only a declared `always` must be reached.
 pub(crate) fn of_assertion(name: &str, must_be_reached: bool) -> Obligation {
     let need = if must_be_reached {
         Eventually
@@ -146,8 +146,11 @@ fn of_system(options: &Options, execution: &Execution) -> Vec<Obligation> {
         let help = "check that an event, an inferred step or an assertion has exactly this name";
         all.push(Obligation::new(requirement(name), Eventually, claim, help));
     }
-    for name in profile.assertions.iter().flatten() {
-        all.push(of_assertion(name, false));
+    for assertion in profile.assertions.iter().flatten() {
+        all.push(of_assertion(
+            assertion.name,
+            assertion.claim == Claim::Always,
+        ));
     }
     all
 }

@@ -5,7 +5,7 @@ use std::thread;
 use std::time::Duration;
 
 use modelfuzz::tokio::{AsyncSimulation, Host, Tokio};
-use modelfuzz::{ChoiceKind, Simulation, assert_always};
+use modelfuzz::{ChoiceKind, Simulation, assert_unreachable};
 use tokio::net::UdpSocket;
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::mpsc;
@@ -69,7 +69,7 @@ fn sleeps_and_timeouts_use_the_simulated_clock() {
 #[test]
 fn panics_and_assertions_in_blocking_tasks_are_failures() {
     modelfuzz::test(&blocking(|_| panic!("detached"))).expect_failure("detached");
-    modelfuzz::test(&blocking(|_| assert_always!(false, "checked"))).expect_failure("checked");
+    modelfuzz::test(&blocking(|_| assert_unreachable!("checked"))).expect_failure("checked");
 }
 
 #[test]
@@ -127,7 +127,7 @@ fn a_blocking_task_has_no_effect_after_a_crash() {
 
         say(&host, "too late");
         host.write("late", 1_u8);
-        assert_always!(false, "a real crash would not get here");
+        assert_unreachable!("a real crash would not get here");
         panic!("or here");
     });
     assert_eq!(

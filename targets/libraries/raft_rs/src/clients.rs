@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use modelfuzz::{Context, NodeId, Value, assert_always};
+use modelfuzz::{Context, NodeId, Value, assert_always, assert_unreachable};
 use raft::eraftpb::{Entry, EntryType, Message};
 use raft::util::NO_LIMIT;
 use raft_spec::{Part, changed_member, retried, transferee, wanted_members};
@@ -101,10 +101,9 @@ impl Running {
     ) -> Cause {
         if !self.is_leader() {
             let knows_leader = self.raft.raft.leader_id != raft::INVALID_ID;
-            assert_always!(
-                propose(self).is_ok() == knows_leader,
-                "a follower passes on a write if it knows a leader"
-            );
+            if propose(self).is_ok() != knows_leader {
+                assert_unreachable!("a follower's result does not show whether it knows a leader");
+            }
             return Cause::Other;
         }
 
@@ -193,10 +192,10 @@ impl Running {
         // change for a pending change: see FINDINGS.md.
         let last = self.unapplied_entries().last();
         let is_refused = last.is_some_and(|entry| entry.entry_type == EntryType::EntryNormal);
-        assert_always!(
-            is_refused == may_refuse || is_refused && log.applied < self.clients.dropped_change,
-            "a leader refuses a change only while another change may be pending"
-        );
+        let follows_dropped_change = is_refused && log.applied < self.clients.dropped_change;
+        if is_refused != may_refuse && !follows_dropped_change {
+            assert_unreachable!("a leader misjudges whether a membership change is pending");
+        }
         Cause::Change(value, change)
     }
 

@@ -220,8 +220,11 @@ impl Running {
 
         // The crate merges messages without a limit.
         for message in ready.messages() {
-            if message.msg_type == MessageType::MsgAppend && !self.settings.batches_appends {
-                assert_always!(fits(&message.entries), "a message keeps its limit");
+            if message.msg_type == MessageType::MsgAppend {
+                assert_always!(
+                    self.settings.batches_appends || fits(&message.entries),
+                    "a message keeps its limit"
+                );
             }
         }
     }

@@ -3,7 +3,7 @@
 //! The rules come from the documentation of `raft::Config`, from figure 2 of the Raft paper, and
 //! from sections 3.10, 4.2.3 and 6.2 of Ongaro's thesis.
 
-use modelfuzz::{assert_always, assert_sometimes};
+use modelfuzz::{assert_always, assert_sometimes, assert_unreachable};
 use raft::eraftpb::{Message, MessageType};
 use raft::{CAMPAIGN_TRANSFER, INVALID_ID, StateRole};
 
@@ -150,11 +150,8 @@ impl Running {
     fn watch_arrival(&mut self, arrival: &Arrival, before: Status, first_message: usize) {
         let raft = &self.raft.raft;
         let sent = &raft.msgs[first_message..];
-        if arrival.is_ignored {
-            assert_always!(
-                sent.is_empty() && Status::of(raft) == before,
-                "a node ignores requests for votes while its leader works"
-            );
+        if arrival.is_ignored && !(sent.is_empty() && Status::of(raft) == before) {
+            assert_unreachable!("a node handles a vote request while its leader works");
         }
         if arrival.term != raft.term {
             return;
@@ -202,10 +199,9 @@ impl Running {
         };
         transfer.has_asked |= asked.is_some();
         let matched = raft.prs().get(transfer.to).map(|progress| progress.matched);
-        assert_always!(
-            transfer.has_asked || matched != Some(raft.raft_log.last_index()),
-            "a leader hands over when the other node has all entries"
-        );
+        if !transfer.has_asked && matched == Some(raft.raft_log.last_index()) {
+            assert_unreachable!("a leader delays a transfer to a node that has all entries");
+        }
     }
 
     /// Checks that only a transfer bypasses pre-votes and leader protection.
