@@ -13,16 +13,10 @@ pub mod forced_cutover;
 pub mod lagging_watch;
 
 pub use last_task_target as last_task;
+use last_task_target::Settings;
 use modelfuzz::{Node, Options, Simulation, TargetError, TargetOption};
 
 const DEFAULT_DEPTH: &str = "3";
-
-/// The values of `--depth` and `--inject`.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Settings {
-    depth: u64,
-    has_bug: bool,
-}
 
 /// Starts a family's simulation. `meaning` says what its depth counts.
 fn family<N: Node<Options = Settings> + 'static>(
@@ -36,17 +30,7 @@ fn family<N: Node<Options = Settings> + 'static>(
 }
 
 fn settings(options: &Options) -> Result<Settings, TargetError> {
-    let text = options.extra_or("depth", DEFAULT_DEPTH);
-    let Ok(depth @ 1..=1000) = text.parse() else {
-        let error =
-            format!("invalid value '{text}' for '--depth': expected a number from 1 to 1000");
-        return Err(error.into());
-    };
-
-    Ok(Settings {
-        depth,
-        has_bug: options.injected_bug.is_some(),
-    })
+    Settings::parse(options, DEFAULT_DEPTH)
 }
 
 #[cfg(test)]

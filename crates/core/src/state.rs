@@ -28,6 +28,20 @@ pub struct NodeState {
     /// The values by variable name. For a variable that is indexed by node, this is only the node's
     /// own entry.
     pub fields: Vec<(Text, Value)>,
+    /// Whether `fields` is empty because the node has declared that it owns no variables, rather than
+    /// because it has reported nothing.
+    pub is_stateless: bool,
+}
+
+impl NodeState {
+    /// Creates the state of a node that may own variables.
+    pub fn new(node: Value, fields: Vec<(Text, Value)>) -> NodeState {
+        NodeState {
+            node,
+            fields,
+            is_stateless: false,
+        }
+    }
 }
 
 /// The reason for a [`StateReport`].

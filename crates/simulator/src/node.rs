@@ -457,7 +457,8 @@ pub trait Node: Sized {
     /// execution if there are none. On node `n2`, `log` is compared with `log[n2]` if the variable is
     /// indexed by node. Variables and record fields that you omit may have any value.
     ///
-    /// The default, `()`, reports no state, and so does `None`.
+    /// The default, `()`, reports no state, and so does `None`. If some nodes report their state, all
+    /// must. A node that owns no variables returns a struct without fields, such as `struct Client {}`.
     fn state(&self) -> impl Serialize {}
 
     /// Returns [`Node::state`] as a value. Only async, C and Go nodes override this.

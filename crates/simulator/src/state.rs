@@ -29,7 +29,10 @@ impl<N: Node> Cluster<N> {
     ) {
         let node = self.hosts[id.index()].node.as_mut();
         let node = node.expect("only running nodes report their state");
-        let fields = match N::OWNER.run(|| node.state_value()) {
+        let state = N::OWNER.run(|| node.state_value());
+        let is_stateless = matches!(&state, Value::Record(fields) if fields.is_empty());
+
+        let fields = match state {
             Value::Record(fields) => fields,
             // If any node reports its state, the model must also see the messages of the others.
             none if is_unit(&none) && self.reports_state() => Vec::new(),
@@ -68,7 +71,11 @@ impl<N: Node> Cluster<N> {
         }
 
         let node = Value::Node(id);
-        let nodes = vec![NodeState { node, fields }];
+        let nodes = vec![NodeState {
+            node,
+            fields,
+            is_stateless,
+        }];
         let event = StateReport {
             nodes,
             trigger,
@@ -99,10 +106,7 @@ impl<N: Node> Cluster<N> {
         node: Option<NodeId>,
     ) -> Event {
         if self.reports_state() {
-            let state = node.map(|id| NodeState {
-                node: Value::Node(id),
-                fields: Vec::new(),
-            });
+            let state = node.map(|id| NodeState::new(Value::Node(id), Vec::new()));
             event.report = Some(Arc::new(StateReport {
                 nodes: state.into_iter().collect(),
                 trigger,

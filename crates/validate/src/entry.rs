@@ -189,10 +189,7 @@ impl Interpreter {
 
         let node = node.unwrap_or(Value::NIL);
         Some(StateReport {
-            nodes: vec![NodeState {
-                node,
-                fields: state,
-            }],
+            nodes: vec![NodeState::new(node, state)],
             ..StateReport::default()
         })
     }

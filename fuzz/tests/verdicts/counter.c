@@ -26,6 +26,9 @@
 #ifndef REPORTS
 #define REPORTS 1
 #endif
+#ifndef IS_STATELESS
+#define IS_STATELESS 0
+#endif
 
 struct mf_system {
     mf_words out, taken;
@@ -60,7 +63,9 @@ int32_t mf_apply(mf_system *s, const mf_step *steps, size_t count) {
         if (step->kind == MF_TIMEOUT && ++s->count[step->node] == 3) {
             ON_THIRD_TIMEOUT;
         }
-        if (step->kind != MF_CRASH && (REPORTS)) {
+        if (step->kind != MF_CRASH && (IS_STATELESS)) {
+            mf_end(&s->out, mf_state(&s->out, step->node, 0));
+        } else if (step->kind != MF_CRASH && (REPORTS)) {
             size_t state = mf_state(&s->out, step->node, 1);
             mf_field(&s->out, 0);
             mf_int(&s->out, s->count[step->node]);

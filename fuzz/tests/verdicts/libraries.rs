@@ -130,6 +130,24 @@ fn one_node_does_not_vouch_for_the_state_of_another() {
 }
 
 #[test]
+fn an_empty_state_counts_only_if_the_spec_has_no_variable_for_the_node() {
+    let project = Project::counter(&["-DIS_STATELESS=step->node == 1"]);
+    project.expect(SEARCH, UNKNOWN, "`conformance/state/n2`");
+
+    let spec = SPEC.replace(r"\in Server", r"\in Server \ {Client}");
+    project.write(
+        "Count.tla",
+        &spec.replace("CONSTANT Server", "CONSTANT Server, Client"),
+    );
+    project.write(
+        "Count.cfg",
+        "CONSTANT Server = {n1, n2, n3} Client = n2 INIT Init NEXT Next",
+    );
+    project.write("seeds/server.txt", "timeout n1");
+    project.expect(SEARCH, PASSED, "checked by the spec");
+}
+
+#[test]
 fn evidence_expires_with_a_dependency() {
     let project = Project::counter(&[]);
     let build = |body: &str| {

@@ -25,6 +25,8 @@ pub(super) struct Current {
     pub has_step: bool,
     /// A bit for each node that has reported its state.
     pub reporting_nodes: u64,
+    /// A bit for each node that has declared that it owns no variables.
+    pub stateless_nodes: u64,
     pub has_call: bool,
     pub has_success: bool,
     pub has_finished_stable_phase: bool,
@@ -50,12 +52,16 @@ impl Totals {
         self.record_if(STEP, self.checks_spec && self.current.has_step);
 
         if self.checks_spec && self.current.reporting_nodes != 0 {
+            // An empty record is no evidence if the spec has a variable for the node.
+            let owners = execution.model().map_or(0, Model::variable_owners);
+            let covered = self.current.reporting_nodes | (self.current.stateless_nodes & !owners);
+
             for node in (0..execution.nodes()).map(NodeId) {
                 let name = format!("{STATE_PREFIX}{node}");
                 if !self.ledger.tallies.contains_key(&name) {
                     self.ledger.declare(obligations::of_state(&name));
                 }
-                self.record_if(&name, self.current.reporting_nodes & 1 << node.0 != 0);
+                self.record_if(&name, covered & 1 << node.0 != 0);
             }
         }
 

@@ -316,10 +316,14 @@ impl Observer for Totals {
     #[inline]
     fn event(&mut self, event: &Event) {
         for state in event.report.iter().flat_map(|report| &report.nodes) {
+            let Value::Node(node) = state.node else {
+                continue;
+            };
+
             // A fault names its node, but has no fields.
-            if let Value::Node(node) = state.node
-                && !state.fields.is_empty()
-            {
+            if state.is_stateless {
+                self.current.stateless_nodes |= 1 << node.0;
+            } else if !state.fields.is_empty() {
                 self.current.reporting_nodes |= 1 << node.0;
             }
         }

@@ -197,10 +197,10 @@ fn guesses_and_rejected_events_are_not_counted() {
 fn state_matching_counts_only_the_final_explanation() {
     let mut target = Scripted::new(GUESS, &[]);
     for x in 0..3 {
-        let nodes = vec![NodeState {
-            node: Value::Node(NodeId(0)),
-            fields: vec![("x".into(), Value::Int(x))],
-        }];
+        let nodes = vec![NodeState::new(
+            Value::Node(NodeId(0)),
+            vec![("x".into(), Value::Int(x))],
+        )];
         target.events.push(
             StateReport {
                 nodes,

@@ -33,10 +33,10 @@ impl System for Pairs {
             self.0 += 2;
         }
 
-        let nodes = vec![NodeState {
-            node: NodeId(0).into(),
-            fields: vec![("count".into(), self.0.into())],
-        }];
+        let nodes = vec![NodeState::new(
+            NodeId(0).into(),
+            vec![("count".into(), self.0.into())],
+        )];
         let mut event = StateReport {
             nodes,
             ..StateReport::default()

@@ -7,9 +7,39 @@ mod node;
 
 use modelfuzz::{ChoiceKind, Options, Simulation, SpecFiles, TargetError, TargetOption};
 
-use node::{Process, Settings};
+use node::Process;
 
 const DEFAULT_DEPTH: &str = "40";
+
+/// The values of `--depth` and `--inject`.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Settings {
+    /// The number of steps towards the bug, such as the tasks in the job.
+    pub depth: u64,
+    /// Whether `--inject` is set.
+    pub has_bug: bool,
+}
+
+impl Settings {
+    /// Reads the options.
+    ///
+    /// # Errors
+    ///
+    /// Fails unless the depth is a number from 1 to 1000.
+    pub fn parse(options: &Options, default_depth: &str) -> Result<Settings, TargetError> {
+        let text = options.extra_or("depth", default_depth);
+        let Ok(depth @ 1..=1000) = text.parse() else {
+            let error =
+                format!("invalid value '{text}' for '--depth': expected a number from 1 to 1000");
+            return Err(error.into());
+        };
+
+        Ok(Settings {
+            depth,
+            has_bug: options.injected_bug.is_some(),
+        })
+    }
+}
 
 /// Returns the `last_task` target.
 pub fn simulation() -> Simulation<Process> {
@@ -22,26 +52,12 @@ pub fn simulation() -> Simulation<Process> {
         .options([depth.allow_in_schedules()])
         .injected_bugs(&[("unchecked_task", "the last task ignores a cancellation")])
         .spec(spec)
-        .waive(
-            "conformance/state",
-            "The client and the idle workers own no variables.",
-        )
         // The protocol assumes reliable nodes and links.
         .disable(&[ChoiceKind::Crash, ChoiceKind::Drop, ChoiceKind::Partition])
 }
 
 fn settings(options: &Options) -> Result<Settings, TargetError> {
-    let text = options.extra_or("depth", DEFAULT_DEPTH);
-    let Ok(depth @ 1..=1000) = text.parse() else {
-        let error =
-            format!("invalid value '{text}' for '--depth': expected a number from 1 to 1000");
-        return Err(error.into());
-    };
-
-    Ok(Settings {
-        depth,
-        has_bug: options.injected_bug.is_some(),
-    })
+    Settings::parse(options, DEFAULT_DEPTH)
 }
 
 fn spec(options: &Options) -> Result<SpecFiles, TargetError> {

@@ -5,17 +5,12 @@ use std::collections::BTreeSet;
 use modelfuzz::{Boot, Context, Links, Node, NodeId, Value};
 use serde::Serialize;
 
+use crate::Settings;
+
 const MASTER: NodeId = NodeId(0);
 const CLIENT: NodeId = NodeId(1);
 const SUPERVISOR: NodeId = NodeId(2);
 const WORKER: NodeId = NodeId(3);
-
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Settings {
-    /// The number of tasks in the job.
-    pub depth: u64,
-    pub has_bug: bool,
-}
 
 #[derive(Clone, Debug, Serialize)]
 pub enum Message {
@@ -29,6 +24,26 @@ pub enum Message {
     Stop,
     /// The supervisor passes that on to the worker.
     Cancel,
+}
+
+/// The spec variables that each role owns.
+#[derive(Serialize)]
+#[serde(untagged)]
+enum State<'a> {
+    Master {
+        joined: &'a BTreeSet<NodeId>,
+        job: &'a str,
+        issued: u64,
+    },
+    Supervisor {
+        relayed: bool,
+    },
+    Worker {
+        finished: u64,
+        cancelled: bool,
+    },
+    /// The client and the idle workers own none.
+    Stateless {},
 }
 
 #[derive(Debug, Default)]
@@ -112,17 +127,19 @@ impl Node for Process {
 
     fn state(&self) -> impl Serialize {
         match NodeId(self.id) {
-            MASTER => Value::record([
-                ("joined", self.joined.clone().into()),
-                ("job", self.job.into()),
-                ("issued", self.count.into()),
-            ]),
-            SUPERVISOR => Value::record([("relayed", self.is_stopped.into())]),
-            WORKER => Value::record([
-                ("finished", self.count.into()),
-                ("cancelled", self.is_stopped.into()),
-            ]),
-            _ => Value::record([]),
+            MASTER => State::Master {
+                joined: &self.joined,
+                job: self.job,
+                issued: self.count,
+            },
+            SUPERVISOR => State::Supervisor {
+                relayed: self.is_stopped,
+            },
+            WORKER => State::Worker {
+                finished: self.count,
+                cancelled: self.is_stopped,
+            },
+            _ => State::Stateless {},
         }
     }
 

@@ -178,6 +178,8 @@ impl Context<'_> {
             reads,
         };
 
+        let mut owners = 0;
+
         // The initial state decides, because later any long enough sequence has an entry for node 1.
         let shape = self.read(&part, self.initial, |comparer, whole| {
             let Some(entry) = comparer.entry(whole, node) else {
@@ -195,11 +197,17 @@ impl Context<'_> {
             // A coordinator may report the whole function, such as one vote per node.
             let is_scalar = entry.to_int().is_some() || entry.to_bool().is_some();
             let is_whole = is_collection(value) && (is_scalar || comparer.matches(value, whole));
+            if !is_whole {
+                owners = nodes_in_domain(comparer, whole);
+            }
+
             let word = if is_whole { whole } else { entry };
             (!is_whole, comparer.omits_fields(value, word))
         });
         (part.is_entry, part.omits_fields) =
             shape.map_err(|error| failures::faulty(name, &error, self.spec.sources()))?;
+
+        self.matcher.owners.update(|known| known | owners);
         Ok(part)
     }
 
@@ -272,6 +280,17 @@ impl Context<'_> {
         self.evaluator.truncate(size);
         Ok(result)
     }
+}
+
+/// Returns a bit for each node that has an entry in a function.
+fn nodes_in_domain(comparer: Comparer<'_>, function: Word) -> u64 {
+    let mut nodes = 0;
+    for at in 0..comparer.evaluator.parts(function).len() {
+        if let Some(node) = comparer.node(comparer.evaluator.key(function, at)) {
+            nodes |= 1 << node.0;
+        }
+    }
+    nodes
 }
 
 /// Returns whether a logged object has the same keys as a function.

@@ -201,7 +201,7 @@ impl Model {
         let mut context = self.context(&matcher);
         context.initial = sample;
 
-        let NodeState { node, fields } = state(line);
+        let NodeState { node, fields, .. } = state(line);
         let mut parts = Vec::new();
         for (name, value) in fields {
             parts.push(context.resolve_field(node, name, value)?);

@@ -71,6 +71,8 @@ pub(super) struct Matcher {
     max_detours: usize,
     /// The variables that were compared in any execution.
     compared: Cell<u64>,
+    /// A bit for each node that has an entry in a variable that some node has reported by entry.
+    owners: Cell<u64>,
 }
 
 impl Matcher {
@@ -143,6 +145,13 @@ impl Model {
             .as_ref()
             .map_or(0, |matcher| matcher.compared.get());
         variable_names(&self.spec, !compared)
+    }
+
+    /// Returns a bit for each node that is known to own a variable. For example, once `n1` has reported
+    /// `log[n1]`, these are all nodes in the domain of `log`.
+    pub(crate) fn variable_owners(&self) -> u64 {
+        let matcher = self.matcher.as_ref();
+        matcher.map_or(0, |matcher| matcher.owners.get())
     }
 
     /// Lists the names that inferred steps can have, with repetitions. Returns `None` before the
@@ -390,6 +399,7 @@ impl Model {
             any,
             max_detours: frontier::internal_bound(&self.spec),
             compared: Cell::new(0),
+            owners: Cell::new(0),
         };
         Ok(self.matcher.insert(Rc::new(matcher)).clone())
     }

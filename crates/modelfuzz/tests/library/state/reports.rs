@@ -41,10 +41,7 @@ fn load(definitions: &str, config: &str, compare_evaluators: bool) -> Model {
 pub(super) fn state(node: NodeId, name: &'static str, value: impl Into<Value>) -> StateReport {
     let fields = vec![(name.into(), value.into())];
     StateReport {
-        nodes: vec![NodeState {
-            node: node.into(),
-            fields,
-        }],
+        nodes: vec![NodeState::new(node.into(), fields)],
         trigger: Trigger::Local,
         sent: Vec::new(),
     }

@@ -128,7 +128,6 @@ impl Statuses {
             }
         }
 
-        let node = Value::Node(id);
-        NodeState { node, fields }
+        NodeState::new(Value::Node(id), fields)
     }
 }
