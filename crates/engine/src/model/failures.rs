@@ -123,6 +123,15 @@ pub fn faulty(event: &str, error: &EvalError, sources: &SourceMap) -> Failure {
     Failure::new(signature, event.to_owned(), reason)
 }
 
+/// Like [`faulty`], for a view that the search evaluates between events.
+pub fn faulty_view(error: &EvalError, sources: &SourceMap) -> Failure {
+    let diagnostic = error.to_diagnostic().render(sources);
+    Failure {
+        reason: format!("the view cannot be evaluated in this state\n{diagnostic}"),
+        ..faulty("none", error, sources)
+    }
+}
+
 pub(super) fn signature(detail: String) -> Signature {
     Signature {
         oracle: ORACLE,

@@ -267,7 +267,7 @@ impl InvariantChecker {
 
         let view = self.view(spec, evaluator, state, None, u64::MAX);
         view.map(Some)
-            .map_err(|error| failures::faulty("none", &error, spec.sources()))
+            .map_err(|error| failures::faulty_view(&error, spec.sources()))
     }
 
     /// Returns the view, or `None` if the whole state counts.

@@ -58,7 +58,7 @@ pub struct Feedback {
     /// The number of choices that schedules must make before the next stable phase.
     choices_until_stable_phase: usize,
     extractor: Extractor,
-    views: Views,
+    pub views: Views,
     abstractions: Abstractions,
     /// The number of the current execution.
     execution: u64,

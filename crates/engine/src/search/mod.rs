@@ -120,6 +120,8 @@ pub struct Statistics {
     pub selected: u64,
     /// The number of distinct features.
     pub features: usize,
+    /// The number of distinct values of the view, or 0 if the search uses none.
+    pub views: usize,
     /// The number of libFuzzer counters in use, out of [`crate::features::SIZE`].
     pub counters: usize,
 }
@@ -657,6 +659,7 @@ impl Search {
             planned: self.feedback.budget.plans,
             selected: self.feedback.budget.input_plans,
             features: self.feedback.archive.features(),
+            views: self.feedback.views.count(),
             counters: self.feedback.archive.used_counters(),
         }
     }

@@ -98,8 +98,13 @@ impl Status {
             0 => String::new(),
             count => format!("{count} checked by the spec, "),
         };
+        let views = match statistics.views {
+            0 => String::new(),
+            count => format!("{}, ", counted(count, "view value")),
+        };
+
         print_message(format_args!(
-            "modelfuzz: {}, {checked}{} features, {counters}{} s{selected}\n",
+            "modelfuzz: {}, {checked}{} features, {views}{counters}{} s{selected}\n",
             counted(statistics.executions as usize, "execution"),
             statistics.features,
             self.start.elapsed().as_secs()
