@@ -217,7 +217,8 @@ fn advice_for_no_effect(kind: ChoiceKind) -> Option<&'static str> {
         ChoiceKind::Duplicate => None,
         ChoiceKind::Call => Some(
             "declare a client operation that needs no earlier result, and let a node accept it; \
-             if the system has no clients, add `ChoiceKind::Call` to `Simulation::unused`",
+             if the system has no clients, add `ChoiceKind::Call` to `Simulation::unused`, or pass \
+             --unused=call for a shared library",
         ),
         _ => Some(
             "if the system does not support it, add it to `Simulation::unused`, or to the \
