@@ -4,6 +4,7 @@ use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::system::Applied;
 use modelfuzz_core::trace::Event;
 use modelfuzz_engine::execution::{Observer, Visit};
+use modelfuzz_engine::regression::reported_fields;
 use modelfuzz_tla::hash::{stable64, stable128};
 use modelfuzz_tla::shorten;
 
@@ -23,6 +24,8 @@ pub struct LoggedStep {
     pub choice: Option<Choice>,
     /// The events, one line each.
     pub events: Vec<String>,
+    /// The [`reported_fields`] of these events.
+    pub reported: Vec<String>,
     /// The view fingerprints of the matching spec states.
     pub states: Vec<u64>,
 }
@@ -107,6 +110,7 @@ impl Observer for ExecutionLog {
     }
 
     fn event(&mut self, event: &Event) {
+        self.current_step().reported.extend(reported_fields(event));
         let line = event.to_string().replace(['\n', '\r'], " ");
         self.current_step().events.push(line);
     }
@@ -126,6 +130,7 @@ mod tests {
             choice: Some(Choice::Heal),
             events: vec!["Add()".to_owned()],
             states: vec![7],
+            ..LoggedStep::default()
         };
         let hash = |step: LoggedStep| {
             ExecutionLog {

@@ -88,6 +88,8 @@ pub struct ReproFile {
     pinned: Vec<String>,
     /// See [`RecordedSetup::checks`].
     checks: BTreeMap<String, String>,
+    /// See [`StoredFailure::reported`].
+    reported: Vec<String>,
     spec: Option<String>,
     config: Option<String>,
     /// The recorded start of the system, then one step for each executed choice. Empty if nothing
@@ -189,8 +191,18 @@ impl ReproFile {
         if failure.is_none_or(|failure| failure.signature.needs_stable_phase()) {
             steps.truncate(1 + self.schedule.0.len());
         }
+
+        let mut reported = Vec::new();
+        if failure.is_some_and(|failure| failure.signature.depends_on_spec_state()) {
+            let fields = log.steps.iter().flat_map(|step| &step.reported);
+            reported.extend(fields.map(|field| one_line(field)));
+            reported.sort_unstable();
+            reported.dedup();
+        }
+
         ReproFile {
             steps,
+            reported,
             obligation: failure
                 .and_then(|it| it.obligation.as_deref())
                 .map(one_line),
@@ -217,6 +229,7 @@ impl ReproFile {
             obligation: self.obligation.as_deref(),
             setup: self.setup(),
             successes: self.successes(),
+            reported: &self.reported,
             fixed_at: self.fixed_at,
         })
     }
@@ -370,6 +383,7 @@ impl ReproFile {
             "note" => self.note = text,
             "options" => self.options = words()?,
             "defaults" => self.defaults = words()?,
+            "reported" => self.reported = words()?,
             "pinned" => self.pinned = words()?,
             "checks" => self.checks = settings_text::checks(&words()?),
             "uses" => {
@@ -530,6 +544,9 @@ impl ReproFile {
         }
         if let Some(checks) = line(&self.involved_checks()) {
             push_line!(text, "# checks {checks}");
+        }
+        if let Some(fields) = line(&self.reported) {
+            push_line!(text, "# reported {fields}");
         }
         if let Some(number) = self.fixed_at {
             push_line!(text, "{FIXED_AT}{number}");

@@ -14,6 +14,8 @@ use super::node::{Node, SendWhen};
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Reported {
     last: Option<Arc<StateReport>>,
+    /// Whether any report had a field.
+    has_fields: bool,
     /// The number of reports at the end that a power failure would undo without a trace.
     pub unsynced: usize,
 }
@@ -47,6 +49,16 @@ impl<N: Node> Cluster<N> {
         };
 
         let host = &mut self.hosts[id.index()];
+        host.reported.has_fields |= !fields.is_empty();
+        if is_stateless && host.reported.has_fields {
+            // The spec would accept whatever the node does from now on.
+            self.mistake.get_or_insert(format!(
+                "the state of {id} is empty, although it had fields before: only a node that never \
+                 owns a spec variable may report an empty record"
+            ));
+            return;
+        }
+
         let is_idle = trigger == Trigger::Local && !has_events && self.sent.is_empty();
         let last = host.reported.last.as_ref();
         if is_idle && last.is_some_and(|last| last.nodes[0].fields == fields) {

@@ -26,6 +26,9 @@
 #ifndef REPORTS
 #define REPORTS 1
 #endif
+#ifndef OMITS_COUNT
+#define OMITS_COUNT 0
+#endif
 #ifndef IS_STATELESS
 #define IS_STATELESS 0
 #endif
@@ -48,7 +51,7 @@ uint32_t mf_abi(void) {
 }
 
 const char *mf_schema(void) {
-    return "name count\n";
+    return "name count\nname valid\n";
 }
 
 mf_system *mf_create(const mf_config *config) {
@@ -67,8 +70,8 @@ int32_t mf_apply(mf_system *s, const mf_step *steps, size_t count) {
             mf_end(&s->out, mf_state(&s->out, step->node, 0));
         } else if (step->kind != MF_CRASH && (REPORTS)) {
             size_t state = mf_state(&s->out, step->node, 1);
-            mf_field(&s->out, 0);
-            mf_int(&s->out, s->count[step->node]);
+            mf_field(&s->out, (OMITS_COUNT) ? 1 : 0);
+            mf_int(&s->out, (OMITS_COUNT) ? 1 : s->count[step->node]);
             mf_end(&s->out, state);
         }
     }

@@ -134,17 +134,55 @@ fn an_empty_state_counts_only_if_the_spec_has_no_variable_for_the_node() {
     let project = Project::counter(&["-DIS_STATELESS=step->node == 1"]);
     project.expect(SEARCH, UNKNOWN, "`conformance/state/n2`");
 
-    let spec = SPEC.replace(r"\in Server", r"\in Server \ {Client}");
-    project.write(
-        "Count.tla",
-        &spec.replace("CONSTANT Server", "CONSTANT Server, Client"),
-    );
+    let spec = SPEC
+        .replace(r"\in Server", r"\in Server \ {Client}")
+        .replace("CONSTANT Server", "CONSTANT Server, Client");
+    project.write("Count.tla", &spec);
     project.write(
         "Count.cfg",
         "CONSTANT Server = {n1, n2, n3} Client = n2 INIT Init NEXT Next",
     );
     project.write("seeds/server.txt", "timeout n1");
     project.expect(SEARCH, PASSED, "checked by the spec");
+
+    let spec = spec
+        .replace("VARIABLE count", "VARIABLE count, total")
+        .replace("|-> 0]", r"|-> 0] /\ total = 0")
+        .replace("@ + 1]", r"@ + 1] /\ UNCHANGED total");
+    project.write("Count.tla", &spec);
+    project.expect(SEARCH, UNKNOWN, "no other node reports `total`");
+}
+
+#[test]
+fn a_node_cannot_switch_to_an_empty_state() {
+    let project = Project::counter(&["-DIS_STATELESS=s->count[step->node] == 3"]);
+    project.expect(SEARCH, INVALID, "is empty, although it had fields before");
+}
+
+#[test]
+fn a_bug_is_not_fixed_by_omitting_its_field() {
+    let bug = "-DON_THIRD_TIMEOUT=if (step->node == 1) s->count[1] = 0";
+    let project = Project::counter(&[bug]);
+    let valid = r"valid == [i \in Server |-> IF count[i] >= 0 THEN 1 ELSE 0]";
+    project.write(
+        "Count.tla",
+        &SPEC.replace("====", &format!("{valid}\n====")),
+    );
+    project.record(THREE_TIMEOUTS, "");
+
+    project.build_counter(&[bug, "-DOMITS_COUNT=step->node == 1"]);
+    project.revisit("", UNKNOWN, "`n2.count` is no longer reported");
+}
+
+#[test]
+fn the_last_line_counts_the_values_of_the_view() {
+    let project = Project::counter(&[]);
+    let view = "HasCounted == \\E i \\in Server : count[i] > 0\n====";
+    project.write("Count.tla", &SPEC.replace("====", view));
+    project.write("seeds/idle.txt", "heal");
+
+    let search = format!("{SEARCH} --view=HasCounted");
+    project.expect(&search, PASSED, " features, 2 view values, ");
 }
 
 #[test]

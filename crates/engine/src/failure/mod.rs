@@ -40,6 +40,12 @@ impl Signature {
         [INVARIANT, PROPERTY].contains(&self.oracle)
     }
 
+    /// Returns whether the check may have seen the system only through the spec's state.
+    pub fn depends_on_spec_state(&self) -> bool {
+        [OracleKind::Conformance.name(), LIVENESS, SPEC].contains(&self.oracle)
+            || self.is_violation()
+    }
+
     /// Returns whether the system showed wrong data or a wrong state, rather than crashing,
     /// asserting or stalling.
     pub fn is_wrong_answer(&self) -> bool {

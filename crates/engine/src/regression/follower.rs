@@ -4,9 +4,9 @@ use modelfuzz_core::Runtime;
 use modelfuzz_core::schedule::{Choice, Configuration, LinkRef, Schedule};
 use modelfuzz_core::system::PendingLinks;
 
+use super::observed::Observed;
 use super::script::{Recorder, Script, Step};
 use super::similarity::Words;
-use super::successes::Successes;
 use crate::execution::{Execution, SetUpError};
 use crate::failure::Failure;
 use crate::runner::Runner;
@@ -58,7 +58,7 @@ pub(super) fn follow(
     runner: &mut Runner<'_>,
     script: &Script,
     manner: Manner,
-    successes: &mut Successes,
+    observed: &mut Observed,
 ) -> Result<Attempt, SetUpError> {
     // A server's `reorder` selects a connection, so it cannot be aimed at a message.
     let can_overtake = runner.target().description().runtime != Runtime::Processes;
@@ -76,7 +76,7 @@ pub(super) fn follow(
         let mut follower = Follower {
             execution,
             recorder: &mut recorder,
-            successes,
+            observed,
             recorded: &recorded,
             delivers_unrecorded: manner.delivers_unrecorded,
             can_overtake,
@@ -88,7 +88,7 @@ pub(super) fn follow(
         }
 
         if manner.runs_stable_phase {
-            execution.finish(recorder.steps().len(), successes)?;
+            execution.finish(recorder.steps().len(), observed)?;
         }
         Ok(())
     })?;
@@ -104,7 +104,7 @@ pub(super) fn follow(
 struct Follower<'a> {
     execution: &'a mut Execution,
     recorder: &'a mut Recorder,
-    successes: &'a mut Successes,
+    observed: &'a mut Observed,
     /// All messages in the script.
     recorded: &'a [Words<'a>],
     delivers_unrecorded: bool,
@@ -270,7 +270,7 @@ impl Follower<'_> {
 
     fn apply(&mut self, choice: Choice) -> Result<&Step, Failure> {
         let index = self.recorder.steps().len();
-        let observer = &mut (&mut *self.recorder, &mut *self.successes);
+        let observer = &mut (&mut *self.recorder, &mut *self.observed);
         self.execution
             .apply(index, choice, observer, Execution::apply_unchecked)?;
         Ok(&self.recorder.steps()[index])

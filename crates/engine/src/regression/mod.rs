@@ -8,19 +8,21 @@
 //! 3. following variations of the script.
 //!
 //! If nothing fails, "fixed" still needs evidence: the recorded check has run and held with the
-//! recorded settings, and the scenario has taken place, with operations that still succeed.
+//! recorded settings, and the scenario has taken place, with operations that still succeed and nodes that
+//! still report the same fields.
 
 mod follower;
+mod observed;
 mod script;
 mod setup;
 mod similarity;
-mod successes;
 mod unrecorded;
 mod variations;
 
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::{Runtime, without_numbers};
 
+pub use observed::reported_fields;
 pub use script::{Recorder, Script, Step};
 pub use setup::{RecordedSetup, check_hashes, is_involved};
 pub use unrecorded::Unrecorded;
@@ -29,7 +31,7 @@ use crate::execution::SetUpError;
 use crate::failure::{CRASH, Failure, KnownFailures, Signature};
 use crate::runner::Runner;
 use follower::{Attempt, Gap, Manner, Missing, follow};
-use successes::Successes;
+use observed::Observed;
 
 /// The start of the line with which a user sets [`StoredFailure::fixed_at`].
 pub const FIXED_AT: &str = "# fixed at choice ";
@@ -49,6 +51,8 @@ pub struct StoredFailure<'a> {
     pub setup: RecordedSetup,
     /// The calls that succeeded, as the index of their choice and the name of their operation.
     pub successes: Vec<(usize, &'a str)>,
+    /// The [`reported_fields`] of the execution, if the spec found the failure.
+    pub reported: &'a [String],
     /// The 1-based number of the choice that, according to the user, a fix has made impossible.
     pub fixed_at: Option<usize>,
 }
@@ -90,8 +94,8 @@ pub struct Outcome {
 /// Fails like [`Runner::run`].
 pub fn check(runner: &mut Runner<'_>, stored: StoredFailure<'_>) -> Result<Outcome, SetUpError> {
     let mut recorder = Recorder::default();
-    let mut successes = Successes::default();
-    let failure = runner.run(stored.schedule, &mut (&mut recorder, &mut successes))?;
+    let mut observed = Observed::default();
+    let failure = runner.run(stored.schedule, &mut (&mut recorder, &mut observed))?;
     let now = recorder.into_script(stored.schedule);
     let mut pairs = stored.script.0.iter().zip(&now.0);
     let divergence = pairs.position(|(then, now)| then != now);
@@ -100,7 +104,7 @@ pub fn check(runner: &mut Runner<'_>, stored: StoredFailure<'_>) -> Result<Outco
         known: KnownFailures::of(runner.execution().profile()),
         runner,
         stored,
-        successes,
+        observed,
         other_failures: Vec::new(),
     };
     let plain = Attempt {
@@ -118,6 +122,7 @@ pub fn check(runner: &mut Runner<'_>, stored: StoredFailure<'_>) -> Result<Outco
         );
     }
 
+    let lost_field = check.lost_field();
     let (runner, stored) = (check.runner, check.stored);
     runner.allow_choices(outcome.schedule.0.len());
     if outcome.verdict == Verdict::Fixed
@@ -125,6 +130,7 @@ pub fn check(runner: &mut Runner<'_>, stored: StoredFailure<'_>) -> Result<Outco
             .evidence(&outcome.schedule)?
             .unknown_replay(stored.signature, stored.obligation)
             .or_else(|| stored.setup.change(runner, stored.schedule))
+            .or(lost_field)
     {
         (outcome.verdict, outcome.text) = (Verdict::Unchecked, text.trim_end().to_owned());
     }
@@ -140,7 +146,7 @@ struct Check<'a, 't> {
     runner: &'a mut Runner<'t>,
     stored: StoredFailure<'a>,
     known: KnownFailures,
-    successes: Successes,
+    observed: Observed,
     /// The schedules that failed with a signature that is neither the recorded one nor known.
     other_failures: Vec<Schedule>,
 }
@@ -158,7 +164,7 @@ impl Check<'_, '_> {
                     delivers_unrecorded,
                     runs_stable_phase: true,
                 };
-                let attempt = follow(self.runner, self.stored.script, manner, &mut self.successes)?;
+                let attempt = follow(self.runner, self.stored.script, manner, &mut self.observed)?;
                 if self.reproduces(&attempt) {
                     return Ok(still_fails(
                         attempt,
@@ -197,7 +203,7 @@ impl Check<'_, '_> {
                 delivers_unrecorded: index.is_multiple_of(2),
                 runs_stable_phase,
             };
-            let attempt = follow(self.runner, script, manner, &mut self.successes)?;
+            let attempt = follow(self.runner, script, manner, &mut self.observed)?;
             if self.reproduces(&attempt) {
                 return Ok(Some(attempt));
             }
@@ -268,12 +274,24 @@ impl Check<'_, '_> {
     /// succeed again, because many fixes delay or refuse it.
     fn lost_success(&self) -> Option<Gap> {
         let mut recorded = self.stored.successes.iter();
-        let (index, name) =
-            recorded.find(|(_, name)| !self.successes.operations.contains(*name))?;
+        let (index, name) = recorded.find(|(_, name)| !self.observed.operations.contains(*name))?;
         Some(Gap {
             index: *index,
             missing: Missing::Success((*name).to_owned()),
         })
+    }
+
+    /// Describes a recorded state field that no attempt has reported. The spec cannot reject what it
+    /// no longer sees.
+    fn lost_field(&self) -> Option<String> {
+        let mut recorded = self.stored.reported.iter();
+        let field = recorded.find(|field| !self.observed.fields.contains(*field))?;
+
+        Some(format!(
+            "unknown: the recorded failure does not occur, but `{field}` is no longer reported\n\
+             help: report it again, or accept the change by removing it from the file's \
+             `# reported` line"
+        ))
     }
 
     /// Returns whether a gap exists only because the system panicked before it could report which

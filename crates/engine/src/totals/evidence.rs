@@ -51,24 +51,34 @@ impl Totals {
         self.record_if(ACTIVITY, self.current.has_activity || has_inferred_step);
         self.record_if(STEP, self.checks_spec && self.current.has_step);
 
-        if self.checks_spec && self.current.reporting_nodes != 0 {
-            // An empty record is no evidence if the spec has a variable for the node.
-            let owners = execution.model().map_or(0, Model::variable_owners);
-            let covered = self.current.reporting_nodes | (self.current.stateless_nodes & !owners);
-
-            for node in (0..execution.nodes()).map(NodeId) {
-                let name = format!("{STATE_PREFIX}{node}");
-                if !self.ledger.tallies.contains_key(&name) {
-                    self.ledger.declare(obligations::of_state(&name));
-                }
-                self.record_if(&name, covered & 1 << node.0 != 0);
-            }
+        if let Some(model) = execution.model().filter(|_| self.checks_spec) {
+            self.record_state_reports(model, execution.nodes());
         }
 
         for name in &execution.profile().required {
             let is_taken = |name: &str| self.last_taken.get(name) == Some(&self.ledger.executions);
             let has_occurred = self.reached.has_occurred(name, is_taken);
             self.record_if(&obligations::requirement(name), has_occurred);
+        }
+    }
+
+    fn record_state_reports(&mut self, model: &Model, nodes: u8) {
+        let (reporting, stateless) = (self.current.reporting_nodes, self.current.stateless_nodes);
+        if reporting | stateless == 0 {
+            return;
+        }
+
+        for node in (0..nodes).map(NodeId) {
+            let name = format!("{STATE_PREFIX}{node}");
+            if !self.ledger.tallies.contains_key(&name) {
+                self.ledger.declare(obligations::of_state(&name));
+            }
+
+            if reporting & 1 << node.0 != 0 {
+                self.checked(&name, &Checked::Held);
+            } else if stateless & 1 << node.0 != 0 {
+                self.checked(&name, &check_stateless(model, node));
+            }
         }
     }
 
@@ -160,4 +170,15 @@ impl Totals {
             self.checked(obligation, &Checked::Held);
         }
     }
+}
+
+/// Accepts a node's empty state only if the spec has nothing left that the node could own.
+fn check_stateless(model: &Model, node: NodeId) -> Checked {
+    if let Some(variable) = model.uncompared_variables().first() {
+        let reason = format!("its state is empty, and no other node reports `{variable}`");
+        return Checked::Skipped(reason.into());
+    }
+
+    let reason = "its state is empty, but a spec variable has an entry for it";
+    Checked::held_if(!model.has_entry_for(node), reason)
 }

@@ -286,6 +286,7 @@ mod tests {
             choice: Some(Choice::Heal),
             events,
             states: vec![1],
+            ..LoggedStep::default()
         };
         let log = ExecutionLog {
             steps: vec![LoggedStep::default(), step, LoggedStep::default()],

@@ -25,6 +25,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use modelfuzz_bridge::node_value;
+use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::{StateReport, Trigger};
 use modelfuzz_core::trace::{Event, Text};
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
@@ -147,11 +148,11 @@ impl Model {
         variable_names(&self.spec, !compared)
     }
 
-    /// Returns a bit for each node that is known to own a variable. For example, once `n1` has reported
-    /// `log[n1]`, these are all nodes in the domain of `log`.
-    pub(crate) fn variable_owners(&self) -> u64 {
+    /// Returns whether a reported variable has an entry for a node. For example, once `n1` has reported
+    /// `log[n1]`, this holds for all nodes in the domain of `log`.
+    pub(crate) fn has_entry_for(&self, node: NodeId) -> bool {
         let matcher = self.matcher.as_ref();
-        matcher.map_or(0, |matcher| matcher.owners.get())
+        matcher.is_some_and(|matcher| matcher.owners.get() & 1 << node.0 != 0)
     }
 
     /// Lists the names that inferred steps can have, with repetitions. Returns `None` before the

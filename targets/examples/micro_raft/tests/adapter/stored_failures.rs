@@ -56,6 +56,7 @@ fn measure(change: Change, fate: Bug) -> [usize; 4] {
         let mut runner = Runner::new(&original, &options).unwrap();
         let failure = runner.run(&schedule, &mut recorder).unwrap().unwrap();
         let stored = StoredFailure {
+            reported: &[],
             setup: regression::RecordedSetup::default(),
             obligation: None,
             successes: Vec::new(),

@@ -1,4 +1,4 @@
-//! Finds the operations that succeed in an execution.
+//! Finds the operations that succeed, and the state fields that the nodes report.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,14 +8,30 @@ use crate::observer::Observer;
 
 /// An observer that can watch any number of executions.
 #[derive(Debug, Default)]
-pub(super) struct Successes {
+pub(super) struct Observed {
     /// The operation of the latest call with each number.
     called: BTreeMap<u64, String>,
+    /// The operations that have succeeded.
     pub operations: BTreeSet<String>,
+    /// The [`reported_fields`] of all events.
+    pub fields: BTreeSet<String>,
 }
 
-impl Observer for Successes {
+/// Lists the fields of an event's state report, as in `n2.term`.
+pub fn reported_fields(event: &Event) -> Vec<String> {
+    let mut fields = Vec::new();
+    for state in event.report.iter().flat_map(|report| &report.nodes) {
+        for (name, _) in &state.fields {
+            fields.push(format!("{}.{name}", state.node));
+        }
+    }
+    fields
+}
+
+impl Observer for Observed {
     fn event(&mut self, event: &Event) {
+        self.fields.extend(reported_fields(event));
+
         let number = || Fields(&event.fields).number("call");
 
         match (&*event.name, event.field("operation")) {
