@@ -257,8 +257,8 @@ impl Node for GoNode {
         }
     }
 
-    fn state_value(&mut self) -> Value {
-        self.state.clone().unwrap_or(Value::NIL)
+    fn state_value(&mut self) -> Option<Value> {
+        self.state.clone()
     }
 
     fn describe(message: &Message) -> Value {

@@ -458,13 +458,15 @@ pub trait Node: Sized {
     /// indexed by node. Variables and record fields that you omit may have any value.
     ///
     /// The default, `()`, reports no state, and so does `None`. If some nodes report their state, all
-    /// must. A node that owns no variables returns a struct without fields, such as `struct Client {}`.
+    /// must, and none may stop. A node that owns no variables returns a struct without fields, such as
+    /// `struct Client {}`.
     fn state(&self) -> impl Serialize {}
 
-    /// Returns [`Node::state`] as a value. Only async, C and Go nodes override this.
+    /// Returns [`Node::state`] as a value, or `None` if it cannot be observed right now. Only async, C
+    /// and Go nodes override this.
     #[doc(hidden)]
-    fn state_value(&mut self) -> Value {
-        Value::from_serde(&self.state())
+    fn state_value(&mut self) -> Option<Value> {
+        Some(Value::from_serde(&self.state()))
     }
 
     /// Translates a message to the spec's messages, for `Simulation::message_variable`. The default

@@ -32,6 +32,8 @@ impl<N: Node> Cluster<N> {
         let node = self.hosts[id.index()].node.as_mut();
         let node = node.expect("only running nodes report their state");
         let state = N::OWNER.run(|| node.state_value());
+        let is_observable = state.is_some();
+        let state = state.unwrap_or(Value::NIL);
         let is_stateless = matches!(&state, Value::Record(fields) if fields.is_empty());
 
         let fields = match state {
@@ -59,8 +61,17 @@ impl<N: Node> Cluster<N> {
             return;
         }
 
-        let is_idle = trigger == Trigger::Local && !has_events && self.sent.is_empty();
         let last = host.reported.last.as_ref();
+        let had_state = last.is_some_and(|last| !last.nodes[0].fields.is_empty());
+        let is_restart = matches!(trigger, Trigger::Restart { .. });
+        if had_state && fields.is_empty() && is_observable && !is_restart {
+            self.mistake.get_or_insert(format!(
+                "{id} has stopped reporting its state: once it has one, report it after every step"
+            ));
+            return;
+        }
+
+        let is_idle = trigger == Trigger::Local && !has_events && self.sent.is_empty();
         if is_idle && last.is_some_and(|last| last.nodes[0].fields == fields) {
             return;
         }
@@ -73,7 +84,7 @@ impl<N: Node> Cluster<N> {
         }
 
         // The model has already undone whatever the last crash lost.
-        if let Trigger::Restart { .. } = trigger {
+        if is_restart {
             host.reported.unsynced = 0;
         }
         if is_visible {

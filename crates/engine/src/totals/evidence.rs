@@ -4,6 +4,8 @@ use modelfuzz_core::assertion::{Assertion, Claim};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::obligation::Checked;
 use modelfuzz_core::schedule::{Choice, Configuration};
+use modelfuzz_core::state::{StateReport, Trigger};
+use modelfuzz_core::trace::Value;
 use modelfuzz_history::Outcome;
 
 use super::Totals;
@@ -24,12 +26,36 @@ pub(super) struct Current {
     /// Whether a step other than a fault was taken. Faults happen even if the nodes report nothing.
     pub has_step: bool,
     /// A bit for each node that has reported its state.
-    pub reporting_nodes: u64,
+    reporting_nodes: u64,
     /// A bit for each node that has declared that it owns no variables.
-    pub stateless_nodes: u64,
+    stateless_nodes: u64,
+    /// A bit for each reporting node that has restarted without a state, and for each of those that
+    /// has reported one later.
+    recovering_nodes: u64,
+    recovered_nodes: u64,
     pub has_call: bool,
     pub has_success: bool,
     pub has_finished_stable_phase: bool,
+}
+
+impl Current {
+    pub fn add_report(&mut self, report: &StateReport) {
+        for state in &report.nodes {
+            let Value::Node(node) = state.node else {
+                continue;
+            };
+            let bit = 1 << node.0;
+
+            if state.is_stateless {
+                self.stateless_nodes |= bit;
+            } else if !state.fields.is_empty() {
+                self.reporting_nodes |= bit;
+                self.recovered_nodes |= bit & self.recovering_nodes;
+            } else if let Trigger::Restart { .. } = report.trigger {
+                self.recovering_nodes |= bit & self.reporting_nodes;
+            }
+        }
+    }
 }
 
 impl Totals {
@@ -78,6 +104,12 @@ impl Totals {
                 self.checked(&name, &Checked::Held);
             } else if stateless & 1 << node.0 != 0 {
                 self.checked(&name, &check_stateless(model, node));
+            }
+
+            if self.current.recovering_nodes & 1 << node.0 != 0 {
+                let name = format!("{name}/after-restart");
+                self.ledger.declare(obligations::of_state(&name));
+                self.record_if(&name, self.current.recovered_nodes & 1 << node.0 != 0);
             }
         }
     }

@@ -16,7 +16,7 @@ use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::state::STATE_EVENT;
 use modelfuzz_core::system::{Applied, CHECKED};
-use modelfuzz_core::trace::{Event, OBSERVATION, SIMULATOR_EVENTS, Value};
+use modelfuzz_core::trace::{Event, OBSERVATION, SIMULATOR_EVENTS};
 use modelfuzz_core::{Disabled, Options};
 use modelfuzz_tla::hash::Map;
 
@@ -315,17 +315,8 @@ impl Observer for Totals {
 
     #[inline]
     fn event(&mut self, event: &Event) {
-        for state in event.report.iter().flat_map(|report| &report.nodes) {
-            let Value::Node(node) = state.node else {
-                continue;
-            };
-
-            // A fault names its node, but has no fields.
-            if state.is_stateless {
-                self.current.stateless_nodes |= 1 << node.0;
-            } else if !state.fields.is_empty() {
-                self.current.reporting_nodes |= 1 << node.0;
-            }
+        if let Some(report) = &event.report {
+            self.current.add_report(report);
         }
 
         match event.name.strip_prefix(OBSERVATION) {

@@ -376,12 +376,12 @@ impl Node for AsyncNode {
         }
     }
 
-    fn state_value(&mut self) -> Value {
+    fn state_value(&mut self) -> Option<Value> {
         // An interrupted task may have sent a message without having set its new state yet.
         if self.is_interrupted {
-            return Value::NIL;
+            return None;
         }
-        self.host.state().reported.clone()
+        Some(self.host.state().reported.clone())
     }
 
     fn spec_messages(_: NodeId, _: NodeId, message: &Message) -> Vec<Value> {

@@ -162,8 +162,8 @@ impl Node for LibraryNode {
         self.instance.borrow_mut().step(&step, |_| {});
     }
 
-    fn state_value(&mut self) -> Value {
-        self.state.clone()
+    fn state_value(&mut self) -> Option<Value> {
+        Some(self.state.clone())
     }
 
     fn describe(message: &Packet) -> Value {

@@ -3,5 +3,6 @@
 mod journal;
 mod messages;
 mod reports;
+mod silence;
 mod start_up;
 mod walks;
