@@ -2,6 +2,7 @@
 
 import json
 import re
+import shutil
 import subprocess
 import tomllib
 from pathlib import Path
@@ -89,3 +90,23 @@ def test_the_first_run_reuses_the_runner_that_the_cli_has_compiled():
     needed = {tuple(line.split()[:2]) for line in tree("--package=modelfuzz-runner")}
 
     assert {line for line in target - cli if tuple(line.split()[:2]) in needed} == set()
+
+
+def test_cargo_refuses_two_copies_of_the_assertion_crate(tmp_path):
+    workspace = tomllib.loads((ROOT / "Cargo.toml").read_text())["workspace"]
+    original = ROOT / "crates/assert"
+    shutil.copytree(original, tmp_path / "assert")
+
+    # The copy inherits its metadata from this workspace, and so gets another version.
+    metadata = {**workspace["package"], "version": "99.0.0"}
+    lines = ["[workspace.package]", *(f"{key} = {json.dumps(it)}" for key, it in metadata.items())]
+    lines += ["[workspace.lints]", "[workspace.dependencies]", 'inventory = "*"']
+    lines += ["[package]", 'name = "user"', "[lib]", 'path = "lib.rs"', "[dependencies]"]
+    for name, path in [("one", original), ("other", "assert")]:
+        lines.append(f'{name} = {{ package = "modelfuzz-assert", path = "{path}" }}')
+    (tmp_path / "Cargo.toml").write_text("\n".join(lines))
+
+    command = ["cargo", "generate-lockfile", "--offline"]
+    result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert result.returncode != 0
+    assert "links to the native library `modelfuzz-assert`" in result.stderr
