@@ -20,6 +20,32 @@ pub(crate) struct Reported {
     pub unsynced: usize,
 }
 
+impl Reported {
+    /// Rejects a report without fields from a node that has had some. The spec would accept whatever
+    /// the node does from now on.
+    fn check_empty(
+        &self,
+        id: NodeId,
+        is_stateless: bool,
+        may_be_silent: bool,
+    ) -> Result<(), String> {
+        if is_stateless && self.has_fields {
+            return Err(format!(
+                "the state of {id} is empty, although it had fields before: only a node that never \
+                 owns a spec variable may report an empty record"
+            ));
+        }
+
+        let last = self.last.as_ref();
+        if !may_be_silent && last.is_some_and(|last| !last.nodes[0].fields.is_empty()) {
+            return Err(format!(
+                "{id} has stopped reporting its state: once it has one, report it after every step"
+            ));
+        }
+        Ok(())
+    }
+}
+
 impl<N: Node> Cluster<N> {
     /// Reports the state of a node that has just run, before its messages enter the network.
     pub(crate) fn report_state(
@@ -51,26 +77,16 @@ impl<N: Node> Cluster<N> {
         };
 
         let host = &mut self.hosts[id.index()];
-        host.reported.has_fields |= !fields.is_empty();
-        if is_stateless && host.reported.has_fields {
-            // The spec would accept whatever the node does from now on.
-            self.mistake.get_or_insert(format!(
-                "the state of {id} is empty, although it had fields before: only a node that never \
-                 owns a spec variable may report an empty record"
-            ));
+        let is_restart = matches!(trigger, Trigger::Restart { .. });
+        let may_be_silent = is_restart || !is_observable;
+        if !fields.is_empty() {
+            host.reported.has_fields = true;
+        } else if let Err(mistake) = host.reported.check_empty(id, is_stateless, may_be_silent) {
+            self.mistake.get_or_insert(mistake);
             return;
         }
 
         let last = host.reported.last.as_ref();
-        let had_state = last.is_some_and(|last| !last.nodes[0].fields.is_empty());
-        let is_restart = matches!(trigger, Trigger::Restart { .. });
-        if had_state && fields.is_empty() && is_observable && !is_restart {
-            self.mistake.get_or_insert(format!(
-                "{id} has stopped reporting its state: once it has one, report it after every step"
-            ));
-            return;
-        }
-
         let is_idle = trigger == Trigger::Local && !has_events && self.sent.is_empty();
         if is_idle && last.is_some_and(|last| last.nodes[0].fields == fields) {
             return;
