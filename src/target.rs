@@ -103,7 +103,7 @@ fn run(
         binary.command.arg(name);
     }
 
-    if matches!(name, "run" | "campaign") {
+    if matches!(name, "run" | "campaign" | "check-target") {
         let mut option = OsString::from("--project=");
         if binary.root.as_os_str().is_empty() {
             option.push(".");

@@ -245,7 +245,9 @@ mod tests {
     #[test]
     fn all_build_scripts_are_alike() {
         let expected = source(&format!("{LIBRARY}/build.rs")).unwrap();
-        for directory in manifests().keys() {
+
+        // The assertion crate's script is empty, and only permits a `links` key.
+        for directory in manifests().keys().filter(|name| *name != "crates/assert") {
             if let Some(script) = source(&format!("{directory}/build.rs")) {
                 assert_eq!(script, expected, "{directory}");
             }

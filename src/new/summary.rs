@@ -146,6 +146,9 @@ impl Summary<'_> {
         for omission in state.omissions() {
             writeln!(out, "note: {omission}")?;
         }
+        if let Some(warning) = state.scope_warning() {
+            writeln!(out, "warning: {warning}")?;
+        }
 
         let settings = state.settings() + state.links();
         if !settings.is_empty() {

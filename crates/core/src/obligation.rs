@@ -62,7 +62,7 @@ pub enum Checked {
     /// There was nothing to check, for this reason.
     Skipped(Text),
     /// The check gave up at this limit of modelfuzz, so the execution may hide a violation.
-    Undecided(&'static str),
+    Undecided(Text),
 }
 
 impl Checked {

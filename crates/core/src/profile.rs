@@ -9,6 +9,7 @@ use crate::obligation::{Obligation, Waiver};
 use crate::observation::Observe;
 use crate::operation::Operations;
 use crate::schedule::ChoiceKind;
+use crate::state::Matching;
 use crate::{Api, Description, Disabled, KnownFailure, Liveness, TargetOption};
 
 /// The result of [`Target::profile`](crate::Target::profile).
@@ -34,8 +35,8 @@ pub struct Profile {
     /// The event fields that need no parameter in their action. `None` allows any field, which suits
     /// targets whose events are built by modelfuzz.
     pub ignored_fields: Option<Vec<String>>,
-    /// The spec variable that holds the messages, if state reports are to be matched with it.
-    pub message_variable: Option<&'static str>,
+    /// How state reports relate to the spec.
+    pub matching: Matching,
     /// The failures that a run counts instead of reporting.
     pub known_failures: Vec<KnownFailure>,
     /// The parent of the `findings` directory, which holds the stored failures for known bugs.

@@ -18,6 +18,20 @@ pub struct StateReport {
     pub trigger: Trigger,
     /// The messages that were sent, in order.
     pub sent: Vec<Message>,
+    /// Whether the node may send more before its next input.
+    pub waiting: Waiting,
+}
+
+/// Whether a node is waiting for its disk or has been interrupted, and so may still have to reply.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub enum Waiting {
+    /// It has finished all its steps.
+    #[default]
+    No,
+    /// It has finished the steps of its earlier reports.
+    SinceThisReport,
+    /// It has not finished those either.
+    SinceEarlierReport,
 }
 
 /// One node's part of the spec state.
@@ -105,5 +119,92 @@ impl fmt::Display for StateReport {
             }
         }
         Ok(())
+    }
+}
+
+/// How a system's state reports relate to its spec.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Matching {
+    /// The spec variable that holds the messages.
+    pub message_variable: Option<&'static str>,
+    /// The actions that model faults, in addition to those with a conventional name.
+    pub fault_actions: Vec<(FaultAction, &'static str)>,
+}
+
+impl Matching {
+    /// Returns the fault that the action with this name models.
+    pub fn fault_of(&self, action: &str) -> Option<FaultAction> {
+        match self.fault_actions.iter().find(|(_, name)| *name == action) {
+            Some((fault, _)) => Some(*fault),
+            None => FaultAction::from_name(action),
+        }
+    }
+}
+
+/// A fault that a spec models with an action of its own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FaultAction {
+    /// A node crashes.
+    Crash,
+    /// A node restarts.
+    Restart,
+    /// The network loses a message.
+    Loss,
+    /// The network duplicates a message.
+    Duplication,
+}
+
+impl FaultAction {
+    /// Recognises names such as `Restart`, `CrashNode`, `LoseMsg` and `duplicate_message`.
+    ///
+    /// Any other word makes the action part of the protocol, as in `DropStaleResponse`.
+    #[doc(hidden)]
+    pub fn from_name(name: &str) -> Option<FaultAction> {
+        let mut verb = name.to_lowercase();
+        for noun in [
+            "_", "message", "msg", "packet", "network", "node", "server", "replica", "process",
+        ] {
+            verb = verb.replace(noun, "");
+        }
+
+        match verb.as_str() {
+            "crash" | "crashed" | "crashes" => Some(FaultAction::Crash),
+            "restart" | "restarted" | "restarts" | "reboot" | "crashrestart"
+            | "crashandrestart" => Some(FaultAction::Restart),
+            "drop" | "lose" | "loss" | "lost" => Some(FaultAction::Loss),
+            "duplicate" | "duplication" | "dup" => Some(FaultAction::Duplication),
+            _ => None,
+        }
+    }
+
+    /// Recognises names that only suggest a crash or restart, such as `RestartFollower` and `Recover`.
+    #[doc(hidden)]
+    pub fn suggested_by(name: &str) -> Option<FaultAction> {
+        let name = name.to_lowercase();
+        if name.contains("restart") || name.contains("reboot") || name == "recover" {
+            Some(FaultAction::Restart)
+        } else if name.contains("crash") || name == "fail" {
+            Some(FaultAction::Crash)
+        } else {
+            None
+        }
+    }
+
+    /// Returns the fault that a report is about.
+    #[doc(hidden)]
+    pub fn from_trigger(trigger: &Trigger) -> Option<FaultAction> {
+        match trigger {
+            Trigger::Crash => Some(FaultAction::Crash),
+            Trigger::Restart { .. } => Some(FaultAction::Restart),
+            Trigger::Lost(_) => Some(FaultAction::Loss),
+            Trigger::Duplicated(_) => Some(FaultAction::Duplication),
+            Trigger::Unknown | Trigger::Local | Trigger::Received(_) => None,
+        }
+    }
+
+    /// Returns whether the fault hits a message rather than a node.
+    #[doc(hidden)]
+    pub fn affects_network(self) -> bool {
+        matches!(self, FaultAction::Loss | FaultAction::Duplication)
     }
 }

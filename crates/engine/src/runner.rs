@@ -28,6 +28,7 @@ pub struct Runner<'a> {
     abandoned: Vec<ManuallyDrop<Execution>>,
     /// Whether the search needs no views.
     skips_views: bool,
+    undecided: Option<Failure>,
 }
 
 impl<'a> Runner<'a> {
@@ -56,6 +57,7 @@ impl<'a> Runner<'a> {
             execution: Some(execution),
             abandoned: Vec::new(),
             skips_views: false,
+            undecided: None,
         };
         runner.check_doubtful_operations()?;
         Ok(runner)
@@ -103,6 +105,24 @@ impl<'a> Runner<'a> {
     /// Returns the execution mutably. Use [`Runner::run_with`] to run the system.
     pub fn execution_mut(&mut self) -> &mut Execution {
         self.execution.as_mut().expect("the system has started")
+    }
+
+    /// Returns the mismatch that has ended the last execution without a verdict, if any.
+    pub fn undecided(&self) -> Option<&Failure> {
+        self.undecided.as_ref()
+    }
+
+    /// Explains why a check could not decide the last execution, if so.
+    pub fn doubt(&self) -> Option<String> {
+        if let Some(mismatch) = &self.undecided {
+            return Some(mismatch.reason.clone());
+        }
+
+        let doubt = "the search for a valid call order reached its limit\n\
+            help: remove calls whose outcomes are unknown, or list definite failures in `definite_errors`";
+        self.execution()
+            .is_history_undecided()
+            .then(|| doubt.to_owned())
     }
 
     /// Creates a search for this runner. [`Runner::run_with`] then computes views only if the
@@ -155,7 +175,13 @@ impl<'a> Runner<'a> {
         // Unlike libFuzzer's first input, an empty schedule counts here.
         totals.begin(0..schedule.0.len().max(1));
         let failure = self.run(schedule, &mut (&mut *totals, observer))?;
-        totals.end(self.execution_mut(), &schedule.0, failure.is_none());
+
+        let execution = self.execution.as_mut().expect("the system has started");
+        totals.end(
+            execution,
+            &schedule.0,
+            failure.as_ref().or(self.undecided.as_ref()),
+        );
         Ok(failure)
     }
 
@@ -230,6 +256,8 @@ impl<'a> Runner<'a> {
     }
 
     fn execute(&mut self, run: &mut Run<'_>) -> Result<Option<Failure>, SetUpError> {
+        self.undecided = None;
+
         let execution = self.execution_mut();
         let (outcome, panic) = if execution.profile().needs_new_threads {
             execute_on_new_thread(execution, run)?
@@ -249,6 +277,10 @@ impl<'a> Runner<'a> {
 
         match outcome {
             Ok(Ok(())) => Ok(None),
+            Ok(Err(failure)) if failure.is_undecided() => {
+                self.undecided = Some(failure);
+                Ok(None)
+            }
             Ok(Err(failure)) if failure.is_setup_error() => {
                 Err(SetUpError::Options(failure.reason))
             }

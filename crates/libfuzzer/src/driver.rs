@@ -71,6 +71,8 @@ pub(crate) struct Driver {
     has_feedback: bool,
     /// The signature to preserve while libFuzzer minimises an input.
     original_signature: Option<OriginalSignature>,
+    /// The signatures of the undecided mismatches whose schedules have been stored.
+    undecided: Set<String>,
     leak_check: LeakCheck,
     log: Option<Log>,
     journal: Option<Journal>,
@@ -165,6 +167,7 @@ impl Driver {
                 .keep_going
                 .then(|| FailureSampler::new(line.artifacts.clone())),
             file,
+            undecided: Set::default(),
             loaded: Set::default(),
             runs_named_files,
             has_skipped_schedule: false,
@@ -243,6 +246,15 @@ impl Driver {
 
             if !is_other_signature && !self.search.count_if_known(&failure) {
                 self.fail(failure, input)?;
+            }
+            return Ok(REJECT);
+        }
+
+        if let Some(undecided) = self.runner.undecided() {
+            let is_waived = self.search.totals().ledger().waives(undecided);
+            if !is_waived && self.undecided.insert(undecided.signature.to_string()) {
+                self.status.clear();
+                report::undecided(undecided, input.bytes())?;
             }
             return Ok(REJECT);
         }

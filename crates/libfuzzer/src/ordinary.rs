@@ -95,6 +95,13 @@ impl Checker {
             .runner
             .run_with(|execution| search.add(execution, schedule, &mut |_, _| {}))?;
 
+        // An ordinary target has no verdict that could count this execution.
+        if let Some(undecided) = self.runner.undecided()
+            && !search.totals().ledger().waives(undecided)
+        {
+            return Err(SetUpError::Options(undecided.reason.clone()));
+        }
+
         let Some(failure) = failure else {
             COUNTERS.set(search.features());
             return Ok(());

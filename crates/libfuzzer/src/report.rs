@@ -68,6 +68,21 @@ fn context() -> &'static Context {
         .expect("the context is installed before libFuzzer starts")
 }
 
+/// Stores and reports an input whose mismatch may or may not be a bug.
+pub(crate) fn undecided(mismatch: &Failure, input: &[u8]) -> Result<(), CommandError> {
+    let context = context();
+    let schedule = Schedule::from_bytes(input, context.choices);
+    let path = context
+        .artifacts
+        .add_undecided(&context.file.clone().with_schedule(schedule))?;
+
+    warn(format_args!(
+        "{}\nnote: the run goes on; the schedule is in {path}",
+        mismatch.reason
+    ));
+    Ok(())
+}
+
 /// Saves an input and its text file, prints the failure and exits. After a panic the text file
 /// contains no events, because the system cannot be rerun.
 pub(crate) fn fail(

@@ -135,6 +135,7 @@ pub use modelfuzz_core::operation::{
 };
 pub use modelfuzz_core::schedule::text::TextError;
 pub use modelfuzz_core::schedule::{ChoiceKind, Schedule, Unsynced};
+pub use modelfuzz_core::state::FaultAction;
 pub use modelfuzz_core::trace::{Event, Fields, Text, Value};
 pub use modelfuzz_core::{
     Api, ApiSpec, CheckError, Consistency, Options, SpecFiles, TargetError, TargetOption, as_set,

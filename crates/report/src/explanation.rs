@@ -46,8 +46,8 @@ pub struct Explanation {
     pub steps: Vec<ReplayStep>,
     /// The failure, if any.
     pub failure: Option<Failure>,
-    /// Whether the history checker reached its limit.
-    pub is_undecided: bool,
+    /// Why a check could not decide the execution, if there is no failure.
+    pub doubt: Option<String>,
     /// The position in `steps` where the failure happened.
     pub violation: Option<usize>,
     /// Whether each step may have led to the failure. All true if there is no failure.
@@ -101,7 +101,7 @@ impl Explanation {
         }
 
         Explanation {
-            is_undecided: false,
+            doubt: None,
             subject,
             calls: Calls::new(&steps),
             history: None,

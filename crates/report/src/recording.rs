@@ -13,6 +13,7 @@ use modelfuzz_core::trace::{Event, Fields, Text, Value};
 use modelfuzz_engine::execution::{ModelState, Observer, Visit};
 use modelfuzz_engine::model::INTERNAL_ACTION;
 use modelfuzz_tla::State;
+use modelfuzz_tla::fast::SharedValues;
 
 use crate::printable;
 
@@ -97,6 +98,7 @@ pub struct Recording {
     reported: BTreeMap<(Value, Text), Value>,
     /// The inferred step whose visit comes next.
     inferred: Option<(String, Option<NodeId>)>,
+    values: SharedValues,
     pub(super) initial: Vec<State>,
     pub(super) steps: Vec<ReplayStep>,
     /// The step of a choice that the system has begun, but not completed.
@@ -116,6 +118,7 @@ impl Recording {
             elapsed: Duration::ZERO,
             reported: BTreeMap::new(),
             inferred: None,
+            values: SharedValues::default(),
             initial: Vec::new(),
             steps: vec![ReplayStep::new(0, None, true)],
             interrupted: None,
@@ -321,8 +324,10 @@ impl Observer for Recording {
     }
 
     fn visit(&mut self, visit: Visit<'_>) {
-        let after = visit.after.to_state();
-        let Some(before) = visit.before else {
+        let mut export =
+            |state: ModelState<'_>| self.values.export(state.evaluator(), state.values());
+        let after = export(visit.after);
+        let Some(before) = visit.before.map(export) else {
             self.initial.push(after);
             return;
         };
@@ -331,7 +336,7 @@ impl Observer for Recording {
         if let Some(event) = self.current_step().events.last_mut() {
             let internal = visit.action == INTERNAL_ACTION;
             event.steps.push(SpecStep {
-                before: before.to_state(),
+                before,
                 after,
                 internal,
                 inferred,

@@ -36,16 +36,10 @@ fn print(explanation: &Explanation, shows_output: bool) -> String {
         );
     }
 
-    match &explanation.failure {
-        Some(failure) => text += &format!("\n{failure}"),
-        None if explanation.is_undecided => push_line!(
-            text,
-            "\n\
-             unknown: the search for a valid call order reached its limit\n\
-             help: remove calls whose outcomes are unknown, or list definite failures in \
-             `definite_errors`"
-        ),
-        None => push_line!(
+    match (&explanation.failure, &explanation.doubt) {
+        (Some(failure), _) => text += &format!("\n{failure}"),
+        (None, Some(doubt)) => push_line!(text, "\nunknown: {doubt}"),
+        (None, None) => push_line!(
             text,
             "\nno failure in {}",
             counted(explanation.choices, "choice")

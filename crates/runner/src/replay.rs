@@ -193,7 +193,7 @@ fn print_steps(
         recording,
         failure.clone(),
     );
-    explanation.is_undecided = runner.execution().is_history_undecided();
+    explanation.doubt = runner.doubt();
     let mut text = format(&explanation) + &notes(input, &failure);
 
     // The details of a hang can differ, because real time decides where the system stops.
@@ -257,7 +257,7 @@ pub(crate) fn explain(
     let failure = runner.run(schedule, &mut recording)?;
 
     let mut explanation = Explanation::new(subject(settings, runner), schedule, recording, failure);
-    explanation.is_undecided = runner.execution().is_history_undecided();
+    explanation.doubt = runner.doubt();
     Ok(explanation.with_history(runner.execution().explanation()))
 }
 

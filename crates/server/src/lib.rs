@@ -124,7 +124,7 @@ impl Target for Server {
             observe: Some(declared),
             ignored_events,
             source: file.source.text().into_bytes(),
-            message_variable: None,
+            matching: Default::default(),
             liveness: file.liveness(),
             unused: unused_choices(&file),
             has_generic_spec: file.check.spec.is_none(),

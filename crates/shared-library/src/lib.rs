@@ -29,9 +29,11 @@ use modelfuzz_core::interned::permanent;
 use modelfuzz_core::obligation::Waiver;
 use modelfuzz_core::observation::declared;
 use modelfuzz_core::schedule::ChoiceKind;
+use modelfuzz_core::state::{FaultAction, Matching};
 use modelfuzz_core::system::System;
 use modelfuzz_core::{
-    ApiSpec, Description, Options, Owner, Profile, SpecFiles, Target, TargetError, TargetOption,
+    ApiSpec, Description, KnownFailure, Options, Owner, Profile, SpecFiles, Target, TargetError,
+    TargetOption,
 };
 use modelfuzz_simulator::foreign::{ForeignCode, Library};
 
@@ -48,7 +50,7 @@ const LIBRARY: TargetOption = TargetOption::new(
 const SPEC: TargetOption =
     TargetOption::new("spec", "", "root module of the spec, such as Protocol.tla");
 
-const OPTIONS: [TargetOption; 9] = [
+const OPTIONS: [TargetOption; 11] = [
     LIBRARY,
     SPEC,
     TargetOption::new(
@@ -61,6 +63,13 @@ const OPTIONS: [TargetOption; 9] = [
         "",
         "spec variable that holds the messages, if the nodes report their state",
     )
+    .allow_in_schedules(),
+    TargetOption::new(
+        "fault-actions",
+        "",
+        "spec actions that model faults, such as restart=Recover,loss=Vanish",
+    )
+    .list()
     .allow_in_schedules(),
     // This option is opaque to us, so it could also refer to code.
     TargetOption::new(
@@ -93,6 +102,13 @@ const OPTIONS: [TargetOption; 9] = [
         "waive",
         "",
         "obligations that a run may leave unchecked, written as 'NAME -- REASON'",
+    )
+    .list()
+    .filter(),
+    TargetOption::new(
+        "known-failures",
+        "",
+        "failures to suppress, written as 'PART OF THE SIGNATURE -- REASON'",
     )
     .list()
     .filter(),
@@ -136,14 +152,20 @@ impl Target for SharedLibrary {
 
         Ok(Profile {
             source: code,
-            message_variable,
+            matching: Matching {
+                message_variable,
+                fault_actions: fault_actions(options)?,
+            },
             operations: declaration.operations(),
             api,
             observe: Some(declared),
             ignored_events: vec!["DropMessage", "DuplicateMessage"],
             ignored_fields: Some(items(options, "ignore-fields").map(str::to_owned).collect()),
             unused: unused(options)?,
-            waivers: waivers(options)?,
+            waivers: with_reasons(options, "waive", Waiver::new)?,
+            known_failures: with_reasons(options, "known-failures", |text, reason| {
+                KnownFailure::signature(text, reason)
+            })?,
             ..Profile::default()
         })
     }
@@ -218,17 +240,37 @@ fn for_library(options: &Options) -> Result<Vec<(String, String)>, String> {
     Ok(pairs)
 }
 
-fn waivers(options: &Options) -> Result<Vec<Waiver>, String> {
-    let mut waivers = Vec::new();
-    for item in items(options, "waive") {
-        let Some((pattern, reason)) = item.split_once(" -- ") else {
+/// Parses a list option whose items have the form `NAME -- REASON`.
+fn with_reasons<T>(
+    options: &Options,
+    option: &str,
+    new: fn(&str, &str) -> T,
+) -> Result<Vec<T>, String> {
+    let mut parsed = Vec::new();
+    for item in items(options, option) {
+        let Some((name, reason)) = item.split_once(" -- ") else {
             return Err(format!(
-                "invalid value `{item}` for `--waive`: expected 'NAME -- REASON', without commas"
+                "invalid value `{item}` for `--{option}`: expected 'NAME -- REASON', without commas"
             ));
         };
-        waivers.push(Waiver::new(pattern, reason));
+        parsed.push(new(name, reason));
     }
-    Ok(waivers)
+    Ok(parsed)
+}
+
+fn fault_actions(options: &Options) -> Result<Vec<(FaultAction, &'static str)>, String> {
+    let mut actions = Vec::new();
+    for item in items(options, "fault-actions") {
+        let (fault, name) = item.split_once('=').unwrap_or_default();
+        let Some(fault) = FaultAction::from_name(fault) else {
+            return Err(format!(
+                "invalid value `{item}` for `--fault-actions`: expected FAULT=ACTION, where FAULT is \
+                 crash, restart, loss or duplication"
+            ));
+        };
+        actions.push((fault, permanent(name)));
+    }
+    Ok(actions)
 }
 
 /// Parses the choice kinds that the system ignores: `--unused=tick,timeout`.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use modelfuzz_core::node::NodeId;
-use modelfuzz_core::state::{Message, NodeState, StateReport, Trigger};
+use modelfuzz_core::state::{Message, NodeState, StateReport, Trigger, Waiting};
 use modelfuzz_core::trace::{Event, Trace, Value};
 
 use super::cluster::Cluster;
@@ -16,6 +16,7 @@ pub(crate) struct Reported {
     last: Option<Arc<StateReport>>,
     /// Whether any report had a field.
     has_fields: bool,
+    waiting: Waiting,
     /// The number of reports at the end that a power failure would undo without a trace.
     pub unsynced: usize,
 }
@@ -86,6 +87,12 @@ impl<N: Node> Cluster<N> {
             return;
         }
 
+        host.reported.waiting = match host.reported.waiting {
+            _ if is_observable && !host.disk.is_dirty() => Waiting::No,
+            Waiting::No => Waiting::SinceThisReport,
+            _ => Waiting::SinceEarlierReport,
+        };
+
         let last = host.reported.last.as_ref();
         let is_idle = trigger == Trigger::Local && !has_events && self.sent.is_empty();
         if is_idle && last.is_some_and(|last| last.nodes[0].fields == fields) {
@@ -119,6 +126,7 @@ impl<N: Node> Cluster<N> {
             nodes,
             trigger,
             sent,
+            waiting: host.reported.waiting,
         }
         .into_event();
         host.reported.last = event.report.clone();
@@ -149,7 +157,7 @@ impl<N: Node> Cluster<N> {
             event.report = Some(Arc::new(StateReport {
                 nodes: state.into_iter().collect(),
                 trigger,
-                sent: Vec::new(),
+                ..StateReport::default()
             }));
         }
         event

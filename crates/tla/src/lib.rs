@@ -94,8 +94,8 @@ pub mod types;
 pub mod value;
 
 pub use compile::{
-    Branch, BranchKind, Condition, Context, Disjunct, DisjunctOptions, Fairness, Footprint,
-    Formula, NextAction, Occurrence, Output, OutputAction, Requirement,
+    Branch, BranchKind, Condition, Context, Disjunct, DisjunctOptions, Entries, Fairness,
+    Footprint, Formula, NextAction, Occurrence, Output, OutputAction, RecordField, Requirement,
 };
 pub use difference::{Comparison, changes, state_changes};
 pub use eval::{Culprit, EvalError, Evaluator, FailedCondition, Interrupt, Limits, SearchStats};

@@ -397,3 +397,66 @@ fn each_job_has_its_own_seed() {
         assert!(output.contains(&format!("Seed: {seed}\n")), "{output}");
     }
 }
+
+#[test]
+fn a_survey_lists_each_difference_until_it_is_accepted() {
+    let project = Project::counter(&["-DON_THIRD_TIMEOUT=s->count[step->node] = 0"]);
+    let survey = "check-target --runs=4 --max-choices=30 --unused=call,deliver,drop";
+
+    let text = project.expect(survey, FAILED, "FAILURE differences: 1 in");
+    for part in ["; 3 choices", "the code has 0, the spec has 2", ".short"] {
+        assert!(text.contains(part), "{text}");
+    }
+
+    let mut command = Command::new(project.binary);
+    command
+        .current_dir(project.path("."))
+        .args(survey.split(' ').chain(project.option.split(' ')));
+    let output = command
+        .arg("--known-failures=count differs -- it wraps")
+        .output()
+        .unwrap();
+
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(
+        text.contains("differences: none") && text.contains("\"count differs\" ended"),
+        "{text}"
+    );
+}
+
+#[test]
+fn one_undecided_execution_is_stored_and_prevents_a_pass() {
+    // The count may fall only for a secret that the model does not follow.
+    let secret = r"VARIABLES count, secret
+Init == count = [i \in Server |-> 0] /\ secret = 0
+Add(i) == count' = [count EXCEPT ![i] = @ + 1] /\ secret' \in IF count[i] = 0 THEN 1..9 ELSE {secret}
+Wrap(i) == secret = 5 /\ count' = [count EXCEPT ![i] = 0] /\ UNCHANGED secret
+Next == \E i \in Server : Add(i) \/ Wrap(i)
+====";
+    let project = Project::counter(&["-DON_THIRD_TIMEOUT=s->count[step->node] = 0"]);
+    project.write(
+        "Count.tla",
+        &(SPEC.split("VARIABLE").next().unwrap().to_owned() + secret),
+    );
+    project.expect(SEARCH, PASSED, "");
+
+    let limited = format!("{SEARCH} --max-matching-states=2");
+    for text in [
+        "the schedule is in undecided-",
+        "help: report secret",
+        "`conformance` held in",
+    ] {
+        project.expect(&limited, UNKNOWN, text);
+    }
+    for form in ["--jobs=2", "--keep-going"] {
+        project.expect(
+            &format!("{limited} {form}"),
+            UNKNOWN,
+            "conformance/undecided/hidden-state",
+        );
+    }
+    for command in ["replay", "minimize"] {
+        let line = format!("{command} seeds/mine/seed.txt --max-matching-states=2");
+        project.expect(&line, UNKNOWN, "too many spec states");
+    }
+}

@@ -23,6 +23,8 @@ impl Role {
         match self {
             Role::PerNode | Role::SomeNodes | Role::Global => None,
             Role::Messages => Some("holds the messages"),
+            Role::Outbox => Some("holds messages until they are sent"),
+            Role::ProgramCounter => Some("is PlusCal's program counter"),
             Role::History => Some("looks like a history variable"),
             Role::Channel => Some("is changed by other nodes"),
         }
@@ -78,6 +80,18 @@ impl StateOutline {
             }
         }
         omissions
+    }
+
+    /// Returns a warning if state matching may reject correct code.
+    pub fn scope_warning(&self) -> Option<String> {
+        (!self.remote_reads.is_empty()).then(|| {
+            format!(
+                "{}\n  State matching may then be unable to decide a step that acts on a delayed message. If so,\n  \
+                 replace the action in the configuration with one that reads a message, or check the\n  \
+                 results with an API spec.",
+                self.remote_reads.join("; ")
+            )
+        })
     }
 
     /// Returns `state.rs`.
@@ -164,6 +178,16 @@ impl StateOutline {
         if let Some(network) = &self.network {
             let name = &self.variables[network.variable].name;
             text += &format!("    let simulation = simulation.message_variable({name:?});\n");
+        }
+
+        for (fault, name) in self
+            .faults
+            .iter()
+            .filter(|(fault, _)| !fault.affects_network())
+        {
+            text += &format!(
+                "    let simulation = simulation.fault_action(modelfuzz::FaultAction::{fault:?}, {name:?});\n"
+            );
         }
 
         for (kind, reason) in self.disabled_faults() {

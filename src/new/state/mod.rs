@@ -10,11 +10,12 @@ mod types;
 mod walks;
 
 use modelfuzz_bridge::NULLS;
-use modelfuzz_engine::model::{FaultAction, relevant_variables};
+use modelfuzz_core::state::FaultAction;
+use modelfuzz_engine::model::{outbox_variables, relevant_variables};
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::fast::bit;
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{DisjunctOptions, Spec, State};
+use modelfuzz_tla::{Disjunct, DisjunctOptions, Spec, State};
 
 use network::Network;
 use types::{SpecialValues, Type, keys};
@@ -30,6 +31,10 @@ enum Role {
     /// The variable is not indexed by node.
     Global,
     Messages,
+    /// The variable holds messages until an action sends them.
+    Outbox,
+    /// PlusCal's `pc`.
+    ProgramCounter,
     /// The variable collects old values for a proof.
     History,
     /// A node's step changes another node's entry, such as a count of messages in transit.
@@ -49,8 +54,10 @@ struct Variable {
 pub struct StateOutline {
     variables: Vec<Variable>,
     network: Option<Network>,
-    /// The faults for which the spec has an action.
-    faults: Vec<FaultAction>,
+    /// The actions that seem to model faults.
+    faults: Vec<(FaultAction, String)>,
+    /// A phrase for each action that uses more than its node can know.
+    remote_reads: Vec<String>,
     has_liveness: bool,
 }
 
@@ -68,8 +75,9 @@ impl StateOutline {
         let disjuncts = spec.disjuncts(DisjunctOptions::default())?;
         let (mut faults, mut protocol) = (Vec::new(), Vec::new());
         for disjunct in &disjuncts {
-            match FaultAction::from_name(&disjunct.name) {
-                Some(fault) => faults.push(fault),
+            let name = &disjunct.name;
+            match FaultAction::from_name(name).or(FaultAction::suggested_by(name)) {
+                Some(fault) => faults.push((fault, name.to_string())),
                 None => protocol.push(disjunct),
             }
         }
@@ -101,7 +109,21 @@ impl StateOutline {
         );
         mark_channels(&mut variables, &steps, nodes);
 
+        let outboxes = network.as_ref().map_or(0, |it| {
+            outbox_variables(&protocol, &initial[0], it.variable)
+        });
+        for (index, variable) in variables.iter_mut().enumerate() {
+            if outboxes & bit(index) != 0 && has_one_reader(&protocol, bit(index)) {
+                variable.role = Role::Outbox;
+            } else if spec.program_counter() == Some(index) {
+                variable.role = Role::ProgramCounter;
+            }
+        }
+
+        faults.dedup();
+
         Ok(StateOutline {
+            remote_reads: remote_reads(&protocol, &variables, network.as_ref()),
             variables,
             network,
             faults,
@@ -117,7 +139,7 @@ impl StateOutline {
 
     /// Returns the choice kinds under which correct code might not match the spec, with reasons.
     fn disabled_faults(&self) -> Vec<(&'static str, &'static str)> {
-        let lacks = |fault| !self.faults.contains(&fault);
+        let lacks = |fault| self.faults.iter().all(|(known, _)| *known != fault);
         let consumes = self
             .network
             .as_ref()
@@ -228,4 +250,57 @@ fn mark_channels(variables: &mut [Variable], steps: &[Step], nodes: &[Value]) {
             }
         }
     }
+}
+
+/// Returns whether at most one action depends on a variable, unlike on a log or a set of votes.
+fn has_one_reader(actions: &[&Disjunct], variable: u64) -> bool {
+    let footprints = actions.iter().map(|action| &action.footprint);
+    footprints
+        .filter(|it| (it.tested | it.sources(!variable)) & variable != 0)
+        .count()
+        <= 1
+}
+
+/// Describes the actions that change one node's state, and read another node's or undelivered messages.
+fn remote_reads(
+    actions: &[&Disjunct],
+    variables: &[Variable],
+    network: Option<&Network>,
+) -> Vec<String> {
+    let owned = Vec::from_iter(
+        (0..variables.len())
+            .filter(|index| matches!(variables[*index].role, Role::PerNode | Role::SomeNodes)),
+    );
+    let per_node = owned.iter().fold(0, |all, index| all | bit(*index));
+
+    let mut reads = Vec::new();
+    for Disjunct {
+        name, footprint, ..
+    } in actions
+    {
+        if footprint.is_approximate || footprint.own_entries(per_node).is_none() {
+            continue;
+        }
+
+        let shared = owned
+            .iter()
+            .filter(|index| footprint.shared(per_node) & bit(**index) != 0);
+        let shared = Vec::from_iter(shared.map(|index| format!("`{}`", variables[*index].name)));
+        if !shared.is_empty() {
+            reads.push(format!(
+                "`{name}` reads another node's {}",
+                shared.join(", ")
+            ));
+        } else if let Some(network) = network
+            && !network.consumes
+            && footprint.sources(per_node) & bit(network.variable) != 0
+        {
+            reads.push(format!(
+                "`{name}` reads messages that its node may not have received"
+            ));
+        }
+    }
+
+    reads.dedup();
+    reads
 }

@@ -130,3 +130,38 @@ Next == x' = x /\ x' # <<>>"#;
         assert!(line.starts_with("    /// "), "{line}");
     }
 }
+
+#[test]
+fn outboxes_program_counters_faults_and_remote_reads_are_recognised() {
+    let spec = r"CONSTANT Node
+VARIABLES count, pc, staged, msgs
+Init == count = [i \in Node |-> 0] /\ pc = count /\ staged = {} /\ msgs = {}
+Set(i, n) == count' = [count EXCEPT ![i] = n] /\ UNCHANGED <<pc, staged, msgs>>
+Tell(i) == staged' = staged \cup {count[i]} /\ UNCHANGED <<count, pc, msgs>>
+Flush == msgs' = msgs \cup staged /\ staged' = {} /\ UNCHANGED <<count, pc>>
+Recover(i) == pc[i] = 0 /\ Set(i, 0)
+Copy(i, j) == i # j /\ Set(i, count[j])
+Next == Flush \/ \E i, j \in Node : Tell(i) \/ Recover(i) \/ Copy(i, j)";
+    let state = guess(spec);
+
+    let omissions = state.omissions().concat();
+    assert!(
+        omissions.contains("`pc`") && omissions.contains("`staged`"),
+        "{omissions}"
+    );
+    assert!(
+        state
+            .settings()
+            .contains("FaultAction::Restart, \"Recover\")")
+    );
+    assert!(
+        state
+            .scope_warning()
+            .unwrap()
+            .starts_with("`Copy` reads another node's `count`\n")
+    );
+    assert_eq!(
+        guess(&spec.replace("count[j]", "count[i]")).scope_warning(),
+        None
+    );
+}

@@ -13,7 +13,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 pub use crate::observer::{ApiVisit, ModelState, Observer, Visit};
 
-use crate::failure::{Failure, wrong};
+use crate::failure::{Failure, KnownFailures, wrong};
 use crate::model::{MAX_SYMMETRIC_NODES, Model};
 use crate::oracle::Oracles;
 use crate::panics;
@@ -176,7 +176,7 @@ impl Execution {
             let files = target.spec(options)?;
             let mut model =
                 Model::load(&files, &profile.ignored_events, options).map_err(SetUpError::Spec)?;
-            model.set_message_variable(profile.message_variable);
+            model.set_matching(profile.matching.clone(), KnownFailures::of(&profile));
             if let Some(ignored) = &profile.ignored_fields {
                 model.require_known_fields(ignored);
             }
@@ -523,7 +523,9 @@ impl Execution {
             return failure;
         };
 
-        failure.obligation = processes.violated_obligation().map(Into::into);
+        if !failure.is_setup_error() {
+            failure.obligation = processes.violated_obligation().map(Into::into);
+        }
         for note in processes.notes() {
             if !failure.reason.contains(&note) {
                 failure.reason = format!("{}\nnote: {note}", failure.reason.trim_end());

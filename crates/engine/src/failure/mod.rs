@@ -11,6 +11,8 @@ use modelfuzz_core::system::StableCheck;
 use modelfuzz_core::without_numbers;
 use modelfuzz_tla::shorten;
 
+use crate::verdict::obligations::UNDECIDED_PREFIX;
+
 pub(crate) use modelfuzz_bridge::{one_line, place};
 
 pub use known::KnownFailures;
@@ -167,6 +169,14 @@ impl Failure {
     /// report [`Failure::reason`] as an error.
     pub fn is_setup_error(&self) -> bool {
         self.signature.oracle == SETUP
+    }
+
+    /// Returns whether a limit of state matching has ended the execution. Unlike other setup errors, this
+    /// does not stop a run, but leaves [`Failure::obligation`] unknown.
+    pub fn is_undecided(&self) -> bool {
+        self.obligation
+            .as_ref()
+            .is_some_and(|name| name.starts_with(UNDECIDED_PREFIX))
     }
 
     /// Describes when the failure occurred, such as `at choice 3 of the schedule`.

@@ -7,7 +7,7 @@ use super::Model;
 impl Model {
     /// Makes the following executions remember their steps for [`Model::count_branches`].
     pub fn record_steps(&mut self) {
-        self.evaluator.record_steps();
+        self.stepper.evaluator.record_steps();
     }
 
     /// Adds the steps of a finished execution to `counts`.
@@ -15,20 +15,23 @@ impl Model {
     /// Only one behaviour counts: the one that ends in the first matching state. That excludes a
     /// rejected step, and every guess that a later event or report has ruled out.
     pub fn count_branches(&mut self, counts: &mut BranchCounts) {
-        if let Some(last) = self.frontier.states().first() {
-            self.evaluator
-                .count_branches(&mut self.spec, last.state, counts);
+        if let Some(last) = self.stepper.frontier.states().first() {
+            self.stepper
+                .evaluator
+                .count_branches(&mut self.stepper.spec, last.state, counts);
         }
     }
 
     /// Adds the branches that the system could have taken to `counts`. These belong to the
     /// next-state relation if it reports its state, and to the named actions otherwise.
     pub fn include_branches(&mut self, names: &[&str], counts: &mut BranchCounts) {
-        if let Some(matcher) = &self.matcher {
-            counts.include(&mut self.spec, matcher.action_ids());
+        if let Some(matcher) = self.matcher.get() {
+            counts.include(&mut self.stepper.spec, matcher.action_ids());
         } else {
-            let actions = names.iter().filter_map(|name| self.mapping.action_of(name));
-            counts.include(&mut self.spec, actions.map(|action| action.id));
+            let actions = names
+                .iter()
+                .filter_map(|name| self.stepper.mapping.action_of(name));
+            counts.include(&mut self.stepper.spec, actions.map(|action| action.id));
         }
     }
 }

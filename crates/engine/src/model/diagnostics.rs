@@ -20,10 +20,10 @@ impl Model {
     /// match the events so far. The result is empty if the relation cannot be evaluated.
     pub fn enabled(&mut self) -> BTreeSet<String> {
         let mut names = BTreeSet::new();
-        for checked in self.frontier.states() {
-            let state = self.evaluator.export(checked.state);
-            let evaluator = self.evaluator.complete();
-            let result = evaluator.successors(&self.spec, &state, &mut |name, _| {
+        for checked in self.stepper.frontier.states() {
+            let state = self.stepper.evaluator.export(checked.state);
+            let evaluator = self.stepper.evaluator.complete();
+            let result = evaluator.successors(&self.stepper.spec, &state, &mut |name, _| {
                 names.insert(name.to_owned());
             });
 
@@ -37,12 +37,12 @@ impl Model {
 
     /// Returns the parts of the spec that the fast evaluator does not support.
     pub fn slow_parts(&self) -> Vec<Excerpt> {
-        let spans = self.evaluator.unsupported(&self.spec);
+        let spans = self.stepper.evaluator.unsupported(&self.stepper.spec);
         spans.into_iter().map(|span| self.excerpt(span)).collect()
     }
 
     fn excerpt(&self, span: Span) -> Excerpt {
-        let sources = self.spec.sources();
+        let sources = self.stepper.spec.sources();
         Excerpt {
             place: failure::place(span, sources),
             text: failure::one_line(sources.text(span)),

@@ -9,6 +9,7 @@ use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::value::Value as Tla;
 use modelfuzz_tla::{Context, Occurrence, Spec, nearest};
 
+use super::stepper::Stepper;
 use super::{MappingError, Model};
 
 /// The field that attributes an event to a node, even if its action does not take one.
@@ -42,12 +43,14 @@ pub(super) struct FieldRules {
 impl Model {
     /// Rejects mistyped event fields, and fields that are neither parameters nor `ignored`.
     pub fn require_known_fields(&mut self, ignored: &[String]) {
-        self.field_rules = Some(FieldRules {
+        self.stepper.field_rules = Some(FieldRules {
             ignored: ignored.to_vec(),
-            types: parameter_types(&self.spec),
+            types: parameter_types(self.spec()),
         });
     }
+}
 
+impl Stepper {
     /// Checks an event's fields against the parameters of its action.
     pub(super) fn check_fields(
         &self,

@@ -6,6 +6,7 @@ use super::describe::describe;
 use super::properties::PropertyKind;
 use super::stable_phase::{AFTER_HEALING, STABLE_ROUNDS};
 use crate::failure::{Failure, INVARIANT, LIVENESS, PROPERTY, SPEC, Signature, one_line, place};
+use crate::verdict::obligations::UNDECIDED_PREFIX;
 use modelfuzz_core::trace::Event;
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::source::SourceMap;
@@ -96,13 +97,34 @@ pub(super) fn ambiguous(event: &Event, states: usize, limit: usize, variables: &
     failure
 }
 
+const UNDECIDED: &str = "cannot decide whether the system follows its spec: ";
+
 /// Reports a failure that may be due to a limit of modelfuzz. `doubt` names the limit and a remedy.
 pub(super) fn undecided(failure: &Failure, doubt: &str) -> Failure {
     let details = failure.details().trim_end().replace('\n', "\n  ");
     Failure::from_setup_error(format!(
-        "cannot decide whether the system follows its spec: {doubt}\n\
+        "{UNDECIDED}{doubt}\n\
          note: this may or may not be a bug\n  {details}"
     ))
+}
+
+/// Like [`undecided`], for a limit that only ends the current execution. `cause` names its obligation.
+pub(super) fn undecided_execution(failure: &Failure, cause: &str, doubt: &str) -> Failure {
+    let mut undecided = undecided(failure, doubt);
+    undecided
+        .signature
+        .detail
+        .clone_from(&failure.signature.detail);
+    undecided.obligation = Some(format!("{UNDECIDED_PREFIX}{cause}").into());
+    undecided
+}
+
+/// Returns why a failure [is undecided](Failure::is_undecided), and what to do about it.
+pub(crate) fn doubt_and_help(failure: &Failure) -> (&str, &str) {
+    let mut lines = failure.reason.lines();
+    let doubt = lines.next().and_then(|line| line.strip_prefix(UNDECIDED));
+    let help = lines.next().and_then(|line| line.strip_prefix("help: "));
+    doubt.zip(help).expect("a doubt names a remedy")
 }
 
 /// Reports a definition that the model needs but cannot compile.

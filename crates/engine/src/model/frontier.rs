@@ -7,6 +7,7 @@
 use super::Model;
 use super::failures;
 use super::matching::{differing_variables, variable_names};
+use super::stepper::Stepper;
 use crate::failure::Failure;
 use crate::observer::Observer;
 use modelfuzz_core::trace::Event;
@@ -21,10 +22,18 @@ pub struct CheckedState {
     pub state: StateRef,
     /// The fingerprint of the view.
     pub view: u64,
-    /// Tells apart states that read the same reported message as different spec messages.
-    pub variant: u64,
     /// The last inferred step that led here, if liveness is checked. See `Path::follow`.
     pub last_step: Option<usize>,
+}
+
+impl CheckedState {
+    pub fn new(state: StateRef, view: u64) -> CheckedState {
+        CheckedState {
+            state,
+            view,
+            last_step: None,
+        }
+    }
 }
 
 /// An insertion-ordered set of states.
@@ -87,9 +96,9 @@ impl Frontier {
     }
 
     /// Replaces all states with others that are known to be distinct.
-    pub fn replace(&mut self, states: &[CheckedState]) {
+    pub fn replace<'s>(&mut self, states: impl IntoIterator<Item = &'s CheckedState>) {
         self.clear();
-        self.states.extend_from_slice(states);
+        self.states.extend(states.into_iter().cloned());
     }
 }
 
@@ -157,6 +166,23 @@ impl InternalSteps {
 }
 
 impl Model {
+    /// Allows up to `bound` steps of the next-state relation before each event. They replace the
+    /// internal steps that the spec defines.
+    pub fn allow_unreported_steps(&mut self, bound: usize) {
+        self.stepper.internal = InternalSteps {
+            bound: Some(bound),
+            next: self.stepper.spec.next(),
+            may_need_more: false,
+        };
+    }
+
+    /// Returns the maximum number of internal steps before each event.
+    pub fn max_internal_steps(&self) -> usize {
+        self.stepper.internal.bound.unwrap_or(0)
+    }
+}
+
+impl Stepper {
     /// Fails if a frontier has more states than the options allow.
     pub(super) fn check_size(&self, frontier: &Frontier, event: &Event) -> Result<(), Failure> {
         let count = frontier.states.len();
@@ -172,21 +198,6 @@ impl Model {
             self.max_frontier,
             &variables,
         ))
-    }
-
-    /// Allows up to `bound` steps of the next-state relation before each event. They replace the
-    /// internal steps that the spec defines.
-    pub fn allow_unreported_steps(&mut self, bound: usize) {
-        self.internal = InternalSteps {
-            bound: Some(bound),
-            next: self.spec.next(),
-            may_need_more: false,
-        };
-    }
-
-    /// Returns the maximum number of internal steps before each event.
-    pub fn max_internal_steps(&self) -> usize {
-        self.internal.bound.unwrap_or(0)
     }
 
     /// Returns the action for internal steps.

@@ -1,15 +1,15 @@
 //! Marks let the model return to an earlier point of an execution.
 
 use super::Model;
+use super::follower::Follower;
 use super::frontier::CheckedState;
-use super::matching::History;
 use crate::failure::Failure;
 
 /// The states that matched the events up to some point.
 #[derive(Debug)]
 pub(crate) struct Mark {
     states: Vec<CheckedState>,
-    history: Option<History>,
+    follower: Follower,
     position: usize,
     generation: u64,
 }
@@ -17,9 +17,9 @@ pub(crate) struct Mark {
 impl Model {
     pub(crate) fn mark(&self) -> Mark {
         Mark {
-            states: self.frontier.states().to_vec(),
-            history: self.history.clone(),
-            position: self.path.len(),
+            states: self.stepper.frontier.states().to_vec(),
+            follower: self.follower.clone(),
+            position: self.stepper.path.len(),
             generation: self.generation,
         }
     }
@@ -30,10 +30,10 @@ impl Model {
             return false;
         }
 
-        self.path.rewind(mark.position);
-        self.history.clone_from(&mark.history);
-        if let (Some(_), Some(last)) = (&self.history, mark.states.first()) {
-            self.path.follow(last);
+        self.stepper.path.rewind(mark.position);
+        self.follower.clone_from(&mark.follower);
+        if let (Follower::States(_), Some(last)) = (&self.follower, mark.states.first()) {
+            self.stepper.path.follow(last);
         }
 
         self.restore_frontier(&mark.states);
@@ -52,15 +52,15 @@ impl Model {
             return call(self);
         }
 
-        let states = self.frontier.states().to_vec();
-        self.add_internal_steps(&mut ())?;
+        let states = self.stepper.frontier.states().to_vec();
+        self.stepper.add_internal_steps(&mut ())?;
         let result = call(self);
         self.restore_frontier(&states);
         result
     }
 
     fn restore_frontier(&mut self, states: &[CheckedState]) {
-        self.rejected = None;
-        self.frontier.replace(states);
+        self.stepper.rejected = None;
+        self.stepper.frontier.replace(states);
     }
 }

@@ -59,7 +59,7 @@ impl Model {
         let mut properties: Vec<Property> = Vec::new();
 
         // The parts of a property are adjacent.
-        let parts = Vec::from_iter(self.checker.evaluated());
+        let parts = Vec::from_iter(self.stepper.checker.evaluated());
         for group in parts.chunk_by(|a, b| (a.0, a.1) == (b.0, b.1)) {
             let (name, kind, _) = group[0];
             let total = group.iter().map(|(_, _, count)| count).sum();
@@ -70,7 +70,7 @@ impl Model {
             });
         }
 
-        for name in self.spec.properties().liveness_names() {
+        for name in self.stepper.spec.properties().liveness_names() {
             let status = match self.liveness_evaluations(name) {
                 Some(count) => PropertyStatus::Evaluated(count),
                 None => PropertyStatus::Unchecked("the `liveness` oracle is not enabled"),

@@ -110,7 +110,7 @@ impl Path {
 impl Model {
     /// Returns the number of steps so far. Without requirements, the result is always 0.
     pub(crate) fn position(&self) -> usize {
-        self.path.len()
+        self.stepper.path.len()
     }
 
     /// Lists the requirements that have none of these nodes as an argument.
@@ -118,7 +118,7 @@ impl Model {
         // A spec that does not define a node has no such argument.
         let values = nodes
             .iter()
-            .map(|node| node_value(node.index(), &self.spec));
+            .map(|node| node_value(node.index(), &self.stepper.spec));
         let values = Vec::from_iter(values.flatten());
 
         let mut indices = Vec::new();
@@ -136,7 +136,7 @@ impl Model {
         let mut total = None;
         for (index, requirement) in self.requirements.iter().enumerate() {
             if *requirement.name == *name {
-                *total.get_or_insert(0) += self.path.evaluations.get(&index).unwrap_or(&0);
+                *total.get_or_insert(0) += self.stepper.path.evaluations.get(&index).unwrap_or(&0);
             }
         }
         total
@@ -154,7 +154,7 @@ impl Model {
     /// Returns whether the action of a fairness condition contains this name.
     pub(crate) fn mentions(&self, index: usize, name: &str) -> bool {
         let action = self.requirements[index].fair_action;
-        let text = action.map_or("", |span| self.spec.sources().text(span));
+        let text = action.map_or("", |span| self.spec().sources().text(span));
 
         let mut words = text.split(|c: char| !c.is_alphanumeric() && c != '_');
         words.any(|word| word == name)
@@ -167,7 +167,7 @@ impl Model {
     ///
     /// Fails if a condition cannot be evaluated, or if an internal step fails.
     pub(crate) fn fulfils(&mut self, index: usize, start: usize) -> Result<bool, Failure> {
-        *self.path.evaluations.entry(index).or_default() += 1;
+        *self.stepper.path.evaluations.entry(index).or_default() += 1;
         self.evaluate(index, start, |behaviour, formula| {
             behaviour.can_be(formula, 0, true)
         })
@@ -190,20 +190,20 @@ impl Model {
         question: impl FnOnce(&mut Behaviour<'_>, &Formula) -> Result<bool, EvalError>,
     ) -> Result<bool, Failure> {
         // A revised explanation may have fewer steps.
-        let start = start.min(self.path.len());
+        let start = start.min(self.stepper.path.len());
         let requirements = self.requirements.clone();
         let requirement = &requirements[index];
 
         self.with_internal_steps(|model| {
             // The current states are not appended to the path until the next step.
-            let last = model.path.len();
-            model.path.push(model.frontier.states());
+            let last = model.stepper.path.len();
+            model.stepper.path.push(model.stepper.frontier.states());
             let answer = question(&mut Behaviour { model, start, last }, &requirement.formula);
-            model.path.truncate(last);
+            model.stepper.path.truncate(last);
 
             answer.map_err(|error| {
                 let event = format!("none: the check of {}", requirement.name);
-                failures::faulty(&event, &error, model.spec.sources())
+                failures::faulty(&event, &error, model.stepper.spec.sources())
             })
         })
     }
@@ -217,13 +217,13 @@ impl Model {
     fn describe_requirement(&self, index: usize, wait: &str) -> Failure {
         let requirement = &self.requirements[index];
         if requirement.fair_action.is_some() {
-            let sees_losses = self.mapping.action_of("DropMessage").is_some();
-            return failures::unfair(requirement, wait, sees_losses, self.spec.sources());
+            let sees_losses = self.stepper.mapping.action_of("DropMessage").is_some();
+            return failures::unfair(requirement, wait, sees_losses, self.spec().sources());
         }
 
-        let state = self.frontier.states()[0].state;
+        let state = self.stepper.frontier.states()[0].state;
         let variables = self.describe_reads(&conditions(requirement), state);
-        failures::unfulfilled(requirement, wait, &variables, self.spec.sources())
+        failures::unfulfilled(requirement, wait, &variables, self.spec().sources())
     }
 }
 
@@ -324,7 +324,7 @@ impl Behaviour<'_> {
         value: bool,
     ) -> Result<bool, EvalError> {
         let key = (condition.code, position, value);
-        if let Some(known) = self.model.path.known.get(&key) {
+        if let Some(known) = self.model.stepper.path.known.get(&key) {
             return Ok(*known);
         }
 
@@ -336,7 +336,7 @@ impl Behaviour<'_> {
 
         // The real step from the last position is not known yet.
         if !condition.is_step || position < self.last {
-            self.model.path.known.insert(key, answer);
+            self.model.stepper.path.known.insert(key, answer);
         }
         Ok(answer)
     }
@@ -348,8 +348,13 @@ impl Behaviour<'_> {
         value: bool,
     ) -> Result<bool, EvalError> {
         let model = &mut *self.model;
-        for state in model.path.at(position) {
-            if model.evaluator.holds(&model.spec, code, *state)? == value {
+        for state in model.stepper.path.at(position) {
+            if model
+                .stepper
+                .evaluator
+                .holds(&model.stepper.spec, code, *state)?
+                == value
+            {
                 return Ok(true);
             }
         }
@@ -364,18 +369,18 @@ impl Behaviour<'_> {
         value: bool,
     ) -> Result<bool, EvalError> {
         let model = &mut *self.model;
-        for from in model.path.at(position) {
-            let before = model.evaluator.export(*from);
+        for from in model.stepper.path.at(position) {
+            let before = model.stepper.evaluator.export(*from);
             let successors = if position == self.last {
                 std::slice::from_ref(from)
             } else {
-                model.path.at(position + 1)
+                model.stepper.path.at(position + 1)
             };
 
             for to in successors {
-                let after = model.evaluator.export(*to);
-                let evaluator = model.evaluator.complete();
-                if evaluator.eval_step(&model.spec, code, &before, &after)? == value {
+                let after = model.stepper.evaluator.export(*to);
+                let evaluator = model.stepper.evaluator.complete();
+                if evaluator.eval_step(&model.stepper.spec, code, &before, &after)? == value {
                     return Ok(true);
                 }
             }

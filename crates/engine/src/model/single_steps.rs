@@ -19,19 +19,24 @@ impl Model {
     /// Fails if the event has no action, or if the spec cannot be evaluated.
     pub fn states_after(&mut self, state: &State, event: &Event) -> Result<Vec<State>, Failure> {
         let from = self.start_from(state)?;
-        self.frontier.replace(&[from]);
+        self.stepper.frontier.replace(&[from]);
 
         if event.name == STATE_EVENT {
-            self.infer_next_states(event)?;
-        } else if let Some(action) = self.find_action(event)? {
-            self.read_arguments(event, action)
+            self.log()?.infer_next_states(event)?;
+        } else if let Some(action) = self.stepper.find_action(event)? {
+            self.stepper
+                .read_arguments(event, action)
                 .map_err(|error| failures::unmapped(event, &error))?;
-            self.find_next_states(event, self.mapping.action(action).id, &mut ())?;
+            self.stepper.find_next_states(
+                event,
+                self.stepper.mapping.action(action).id,
+                &mut (),
+            )?;
             self.retain_logged_state(event)?;
         } else {
             return Ok(vec![state.clone()]);
         }
-        Ok(self.export_states(self.next.states()))
+        Ok(self.export_states(self.stepper.next.states()))
     }
 
     /// Returns the states after one internal step. The function empties the frontier.
@@ -40,32 +45,30 @@ impl Model {
     ///
     /// Fails if the spec cannot be evaluated.
     pub fn states_after_internal_step(&mut self, state: &State) -> Result<Vec<State>, Failure> {
-        let Some(action) = self.internal_action() else {
+        let Some(action) = self.stepper.internal_action() else {
             return Ok(Vec::new());
         };
 
         let from = self.start_from(state)?;
-        self.args.clear();
-        self.find_successors(&from, action, &Event::new(INTERNAL_ACTION))?;
-        Ok(self.export_states(&self.successors))
+        self.stepper.args.clear();
+        self.stepper
+            .find_successors(&from, action, &Event::new(INTERNAL_ACTION))?;
+        Ok(self.export_states(&self.stepper.successors))
     }
 
     /// Copies a state that was checked before to the memory of the evaluator.
     fn start_from(&mut self, state: &State) -> Result<CheckedState, Failure> {
-        self.frontier.clear();
+        self.stepper.frontier.clear();
         self.trim()?;
 
-        let state = self.evaluator.import(state);
-        Ok(CheckedState {
-            state,
-            view: 0,
-            variant: 0,
-            last_step: None,
-        })
+        let state = self.stepper.evaluator.import(state);
+        Ok(CheckedState::new(state, 0))
     }
 
     fn export_states(&self, states: &[CheckedState]) -> Vec<State> {
         let states = states.iter();
-        states.map(|to| self.evaluator.export(to.state)).collect()
+        states
+            .map(|to| self.stepper.evaluator.export(to.state))
+            .collect()
     }
 }

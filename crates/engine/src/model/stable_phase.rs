@@ -118,7 +118,7 @@ impl Model {
 
         let mut values = Vec::new();
         for node in nodes {
-            let Ok(value) = node_value(node.index(), &self.spec) else {
+            let Ok(value) = node_value(node.index(), &self.stepper.spec) else {
                 return Ok(Some(false));
             };
             values.push(value);
@@ -145,7 +145,7 @@ impl Model {
 
         for set in self.evaluate_sets(SERVING_NODES, expr)? {
             nodes.retain(|node| {
-                node_value(node.index(), &self.spec).is_ok_and(|value| set.contains(&value))
+                node_value(node.index(), &self.stepper.spec).is_ok_and(|value| set.contains(&value))
             });
         }
         Ok(())
@@ -154,11 +154,17 @@ impl Model {
     /// Returns the elements of a set, for each state that matches the events.
     fn evaluate_sets(&mut self, name: &str, expr: ExprId) -> Result<Vec<Vec<Value>>, Failure> {
         let mut sets = Vec::new();
-        for checked in self.frontier.states() {
+        for checked in self.stepper.frontier.states() {
             let value = self
+                .stepper
                 .evaluator
-                .eval(&self.spec, expr, checked.state, FastEvaluator::value)
-                .map_err(|error| faulty(name, &error, &self.spec))?;
+                .eval(
+                    &self.stepper.spec,
+                    expr,
+                    checked.state,
+                    FastEvaluator::value,
+                )
+                .map_err(|error| faulty(name, &error, &self.stepper.spec))?;
 
             let Ok(set) = value.as_set() else {
                 let message = format!("invalid value {value} of `{name}`: expected a set");
@@ -183,9 +189,12 @@ impl Model {
             return Ok(true);
         };
 
-        for checked in self.frontier.states() {
-            let holds = self.evaluator.holds(&self.spec, expr, checked.state);
-            if holds.map_err(|error| faulty(AFTER_HEALING, &error, &self.spec))? {
+        for checked in self.stepper.frontier.states() {
+            let holds = self
+                .stepper
+                .evaluator
+                .holds(&self.stepper.spec, expr, checked.state);
+            if holds.map_err(|error| faulty(AFTER_HEALING, &error, &self.stepper.spec))? {
                 return Ok(true);
             }
         }
@@ -199,12 +208,12 @@ impl Model {
         let (expr, action) = predicate.expect("the predicate is false");
 
         let mut conditions = Vec::new();
-        for checked in self.frontier.states() {
-            let state = self.evaluator.export(checked.state);
-            let evaluator = self.evaluator.complete();
-            match evaluator.explain(&self.spec, action, &state, &[]) {
+        for checked in self.stepper.frontier.states() {
+            let state = self.stepper.evaluator.export(checked.state);
+            let evaluator = self.stepper.evaluator.complete();
+            match evaluator.explain(&self.stepper.spec, action, &state, &[]) {
                 Ok(condition) => conditions.extend(condition.map(|found| (found, checked.state))),
-                Err(error) => return faulty(AFTER_HEALING, &error, &self.spec),
+                Err(error) => return faulty(AFTER_HEALING, &error, &self.stepper.spec),
             }
         }
 
@@ -220,16 +229,18 @@ impl Model {
             Some(culprit) if !culprit.is_partial && conditions.len() == 1 => String::new(),
             _ => format!("{heading}\n{}", self.describe_reads(&[expr], *state)),
         };
-        failures::unhealed(closest, wait, &state, self.spec.sources())
+        failures::unhealed(closest, wait, &state, self.stepper.spec.sources())
     }
 
     /// Returns the variables that some expressions read, with their values, one per line.
     pub(super) fn describe_reads(&self, expressions: &[ExprId], state: StateRef) -> String {
-        let state = self.evaluator.export(state);
+        let state = self.stepper.evaluator.export(state);
         let mut text = String::new();
 
-        for (index, name) in self.spec.variables().iter().enumerate() {
-            let mut reads = expressions.iter().map(|expr| self.spec.reads(*expr));
+        for (index, name) in self.stepper.spec.variables().iter().enumerate() {
+            let mut reads = expressions
+                .iter()
+                .map(|expr| self.stepper.spec.reads(*expr));
             if !reads.any(|variables| variables.contains(&index)) {
                 continue;
             }

@@ -34,7 +34,7 @@ impl Model {
 
             if views.len() > most_views {
                 most_views = views.len();
-                finest = Some(self.spec.variables()[variable].to_string());
+                finest = Some(self.stepper.spec.variables()[variable].to_string());
             }
         }
         Some((finest?, most_views))
@@ -42,11 +42,15 @@ impl Model {
 
     /// Hashes the view of a state that may be unreachable. Returns `None` if it is undefined there.
     fn view_of(&mut self, state: &State) -> Option<u64> {
-        let Some(view) = self.checker.view_expression() else {
+        let Some(view) = self.stepper.checker.view_expression() else {
             return Some(state.fingerprint());
         };
 
-        let value = self.evaluator.complete().eval(&self.spec, view, state);
+        let value = self
+            .stepper
+            .evaluator
+            .complete()
+            .eval(&self.stepper.spec, view, state);
         Some(value.ok()?.fingerprint())
     }
 }

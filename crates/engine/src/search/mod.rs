@@ -578,7 +578,7 @@ impl Search {
         choices: &[Choice],
         result: Result<(), Failure>,
     ) -> Result<(), Failure> {
-        self.totals.end(execution, choices, result.is_ok());
+        self.totals.end(execution, choices, result.as_ref().err());
 
         // A search that reports all features never plans, and every schedule would be recorded.
         if result.is_ok() && !self.features().is_empty() && !self.feedback.reports_all {

@@ -35,6 +35,8 @@ pub(super) struct Current {
     recovered_nodes: u64,
     pub has_call: bool,
     pub has_success: bool,
+    /// Whether a call has returned more than an acknowledgement.
+    pub has_result: bool,
     pub has_finished_stable_phase: bool,
 }
 
@@ -156,7 +158,7 @@ impl Totals {
     fn record_history(&mut self, execution: &Execution, calls: &CallCheck) {
         // Histories without a result to check are always decided, and must not outvote the others.
         if calls.is_undecided {
-            let undecided = Checked::Undecided("the history checker reached its limit");
+            let undecided = Checked::Undecided("the history checker reached its limit".into());
             self.checked(API, &undecided);
             return self.checked(READ_AFTER_WRITE, &undecided);
         }
@@ -212,5 +214,8 @@ fn check_stateless(model: &Model, node: NodeId) -> Checked {
     }
 
     let reason = "its state is empty, but a spec variable has an entry for it";
-    Checked::held_if(!model.has_entry_for(node), reason)
+    let has_entry = model
+        .matcher()
+        .is_some_and(|matcher| matcher.has_entry_for(node));
+    Checked::held_if(!has_entry, reason)
 }

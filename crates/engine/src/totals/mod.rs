@@ -5,6 +5,7 @@
 
 mod calls;
 mod evidence;
+mod matching;
 mod reached;
 
 use std::ops::Range;
@@ -14,7 +15,7 @@ use modelfuzz_core::obligation::Checked;
 use modelfuzz_core::oracle::OracleKind;
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::schedule::fault::FaultTable;
-use modelfuzz_core::state::STATE_EVENT;
+use modelfuzz_core::state::{Matching, STATE_EVENT};
 use modelfuzz_core::system::{Applied, CHECKED};
 use modelfuzz_core::trace::{Event, OBSERVATION, SIMULATOR_EVENTS};
 use modelfuzz_core::{Disabled, Options};
@@ -22,7 +23,7 @@ use modelfuzz_tla::hash::Map;
 
 use crate::execution::Execution;
 use crate::failure::{Failure, KnownFailures, LIVENESS};
-use crate::model::{AFTER_HEALING, FaultAction, Model};
+use crate::model::{AFTER_HEALING, Model, action_of};
 use crate::observer::{Observer, Visit};
 use crate::verdict::Ledger;
 use crate::verdict::obligations::{self, ASSERTION_PREFIX, EXECUTIONS};
@@ -49,7 +50,7 @@ pub struct Totals {
     faults: FaultTable,
     /// Whether the model's objections count as failures.
     checks_spec: bool,
-    uncompared: Option<Vec<String>>,
+    matching: Matching,
     has_model: bool,
     calls: CallCounts,
     /// The argument by which some histories were partitioned.
@@ -57,6 +58,8 @@ pub struct Totals {
     known: KnownFailures,
     /// The number of executions that matched each entry of `known`.
     matches: Vec<u64>,
+    /// The number of executions in which each entry accepted an omitted message.
+    omissions: Vec<u64>,
     disabled: Disabled,
     disabled_choices: u64,
     /// Whether the spec has a condition after healing that the options turn off.
@@ -84,11 +87,12 @@ impl Totals {
             required: profile.required.clone(),
             faults: execution.text_format().faults,
             checks_spec: options.oracles.has(OracleKind::Conformance),
-            uncompared: None,
+            matching: profile.matching.clone(),
             has_model: execution.model().is_some(),
             calls: CallCounts::new(execution, options),
             separating_argument: None,
             matches: vec![0; known.entries().len()],
+            omissions: vec![0; known.entries().len()],
             known,
             disabled: profile.disabled.clone(),
             disabled_choices: 0,
@@ -118,7 +122,12 @@ impl Totals {
     }
 
     /// Ends the execution of these choices.
-    pub fn end(&mut self, execution: &mut Execution, choices: &[Choice], has_passed: bool) {
+    pub fn end(
+        &mut self,
+        execution: &mut Execution,
+        choices: &[Choice],
+        failure: Option<&Failure>,
+    ) {
         if let Some(processes) = execution.system_mut().processes() {
             for index in processes.tolerated_failures() {
                 self.matches[index] += 1;
@@ -128,34 +137,20 @@ impl Totals {
         if self.separating_argument.is_none() {
             self.separating_argument = execution.separating_argument().map(str::to_owned);
         }
-        if let Some(model) = execution.model() {
-            self.add_state_matching(model);
-        }
+        self.record_matching(execution);
 
         self.record_execution(execution);
-        if has_passed {
-            self.record_pass(execution, choices);
-        }
-    }
-
-    fn add_state_matching(&mut self, model: &Model) {
-        let Some(actions) = model.inferable_actions() else {
-            return;
-        };
-
-        let uncompared = model.uncompared_variables();
-        if let Some(names) = &mut self.uncompared {
-            names.retain(|name| uncompared.contains(&name.as_str()));
-        } else {
-            self.uncompared = Some(uncompared.into_iter().map(str::to_owned).collect());
-            self.reached.inferable = actions.map(str::to_owned).collect();
+        match failure {
+            None => self.record_pass(execution, choices),
+            Some(failure) if failure.is_undecided() => self.record_undecided(failure),
+            Some(_) => {}
         }
     }
 
     /// Lists the spec variables that no state report was compared with. Returns `None` if the spec
     /// has seen no report.
     pub fn uncompared_variables(&self) -> Option<&[String]> {
-        self.uncompared.as_deref()
+        self.reached.uncompared.as_deref()
     }
 
     /// Returns whether the failure that ended the current execution is known, and counts
@@ -204,7 +199,8 @@ impl Totals {
 
     #[inline]
     fn add_step(&mut self, action: &str) {
-        self.current.has_step = self.current.has_step || FaultAction::from_name(action).is_none();
+        self.current.has_step =
+            self.current.has_step || self.matching.fault_of(action_of(action)).is_none();
 
         if let Some(last) = self.last_taken.get_mut(action) {
             *last = self.ledger.executions;
@@ -221,12 +217,17 @@ impl Totals {
         if let Some(name) = &self.separating_argument {
             text += &format!("calls with different values of `{name}` were checked separately\n");
         }
+        text + &self.known_failures_text()
+    }
 
-        for (entry, count) in self.known.entries().iter().zip(&self.matches) {
-            let verb = if entry.is_tolerated {
-                "was tolerated in"
-            } else {
-                "ended"
+    /// Returns a line for each known failure, with the number of executions that it has affected.
+    pub fn known_failures_text(&self) -> String {
+        let mut text = String::new();
+        for (position, entry) in self.known.entries().iter().enumerate() {
+            let (verb, count) = match (self.matches[position], self.omissions[position]) {
+                (0, count @ 1..) => ("was tolerated in", count),
+                (count, _) if entry.is_tolerated => ("was tolerated in", count),
+                (count, _) => ("ended", count),
             };
             text += &format!(
                 "the known failure {:?} {verb} {count} of {} executions: {}\n",
@@ -328,7 +329,11 @@ impl Observer for Totals {
             }
             _ if event.name == CHECKED => self.calls.add_check(event),
             Some(name) => {
-                self.current.has_success |= name == "Returned";
+                if name == "Returned" {
+                    self.current.has_success = true;
+                    self.current.has_result |=
+                        event.field("result").is_some_and(matching::is_informative);
+                }
                 self.calls.add_outcome(name, event);
                 match Assertion::from_event(event) {
                     Some(assertion) => self.record_assertion(&assertion),

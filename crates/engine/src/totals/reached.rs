@@ -7,6 +7,7 @@ use modelfuzz_tla::Spec;
 use modelfuzz_tla::level::Level;
 
 use crate::execution::Execution;
+use crate::model::action_of;
 
 /// The actions that a run could reach, and those that it did reach. The fields are plain data so that
 /// a job can send them to its parent process.
@@ -17,6 +18,12 @@ pub struct Reached {
     pub actions: Vec<(String, Vec<String>)>,
     /// The names that inferred steps can have. Empty unless the system reports its state.
     pub inferable: BTreeSet<String>,
+    /// Those of them that are taken only when the simulation injects a fault.
+    pub fault_actions: BTreeSet<String>,
+    /// The variables that no state report was compared with, or `None` without state reports.
+    pub uncompared: Option<Vec<String>>,
+    /// Whether a system that reports its state has returned results that no API spec checks.
+    pub has_unchecked_results: bool,
     /// Whether to hide the actions because the user did not write the spec.
     pub hides_actions: bool,
     /// The actions taken so far, or the event names if there is no spec.
@@ -39,6 +46,14 @@ impl Reached {
     pub fn merge(&mut self, other: Reached) {
         self.taken.extend(other.taken);
         self.inferable.extend(other.inferable);
+        self.fault_actions.extend(other.fault_actions);
+        self.has_unchecked_results |= other.has_unchecked_results;
+
+        match (&mut self.uncompared, other.uncompared) {
+            (Some(names), Some(others)) => names.retain(|name| others.contains(name)),
+            (None, others) => self.uncompared = others,
+            (Some(_), None) => {}
+        }
     }
 
     /// Returns the spec actions that never occurred.
@@ -83,11 +98,46 @@ impl Reached {
         outermost
     }
 
-    /// Returns a line with the actions that never occurred, if any.
-    pub fn missing_line(&self) -> Option<String> {
+    /// Returns lines that say which parts of the spec and the system were never compared.
+    pub fn missing_lines(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        if self.hides_actions {
+            return lines;
+        }
+
         let actions = self.missing_actions();
-        (!actions.is_empty() && !self.hides_actions)
-            .then(|| format!("actions that never occurred: {}", actions.join(", ")))
+        if !actions.is_empty() {
+            lines.push(format!(
+                "actions that never occurred: {}",
+                actions.join(", ")
+            ));
+        }
+        if let Some(names @ [_, ..]) = self.uncompared.as_deref() {
+            lines.push(format!(
+                "variables that no node reports: {}",
+                names.join(", ")
+            ));
+        }
+        lines.extend(self.matching_notes());
+        lines
+    }
+
+    /// Returns lines on the fault actions and the results, if the system reports its state.
+    pub fn matching_notes(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        if self.has_unchecked_results {
+            let help = "report them as state, or add an API spec";
+            lines.push(format!(
+                "the results of calls are not compared with the spec; {help}"
+            ));
+        }
+
+        if self.uncompared.is_some() {
+            let names = Vec::from_iter(self.fault_actions.iter().map(String::as_str)).join(", ");
+            let names = if names.is_empty() { "none" } else { &names };
+            lines.push(format!("fault actions: {names}"));
+        }
+        lines
     }
 
     /// Returns whether a required action has occurred, given the steps that were taken. A name that
@@ -95,6 +145,16 @@ impl Reached {
     ///
     /// A step of an enclosing action does not count, since it may belong to a different sub-action.
     pub(super) fn has_occurred(&self, name: &str, is_taken: impl Fn(&str) -> bool) -> bool {
+        // A PlusCal label occurs with any of its branches.
+        let is_taken = |name: &str| {
+            is_taken(name)
+                || self
+                    .inferable
+                    .iter()
+                    .any(|step| action_of(step) == name && is_taken(step))
+        };
+        let is_inferable = |name: &str| self.inferable.iter().any(|step| action_of(step) == name);
+
         if is_taken(name) {
             return true;
         }
@@ -102,8 +162,8 @@ impl Reached {
             return false;
         };
 
-        let was_inferred = |part: &String| self.inferable.contains(part) && is_taken(part);
-        !self.inferable.contains(name) && parts.iter().any(was_inferred)
+        let was_inferred = |part: &String| is_inferable(part) && is_taken(part);
+        !is_inferable(name) && parts.iter().any(was_inferred)
     }
 
     /// Returns whether the spec has an action with this name, or an event has had it.

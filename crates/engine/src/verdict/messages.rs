@@ -9,7 +9,8 @@
 use modelfuzz_core::obligation::Need;
 
 use super::obligations::{
-    ACTIVITY, ASSERTION_PREFIX, CALLS, CONFORMANCE, EXECUTIONS, STATE_PREFIX, check_of,
+    ACTIVITY, ASSERTION_PREFIX, CALLS, CONFORMANCE, EXECUTIONS, STATE_PREFIX, UNDECIDED_PREFIX,
+    check_of,
 };
 use super::{Ledger, Scope, Tally, Verdict};
 use crate::failure::Signature;
@@ -32,7 +33,7 @@ impl Ledger {
         // Each of these explains most other gaps.
         let is_root = |gap: &&Tally| match &*gap.obligation.name {
             EXECUTIONS => gap.skipped > 0,
-            name => name == CALLS || name == ACTIVITY,
+            name => name == CALLS || name == ACTIVITY || name.starts_with(UNDECIDED_PREFIX),
         };
         if gaps.iter().any(is_root) {
             gaps.retain(is_root);
@@ -44,7 +45,10 @@ impl Ledger {
             let mut help = first.obligation.help.clone();
 
             text += &if first.undecided > 0 {
-                help = "use shorter schedules, for example with a lower --max-choices".to_owned();
+                if !first.obligation.name.starts_with(UNDECIDED_PREFIX) {
+                    help =
+                        "use shorter schedules, for example with a lower --max-choices".to_owned();
+                }
                 format!("unknown: modelfuzz could not decide {names}\n")
             } else if first.is_beyond_setup(self.executions) {
                 format!("unknown: this setup does not check {names}\n")
@@ -177,7 +181,12 @@ impl Ledger {
         for (name, tally) in &self.tallies {
             if tally.undecided > 0 && tally.verdict() == Verdict::Passed && !name.contains('/') {
                 let evidence = self.evidence(tally);
-                warnings.push(format!("`{name}` {evidence}; lower --max-choices"));
+                let help = if name == CONFORMANCE {
+                    ""
+                } else {
+                    "; lower --max-choices"
+                };
+                warnings.push(format!("`{name}` {evidence}{help}"));
             }
         }
 

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 
 use modelfuzz_core::obligation::{Checked, Need, Obligation, Waiver};
 
-use crate::failure::Signature;
+use crate::failure::{Failure, Signature};
 
 /// The number of executions after which a working setup should have met an obligation.
 const SOON: u64 = 20;
@@ -188,6 +188,12 @@ impl Ledger {
     pub fn has_passed(&self, name: &str) -> bool {
         let tally = self.tallies.get(name);
         tally.is_some_and(|tally| tally.verdict() == Verdict::Passed)
+    }
+
+    /// Returns whether a waiver covers a failure that [is undecided](Failure::is_undecided).
+    pub fn waives(&self, undecided: &Failure) -> bool {
+        let name = undecided.obligation.as_deref();
+        name.is_some_and(|name| self.each_waiver().any(|waiver| waiver.covers(name)))
     }
 
     /// Lists the obligations that keep a command from passing.

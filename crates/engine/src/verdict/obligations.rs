@@ -16,6 +16,7 @@ pub(crate) const CALLS: &str = "calls";
 pub(crate) const CONFORMANCE: &str = OracleKind::Conformance.name();
 pub(crate) const STEP: &str = "conformance/step";
 pub(crate) const STATE_PREFIX: &str = "conformance/state/";
+pub(crate) const UNDECIDED_PREFIX: &str = "conformance/undecided/";
 pub(crate) const API: &str = "api";
 pub(crate) const READ_AFTER_WRITE: &str = "api/read-after-write";
 const LEAKS: &str = "leaks";

@@ -1,7 +1,7 @@
 use super::*;
 
 const SCOPES: [Scope; 3] = [Scope::Schedules, Scope::Sample, Scope::Search];
-const UNDECIDED: Checked = Checked::Undecided("a limit");
+const UNDECIDED: Checked = Checked::Undecided(std::borrow::Cow::Borrowed("a limit"));
 
 /// Returns a ledger with one obligation, and one execution for each outcome.
 fn ledger(need: Need, outcomes: &[Checked], waivers: &[Waiver]) -> Ledger {

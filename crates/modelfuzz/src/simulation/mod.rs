@@ -13,6 +13,7 @@ use modelfuzz_core::obligation::Waiver;
 use modelfuzz_core::observation::Observe;
 use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::schedule::{ChoiceKind, Configuration};
+use modelfuzz_core::state::{FaultAction, Matching};
 use modelfuzz_core::system::System;
 use modelfuzz_core::{
     Api, Description, KnownFailure, Liveness, Options, Profile, SpecFiles, Target, TargetError,
@@ -67,7 +68,7 @@ pub struct Simulation<N> {
     tracing_target: Option<String>,
     ignored_events: Vec<&'static str>,
     ignored_fields: Vec<String>,
-    message_variable: Option<&'static str>,
+    matching: Matching,
     known_failures: Vec<KnownFailure>,
     required: Vec<String>,
     waivers: Vec<Waiver>,
@@ -95,7 +96,7 @@ impl<N> Simulation<N> {
             tracing_target: None,
             ignored_events: NETWORK_EVENTS.into(),
             ignored_fields: Vec::new(),
-            message_variable: None,
+            matching: Matching::default(),
             known_failures: Vec::new(),
             required: Vec::new(),
             waivers: Vec::new(),
@@ -237,7 +238,22 @@ impl<N> Simulation<N> {
     /// nodes must [report their state](crate::Node::state), and
     /// [`Node::spec_messages`](crate::Node::spec_messages) translates their messages.
     pub fn message_variable(mut self, name: &'static str) -> Self {
-        self.message_variable = Some(name);
+        self.matching.message_variable = Some(name);
+        self
+    }
+
+    /// Declares a spec action that models a fault:
+    ///
+    /// ```ignore
+    /// simulation.fault_action(FaultAction::Restart, "Recover")
+    /// ```
+    ///
+    /// State matching then takes the action only when the simulation injects the fault. Otherwise it
+    /// could explain a bug, such as a node that forgets its vote. Conventional names such as `Crash`,
+    /// `Restart`, `DropMessage` and `DuplicateMessage` need no declaration. A name that the next-state
+    /// relation lacks is a setup error.
+    pub fn fault_action(mut self, fault: FaultAction, name: &'static str) -> Self {
+        self.matching.fault_actions.push((fault, name));
         self
     }
 
@@ -329,6 +345,8 @@ impl<N> Simulation<N> {
     /// number of matches with `reason`, and `replay` still reports the failure. Setup errors, spec
     /// errors, hangs, process exits and failures before the first choice are never suppressed.
     ///
+    /// If the failure is a message that the code omits, the execution goes on as if it had been lost.
+    ///
     /// # Panics
     ///
     /// Panics if `reason` is empty.
@@ -410,7 +428,7 @@ impl<N> Target for Simulation<N> {
         profile.observe = self.observe.or(profile.observe);
         profile.ignored_events.extend(&self.ignored_events);
         profile.ignored_fields = Some(self.ignored_fields.clone());
-        profile.message_variable = self.message_variable;
+        profile.matching = self.matching.clone();
         profile.known_failures = self.known_failures.clone();
         profile.required = self.required.clone();
         profile.waivers = self.waivers.clone();

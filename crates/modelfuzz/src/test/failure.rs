@@ -81,6 +81,17 @@ pub fn report_new(
     })
 }
 
+/// Describes a mismatch that may or may not be a bug. Its schedule is no regression test, so it is
+/// stored next to the test binary.
+pub fn report_undecided(runner: &Runner<'_>, (mismatch, schedule): &(Failure, Schedule)) -> String {
+    let file = ReproFile::new(runner.target(), runner.options(), schedule).text();
+    let place = match write_beside_binary(schedule, "txt", &file) {
+        Ok(path) => path.display().to_string(),
+        Err(_) => format!("\n{file}"),
+    };
+    format!("\n{}\nschedule: {place}\n\n", mismatch.reason)
+}
+
 /// Stores a schedule, and returns the report line that points to it.
 fn store(directory: &Path, file: &ReproFile) -> String {
     match stored::store(directory, file) {
@@ -142,18 +153,25 @@ fn describe(explanation: &Explanation, schedule: &Schedule) -> String {
     let mut description = text(explanation) + "\n";
 
     // The text report is enough on its own, so a read-only directory is not an error.
-    if let Ok(page) = write_page(explanation, schedule) {
+    if let Ok(page) = write_beside_binary(schedule, "html", &html(explanation)) {
         description += &format!("diagram: {}\n", page.display());
     }
     description
 }
 
-/// Writes the HTML report next to the test binary, where `cargo clean` will remove it.
-fn write_page(explanation: &Explanation, schedule: &Schedule) -> std::io::Result<PathBuf> {
-    let name = format!("modelfuzz-{:.16}.html", file_name(&schedule.to_bytes()));
+/// Writes a file about a schedule next to the test binary, where `cargo clean` will remove it.
+fn write_beside_binary(
+    schedule: &Schedule,
+    extension: &str,
+    text: &str,
+) -> std::io::Result<PathBuf> {
+    let name = format!(
+        "modelfuzz-{:.16}.{extension}",
+        file_name(&schedule.to_bytes())
+    );
     let path = std::env::current_exe()?.with_file_name(name);
 
-    std::fs::write(&path, html(explanation))?;
+    std::fs::write(&path, text)?;
     Ok(path)
 }
 

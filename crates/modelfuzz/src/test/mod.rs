@@ -9,8 +9,10 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::{Owner, ScopedTarget, Target};
 use modelfuzz_engine::execution::SetUpError;
+use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::search::Search;
@@ -255,7 +257,7 @@ impl Test<'_> {
 
         // Only one system exists at a time, because nodes may own resources such as files.
         let mut runner = Runner::new(&self.target, &self.target.defaults())?;
-        let search = self.search(&mut runner)?;
+        let (search, undecided) = self.search(&mut runner)?;
         let statistics = search.statistics();
 
         if replayed.count == 0 && statistics.executions == 0 {
@@ -280,19 +282,29 @@ impl Test<'_> {
             return Ok(summary);
         }
 
-        summary.missing.extend(totals.reached().missing_line());
+        summary.missing.extend(totals.reached().missing_lines());
         summary.missing.extend(totals.ledger().notes());
         match totals.ledger().unknown(Scope::Search) {
-            Some(reason) => Err(TestError::unknown(&reason, &summary)),
+            Some(mut reason) => {
+                if let Some(found) = undecided {
+                    reason += &failure::report_undecided(&runner, &found);
+                }
+                Err(TestError::unknown(&reason, &summary))
+            }
             None => Ok(summary),
         }
     }
 
+    /// Also returns the first mismatch that could not be decided.
     #[expect(clippy::disallowed_methods, reason = "the user can limit the time")]
-    fn search(&self, runner: &mut Runner<'_>) -> Result<Search, TestError> {
+    fn search(
+        &self,
+        runner: &mut Runner<'_>,
+    ) -> Result<(Search, Option<(Failure, Schedule)>), TestError> {
         let start = Instant::now();
         let options = runner.options().clone();
         let mut search = runner.new_search(CoverageSource::default());
+        let mut undecided = None;
 
         // Without this factor, seed 1 would repeat most schedules of seed 0.
         let first_seed = self.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
@@ -308,6 +320,12 @@ impl Test<'_> {
             let mut plan = search.plan(&[], options.max_choices, first_seed.wrapping_add(run));
             let mut failure =
                 runner.run_with(|execution| search.run(execution, &mut plan, &mut |_, _| {}))?;
+            if let Some(mismatch) = runner
+                .undecided()
+                .filter(|it| !search.totals().ledger().waives(it))
+            {
+                undecided.get_or_insert_with(|| (mismatch.clone(), plan.schedule().clone()));
+            }
             if failure.is_none() && run < determinism::REPEATED_SCHEDULES {
                 failure = determinism::check(runner, plan.schedule())?;
             }
@@ -328,7 +346,7 @@ impl Test<'_> {
             }
         }
 
-        Ok(search)
+        Ok((search, undecided))
     }
 
     fn with_environment(mut self) -> Result<Self, TestError> {

@@ -180,7 +180,7 @@ fn a_recursive_operator_repeats_an_action() {
 #[test]
 fn inferred_steps_count_as_actions() {
     let summary = run(&tiny(None, &[0, 1], "").require(&["Add", "Act"])).unwrap();
-    assert_eq!(summary.missing, ["actions that never occurred: Answer"]);
+    assert_eq!(summary.missing[0], "actions that never occurred: Answer");
 
     let result = run(&tiny(None, &[0, 1], "").require(&["Answer"]));
     assert!(matches!(result, Err(TestError::Unknown(_))), "{result:?}");

@@ -64,7 +64,7 @@ pub fn html(explanation: &Explanation) -> String {
 fn verdict(explanation: &Explanation) -> String {
     match &explanation.failure {
         Some(failure) => failure.signature.to_string(),
-        None if explanation.is_undecided => "unknown: the search reached its limit".to_owned(),
+        None if explanation.doubt.is_some() => "unknown: the search reached its limit".to_owned(),
         None => "no failure".to_owned(),
     }
 }

@@ -265,6 +265,9 @@ pub struct CheckTargetArgs {
     /// Random seed
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub seed: u64,
+    /// Project root; set by `modelfuzz check-target`
+    #[arg(long, value_name = "DIR", hide = true)]
+    pub project: Option<PathBuf>,
     #[expect(missing_docs, reason = "clap would show the comment as help")]
     #[command(flatten)]
     pub execution: ExecutionArgs,

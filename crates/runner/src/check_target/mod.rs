@@ -7,6 +7,7 @@ mod controls;
 mod determinism;
 mod restarts;
 mod spec;
+mod survey;
 
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
@@ -20,6 +21,7 @@ pub(crate) use self::determinism::send_observations;
 use self::determinism::{Observations, check_other_process, check_repetition};
 use self::restarts::check_restarts;
 use self::spec::check_spec;
+use self::survey::survey;
 use crate::coverage::Counts;
 use crate::random::RandomSchedules;
 use crate::{
@@ -28,6 +30,9 @@ use crate::{
 
 /// The [`CheckResult::problem`] of a setup that cannot meet an obligation.
 const UNKNOWN: &str = "UNKNOWN";
+
+/// The number of schedules for the other checks if the system differs from its spec.
+const RUNS_AFTER_DIFFERENCES: u64 = 10;
 
 /// The result of one check.
 struct CheckResult {
@@ -107,12 +112,6 @@ pub(super) fn run(
     console: &mut Console<'_>,
 ) -> Outcome {
     let settings = Settings::from_args(target, &args.execution.to_search_args())?;
-    let mut random = RandomSchedules::new(target, &settings.options, args.seed)?;
-    let schedules: Vec<Schedule> = (0..args.runs).map(|run| random.draw(run)).collect();
-
-    let mut counts = Counts::default();
-    let (repetition, observations, totals) =
-        check_repetition(target, &settings, &schedules, &mut counts)?;
 
     // The later checks can take minutes, so each result is printed when it is known.
     let mut results = Vec::new();
@@ -123,6 +122,20 @@ pub(super) fn run(
         }
         Ok::<(), CommandError>(())
     };
+
+    // Most long schedules would end in one of the differences, so a few are enough.
+    let differences = survey(target, &settings, args)?;
+    let runs = match &differences {
+        Some(result) if !result.problems.is_empty() => args.runs.min(RUNS_AFTER_DIFFERENCES),
+        _ => args.runs,
+    };
+    report(Vec::from_iter(differences))?;
+
+    let mut random = RandomSchedules::new(target, &settings.options, args.seed)?;
+    let schedules: Vec<Schedule> = (0..runs).map(|run| random.draw(run)).collect();
+    let mut counts = Counts::default();
+    let (repetition, observations, totals) =
+        check_repetition(target, &settings, &schedules, &mut counts)?;
 
     report(repetition)?;
     report(vec![check_obligations(totals.ledger())])?;

@@ -120,6 +120,7 @@ fn check_actions(reached: &Reached) -> CheckResult {
             .push(format!("never taken: {}", never.join(", ")));
     }
 
+    actions.notes.extend(reached.matching_notes());
     actions
 }
 

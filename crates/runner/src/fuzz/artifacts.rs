@@ -90,7 +90,20 @@ impl Artifacts {
 
     /// Saves a failing schedule under a free name, along with its text file, and returns its path.
     pub(crate) fn add(&self, file: &ReproFile) -> Result<String, CommandError> {
-        let path = self.free_path("crash", &file.schedule.to_bytes(), file);
+        self.add_as("crash", file)
+    }
+
+    /// Saves a schedule that state matching could not decide, and returns its path.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the file cannot be written.
+    pub fn add_undecided(&self, file: &ReproFile) -> Result<String, CommandError> {
+        self.add_as("undecided", file)
+    }
+
+    fn add_as(&self, kind: &str, file: &ReproFile) -> Result<String, CommandError> {
+        let path = self.free_path(kind, &file.schedule.to_bytes(), file);
         files::write_schedule(Path::new(&path), &file.schedule)?;
 
         if let Err(error) = files::write_text_beside(Path::new(&path), file) {

@@ -419,10 +419,7 @@ fn project_files(
     target: &str,
     corpora: &mut Vec<PathBuf>,
 ) -> Result<OsString, CommandError> {
-    let artifacts = create_directory(root.join("fuzz/artifacts").join(target))?;
-    let mut flag = OsString::from("-artifact_prefix=");
-    // Joining an empty name adds a final `/`. libFuzzer appends file names directly to the prefix.
-    flag.push(artifacts.join(""));
+    let flag = artifact_flag(root, target)?;
 
     let runs_file = corpora.first().is_some_and(|path| path.is_file());
     if corpora.is_empty() {
@@ -433,6 +430,15 @@ fn project_files(
     if seeds.is_dir() && !runs_file {
         corpora.push(seeds);
     }
+    Ok(flag)
+}
+
+/// Creates the project's artifact directory for a target, and returns the flag that names it.
+pub(crate) fn artifact_flag(root: &Path, target: &str) -> Result<OsString, CommandError> {
+    let artifacts = create_directory(root.join("fuzz/artifacts").join(target))?;
+    let mut flag = OsString::from("-artifact_prefix=");
+    // Joining an empty name adds a final `/`. libFuzzer appends file names directly to the prefix.
+    flag.push(artifacts.join(""));
     Ok(flag)
 }
 

@@ -46,6 +46,12 @@ pub(crate) struct Calls {
 struct ReachedFields {
     actions: Vec<(String, Vec<String>)>,
     inferable: BTreeSet<String>,
+    #[serde(default)]
+    fault_actions: BTreeSet<String>,
+    #[serde(default)]
+    uncompared: Option<Vec<String>>,
+    #[serde(default)]
+    has_unchecked_results: bool,
     hides_actions: bool,
     taken: BTreeSet<String>,
 }
@@ -116,7 +122,7 @@ enum NeedNames {
 
 /// Lists what never happened and what is waived. A run that may pass with gaps also lists those.
 pub fn missing_text(reached: &Reached, ledger: &Ledger, scope: Option<Scope>) -> String {
-    let mut lines = Vec::from_iter(reached.missing_line());
+    let mut lines = reached.missing_lines();
     lines.extend(ledger.notes());
     if scope != Some(Scope::Search) {
         lines.extend(ledger.remaining());

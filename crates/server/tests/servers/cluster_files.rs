@@ -378,7 +378,7 @@ fn a_run_counts_tolerated_exits_and_gives_their_reason() {
         execution
             .begin_with(&choices(schedule), &mut totals)
             .unwrap();
-        totals.end(&mut execution, &choices(schedule), true);
+        totals.end(&mut execution, &choices(schedule), None);
     }
     assert_contains(
         &totals.text(),

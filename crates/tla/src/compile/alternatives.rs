@@ -32,6 +32,8 @@ pub(super) struct Alternative<'t> {
     pub around: Vec<Around<'t>>,
     /// The branches of the relation that lead to the step.
     pub branches: Vec<(BranchKind, &'t Expr)>,
+    /// The innermost branch within its action, after [`Compiler::split_branches`].
+    pub branch: Option<Span>,
     /// Whether the step is inside a conjunction, an `IF` or a `CASE`. TLC does not look there.
     is_nested: bool,
     /// Whether the alternative has no name and changes no variable.
@@ -75,6 +77,7 @@ impl<'t> Alternative<'t> {
             step,
             around: Vec::new(),
             branches: Vec::new(),
+            branch: None,
             is_nested: false,
             is_stuttering,
         }
@@ -124,7 +127,28 @@ impl<'t> Compiler<'t> {
         alternatives.retain(|alternative| !alternative.is_stuttering);
         alternatives
     }
+
+    /// Replaces each action with its branches. PlusCal translates a whole `while` loop, with all its
+    /// `either` and `if` statements, to one action.
+    pub(super) fn split_branches(
+        &mut self,
+        actions: Vec<Alternative<'t>>,
+        fresh: &mut Vec<Rc<Binding<'t>>>,
+    ) -> Vec<Alternative<'t>> {
+        let mut splitter = Splitter {
+            compiler: self,
+            finds_nested: true,
+            fresh,
+        };
+        actions
+            .into_iter()
+            .flat_map(|action| splitter.action_branches(action))
+            .collect()
+    }
 }
+
+/// Splits an expression into alternatives.
+type Split<'c, 't> = fn(&mut Splitter<'c, 't>, &'t Expr, &Env<'t>) -> Vec<Alternative<'t>>;
 
 struct Splitter<'c, 't> {
     compiler: &'c mut Compiler<'t>,
@@ -132,7 +156,7 @@ struct Splitter<'c, 't> {
     fresh: &'c mut Vec<Rc<Binding<'t>>>,
 }
 
-impl<'t> Splitter<'_, 't> {
+impl<'c, 't> Splitter<'c, 't> {
     fn relation(&mut self, relation: Relation<'t>) -> Vec<Alternative<'t>> {
         match relation {
             Relation::Next(def, path) => {
@@ -169,7 +193,7 @@ impl<'t> Splitter<'_, 't> {
             ExprKind::Quantifier(Quantifier::Exists, binders, body)
                 if binders.iter().all(|binder| binder.set.is_some()) =>
             {
-                self.exists(binders, body, env)
+                self.exists(binders, body, env, Self::split_part)
             }
             ExprKind::Let(defs, body) => {
                 let (inner, bound) = self.compiler.let_bindings(defs, env);
@@ -195,11 +219,16 @@ impl<'t> Splitter<'_, 't> {
         }
     }
 
+    fn split_part(&mut self, expr: &'t Expr, env: &Env<'t>) -> Vec<Alternative<'t>> {
+        self.split(expr, env, false)
+    }
+
     fn exists(
         &mut self,
         binders: &'t [Binder],
         body: &'t Expr,
         env: &Env<'t>,
+        split: Split<'c, 't>,
     ) -> Vec<Alternative<'t>> {
         let mut inner = env.clone();
         let mut bounds = Vec::new();
@@ -208,7 +237,7 @@ impl<'t> Splitter<'_, 't> {
             bounds.push(Around::Exists(binder, env.clone(), bindings));
         }
 
-        let mut found = self.split(body, &inner, false);
+        let mut found = split(self, body, &inner);
         for alternative in &mut found {
             alternative.around.extend(bounds.iter().rev().cloned());
         }
@@ -258,11 +287,11 @@ impl<'t> Splitter<'_, 't> {
                 self.conjunction(parts, env)
             }
             ExprKind::If(condition, then, otherwise) => {
-                self.cases(&[(condition, then)], Some(otherwise), env)
+                self.cases(&[(condition, then)], Some(otherwise), env, Self::split_part)
             }
             ExprKind::Case(arms, other) => {
                 let arms: Vec<_> = arms.iter().map(|(guard, value)| (guard, value)).collect();
-                self.cases(&arms, other.as_ref(), env)
+                self.cases(&arms, other.as_ref(), env, Self::split_part)
             }
             _ => Vec::new(),
         };
@@ -316,6 +345,7 @@ impl<'t> Splitter<'_, 't> {
         arms: &[(&'t Expr, &'t Expr)],
         other: Option<&'t Expr>,
         env: &Env<'t>,
+        split: Split<'c, 't>,
     ) -> Vec<Alternative<'t>> {
         let guarded = arms.iter().map(|(guard, value)| (Some(*guard), *value));
         let all = guarded.chain(other.map(|value| (None, value)));
@@ -328,7 +358,7 @@ impl<'t> Splitter<'_, 't> {
                 conditions.push(Around::Condition(earlier, false, env.clone()));
             }
 
-            for mut alternative in self.split(value, env, false) {
+            for mut alternative in split(self, value, env) {
                 alternative.around.extend(conditions.iter().cloned());
                 alternative.branches.push((BranchKind::Arm, value));
                 found.push(alternative);
@@ -353,5 +383,88 @@ impl<'t> Splitter<'_, 't> {
                 None => true,
             },
         }
+    }
+}
+
+/// The branches within one action.
+impl<'t> Splitter<'_, 't> {
+    fn action_branches(&mut self, action: Alternative<'t>) -> Vec<Alternative<'t>> {
+        let mut found = Vec::new();
+        if let Some(call) = action.owner.as_ref().filter(|_| action.is_named())
+            && let Meaning::Definition(def, env) =
+                self.compiler.meaning(call.def, call.env.clone(), call.span)
+            && let Some(body) = self.compiler.plain_body(def)
+        {
+            let definition = self.compiler.definition(def);
+            let env = self
+                .compiler
+                .bind_params(&definition.params, &env, &call.args);
+
+            found = self.branches(body, &env);
+            for branch in &mut found {
+                branch.owner = Some(call.clone());
+                branch.around.extend_from_slice(&action.around);
+                branch.branches.push((BranchKind::action(definition), body));
+                branch.branches.extend_from_slice(&action.branches);
+            }
+        }
+
+        if found.len() > 1 { found } else { vec![action] }
+    }
+
+    fn branches(&mut self, expr: &'t Expr, env: &Env<'t>) -> Vec<Alternative<'t>> {
+        let mut found = Vec::new();
+        match &*expr.kind {
+            _ if !self.changes_variables(expr, env) => {}
+            ExprKind::Or(parts) | ExprKind::Builtin(Builtin::Or, parts) => {
+                for part in parts {
+                    for mut branch in self.arm(part, env) {
+                        branch.branches.push((BranchKind::Disjunct, part));
+                        found.push(branch);
+                    }
+                }
+            }
+            ExprKind::If(condition, then, otherwise) => {
+                found = self.cases(&[(condition, then)], Some(otherwise), env, Self::arm);
+            }
+            ExprKind::Quantifier(Quantifier::Exists, binders, body)
+                if binders.iter().all(|binder| binder.set.is_some()) =>
+            {
+                found = self.exists(binders, body, env, Self::branches);
+            }
+            ExprKind::Let(defs, body) => {
+                let (inner, bound) = self.compiler.let_bindings(defs, env);
+                self.fresh.extend(bound);
+                found = self.branches(body, &inner);
+            }
+            // Only the first statement with branches is split, or their numbers would multiply.
+            ExprKind::And(parts) | ExprKind::Builtin(Builtin::And, parts) => {
+                for (position, part) in parts.iter().enumerate() {
+                    found = self.branches(part, env);
+                    for branch in &mut found {
+                        branch
+                            .around
+                            .push(Around::Conjunction(parts, position, env.clone()));
+                    }
+                    if found.len() > 1 {
+                        break;
+                    }
+                }
+            }
+            _ => {}
+        }
+
+        if found.len() > 1 {
+            return found;
+        }
+        vec![Alternative::new(Innermost::Expr(expr, env.clone()), false)]
+    }
+
+    fn arm(&mut self, expr: &'t Expr, env: &Env<'t>) -> Vec<Alternative<'t>> {
+        let mut found = self.branches(expr, env);
+        for alternative in &mut found {
+            alternative.branch.get_or_insert(expr.span);
+        }
+        found
     }
 }

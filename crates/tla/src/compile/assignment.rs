@@ -46,7 +46,7 @@ impl<'t> Compiler<'t> {
         self.changes_state = true;
 
         let value = self.expr(right, env)?;
-        self.record_assignment(var, &value.info);
+        self.record_assignment(var, &value);
 
         let mut info = Info::from_parts([&target.info, &value.info]);
         let mut action = build(var, value.expr);

@@ -16,10 +16,11 @@ use super::action::{ActionCode, conjoin};
 use super::alternatives::{Alternative, Around, Innermost, Relation};
 use super::env::Binding;
 use super::expr::release_bindings;
+use super::footprint::Footprint;
 use super::info::{Code, Info};
 use super::ir::{Action, ActionId, Binder, Expr, Kind, SlotId, Target, VarId};
 use super::next_actions::UNNAMED;
-use super::{Compiler, Result};
+use super::{Compiler, Result, pattern};
 
 /// The size of the largest constant set that a disjunct enumerates.
 const MAX_ENUMERATED: i64 = 256;
@@ -29,37 +30,27 @@ const MAX_ENUMERATED: i64 = 256;
 /// The action takes these arguments, in order:
 ///
 /// 1. The set of messages that it may choose from the message variable.
-/// 2. The index of the guard to skip, or [`Disjunct::ALL_GUARDS`], if it [skips
+/// 2. The set of the indices of the guards to skip, if it [skips
 ///    guards](DisjunctOptions::skips_guards).
-/// 3. The value of each parameter, or [`Disjunct::any`].
-/// 4. A finite subset of each open set.
+/// 3. A pattern for the message that it sends, or [`Disjunct::any`] for an explanation.
+/// 4. The value of each parameter, or [`Disjunct::any`].
+/// 5. A finite subset of each open set.
 ///
-/// Sets of variables are [bit sets](crate::fast::bit).
+/// A pattern is a record such as `[to |-> <<n2>>, entries |-> 3]`, or `<<>>`. A field either lists the
+/// values that an atom may have, or gives a sequence's length. If all that the action does is to add a
+/// record to a collection, it may omit the steps whose record does not fit.
 #[derive(Clone, Debug)]
 pub struct Disjunct {
     /// The compiled action.
     pub id: ActionId,
     /// The name of the innermost definition that contains the step.
     pub name: Rc<str>,
+    /// The branch of a PlusCal label that the step takes, if the label has several.
+    pub branch: Option<Span>,
     /// The definition's parameters, each with its domain if it ranges over a constant set.
     pub parameters: Vec<(Rc<str>, Option<Value>)>,
     /// What the action reads, writes and chooses.
     pub footprint: Footprint,
-}
-
-/// What a [`Disjunct`] reads, writes and chooses.
-#[derive(Clone, Debug, Default)]
-pub struct Footprint {
-    /// The constant sets that it chooses from, but that are too large to enumerate, such as `Nat`.
-    pub open_sets: Vec<Value>,
-    /// Whether it chooses a message from the message variable.
-    pub chooses_message: bool,
-    /// The variables that its guards, branches and quantifier bounds read.
-    pub tested: u64,
-    /// Each assigned variable, with the variables from which its new value is computed.
-    pub assignments: Vec<(u64, u64)>,
-    /// The locations of its guards: the conjuncts that assign nothing.
-    pub guards: Vec<Span>,
 }
 
 /// How to compile a [`Disjunct`].
@@ -70,12 +61,11 @@ pub struct DisjunctOptions {
     /// Whether an argument can switch off guards. This shows what a disabled action would have
     /// done, so its steps need not be steps of `Next`.
     pub skips_guards: bool,
+    /// Whether each branch of `\/` and `IF` within an action is a disjunct of its own.
+    pub splits_branches: bool,
 }
 
 impl Disjunct {
-    /// The argument that skips every guard.
-    pub const ALL_GUARDS: i64 = -1;
-
     /// Returns the argument that leaves a parameter unconstrained. No spec can contain this value.
     pub fn any() -> Value {
         Value::model("<any>")
@@ -87,7 +77,7 @@ pub(super) struct OpenDisjunct {
     pub options: DisjunctOptions,
     footprint: Footprint,
     inbox: SlotId,
-    skipped_guard: SlotId,
+    skipped_guards: SlotId,
     subsets: Vec<SlotId>,
 }
 
@@ -112,7 +102,11 @@ impl<'t> Compiler<'t> {
         options: DisjunctOptions,
     ) -> Result<Option<Disjunct>> {
         let mut fresh = Vec::new();
-        let alternatives = self.alternatives(relation, true, &mut fresh);
+        let mut alternatives = self.alternatives(relation, true, &mut fresh);
+        if options.splits_branches {
+            alternatives = self.split_branches(alternatives, &mut fresh);
+        }
+
         let disjunct = alternatives
             .get(index)
             .map(|alternative| self.disjunct_entry(alternative, &fresh, options));
@@ -143,7 +137,7 @@ impl<'t> Compiler<'t> {
             options,
             footprint: Footprint::default(),
             inbox: self.frame.slot(),
-            skipped_guard: self.frame.slot(),
+            skipped_guards: self.frame.slot(),
             subsets: Vec::new(),
         });
 
@@ -162,17 +156,29 @@ impl<'t> Compiler<'t> {
         for (kind, expr) in &alternative.branches {
             action = self.mark_action(kind.clone(), expr, action);
         }
-        let action = self.reset_action(fresh.to_vec(), action);
+        let (mut action, info) = self.reset_action(fresh.to_vec(), action);
         self.compile_pending()?;
 
-        let open = self.disjunct.take().expect("a disjunct is being compiled");
-        let mut slots = vec![open.inbox, open.skipped_guard];
-        slots.extend(pins.iter().map(|pin| pin.slot));
-        slots.extend(open.subsets);
+        let mut open = self.disjunct.take().expect("a disjunct is being compiled");
+        let pin_slots = Vec::from_iter(pins.iter().map(|pin| pin.slot));
+        open.footprint
+            .analyse(self.program, &action, &pin_slots, variables(&info));
+
+        let extra @ [pattern, _] = [self.frame.slot(), self.frame.slot()];
+        let slots = [
+            vec![open.inbox, open.skipped_guards, pattern],
+            pin_slots,
+            open.subsets,
+        ]
+        .concat();
+        let only_variable = open.footprint.assignments.len() == 1;
+        open.footprint.uses_pattern =
+            pattern::add_tests(self.program, &mut action, &slots, extra, only_variable);
 
         Ok(Disjunct {
-            id: self.finish_action(&name, span, slots, action),
+            id: self.finish_action(&name, span, slots, (action, info)),
             name,
+            branch: alternative.branch,
             parameters: pins.into_iter().map(|pin| (pin.name, pin.domain)).collect(),
             footprint: open.footprint,
         })
@@ -308,11 +314,14 @@ impl<'t> Compiler<'t> {
         }
     }
 
-    pub(super) fn record_assignment(&mut self, variable: VarId, value: &Info) {
+    pub(super) fn record_assignment(&mut self, variable: VarId, value: &Code) {
+        // PlusCal writes `x' = x` for `UNCHANGED x`.
+        let is_unchanged = matches!(value.expr.kind, Kind::Var(old) if old == variable);
         if let Some(open) = &mut self.disjunct
+            && !is_unchanged
             && self.enabled.is_none()
         {
-            let assignment = (bit(variable as usize), variables(value));
+            let assignment = (bit(variable as usize), variables(&value.info));
             open.footprint.assignments.push(assignment);
         }
     }
@@ -326,19 +335,17 @@ impl<'t> Compiler<'t> {
             return guard;
         };
         let index = open.footprint.guards.len() as i64;
-        open.footprint.guards.push(span);
+        open.footprint.guards.push((span, variables(&guard.info)));
         if !open.options.skips_guards {
             return guard;
         }
 
-        let slot = open.skipped_guard;
-        let mut tests = Vec::new();
-        for skipped in [index, Disjunct::ALL_GUARDS] {
-            let skipped = self.constant_code(Value::Int(skipped), span);
-            tests.push(self.slot_equals(slot, skipped, span));
-        }
-        tests.push(guard);
-        self.any_of(tests, span)
+        let slot = open.skipped_guards;
+        let index = self.constant_code(Value::Int(index), span);
+        let skipped = self.code(Kind::Slot(slot), Info::slot(slot), span);
+        let info = Info::from_parts([&skipped.info]);
+        let is_skipped = self.code(Kind::In(Box::new([index.expr, skipped.expr])), info, span);
+        self.any_of(vec![is_skipped, guard], span)
     }
 
     /// Lets the caller narrow a set that the action chooses from, if it is open or holds messages.

@@ -487,6 +487,38 @@ pub enum Action {
     Marked(BranchId, Box<Action>),
 }
 
+impl Program {
+    /// Returns the code that computes an expression's value, behind any names and `<<a, b>>[1]`.
+    pub fn resolve<'e>(&'e self, expr: &'e Expr) -> &'e Expr {
+        match &expr.kind {
+            Kind::Lazy(_, lazy) | Kind::Volatile(lazy) => {
+                self.resolve(&self.lazies[lazy.0 as usize].expr)
+            }
+            Kind::Let(_, inner) | Kind::Shared(_, inner) => self.resolve(inner),
+            Kind::Path(path) => {
+                if let Kind::Tuple(items) = &self.resolve(&path.root).kind
+                    && let [PathAccess::Index(index, _)] = &*path.steps
+                    && let Kind::Const(Value::Int(index @ 1..)) = index.kind
+                    && let Some(item) = items.get(index as usize - 1)
+                {
+                    return self.resolve(item);
+                }
+                expr
+            }
+            _ => expr,
+        }
+    }
+}
+
+impl Target {
+    pub fn slots(&self) -> &[SlotId] {
+        match self {
+            Target::Slot(slot) => std::slice::from_ref(slot),
+            Target::Tuple(slots) => slots,
+        }
+    }
+}
+
 impl Expr {
     /// Returns the only disjunct that can be true, or the expression itself if there is no such
     /// disjunct. A configured constant can disable disjuncts, as in `A \/ "SomeBug" \in KnownBugs`.

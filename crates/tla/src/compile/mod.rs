@@ -19,6 +19,7 @@ mod disjunct;
 mod early;
 mod env;
 mod expr;
+mod footprint;
 mod formula;
 mod info;
 pub mod ir;
@@ -26,6 +27,7 @@ mod names;
 mod next_actions;
 mod operators;
 mod output;
+pub mod pattern;
 mod property;
 mod replacement;
 mod requirement;
@@ -50,7 +52,8 @@ use ir::{Entry, Expr, ExprId, InlinedCall, Kind, Program, Site, SiteInfo, UnitId
 
 pub use alternatives::Relation;
 pub use branches::{Branch, BranchKind};
-pub use disjunct::{Disjunct, DisjunctOptions, Footprint};
+pub use disjunct::{Disjunct, DisjunctOptions};
+pub use footprint::{Entries, Footprint, RecordField};
 pub use formula::{Condition, Fairness, Formula};
 pub use next_actions::{Context, NextAction, Occurrence};
 pub use output::{Output, OutputAction};

@@ -17,8 +17,9 @@
 
 use std::rc::Rc;
 
+use super::standard::Standard;
 use super::word::Word;
-use crate::standard::{Arith, Binary, Compare, StrictFn, Unary};
+use crate::standard::{Arith, Binary, Compare, Unary};
 
 /// A register number.
 pub type Reg = u16;
@@ -196,7 +197,7 @@ pub enum Op {
         to: Reg,
         args: Reg,
     },
-    /// A standard module operator that works on complete values.
+    /// A standard module operator, by its index in [`Code::functions`].
     Standard {
         to: Reg,
         args: Reg,
@@ -404,7 +405,7 @@ pub struct Unit {
 pub struct Code {
     pub ops: Vec<Op>,
     pub fields: Vec<Field>,
-    pub functions: Vec<StrictFn>,
+    pub functions: Vec<Standard>,
     pub units: Vec<Unit>,
     /// A name for each part of the next-state relation.
     pub names: Vec<Rc<str>>,

@@ -213,6 +213,18 @@ impl Heap {
         Some(a.len() <= b.len() && self.items(a).iter().all(is_in_b))
     }
 
+    /// Returns `SUBSET set` for a small set.
+    pub fn powerset(&mut self, set: Word, chosen: &mut Vec<Word>) -> Option<Word> {
+        let mut subsets = Vec::with_capacity(1 << set.len());
+        for mask in 0..1_usize << set.len() {
+            let positions = (0..set.len()).filter(|at| mask & 1 << at != 0);
+            chosen.clear();
+            chosen.extend(positions.map(|at| self.items(set)[at]));
+            subsets.push(self.add_set(chosen)?);
+        }
+        self.set_of(&mut subsets)
+    }
+
     /// Returns `[a : S, b : T]`. The sets are in shape order.
     pub fn record_set(&mut self, shape: u32, sets: &[Word]) -> Option<Word> {
         self.combinations(sets, |heap, values| heap.add_record(shape, values))

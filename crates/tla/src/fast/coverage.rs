@@ -37,9 +37,9 @@ impl BranchCounts {
 
 /// A step that [`FastEvaluator::step`] has found.
 pub(super) struct Step {
-    before: StateRef,
-    action: ActionId,
-    args: Vec<Word>,
+    pub before: StateRef,
+    pub action: ActionId,
+    pub args: Vec<Word>,
     after: StateRef,
 }
 
@@ -110,6 +110,12 @@ impl FastEvaluator {
         for (branch, total) in spec.program().branches.iter().zip(totals) {
             *counts.steps.entry(branch.clone()).or_default() += total;
         }
+    }
+
+    pub(super) fn step_to(&self, state: StateRef) -> Option<&Step> {
+        let steps = self.steps.as_ref()?;
+        let position = steps.binary_search_by_key(&state.0, |step| step.after.0);
+        Some(&steps[position.ok()?])
     }
 
     /// Returns the state after a step, and the branches of the first way to get there.

@@ -468,30 +468,31 @@ impl Heap {
 
     /// Converts a word to a value.
     pub fn export(&self, word: Word) -> Value {
+        self.export_with(word, |part| self.export(part))
+    }
+
+    /// Converts a word to a value, given a conversion for its parts.
+    #[inline]
+    pub fn export_with(&self, word: Word, mut export: impl FnMut(Word) -> Value) -> Value {
+        let mut items = |word| Vec::from_iter(self.items(word).iter().map(|item| export(*item)));
+
         match word.tag() {
             tag::BOOL => Value::Bool(word == Word::TRUE),
             tag::INT => Value::Int(word.0 as i64 >> 4),
             tag::STRING => Value::Str(self.symbol(word).clone()),
             tag::MODEL => Value::Model(self.symbol(word).clone()),
-            tag::SET => Value::Set(Set::from_sorted(self.export_items(word))),
-            tag::SEQ => Value::Seq(Seq::new(self.export_items(word))),
+            tag::SET => Value::Set(Set::from_sorted(items(word))),
+            tag::SEQ => Value::Seq(Seq::new(items(word))),
             tag::RECORD => {
                 let shape = &self.shapes[self.head(word).0 as usize].shape;
-                Value::Record(Record::with_shape(shape, self.export_items(word)))
+                Value::Record(Record::with_shape(shape, items(word)))
             }
             tag::FUNCTION => {
-                let domain = Set::from_sorted(self.export_items(self.head(word)));
-                Value::function(domain, self.export_items(word))
+                let domain = Set::from_sorted(items(self.head(word)));
+                Value::function(domain, items(word))
             }
             tag::FOREIGN => self.foreign[word.number()].clone(),
             _ => unreachable!("{word:?} is not a value"),
         }
-    }
-
-    fn export_items(&self, word: Word) -> Vec<Value> {
-        self.items(word)
-            .iter()
-            .map(|item| self.export(*item))
-            .collect()
     }
 }

@@ -2,11 +2,43 @@
 
 use std::rc::Rc;
 
+use super::heap::Heap;
 use super::machine::Machine;
 use super::word::tag;
 use super::{FastEvaluator, Kind, StateRef, Word};
+use crate::hash::Map;
 use crate::state::State;
 use crate::value::{Shape, Symbol, Value};
+
+/// Copies states out of one evaluator. Like the originals, the copies share their common parts.
+#[derive(Debug, Default)]
+pub struct SharedValues {
+    /// The fingerprint tells apart the values that have occupied one offset at different times.
+    known: Map<(u64, u64), Value>,
+}
+
+impl SharedValues {
+    /// Returns the state whose variables have these values.
+    pub fn export(&mut self, evaluator: &FastEvaluator, values: &[Word]) -> State {
+        let heap = &evaluator.machine.heap;
+        State::from_values(values.iter().map(|word| self.value(heap, *word)))
+    }
+
+    fn value(&mut self, heap: &Heap, word: Word) -> Value {
+        if !word.is_placed() {
+            return heap.export(word);
+        }
+
+        let key = (word.0, heap.fingerprint(word));
+        if let Some(value) = self.known.get(&key) {
+            return value.clone();
+        }
+
+        let value = heap.export_with(word, |part| self.value(heap, part));
+        self.known.insert(key, value.clone());
+        value
+    }
+}
 
 /// Memory and values.
 impl FastEvaluator {
@@ -21,8 +53,9 @@ impl FastEvaluator {
     }
 
     /// Discards the states and values that were added since the memory had this
-    /// [size](FastEvaluator::size).
+    /// [size](FastEvaluator::size), except those that [`FastEvaluator::prepare`] has kept.
     pub fn truncate(&mut self, size: usize) {
+        let size = size.max(self.machine.heap.kept().0);
         self.machine.heap.truncate(size);
         self.exported.take_if(|(state, _)| state.0 as usize >= size);
         self.intermediate

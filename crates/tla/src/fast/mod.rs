@@ -14,6 +14,7 @@
 mod changes;
 mod code;
 mod collections;
+mod compaction;
 mod control;
 mod coverage;
 mod heap;
@@ -25,6 +26,7 @@ mod operators;
 mod order;
 mod packed;
 mod registers;
+mod standard;
 mod steps;
 mod translate;
 mod word;
@@ -36,7 +38,7 @@ use std::rc::Rc;
 
 use crate::compile::ir::{ActionId, ExprId, Site};
 use crate::eval::{EvalError, Evaluator};
-use crate::hash::Map;
+use crate::hash::{Map, Set};
 use crate::source::Span;
 use crate::spec::Spec;
 use crate::state::State;
@@ -48,6 +50,7 @@ use translate::{Constants, Entry, MAX_HEIGHT, Translator};
 pub use changes::bit;
 pub(crate) use changes::{Changes, fingerprint_of_values};
 pub use coverage::BranchCounts;
+pub use memory::SharedValues;
 pub use packed::PackedState;
 pub use word::Word;
 
@@ -57,6 +60,9 @@ const MAX_STEPS: u64 = 1_000_000;
 
 /// The maximum number of successors that the fast evaluator keeps per state.
 const MAX_SUCCESSORS: usize = 100_000;
+
+/// Beyond this many successors, fingerprints are faster than comparisons at finding duplicates.
+const FEW_SUCCESSORS: usize = 16;
 
 /// A state in a [`FastEvaluator`]'s memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -213,11 +219,27 @@ impl FastEvaluator {
         args: &[Word],
         out: &mut Vec<StateRef>,
     ) -> Result<(), EvalError> {
+        self.step_within(spec, (action, state, args), usize::MAX, out)
+    }
+
+    /// Like [`FastEvaluator::step`], but may omit successors once the memory [size](FastEvaluator::size)
+    /// exceeds `max_size`.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Evaluator::step`].
+    pub fn step_within(
+        &mut self,
+        spec: &Spec,
+        (action, state, args): (ActionId, StateRef, &[Word]),
+        max_size: usize,
+        out: &mut Vec<StateRef>,
+    ) -> Result<(), EvalError> {
         let first = out.len();
         let heap_len = self.machine.heap.len();
 
-        if self.try_step(action, state, args, out).is_some() {
-            if self.is_compared {
+        if self.try_step(action, state, args, max_size, out).is_some() {
+            if self.is_compared && self.size() <= max_size {
                 self.compare_step(spec, action, state, args, &out[first..])?;
             }
             if out.len() == first {
@@ -294,13 +316,33 @@ impl FastEvaluator {
         Some(())
     }
 
-    fn try_step(
+    /// Returns whether an action has a successor, usually without computing the others.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Evaluator::step`].
+    pub fn is_enabled(
         &mut self,
+        spec: &Spec,
         action: ActionId,
         state: StateRef,
         args: &[Word],
-        out: &mut Vec<StateRef>,
-    ) -> Option<()> {
+    ) -> Result<bool, EvalError> {
+        let size = self.size();
+        let is_enabled = self.find_first(action, state, args);
+        self.machine.clear();
+
+        let mut successors = Vec::new();
+        if is_enabled.is_none() {
+            self.step(spec, action, state, args, &mut successors)?;
+        }
+        self.truncate(size);
+        Ok(is_enabled.unwrap_or(!successors.is_empty()))
+    }
+
+    /// Runs an action until its first successor, and returns whether there is one.
+    #[inline]
+    fn find_first(&mut self, action: ActionId, state: StateRef, args: &[Word]) -> Option<bool> {
         let entry = self.actions.get(&action.0)?;
         // The complete evaluator handles a wrong number of arguments.
         if args.len() != entry.params.len() {
@@ -311,15 +353,39 @@ impl FastEvaluator {
         for (param, arg) in entry.params.iter().zip(args) {
             self.machine.registers[*param] = *arg;
         }
+        self.machine.run(entry.start)
+    }
 
+    fn try_step(
+        &mut self,
+        action: ActionId,
+        state: StateRef,
+        args: &[Word],
+        max_size: usize,
+        out: &mut Vec<StateRef>,
+    ) -> Option<()> {
         let first = out.len();
-        let mut is_found = self.machine.run(entry.start)?;
+        let mut fingerprints = Set::default();
+
+        let mut is_found = self.find_first(action, state, args)?;
         while is_found {
-            let is_known = out[first..]
-                .iter()
-                .any(|known| self.machine.is_next(*known));
+            let mut similar = &out[first..];
+            if similar.len() >= FEW_SUCCESSORS {
+                let values = self.machine.next_state().iter();
+                let values = values.map(|value| self.fingerprint(*value));
+                if fingerprints.insert(fingerprint_of_values(values)) {
+                    similar = &similar[..FEW_SUCCESSORS];
+                }
+            }
+
+            let is_known = similar.iter().any(|known| self.machine.is_next(*known));
             if !is_known {
                 out.push(self.machine.keep_next_state()?);
+            }
+
+            if self.size() > max_size {
+                self.machine.clear();
+                break;
             }
             is_found = self.machine.run(BACKTRACK)?;
         }

@@ -6,12 +6,16 @@ use super::heap::Heap;
 use super::loops::has_more;
 use super::memos::Memos;
 use super::registers::Registers;
+use super::standard::Standard;
 use super::word::{Word, tag};
-use crate::standard::{Binary, StrictFn, Unary};
+use crate::standard::{Binary, Unary};
 use crate::value::Value;
 
 /// The maximum size of an interval that is stored in enumerated form.
 const MAX_LENGTH: i64 = 1_000_000;
+
+/// The size of the largest set whose subsets are listed directly. Quorums are such subsets.
+const MAX_POWERSET: usize = 7;
 
 /// Memory for values that are being created.
 #[derive(Default)]
@@ -70,7 +74,7 @@ impl Scratch {
         op: &Op,
         r: &mut Registers,
         heap: &mut Heap,
-        functions: &[StrictFn],
+        functions: &[Standard],
     ) -> Option<()> {
         match *op {
             Op::Item { to, seq, at } => r[to] = heap.items(r[seq])[usize::from(at)],
@@ -94,13 +98,8 @@ impl Scratch {
                 count,
                 function,
             } => {
-                let args: Vec<Value> = r
-                    .block(args, count)
-                    .iter()
-                    .map(|arg| heap.export(*arg))
-                    .collect();
-                let value = functions[function as usize](&args).ok()?;
-                r[to] = heap.import(&value);
+                let args = r.block(args, count);
+                r[to] = functions[function as usize].apply(heap, args, &mut self.values)?;
             }
             Op::NewMemo { to, domain } => r[to] = self.memos.add(r[domain]),
             Op::Remember { memo, key, value } => {
@@ -159,6 +158,9 @@ impl Scratch {
                 heap.sub_seq(value, 2, value.len() as i64, &mut self.values)
             }
             (Unary::Head | Unary::Tail, _) => None,
+            (Unary::Powerset, tag::SET) if value.len() <= MAX_POWERSET => {
+                heap.powerset(value, &mut self.values)
+            }
             _ => {
                 // The other operators are rare, so they work on the values of the complete
                 // evaluator.

@@ -7,7 +7,7 @@ use proptest::test_runner::TestRunner;
 
 use super::heap::Heap;
 use super::word::tag;
-use super::{FastEvaluator, fingerprint_of_values};
+use super::{FastEvaluator, SharedValues, fingerprint_of_values};
 use crate::loader::Memory;
 use crate::value::{Symbol, Value};
 use crate::{ActionId, ExprId, Spec, State};
@@ -44,7 +44,18 @@ const EXPRESSIONS: &[&str] = &[
     "SubSeq(a, b, c)",
     "SubSeq(a, 2, Len(a))",
     "SubSeq(a, 1, b) = SubSeq(c, 1, b)",
+    "SubSeq(a, b, c) = SubSeq(a, 1, 2)",
     "Cardinality(a)",
+    "a (+) b",
+    "a (-) b",
+    "SetToBag(a) (+) SetToBag(b) (+) SetToBag({c})",
+    "(SetToBag(a) (+) SetToBag(b)) (-) SetToBag(a) = SetToBag(b)",
+    "BagToSet(a)",
+    "<<BagIn(a, b), CopiesIn(a, b)>>",
+    "CopiesIn(a, SetToBag(b) (+) SetToBag(c))",
+    "FoldBag(LAMBDA all, x : Append(all, x), <<>>, a)",
+    "IsPrefix(a, b)",
+    "<<Min(a), Max(a)>>",
     "DOMAIN a",
     "SUBSET a",
     "UNION a",
@@ -244,7 +255,7 @@ fn load() -> Loaded {
     };
     let body = format!(
         "---- MODULE M ----\n\
-         EXTENDS Integers, Sequences, SequencesExt, FiniteSetsExt, Functions, TLC\n\
+         EXTENDS Integers, Sequences, SequencesExt, FiniteSetsExt, Functions, Bags, BagsExt, TLC\n\
          VARIABLES a, b, c\n{OPERATORS}{}{}====\n",
         define("E", EXPRESSIONS),
         define("A", ACTIONS)
@@ -470,6 +481,35 @@ fn values_round_trip() {
             assert_eq!(&evaluator.value(word), value);
             assert_eq!(evaluator.fingerprint(word), value.fingerprint());
             assert_eq!(evaluator.same(word, other_word), value == other);
+        }
+    });
+}
+
+#[test]
+fn compaction_frees_other_states_and_copies_share_their_parts() {
+    let spec = load().spec;
+
+    for_random_states(300, |first, second| {
+        let mut evaluator = FastEvaluator::new(&spec);
+        evaluator.import(first);
+        let start = evaluator.size();
+        let mut kept = evaluator.import(second);
+        let needed = evaluator.size() - start;
+
+        evaluator.compact(0, &mut [&mut kept]);
+        assert_eq!(
+            (&evaluator.export(kept), evaluator.size()),
+            (second, needed)
+        );
+
+        let mut shared = SharedValues::default();
+        let [one, other] = [(); 2].map(|()| shared.export(&evaluator, evaluator.values(kept)));
+        assert_eq!(&one, second);
+        for (one, other) in one.values().iter().zip(other.values()) {
+            assert_eq!(
+                one.range().map(<[_]>::as_ptr),
+                other.range().map(<[_]>::as_ptr)
+            );
         }
     });
 }

@@ -10,7 +10,7 @@ use crate::resolve::tree::{
     Arg, Body, Builtin, Callee, Def, DefId, Entity, Expr, ExprKind, LetDef, LocalId, Operator,
     Pattern, Quantifier,
 };
-use crate::source::Span;
+use crate::source::{FileId, Span};
 
 impl Spec {
     /// Returns the initial predicate as a TLA+ expression that the root module can evaluate.
@@ -99,6 +99,32 @@ impl Spec {
             }
         }
         names
+    }
+
+    /// Returns the location of a definition's body.
+    pub fn body(&self, name: &str) -> Option<Span> {
+        let Entity::Def(def, _) = self.tree.entity(name)? else {
+            return None;
+        };
+        match &self.tree.defs[def.0 as usize].body {
+            Body::Expr(body) | Body::Function(_, body) => Some(body.span),
+            _ => None,
+        }
+    }
+
+    /// Returns the index of the variable in which PlusCal keeps each process's label.
+    pub fn program_counter(&self) -> Option<usize> {
+        self.variables()
+            .iter()
+            .position(|name| name.as_str() == "pc")
+    }
+
+    /// Returns whether the spec looks like a translation of PlusCal. The translator omits the
+    /// [program counter](Spec::program_counter) if each process is a single endless loop.
+    pub fn is_pluscal(&self) -> bool {
+        let mut files = (0..).map_while(|id| self.sources().file(FileId(id)));
+        self.program_counter().is_some()
+            || files.any(|file| file.text.contains("BEGIN TRANSLATION"))
     }
 
     /// Adds a definition, and all definitions that it uses, to `used`.

@@ -243,7 +243,9 @@ impl StablePhase<'_> {
 
         for round in 0.. {
             if !self.make_due_calls(round)? {
-                return Ok(Checked::Undecided("the execution ran out of call numbers"));
+                return Ok(Checked::Undecided(
+                    "the execution ran out of call numbers".into(),
+                ));
             }
             let Some(missing) = self.missing_call()? else {
                 break;

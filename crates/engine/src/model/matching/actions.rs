@@ -1,67 +1,23 @@
 //! The actions that the search can take, and which of them are faults.
 
+use std::rc::Rc;
+
 use modelfuzz_bridge::node_value;
-use modelfuzz_core::state::Trigger;
-use modelfuzz_tla::fast::{FastEvaluator, Word};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::state::FaultAction;
+use modelfuzz_tla::fast::Word;
+use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{Disjunct, DisjunctOptions, Spec};
 
-use super::network::Network;
-use crate::failure::Failure;
+use super::{Context, Matcher};
+use crate::failure::{Failure, place};
 use crate::model::failures;
-
-/// A fault that a spec models with an action of its own.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FaultAction {
-    /// A node crashes.
-    Crash,
-    /// A node restarts.
-    Restart,
-    /// The network loses a message.
-    Loss,
-    /// The network duplicates a message.
-    Duplication,
-}
-
-impl FaultAction {
-    /// Recognises names such as `Restart`, `CrashNode`, `LoseMsg` and `duplicate_message`.
-    ///
-    /// Any other word makes the action part of the protocol, as in `DropStaleResponse`.
-    pub fn from_name(name: &str) -> Option<FaultAction> {
-        let mut verb = name.to_lowercase();
-        for noun in [
-            "_", "message", "msg", "packet", "network", "node", "server", "replica", "process",
-        ] {
-            verb = verb.replace(noun, "");
-        }
-
-        match verb.as_str() {
-            "crash" | "crashed" | "crashes" => Some(FaultAction::Crash),
-            "restart" | "restarted" | "restarts" | "reboot" | "crashrestart"
-            | "crashandrestart" => Some(FaultAction::Restart),
-            "drop" | "lose" | "loss" | "lost" => Some(FaultAction::Loss),
-            "duplicate" | "duplication" | "dup" => Some(FaultAction::Duplication),
-            _ => None,
-        }
-    }
-
-    pub(super) fn from_trigger(trigger: &Trigger) -> Option<FaultAction> {
-        match trigger {
-            Trigger::Crash => Some(FaultAction::Crash),
-            Trigger::Restart { .. } => Some(FaultAction::Restart),
-            Trigger::Lost(_) => Some(FaultAction::Loss),
-            Trigger::Duplicated(_) => Some(FaultAction::Duplication),
-            Trigger::Unknown | Trigger::Local | Trigger::Received(_) => None,
-        }
-    }
-
-    pub(super) fn affects_network(self) -> bool {
-        matches!(self, FaultAction::Loss | FaultAction::Duplication)
-    }
-}
 
 /// A disjunct of the next-state relation.
 pub(super) struct Action {
     pub disjunct: Disjunct,
+    /// The name of its steps. For a branch of a PlusCal label, this includes the line, as in `loop:12`.
+    pub name: Rc<str>,
     pub fault: Option<FaultAction>,
     /// The variables that the action may change.
     pub writes: u64,
@@ -69,70 +25,135 @@ pub(super) struct Action {
     pub actors: u64,
 }
 
+impl Action {
+    /// Returns the file, line and column.
+    pub fn place(&self, spec: &Spec) -> String {
+        let definition = spec.action_place(self.disjunct.id).0;
+        place(self.disjunct.branch.unwrap_or(definition), spec.sources())
+    }
+}
+
+/// Returns the definition to which a step name such as `loop:12` belongs.
+pub(crate) fn action_of(step: &str) -> &str {
+    step.split_once(':').map_or(step, |(action, _)| action)
+}
+
 /// The values with which an [`Action`] is evaluated.
 #[derive(Clone)]
 pub(super) struct Arguments(pub Vec<Word>);
 
 impl Arguments {
-    pub fn skip_guard(&mut self, guard: i64) {
-        self.0[1] = Word::int(guard).expect("guard numbers are small");
+    /// Leaves every parameter unconstrained. The subsets of the open sets must follow.
+    pub fn new(Matcher { words, .. }: &Matcher, action: &Action, inbox: Word) -> Arguments {
+        let mut all = Vec::with_capacity(8);
+        all.extend([inbox, words.empty_set, words.any_message]);
+        all.extend(action.disjunct.parameters.iter().map(|_| words.any));
+        Arguments(all)
+    }
+
+    pub fn skip_guards(&mut self, context: &mut Context<'_>, guards: impl Iterator<Item = usize>) {
+        let guards = guards.map(|guard| Value::Int(guard as i64));
+        self.0[1] = context.evaluator.add(&Value::set(guards.collect()));
+    }
+
+    pub fn set_pattern(&mut self, pattern: Word) {
+        self.0[2] = pattern;
     }
 
     pub fn pin(&mut self, parameter: usize, value: Word) {
-        self.0[2 + parameter] = value;
+        self.0[3 + parameter] = value;
+    }
+
+    /// Binds the first parameter to the node that has acted, if the parameter ranges over nodes.
+    pub fn pin_first(&mut self, matcher: &Matcher, action: &Action, actor: Option<NodeId>) {
+        if let Some(actor) = actor.filter(|actor| action.actors & 1 << actor.index() != 0) {
+            self.pin(0, matcher.words.nodes[actor.index()]);
+        }
     }
 }
 
-/// Compiles the actions. Those that receive a message come first, because they explain most steps.
-pub(super) fn compile(
-    spec: &mut Spec,
-    evaluator: &mut FastEvaluator,
-    network: Option<Network>,
-    nodes: u8,
-    skips_guards: bool,
-) -> Result<Vec<Action>, Failure> {
-    let messages = network
-        .filter(|network| network.depth == 0)
-        .map(|network| network.variable);
-    let nodes = Vec::from_iter((0..usize::from(nodes)).map(|index| node_value(index, spec)));
+impl Context<'_> {
+    /// Compiles the actions. Those that receive a message come first, because they explain most steps.
+    pub fn compile(&mut self, skips_guards: bool) -> Result<Vec<Action>, Failure> {
+        let flat_network = self.matcher.network.filter(|network| network.depth == 0);
+        let disjuncts = self.spec.disjuncts(DisjunctOptions {
+            messages: flat_network.map(|network| network.variable),
+            skips_guards,
+            splits_branches: self.spec.is_pluscal(),
+        });
+        let disjuncts =
+            disjuncts.map_err(|error| failures::uncompilable(&error, self.spec.sources()))?;
+        self.evaluator
+            .prepare(self.spec, disjuncts.iter().map(|disjunct| disjunct.id), []);
 
-    let disjuncts = spec.disjuncts(DisjunctOptions {
-        messages,
-        skips_guards,
-    });
-    let disjuncts = disjuncts.map_err(|error| failures::uncompilable(&error, spec.sources()))?;
-    evaluator.prepare(spec, disjuncts.iter().map(|disjunct| disjunct.id), []);
+        let mut actions = Vec::from_iter(disjuncts.into_iter().map(|it| self.action(it)));
+        actions.sort_by_key(|action| !action.disjunct.footprint.chooses_message);
+        Ok(actions)
+    }
 
-    let mut actions = Vec::new();
-    for disjunct in disjuncts {
-        let assignments = disjunct.footprint.assignments.iter();
-        let writes = assignments.fold(0, |writes, (variable, _)| writes | variable);
-
+    fn action(&self, disjunct: Disjunct) -> Action {
         let mut actors = 0;
         if let Some((_, Some(domain))) = disjunct.parameters.first() {
-            for (index, node) in nodes.iter().enumerate() {
-                let is_actor = node
-                    .as_ref()
-                    .is_ok_and(|node| matches!(domain.contains(node), Ok(true)));
+            for index in 0..self.matcher.words.nodes.len() {
+                let node = node_value(index, self.spec);
+                let is_actor = node.is_ok_and(|node| matches!(domain.contains(&node), Ok(true)));
                 actors |= u64::from(is_actor) << index;
             }
         }
 
-        // Without a message variable, nothing shows which message a network fault has hit.
-        let touches_network = network.is_some_and(|network| writes & network.bit() != 0);
-        let fault = FaultAction::from_name(&disjunct.name);
-        let fault = fault.filter(|fault| touches_network || !fault.affects_network());
+        let name = match disjunct
+            .branch
+            .and_then(|span| self.spec.sources().locate(span))
+        {
+            Some((file, span)) => {
+                format!("{}:{}", disjunct.name, file.position(span.start).0).into()
+            }
+            None => disjunct.name.clone(),
+        };
 
-        actions.push(Action {
+        // Without a message variable, nothing shows which message a network fault has hit.
+        let writes = disjunct.footprint.writes();
+        let touches_network = writes & self.matcher.message_bit() != 0;
+        let settings = &self.matcher.settings;
+        let fault = settings
+            .fault_of(&name)
+            .or(settings.fault_of(&disjunct.name));
+
+        Action {
             disjunct,
-            fault,
+            name,
+            fault: fault.filter(|fault| touches_network || !fault.affects_network()),
             writes,
             actors,
-        });
+        }
     }
+}
 
-    actions.sort_by_key(|action| !action.disjunct.footprint.chooses_message);
-    Ok(actions)
+impl Matcher {
+    /// Rejects a declaration that would have no effect.
+    pub(super) fn check_fault_actions(&self) -> Result<(), Failure> {
+        for (_, name) in &self.settings.fault_actions {
+            let is_named =
+                |action: &&Action| *action.name == **name || action_of(&action.name) == *name;
+            let named = Vec::from_iter(self.actions.iter().filter(is_named));
+
+            if named.is_empty() {
+                let mut names = Vec::from_iter(self.step_names().map(|(name, _)| name));
+                names.dedup();
+                return Err(Failure::from_setup_error(format!(
+                    "the fault action `{name}` is not part of the next-state relation: expected one of {}",
+                    names.join(", ")
+                )));
+            }
+            if named.iter().all(|action| action.fault.is_none()) {
+                return Err(Failure::from_setup_error(format!(
+                    "the network fault `{name}` does not change the message variable\n\
+                     help: set `message_variable` to the variable that it changes"
+                )));
+            }
+        }
+        Ok(())
+    }
 }
 
 /// Returns the variables that can affect which steps are possible, or the values of `observed`.

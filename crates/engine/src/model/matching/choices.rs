@@ -3,6 +3,7 @@
 use std::convert::Infallible;
 
 use modelfuzz_bridge::convert_or;
+use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::{Message, Trigger};
 use modelfuzz_core::trace::Value;
 use modelfuzz_tla::fast::{Kind, Word};
@@ -10,7 +11,7 @@ use modelfuzz_tla::value::Value as Tla;
 use modelfuzz_tla::{Disjunct, EvalError};
 
 use super::actions::{Action, Arguments};
-use super::goal::Candidate;
+use super::goal::{Candidate, Sequel};
 use super::network::Packet;
 use super::search::Search;
 
@@ -28,27 +29,62 @@ impl Search<'_, '_> {
         let matcher = self.context.matcher;
         let action = &matcher.actions[index];
 
-        let mut words = Vec::with_capacity(8);
-        words.extend([inbox, matcher.any]);
-        words.extend(action.disjunct.parameters.iter().map(|_| matcher.any));
-
+        let mut arguments = Arguments::new(matcher, action, inbox);
         if !action.disjunct.footprint.open_sets.is_empty() {
             if !self.subsets.contains_key(&index) {
                 let subsets = self.open_subsets(action)?;
                 self.subsets.insert(index, subsets);
             }
-            words.extend(&self.subsets[&index]);
+            arguments.0.extend(&self.subsets[&index]);
         }
-        Ok(Arguments(words))
+        Ok(arguments)
     }
 
-    /// Binds the first parameter to the node that has acted, if the parameter ranges over nodes.
-    pub fn pin_actor(&self, action: &Action, arguments: &mut Arguments) {
-        if let Some(actor) = self.goal.actor
-            && action.actors & 1 << actor.index() != 0
-        {
-            arguments.pin(0, self.context.matcher.nodes[actor.index()]);
+    /// Binds the parameter that most likely stands for the node that has acted.
+    pub fn pin_actor(&self, number: usize, arguments: &mut Arguments) {
+        let matcher = self.context.matcher;
+        if !self.pin_sole_actor(number, arguments) {
+            arguments.pin_first(matcher, &matcher.actions[number], self.goal.actor);
         }
+    }
+
+    /// Restricts an action to the acting node if that rules out no explanation, and returns whether it did.
+    pub fn pin_sole_actor(&self, number: usize, arguments: &mut Arguments) -> bool {
+        // If another node had sent something, it would have reported that.
+        let reported = self.goal.reported;
+        let only_sends = self.context.matcher.actions[number].writes & !reported.transport == 0;
+        let actor = if only_sends {
+            self.sole_sender()
+        } else {
+            self.sole_actor()
+        };
+
+        if let Some(actor) = actor
+            && let Some(parameter) = reported.locality.own_parameters[number]
+        {
+            arguments.pin(parameter, self.context.matcher.words.nodes[actor.index()]);
+            return true;
+        }
+        false
+    }
+
+    /// Returns the acting node if no other node's steps can help to explain the report.
+    pub fn sole_actor(&self) -> Option<NodeId> {
+        self.sole_sender()
+            .filter(|_| self.goal.reported.locality.is_local)
+    }
+
+    /// Returns the acting node if the spec has already sent all messages of the others.
+    pub fn sole_sender(&self) -> Option<NodeId> {
+        // If the spec lacks the input, its sender may have to act first.
+        let has_inputs = match &self.goal.report.trigger {
+            Trigger::Unknown => false,
+            Trigger::Received(inputs) => self.candidates[0].inputs.len() >= inputs.len().max(1),
+            _ => true,
+        };
+        self.goal
+            .actor
+            .filter(|_| has_inputs && self.goal.reported.locality.all_report)
     }
 
     /// Replaces each set such as `Nat` with those of its elements that occur in the report.
@@ -149,7 +185,7 @@ impl Search<'_, '_> {
             .network
             .filter(|network| network.depth == 0)
         else {
-            return self.context.matcher.any;
+            return self.context.matcher.words.any;
         };
 
         let candidate = &self.candidates[index];
@@ -162,7 +198,7 @@ impl Search<'_, '_> {
         }
 
         let mut contents = candidate.loopback.clone();
-        if !candidate.must_receive {
+        if candidate.sequel == Sequel::Any {
             for (_, matching) in candidate.next_inputs(network.counts_copies) {
                 contents.extend(matching);
             }
@@ -179,6 +215,10 @@ impl Search<'_, '_> {
                     contents.push(copies[0].content);
                 }
             }
+        }
+
+        if contents.is_empty() {
+            return self.context.matcher.words.empty_set;
         }
 
         let evaluator = &mut *self.context.evaluator;
@@ -212,7 +252,7 @@ impl Search<'_, '_> {
             // Only deliveries since the element last entered the set count.
             let entries = self.history.iter().rev();
             let mut recent =
-                entries.take_while(|entry| find(entry.before.states[0].state).is_some());
+                entries.take_while(|entry| find(entry.before.states[0].checked.state).is_some());
             let was_received = recent.any(|entry| match &entry.report.trigger {
                 Trigger::Received(inputs) => {
                     inputs.iter().any(|input| packet.matches(comparer, input))

@@ -12,6 +12,7 @@ use modelfuzz_core::trace::{Text, Value};
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::fast::{FastEvaluator, Kind, Word};
 use modelfuzz_tla::hash::{Map, Set};
+use modelfuzz_tla::value::Value as Tla;
 
 /// The distance between a collection and a value of another kind.
 const WRONG_KIND: u64 = 1 << 20;
@@ -23,6 +24,9 @@ const WRONG_PART: u64 = 2;
 /// A system may report any number of different strings.
 const MAX_CACHED_NAMES: usize = 10_000;
 
+/// The length of the longest string that counts as a name, in bytes.
+const MAX_NAME_LENGTH: usize = 64;
+
 /// The names that a spec gives to values. Values are stored as fingerprints.
 pub(super) struct Names {
     nodes: Vec<Option<u64>>,
@@ -30,6 +34,8 @@ pub(super) struct Names {
     nulls: Vec<u64>,
     /// Caches the constants that reports have named.
     constants: RefCell<Map<String, Option<u64>>>,
+    /// Caches [`Names::meanings`].
+    meanings: RefCell<Map<String, Tla>>,
     /// The field names of the spec's records.
     pub fields: Set<String>,
     /// Whether the values come from a log, whose syntax may not distinguish `7` from `"7"`.
@@ -45,9 +51,32 @@ impl Names {
             nodes: (0..usize::from(nodes)).map(node).collect(),
             nulls: nulls.map(|null| null.fingerprint()).collect(),
             constants: RefCell::default(),
+            meanings: RefCell::default(),
             fields: spec.field_names().map(ToString::to_string).collect(),
             is_log,
         }
+    }
+
+    /// Returns a sequence of the values that a reported name may stand for. Returns `None` for a long
+    /// text, which is likely a payload that the evaluator should not keep forever.
+    pub fn meanings(&self, spec: &Spec, name: &str) -> Option<Tla> {
+        let mut known = self.meanings.borrow_mut();
+        if let Some(meanings) = known.get(name) {
+            return Some(meanings.clone());
+        }
+        if !name.starts_with(char::is_alphabetic) || name.len() > MAX_NAME_LENGTH {
+            return None;
+        }
+
+        let symbol = spec.symbol(name);
+        let mut meanings = vec![Tla::Str(symbol.clone()), Tla::Model(symbol)];
+        meanings.extend(spec.constant(name));
+
+        let meanings = Tla::seq(meanings);
+        if known.len() < MAX_CACHED_NAMES {
+            known.insert(name.to_owned(), meanings.clone());
+        }
+        Some(meanings)
     }
 
     pub fn has_null(&self) -> bool {
@@ -129,7 +158,7 @@ impl Comparer<'_> {
                     self.evaluator.name(word) == Some(&number.to_string())
                 }
                 None => {
-                    let number = modelfuzz_tla::value::Value::Int(*number);
+                    let number = Tla::Int(*number);
                     number.fingerprint() == self.evaluator.fingerprint(word)
                 }
             },
@@ -239,6 +268,11 @@ impl Comparer<'_> {
         Some(self.evaluator.parts(function)[at])
     }
 
+    pub fn field(self, record: Word, name: &str) -> Option<Word> {
+        let at = self.position(record, |key| self.evaluator.text(key) == Some(name))?;
+        Some(self.evaluator.parts(record)[at])
+    }
+
     fn position(self, function: Word, is_key: impl Fn(Word) -> bool) -> Option<usize> {
         if self.evaluator.kind(function) == Kind::Set {
             return None;
@@ -268,8 +302,8 @@ impl Comparer<'_> {
     /// Returns whether a value is a record such as `[type |-> "Commit"]`. serde turns an enum
     /// variant without data into a plain string.
     fn is_unit_variant(self, word: Word, name: &str) -> bool {
-        let tag = self.position(word, |key| self.evaluator.text(key) == Some("type"));
-        tag.is_some_and(|at| self.has_name(self.evaluator.parts(word)[at], name))
+        self.field(word, "type")
+            .is_some_and(|tag| self.has_name(tag, name))
     }
 }
 

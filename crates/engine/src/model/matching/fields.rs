@@ -14,6 +14,8 @@ use super::actions::relevant_variables;
 use super::compare::{Comparer, is_collection};
 use super::goal::mix;
 use super::large_numbers::{is_opaque, quote_large_numbers};
+use super::locality::Locality;
+use super::outbox::Outbox;
 use super::{Context, Matcher};
 use crate::failure::Failure;
 use crate::model::failures;
@@ -63,11 +65,20 @@ pub(super) struct Reported {
     pub relevant: u64,
     /// The relevant variables that the nodes do not report directly and in full.
     pub hidden: u64,
+    /// The message variable and any dedicated outbox.
+    pub transport: u64,
+    pub outbox: Outbox,
+    pub locality: Locality,
     /// The last node to have started. Nodes start in order.
     pub newest: Option<NodeId>,
 }
 
 impl Reported {
+    /// Returns the hidden variables and the history variables.
+    pub fn unseen(&self) -> u64 {
+        self.hidden | !self.observed
+    }
+
     /// Returns whether each node in a report has the same fields as last time.
     fn has_same_fields(&self, report: &StateReport) -> bool {
         report.nodes.iter().all(|state| {
@@ -121,16 +132,30 @@ impl Context<'_> {
             }
         }
 
-        self.matcher.compared.update(|compared| compared | observed);
+        let outbox = Outbox::new(self.matcher, observed);
+        let dedicated = if outbox.is_dedicated {
+            outbox.variables
+        } else {
+            0
+        };
+        self.matcher
+            .compared
+            .update(|compared| compared | observed | dedicated);
+
         let disjuncts = self.matcher.actions.iter().map(|action| &action.disjunct);
         let relevant = relevant_variables(disjuncts, observed);
-        Ok(Rc::new(Reported {
+        let mut reported = Reported {
             parts,
             observed,
             relevant,
             hidden: relevant & !direct,
+            transport: self.matcher.message_bit() | dedicated,
+            outbox,
+            locality: Locality::default(),
             newest,
-        }))
+        };
+        reported.locality = self.locality(&reported);
+        Ok(Rc::new(reported))
     }
 
     /// Returns whether the parts show all of a variable, except for nodes that have yet to start.

@@ -8,7 +8,8 @@ use modelfuzz_tla::fast::Word;
 
 use super::Matcher;
 use crate::failure::Failure;
-use crate::model::{Model, failures};
+use crate::model::failures;
+use crate::model::stepper::Stepper;
 
 #[derive(Clone, Debug)]
 pub(super) struct Hint {
@@ -24,7 +25,7 @@ pub(super) enum HintedSteps {
     Operator(ActionId, Vec<Word>),
 }
 
-impl Model {
+impl Stepper {
     /// Converts an event to a hint. Returns `None` if the target ignores the event.
     pub(super) fn hint(
         &mut self,

@@ -1,12 +1,78 @@
-//! Recognises the mismatches for which the system may not be to blame.
+//! The limits of matching, and the mismatches for which the system may therefore not be to blame.
 
-use modelfuzz_core::state::{Message, Trigger};
+use std::cell::Cell;
+
+use modelfuzz_core::state::{FaultAction, Message, Trigger};
 use modelfuzz_tla::fast::{FastEvaluator, StateRef};
 
-use super::actions::FaultAction;
 use super::fields::{Observable, variable_names};
 use super::history::Belief;
 use super::search::Search;
+
+/// The work that an execution may do at once, which takes about a second, and what each report adds.
+/// The unit is one action evaluation or one successor state.
+const MAX_WORK: usize = 1_000_000;
+const WORK_PER_REPORT: usize = 5_000;
+
+/// The work that remains for describing a mismatch after the rest has been spent.
+const WORK_FOR_EXPLANATION: usize = 50_000;
+
+/// The number of allocated words that counts as one unit of work.
+const WORDS_PER_WORK: usize = 256;
+
+/// The memory for an execution's spec states, in 8-byte words. That is 128 MiB.
+const MAX_MEMORY: usize = 1 << 24;
+
+/// The memory for the successors of one action. Beyond it, some may be missing.
+pub(super) const MAX_STEP_MEMORY: usize = MAX_MEMORY / 4;
+
+/// What an execution has used up.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Allowance {
+    work: usize,
+    memory: usize,
+}
+
+/// Limits the searches for one report. It counts work instead of time, so that verdicts reproduce.
+#[derive(Default)]
+pub(super) struct Budget {
+    work: Cell<usize>,
+    /// The size of the memory that does not belong to this execution.
+    base: Cell<usize>,
+}
+
+impl Budget {
+    pub fn open(&self, used: Allowance, evaluator: &FastEvaluator) {
+        self.work.set(used.work.saturating_sub(WORK_PER_REPORT));
+        self.base.set(evaluator.size().saturating_sub(used.memory));
+    }
+
+    pub fn close(&self, evaluator: &FastEvaluator) -> Allowance {
+        Allowance {
+            work: self.work.get(),
+            memory: evaluator.size() - self.base.get(),
+        }
+    }
+
+    /// Counts one action evaluation. An incomplete one spends all that is left.
+    pub fn spend(&self, successors: usize, words: usize) {
+        let for_words = if words > MAX_STEP_MEMORY {
+            MAX_WORK
+        } else {
+            words / WORDS_PER_WORK
+        };
+        self.work.update(|work| work + 1 + successors + for_words);
+    }
+
+    pub fn is_spent(&self, evaluator: &FastEvaluator) -> bool {
+        self.work.get() > MAX_WORK || evaluator.size() > self.base.get() + MAX_MEMORY
+    }
+
+    pub fn reserve_for_explanation(&self) {
+        self.work
+            .update(|work| work.min(MAX_WORK - WORK_FOR_EXPLANATION));
+    }
+}
 
 /// Returns the variables that do not have the same value in all states.
 pub(in crate::model) fn differing_variables(
@@ -22,8 +88,9 @@ pub(in crate::model) fn differing_variables(
 }
 
 impl Search<'_, '_> {
-    /// Explains why a failed search proves nothing, and what to do about it.
-    pub fn doubt(&self, belief: &Belief) -> Option<String> {
+    /// Explains why a failed search proves nothing, and what to do about it. Its outcome depends on the
+    /// variables in `causes`.
+    pub fn doubt(&self, belief: &Belief, causes: u64) -> Option<String> {
         if let Some(variables) = belief.discarded {
             return Some(format!(
                 "too many spec states fit the earlier reports\n\
@@ -36,7 +103,7 @@ impl Search<'_, '_> {
             return Some(format!(
                 "the search gave up after {} spec states\nhelp: {}",
                 self.candidates.len(),
-                self.advice(self.goal.reported.hidden)
+                self.advice(self.goal.reported.hidden & causes)
             ));
         }
 
@@ -45,11 +112,11 @@ impl Search<'_, '_> {
                 "the spec can take {} or more steps in a row that no report shows\n\
                  help: {}, or define a higher InternalSteps in a module that extends the spec",
                 self.context.matcher.max_detours,
-                self.advice(self.goal.reported.hidden)
+                self.advice(self.goal.reported.hidden & causes)
             ));
         }
 
-        self.unmodelled_fault().or_else(|| self.unobserved_choice())
+        self.unobserved_choice(causes | self.goal.focus.all_variables())
     }
 
     /// Returns whether several values from an open set explain a report. Others would have as well,
@@ -61,15 +128,8 @@ impl Search<'_, '_> {
                 continue;
             };
 
-            let mut disjuncts = self
-                .context
-                .matcher
-                .actions
-                .iter()
-                .map(|action| &action.disjunct);
-            if disjuncts
-                .any(|disjunct| disjunct.name == *name && !disjunct.footprint.open_sets.is_empty())
-            {
+            let mut actions = self.context.matcher.actions.iter();
+            if actions.any(|it| it.name == *name && !it.disjunct.footprint.open_sets.is_empty()) {
                 choices.push(((parent, name), index));
             }
         }
@@ -81,7 +141,10 @@ impl Search<'_, '_> {
 
     fn advice(&self, variables: u64) -> String {
         let reported = self.goal.reported;
-        let mut hidden = variables & reported.hidden;
+        let mut hidden = variables
+            & reported.hidden
+            & !reported.transport
+            & !self.context.matcher.program_counter;
         for part in &reported.parts {
             if let Observable::Variable(_) = part.observable {
                 hidden &= !part.reads;
@@ -108,7 +171,7 @@ impl Search<'_, '_> {
     }
 
     /// Detects a message that the spec cannot receive because of a fault that it does not model.
-    fn unmodelled_fault(&self) -> Option<String> {
+    pub fn unmodelled_fault(&self) -> Option<String> {
         let matcher = self.context.matcher;
         let source = &self.candidates[0];
         let input = self.goal.inputs.first()?;
@@ -194,19 +257,21 @@ impl Search<'_, '_> {
     }
 
     /// Detects an action that can store a value from an infinite set where no report shows it.
-    fn unobserved_choice(&self) -> Option<String> {
+    fn unobserved_choice(&self, causes: u64) -> Option<String> {
         let reported = self.goal.reported;
         let wanted = self
             .goal
             .wanted_variables(self.context, &self.candidates[0]);
 
         for (number, action) in self.context.matcher.actions.iter().enumerate() {
-            let mut unobserved = action.writes & reported.relevant & !reported.observed;
+            let shown =
+                reported.observed | reported.transport | self.context.matcher.program_counter;
+            let mut unobserved = action.writes & reported.relevant & causes & !shown;
 
             // A state function such as a length may show no value at all, which disables the action.
             let mut subsets = self.subsets.get(&number).into_iter().flatten();
             if subsets.any(|subset| self.context.evaluator.parts(*subset).is_empty()) {
-                unobserved |= action.writes & reported.hidden & wanted;
+                unobserved |= action.writes & reported.hidden & wanted & !reported.transport;
             }
 
             if let Some(set) = action.disjunct.footprint.open_sets.first()
@@ -215,7 +280,7 @@ impl Search<'_, '_> {
                 return Some(format!(
                     "{} chooses from {}, and only the elements that occur in a report were tried\n\
                      help: {}, or make the set small",
-                    action.disjunct.name,
+                    action.name,
                     set.brief(40),
                     self.advice(unobserved)
                 ));

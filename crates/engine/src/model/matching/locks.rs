@@ -2,14 +2,15 @@
 
 use std::rc::Rc;
 
+use modelfuzz_core::state::FaultAction;
 use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::StateRef;
 
 use super::Context;
-use super::actions::FaultAction;
 use super::fields::Part;
-use super::goal::{Goal, StepKind};
+use super::goal::Goal;
 use super::history::Entry;
+use super::rating::StepKind;
 use super::search::Search;
 
 impl Search<'_, '_> {

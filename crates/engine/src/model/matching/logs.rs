@@ -5,28 +5,33 @@
 
 use std::rc::Rc;
 
-use modelfuzz_core::state::{NodeState, STATE_EVENT, StateReport};
+use modelfuzz_core::state::{NodeState, StateReport};
 use modelfuzz_core::trace::Event;
+use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::{StateRef, bit};
 
 use super::Matcher;
+use super::diff::diff_lines;
 use super::fields::{Observable, Part, Reported};
 use super::goal::Goal;
-use super::history::{Belief, History};
-use super::mismatch::diff_lines;
+use super::history::{Belief, Hypothesis};
+use super::limits::Allowance;
 use super::search::{Effort, Search};
+use super::suspects::Focus;
 use crate::failure::Failure;
-use crate::model::{Model, failures};
+use crate::model::failures;
+use crate::model::stepper::Stepper;
 
 /// What the earlier lines of a log imply, apart from the frontier.
-#[derive(Default)]
-pub struct Logged {
+#[derive(Clone, Debug, Default)]
+pub struct Log {
     /// The parts that have been logged, each with the last node that did so.
     parts: Vec<Part>,
-    doubt: Option<String>,
+    /// The first limit that may have kept a matching state out of the frontier.
+    pub doubt: Option<String>,
 }
 
-impl Logged {
+impl Log {
     fn add(&mut self, parts: &[Part]) {
         for part in parts {
             self.parts.retain(|known| !overlap(known, part));
@@ -35,99 +40,101 @@ impl Logged {
     }
 }
 
-impl Model {
-    /// Follows a log line. A [`STATE_EVENT`] takes any steps that lead to its report. Any other event
-    /// takes only its own step, which must lead to its report if it has one.
-    ///
-    /// # Errors
-    ///
-    /// Fails like [`Model::step`]. See also [`Model::log_doubt`].
-    pub fn follow_line(&mut self, line: &Event) -> Result<(), Failure> {
-        if line.name != STATE_EVENT {
-            return self.advance_frontier(line, &mut ());
-        }
+/// Follows the lines of a [`Log`] that have a state.
+pub(in crate::model) struct LogFollower<'m> {
+    pub stepper: &'m mut Stepper,
+    pub matcher: &'m Matcher,
+    pub log: &'m mut Log,
+}
 
-        self.add_internal_steps(&mut ())?;
-        self.skipped = None;
+impl LogFollower<'_> {
+    /// Finds the next states after a line without an event, and fails if there are none.
+    pub fn take_state(&mut self, line: &Event) -> Result<(), Failure> {
+        self.stepper.add_internal_steps(&mut ())?;
+        self.stepper.skipped = None;
         self.infer_next_states(line)?;
-        if !self.next.states().is_empty() {
-            return self.enter_next_states(line);
+        if !self.stepper.next.states().is_empty() {
+            return Ok(());
         }
-        if let Some(violation) = self.skipped.take() {
+        if let Some(violation) = self.stepper.skipped.take() {
             return Err(violation);
         }
 
-        let matcher = self.log_matcher()?;
-        let history = History {
-            belief: self.belief_before(line)?,
-            ..History::default()
-        };
-        Err(Failure {
-            event: line.to_string(),
-            ..self.reject(&matcher, &history, report(line), &[])
-        })
-    }
-
-    /// Announces a later line, so that no other node's line can change the state that it logs.
-    ///
-    /// # Errors
-    ///
-    /// Fails if a state function in the line cannot be evaluated.
-    pub fn expect_line(&mut self, line: &Event) -> Result<(), Failure> {
-        if line.name == STATE_EVENT {
-            self.resolve_line(line, self.initial[0])?;
-        }
-        Ok(())
-    }
-
-    /// Describes the limit, if any, that may have kept matching states out of the frontier. A line
-    /// that fails afterwards may still be correct.
-    pub fn log_doubt(&self) -> Option<&str> {
-        self.logged.as_ref()?.doubt.as_deref()
-    }
-
-    /// Fills `self.next` with the states that explain a line without an event.
-    pub(in crate::model) fn infer_next_states(&mut self, line: &Event) -> Result<(), Failure> {
-        let matcher = self.log_matcher()?;
         let belief = self.belief_before(line)?;
-
-        let mut context = self.context(&matcher);
-        let goal = Goal::new(&context, report(line), &belief.reported, &[]);
-        let mut search = Search::new(&mut context, &goal, &[], Effort::Thorough);
-        let matches = search.run(&belief.states).map_err(|error| {
-            failures::faulty(&line.to_string(), &error, search.context.spec.sources())
+        let mut failure = self.search(line, &belief, |search, _| {
+            let causes = search.causes()?;
+            search.reject(&belief, &causes)
         })?;
+        failure.event = line.to_string();
+        Err(failure)
+    }
 
-        let after = Belief {
-            discarded: search
-                .has_guessed(&matches)
-                .then_some(belief.reported.hidden),
-            ..Belief::default()
-        };
-        let paths = Vec::from_iter(matches.into_iter().map(|index| search.steps(index)));
-        if let Some(doubt) = search.doubt(&after) {
-            self.logged().doubt.get_or_insert(doubt);
-        }
+    /// Learns the fields of a later line.
+    pub fn expect(&mut self, line: &Event) -> Result<(), Failure> {
+        self.resolve_line(line, self.stepper.initial[0]).map(drop)
+    }
 
-        self.next.clear();
+    /// Fills [`Stepper::next`] with the states that explain a line without an event.
+    pub fn infer_next_states(&mut self, line: &Event) -> Result<(), Failure> {
+        let belief = self.belief_before(line)?;
+        let (paths, doubt) = self.search(line, &belief, |search, matches| {
+            let after = Belief {
+                discarded: search
+                    .has_guessed(matches)
+                    .then_some(belief.reported.hidden),
+                ..Belief::default()
+            };
+            let paths = Vec::from_iter(matches.iter().map(|index| search.steps(*index)));
+            Ok((paths, search.doubt(&after, u64::MAX)))
+        })?;
+        self.log.doubt = self.log.doubt.take().or(doubt);
+
+        let stepper = &mut *self.stepper;
+        stepper.next.clear();
         for path in paths {
-            match self.check_path(&belief.states, &path, report(line), None) {
-                Ok(last) => _ = self.next.add(&self.evaluator, last),
-                Err(failure) if self.may_skip(&failure) => self.skipped = Some(failure),
+            let from = belief.states[path.source].checked.clone();
+            match stepper.check_steps(from, &path.steps, report(line), &mut ()) {
+                Ok(last) => _ = stepper.next.add(&stepper.evaluator, last),
+                Err(failure) if stepper.may_skip(&failure) => stepper.skipped = Some(failure),
                 Err(failure) => return Err(failure),
             }
         }
         Ok(())
     }
 
+    /// Searches for a line's state with a budget of its own, and passes the matches to `read`.
+    fn search<T>(
+        &mut self,
+        line: &Event,
+        belief: &Belief,
+        read: impl FnOnce(&mut Search<'_, '_>, &[usize]) -> Result<T, EvalError>,
+    ) -> Result<T, Failure> {
+        self.matcher
+            .budget
+            .open(Allowance::default(), &self.stepper.evaluator);
+
+        let focus = Focus::on_everything();
+        let mut context = self.matcher.context(self.stepper);
+        let goal = Goal::new(&context, report(line), &belief.reported, &[], &focus);
+        let mut search = Search::new(&mut context, &goal, &[], Effort::Thorough);
+
+        let result = search
+            .run(&belief.states)
+            .and_then(|matches| read(&mut search, &matches));
+        result.map_err(|error| {
+            failures::faulty(&line.to_string(), &error, self.stepper.spec.sources())
+        })
+    }
+
     /// Returns the frontier with a line's parts, and the other nodes' parts that it must not change.
     fn belief_before(&mut self, line: &Event) -> Result<Belief, Failure> {
-        let mut parts = self.resolve_line(line, self.initial[0])?;
-        let others = self.logged().parts.iter();
+        let mut parts = self.resolve_line(line, self.stepper.initial[0])?;
+        let others = self.log.parts.iter();
         parts.extend(others.filter(|part| part.node != state(line).node).cloned());
 
         // A later line may log any variable, so none can be treated as a history variable.
-        let relevant = (0..self.spec.variables().len()).fold(0, |all, index| all | bit(index));
+        let relevant =
+            (0..self.stepper.spec.variables().len()).fold(0, |all, index| all | bit(index));
         let (mut observed, mut hidden) = (0, relevant);
         for part in &parts {
             observed |= part.reads;
@@ -144,26 +151,25 @@ impl Model {
             ..Reported::default()
         };
         Ok(Belief {
-            states: self.frontier.states().to_vec(),
+            states: self
+                .stepper
+                .frontier
+                .states()
+                .iter()
+                .map(Hypothesis::new)
+                .collect(),
             reported: Rc::new(reported),
             ..Belief::default()
         })
     }
 
-    /// Keeps the states in `self.next` that match an event's report, if it has one. If none does,
-    /// returns the differences from the nearest.
-    pub(in crate::model) fn retain_logged_state(
-        &mut self,
-        line: &Event,
-    ) -> Result<Option<Vec<String>>, Failure> {
-        if line.report.is_none() {
-            return Ok(None);
-        }
-
+    /// Keeps the states in [`Stepper::next`] that match an event's report. If none does, returns the
+    /// differences from the nearest.
+    pub fn retain_matching_states(&mut self, line: &Event) -> Result<Option<Vec<String>>, Failure> {
         let mut matching = Vec::new();
         let mut nearest: Option<Vec<String>> = None;
-        for position in 0..self.next.states().len() {
-            let checked = self.next.states()[position].clone();
+        for position in 0..self.stepper.next.states().len() {
+            let checked = self.stepper.next.states()[position].clone();
             let differences = self.compare_line(line, checked.state)?;
             if differences.is_empty() {
                 matching.push(checked);
@@ -175,30 +181,32 @@ impl Model {
             }
         }
 
-        self.next.replace(&matching);
+        self.stepper.next.replace(&matching);
         Ok(nearest.filter(|_| matching.is_empty()))
     }
 
     fn compare_line(&mut self, line: &Event, after: StateRef) -> Result<Vec<String>, Failure> {
-        let matcher = self.log_matcher()?;
         let parts = self.resolve_line(line, after)?;
 
         let mut differences = Vec::new();
         for (part, (name, value)) in parts.iter().zip(&state(line).fields) {
-            let compared = self.context(&matcher).read(part, after, |comparer, word| {
-                if !comparer.matches(value, word) {
-                    differences.extend(diff_lines(comparer, &part.label(), value, word));
-                }
-            });
-            compared.map_err(|error| failures::faulty(name, &error, self.spec.sources()))?;
+            let compared =
+                self.matcher
+                    .context(self.stepper)
+                    .read(part, after, |comparer, word| {
+                        if !comparer.matches(value, word) {
+                            differences.extend(diff_lines(comparer, &part.label(), value, word));
+                        }
+                    });
+            compared
+                .map_err(|error| failures::faulty(name, &error, self.stepper.spec.sources()))?;
         }
         Ok(differences)
     }
 
     /// Resolves and remembers a line's fields. `sample` shows which variables are indexed by node.
     fn resolve_line(&mut self, line: &Event, sample: StateRef) -> Result<Vec<Part>, Failure> {
-        let matcher = self.log_matcher()?;
-        let mut context = self.context(&matcher);
+        let mut context = self.matcher.context(self.stepper);
         context.initial = sample;
 
         let NodeState { node, fields, .. } = state(line);
@@ -207,18 +215,8 @@ impl Model {
             parts.push(context.resolve_field(node, name, value)?);
         }
 
-        self.logged().add(&parts);
+        self.log.add(&parts);
         Ok(parts)
-    }
-
-    fn logged(&mut self) -> &mut Logged {
-        self.logged.get_or_insert_default()
-    }
-
-    /// Returns the matcher, after recording that its values come from a log.
-    fn log_matcher(&mut self) -> Result<Rc<Matcher>, Failure> {
-        self.logged();
-        self.matcher()
     }
 }
 

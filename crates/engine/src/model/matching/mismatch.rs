@@ -1,69 +1,28 @@
 //! Describes a report that the spec cannot explain, as a diff against the nearest spec state.
 
-use modelfuzz_core::state::{Message, StateReport, Trigger};
+use modelfuzz_core::state::{FaultAction, Message, StateReport, Trigger};
 use modelfuzz_core::trace::Value;
-use modelfuzz_tla::fast::{Kind, Word};
-use modelfuzz_tla::{EvalError, nearest};
+use modelfuzz_tla::EvalError;
+use modelfuzz_tla::fast::{StateRef, Word};
 
-use super::compare::{Comparer, Difference, is_collection};
-use super::goal::Goal;
-use super::hints::Hint;
-use super::history::History;
-use super::search::{Effort, Search};
-use super::{FaultAction, Matcher};
+use super::compare::Difference;
+use super::diff::{Diff, MAX_VALUE, message_kind};
+use super::history::Belief;
+use super::network::Packet;
+use super::search::Search;
+use super::suspects::Causes;
 use crate::failure::Failure;
-use crate::model::{Model, failures};
-
-/// The maximum number of differences that are shown for one value.
-const MAX_DIFFERENCES: usize = 4;
+use crate::model::failures;
 
 /// The maximum number of steps that are listed, or searched for the cause of a mismatch.
 pub(super) const MAX_STEPS: usize = 20;
 
-/// The maximum length of a spec value in a diff, in bytes.
-const MAX_VALUE: usize = 200;
-
-/// How a report differs from the nearest spec state.
-#[derive(Default)]
-struct Diff {
-    lines: Vec<String>,
-    /// What differs first, for the failure signature.
-    subject: Option<String>,
-    /// A difference that no behaviour of the code could remove, such as a string for a number.
-    type_error: Option<String>,
-    /// Whether the node has not reported before. Later, a string may be a placeholder like "none".
-    is_first_report: bool,
-}
-
-impl Model {
-    /// Repeats a search that has failed, and reports how far it got.
-    pub(super) fn reject(
-        &mut self,
-        matcher: &Matcher,
-        history: &History,
-        report: &StateReport,
-        hints: &[Hint],
-    ) -> Failure {
-        let mut context = self.context(matcher);
-        let reported = context.resolve(&history.belief.reported, report);
-        let reported = reported.expect("the first search has resolved the fields");
-        if let Err(failure) = context.compile_relaxed() {
-            return failure;
-        }
-
-        let goal = Goal::new(&context, report, &reported, hints);
-        let mut search = Search::new(&mut context, &goal, &history.entries, Effort::Thorough);
-        let failure = search
-            .run(&history.belief.states)
-            .and_then(|_| search.describe(history));
-        failure.unwrap_or_else(|error| {
-            failures::faulty(&report.to_string(), &error, self.spec.sources())
-        })
-    }
-}
+/// The maximum number of messages that are listed for each side.
+const MAX_MESSAGES: usize = 4;
 
 impl Search<'_, '_> {
-    fn describe(&mut self, history: &History) -> Result<Failure, EvalError> {
+    /// Returns the candidate that comes closest to the report.
+    pub fn nearest(&self) -> usize {
         let nearest = (0..self.candidates.len()).min_by_key(|index| {
             let candidate = &self.candidates[*index];
 
@@ -72,18 +31,31 @@ impl Search<'_, '_> {
                 .distances
                 .iter()
                 .filter(|(distance, smallest)| distance > smallest && *smallest > 0);
-            let mismatches = candidate.mismatches() + candidate.cost + 2 * overshot.count();
+
+            // A wrong message counts once, although the right one is then missing as well.
+            let cost = candidate
+                .cost
+                .saturating_sub(candidate.staged.surplus.min(1).into());
+            let is_replaced = candidate.unsent != 0 && candidate.due().is_some();
+            let mismatches =
+                candidate.mismatches() - usize::from(is_replaced) + cost + 2 * overshot.count();
             (
                 candidate.hints_left,
                 mismatches,
-                candidate.cost,
+                cost,
                 candidate.unhandled,
                 candidate.step.is_none(),
                 candidate.distance(),
             )
         });
-        let nearest = nearest.expect("the search starts from a state");
+        nearest.expect("the search starts from a state")
+    }
 
+    /// Reports how far this failed search got.
+    pub fn reject(&mut self, belief: &Belief, causes: &Causes) -> Result<Failure, EvalError> {
+        self.context.matcher.budget.reserve_for_explanation();
+
+        let nearest = self.nearest();
         let failure = if self.candidates[nearest].hints_left > 0 {
             self.explain_hint(nearest)?
         } else {
@@ -97,8 +69,11 @@ impl Search<'_, '_> {
             self.explain_diff(nearest, diff)?
         };
 
-        Ok(match self.doubt(&history.belief) {
-            Some(doubt) => failures::undecided(&failure, &doubt),
+        if let Some(mistake) = self.unmodelled_fault() {
+            return Ok(failures::undecided(&failure, &mistake));
+        }
+        Ok(match self.doubt(belief, causes.variables) {
+            Some(doubt) => failures::undecided_execution(&failure, "hidden-state", &doubt),
             None => failure,
         })
     }
@@ -123,17 +98,22 @@ impl Search<'_, '_> {
             steps => reason += &format!("the nearest spec state follows {}\n", steps.join(", ")),
         }
 
+        reason += &self.reactions(nearest)?;
+
         let mut detail = diff.subject.expect("a failed search leaves a difference");
-        let mut has_false_guard = false;
+        let mut has_cause = self.candidates[nearest].due().is_some();
         if let Some(obstacle) = self.find_obstacle(nearest)? {
-            has_false_guard = obstacle.signature.is_some();
+            has_cause |= obstacle.signature.is_some();
             reason += &obstacle.text;
             detail = obstacle.signature.unwrap_or(detail);
+        }
+        if !has_cause {
+            reason += &self.exceeded_sets(nearest)?;
         }
         reason += &self.notes();
 
         let bound = self.context.matcher.max_detours;
-        if !has_false_guard && self.candidates.iter().any(|next| next.cost > bound) {
+        if !has_cause && self.candidates.iter().any(|next| next.cost > bound) {
             reason += &format!(
                 "note: not every path with more than {bound} detours was tried; InternalSteps sets this bound\n"
             );
@@ -148,9 +128,7 @@ impl Search<'_, '_> {
         let matcher = self.context.matcher;
         let mut notes = String::new();
 
-        let models_crashes =
-            matcher.models(FaultAction::Restart) || matcher.models(FaultAction::Crash);
-        if self.goal.fault == Some(FaultAction::Restart) && !models_crashes {
+        if self.goal.fault == Some(FaultAction::Restart) && !matcher.models_crashes() {
             notes += "note: the spec has no Crash or Restart action, so a node must recover all the \
                       state that it reports\n";
         }
@@ -174,11 +152,12 @@ impl Search<'_, '_> {
             ..Diff::default()
         };
         let candidate = self.candidates[nearest].clone();
+        let occasion = occasion(self.goal.report);
 
         for ((part, value), (distance, _)) in self.goal.fields.iter().zip(&candidate.distances) {
             if *distance > 0 {
                 diff.subject
-                    .get_or_insert(format!("{} differs from the spec", part.name));
+                    .get_or_insert(format!("{} differs from the spec{occasion}", part.name));
                 self.context.read(part, candidate.state, |comparer, word| {
                     diff.add(comparer, &part.label(), value, word);
                 })?;
@@ -186,15 +165,16 @@ impl Search<'_, '_> {
         }
 
         // The messages of a broadcast usually share their mistake, so one is enough.
-        if let Some(message) = self
-            .goal
-            .sent
-            .get(candidate.unsent.trailing_zeros() as usize)
-        {
+        let wrong = if candidate.unstaged() == 0 {
+            candidate.unsent
+        } else {
+            candidate.unstaged()
+        };
+        if let Some(message) = self.goal.sent.get(wrong.trailing_zeros() as usize) {
             let Message { from, to, content } = message;
+            let kind = message_kind(content).map_or_else(String::new, |kind| kind + " ");
             diff.subject.get_or_insert(format!(
-                "the spec does not send this {}",
-                message_kind(content)
+                "the spec does not send this {kind}message{occasion}"
             ));
             diff.lines.push(format!(
                 "{from} sent {to} a message that the spec does not: {content}"
@@ -204,8 +184,133 @@ impl Search<'_, '_> {
                 diff.add(self.context.comparer(), "message", content, word);
             }
             diff.check_field_names(self.context.comparer(), content);
+        } else if let Some(omission) = candidate.due() {
+            diff.subject.get_or_insert(omission.detail.to_string());
+
+            let mut line = format!(
+                "{} did not send a message that the spec does",
+                omission.sender
+            );
+            let packets = self.sent_between(self.context.initial, candidate.state)?;
+            if let Some(packet) = packets
+                .iter()
+                .find(|packet| omission.is(self.context, packet))
+            {
+                line += &format!(": {}", self.show(packet.content));
+            }
+            diff.lines.push(line);
         }
         Ok(diff)
+    }
+
+    /// Shows what the code and the spec do with the same input, if the spec can handle it.
+    fn reactions(&mut self, nearest: usize) -> Result<String, EvalError> {
+        let source = self.path(nearest)[0];
+        let inputs = self.candidates[source].unhandled;
+
+        // Of the shortest ways to handle the input, take the one that is most like the code.
+        let handlers = (0..self.candidates.len()).filter(|index| {
+            self.candidates[*index].unhandled < inputs && self.path(*index)[0] == source
+        });
+        let Some(reaction) = handlers.min_by_key(|index| {
+            let next = &self.candidates[*index];
+            (
+                next.unhandled,
+                next.cost,
+                next.distance(),
+                self.path(*index).len(),
+            )
+        }) else {
+            return Ok(String::new());
+        };
+
+        let [before, after] = [source, reaction].map(|index| self.candidates[index].state);
+        let (mut code, mut spec) = (Vec::new(), Vec::new());
+        for ((part, value), (distance, _)) in self
+            .goal
+            .fields
+            .iter()
+            .zip(&self.candidates[source].distances)
+        {
+            let mut read = |state| {
+                self.context
+                    .read(part, state, |it, word| it.evaluator.value(word))
+            };
+            let (old, new) = (read(before)?, read(after)?);
+            if *distance > 0 {
+                code.push(format!("sets {} to {value}", part.label()));
+            }
+            if old != new {
+                spec.push(format!("sets {} to {}", part.label(), new.brief(MAX_VALUE)));
+            }
+        }
+
+        let sent = self.sent_between(before, after)?;
+        code.extend(
+            self.goal
+                .sent
+                .iter()
+                .take(MAX_MESSAGES)
+                .map(|it| format!("sends {}", it.content)),
+        );
+        spec.extend(
+            sent.iter()
+                .take(MAX_MESSAGES)
+                .map(|it| format!("sends {}", self.show(it.content))),
+        );
+
+        let mut steps = Vec::new();
+        for (name, _) in self.steps(reaction).steps.iter().take(MAX_STEPS) {
+            steps.push(
+                match self
+                    .context
+                    .matcher
+                    .actions
+                    .iter()
+                    .find(|it| it.name == *name)
+                {
+                    Some(action) => format!("takes {name} at {}", action.place(self.context.spec)),
+                    None => format!("takes {name}"),
+                },
+            );
+        }
+        steps.dedup();
+
+        let list = |lines: Vec<String>| match lines.is_empty() {
+            true => "    changes nothing that is reported\n".to_owned(),
+            false => format!("    {}\n", lines.join("\n    ")),
+        };
+        Ok(format!(
+            "with this input, the code\n{}and the spec\n{}{}",
+            list(code),
+            list(steps),
+            list(spec)
+        ))
+    }
+
+    /// Lists the messages that are sent or staged in one state, but not sent in an earlier one.
+    fn sent_between(
+        &mut self,
+        before: StateRef,
+        after: StateRef,
+    ) -> Result<Vec<Packet>, EvalError> {
+        let Some(network) = self.context.matcher.network else {
+            return Ok(Vec::new());
+        };
+
+        let mut packets = network
+            .traffic(self.context.comparer(), before, after)
+            .added;
+        packets.extend(self.goal.outbox(self.context, after)?);
+        Ok(packets)
+    }
+
+    fn show(&self, message: Word) -> String {
+        self.context
+            .evaluator
+            .value(message)
+            .brief(2 * MAX_VALUE)
+            .to_string()
     }
 
     /// Returns the most similar message that the spec could have sent on the way to a candidate.
@@ -214,23 +319,21 @@ impl Search<'_, '_> {
         nearest: usize,
         message: &Message,
     ) -> Result<Option<Word>, EvalError> {
-        let matcher = self.context.matcher;
-        let network = matcher.network.expect("messages are compared");
+        let variables = self.goal.reported.transport | self.goal.reported.outbox.variables;
 
         let mut packets = Vec::new();
         for index in self.path(nearest).into_iter().rev().take(MAX_STEPS) {
             let before = self.candidates[index].state;
-            for (_, state) in self.successors(index)? {
+            for (_, state) in self.successors(index, variables)? {
+                if self.context.is_spent() {
+                    break;
+                }
                 if self
                     .goal
                     .changed_lock(self.context, self.history, before, state)?
                     .is_none()
                 {
-                    packets.extend(
-                        network
-                            .traffic(self.context.comparer(), before, state)
-                            .added,
-                    );
+                    packets.extend(self.sent_between(before, state)?);
                 }
             }
         }
@@ -259,143 +362,17 @@ impl Search<'_, '_> {
     }
 }
 
-/// Describes how a reported value differs from a spec value, with one line per difference.
-pub(super) fn diff_lines(
-    comparer: Comparer<'_>,
-    label: &str,
-    value: &Value,
-    word: Word,
-) -> Vec<String> {
-    let mut diff = Diff::default();
-    diff.add(comparer, label, value, word);
-    diff.lines
-}
-
-impl Diff {
-    fn add(&mut self, comparer: Comparer<'_>, label: &str, value: &Value, word: Word) {
-        let source = if comparer.names.is_log { "log" } else { "code" };
-        let differences = comparer.differences(value, word);
-        for difference in differences.iter().take(MAX_DIFFERENCES) {
-            let spec = difference
-                .spec
-                .map(|word| comparer.evaluator.value(word).brief(MAX_VALUE).to_string());
-            let values = match (difference.reported, spec) {
-                (Some(code), Some(spec)) => format!("the {source} has {code}, the spec has {spec}"),
-                (Some(code), None) => format!("only the {source} has {code}"),
-                (None, Some(spec)) => format!("only the spec has {spec}"),
-                (None, None) => unreachable!("a difference has at least one side"),
-            };
-
-            let line = format!("{label}{}: {values}", difference.path);
-            if let Some(help) = self.type_help(comparer, difference) {
-                self.type_error
-                    .get_or_insert(format!("mismatched types in {line}\nhelp: {help}"));
-            }
-            self.lines.push(line);
+/// Returns the part of a signature that names the input, such as ` after Vote`.
+fn occasion(report: &StateReport) -> String {
+    match &report.trigger {
+        Trigger::Received(messages) => {
+            let kind = messages
+                .first()
+                .and_then(|message| message_kind(&message.content));
+            format!(" after {}", kind.as_deref().unwrap_or("a message"))
         }
-
-        if let Some(more @ 1..) = differences.len().checked_sub(MAX_DIFFERENCES) {
-            self.lines.push(format!("{label}: and {more} more"));
-        }
-        self.check_field_names(comparer, value);
-    }
-
-    fn type_help(
-        &self,
-        comparer: Comparer<'_>,
-        difference: &Difference<'_>,
-    ) -> Option<&'static str> {
-        let (value, word) = difference.reported.zip(difference.spec)?;
-        let kind = comparer.evaluator.kind(word);
-        let is_name = comparer.evaluator.name(word).is_some();
-
-        let is_mistyped = match value {
-            _ if *value == Value::NIL && !comparer.names.has_null() => {
-                return Some("`None` stands for the constant Nil; define it, as in `Nil == -1`");
-            }
-            Value::Int(_) if kind == Kind::Model && comparer.node(word).is_some() => {
-                return Some(
-                    "report nodes as `NodeId`, or number them in the spec with `n1 == 0` and so on",
-                );
-            }
-            _ if kind == Kind::Function && !is_collection(value) => {
-                return Some(
-                    "if the variable is indexed by node, name the nodes n1, n2, ... in the configuration",
-                );
-            }
-            _ if is_name => {
-                self.is_first_report
-                    && kind != Kind::Model
-                    && matches!(value, Value::Int(_) | Value::Bool(_))
-            }
-            Value::Int(_) => word.to_int().is_none(),
-            Value::Bool(_) => word.to_bool().is_none(),
-            Value::Str(text) => {
-                let is_quoted = word
-                    .to_int()
-                    .is_some_and(|number| text.parse() == Ok(number));
-                is_quoted || (self.is_first_report && !comparer.spec.has_name(text))
-            }
-            Value::Node(_) | Value::Constant(_) => false,
-            // A list may fit a function with another domain.
-            Value::Seq(_) => kind != Kind::Function || self.is_first_report,
-            Value::Set(_) | Value::Record(_) => true,
-        };
-        is_mistyped.then_some("report a value of the type that the spec uses")
-    }
-
-    /// Finds a struct field that no record in the spec has. A record in which no name is known
-    /// may be a map.
-    fn check_field_names(&mut self, comparer: Comparer<'_>, value: &Value) {
-        let known = &comparer.names.fields;
-        match value {
-            Value::Seq(items) | Value::Set(items) => {
-                for item in items {
-                    self.check_field_names(comparer, item);
-                }
-            }
-            Value::Record(fields) => {
-                let is_struct = fields.iter().any(|(name, _)| known.contains(&**name));
-                for (name, item) in fields {
-                    if is_struct && !known.contains(&**name) {
-                        let mut names = Vec::from_iter(known.iter().map(String::as_str));
-                        names.sort_unstable();
-                        let help = match nearest(name, names) {
-                            Some(field) => format!("did you mean `{field}`?"),
-                            None => "rename the field, or omit it with `#[serde(skip)]`".to_owned(),
-                        };
-                        self.type_error.get_or_insert(format!(
-                            "no record in the spec has the field `{name}` of {value}\nhelp: {help}"
-                        ));
-                    }
-                    self.check_field_names(comparer, item);
-                }
-            }
-            _ => {}
-        }
-    }
-}
-
-/// Returns a phrase such as `Vote message`, if the message starts with its kind.
-fn message_kind(content: &Value) -> String {
-    let tag = match content {
-        Value::Record(fields) => {
-            let is_tag = |name: &str| {
-                ["type", "kind", "tag"]
-                    .iter()
-                    .any(|end| name.to_lowercase().ends_with(end))
-            };
-            fields
-                .iter()
-                .find(|(name, _)| is_tag(name))
-                .map(|(_, value)| value)
-        }
-        other => Some(other),
-    };
-
-    match tag {
-        Some(Value::Str(kind) | Value::Constant(kind)) => format!("{kind} message"),
-        _ => "message".to_owned(),
+        Trigger::Restart { .. } => " after a restart".to_owned(),
+        _ => String::new(),
     }
 }
 

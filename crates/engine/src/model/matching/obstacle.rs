@@ -1,16 +1,20 @@
 //! Finds the action that the code seems to have taken, and the guard that forbids it.
 //!
-//! The action is the one that would get closest to the report if one of its guards were true.
+//! An action is named only if it would lead all the way to the report once its guards were true.
+
+use std::ops::Range;
 
 use modelfuzz_tla::fast::{StateRef, Word};
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{Disjunct, EvalError, State};
+use modelfuzz_tla::{EvalError, State};
 
-use super::actions::{Action, Arguments};
-use super::goal::StepKind;
+use super::actions::Arguments;
+use super::goal::Candidate;
+use super::hints::HintedSteps;
 use super::mismatch::MAX_STEPS;
+use super::rating::StepKind;
 use super::search::Search;
-use crate::failure::{Failure, place};
+use crate::failure::Failure;
 use crate::model::describe::describe;
 use crate::model::failures;
 
@@ -31,106 +35,150 @@ type Score = (usize, usize, u64);
 struct Forbidden {
     candidate: usize,
     action: usize,
-    guard: i64,
+    guards: Range<usize>,
     arguments: Arguments,
     score: Score,
 }
 
-impl Search<'_, '_> {
+impl<'a> Search<'a, '_> {
     pub fn find_obstacle(&mut self, nearest: usize) -> Result<Option<Obstacle>, EvalError> {
-        let relaxed = self.context.matcher.relaxed.get();
-        let relaxed = relaxed.expect("the actions are compiled");
+        self.context.matcher.budget.reserve_for_explanation();
 
         let mut forbidden = Vec::new();
         for candidate in self.path(nearest).into_iter().rev().take(MAX_STEPS) {
-            let inbox = self.inbox(candidate, false);
-            for (number, action) in relaxed.iter().enumerate() {
-                let mut arguments = self.arguments(number, inbox)?;
-                self.pin_actor(action, &mut arguments);
-                let allowed = self.score(nearest, candidate, action, &arguments);
-
-                let guards = action.disjunct.footprint.guards.len() as i64;
-                for guard in (0..guards).chain([Disjunct::ALL_GUARDS]) {
-                    arguments.skip_guard(guard);
-                    if let Some(score) = self.score(nearest, candidate, action, &arguments)
-                        && allowed.is_none_or(|allowed| score < allowed)
-                    {
-                        let arguments = arguments.clone();
-                        forbidden.push(Forbidden {
-                            candidate,
-                            action: number,
-                            guard,
-                            arguments,
-                            score,
-                        });
-                    }
-                }
+            for action in 0..self.context.matcher.actions.len() {
+                forbidden.extend(self.forbidden_steps(nearest, candidate, action)?);
             }
         }
 
         // One false guard is a better explanation than several.
-        forbidden.sort_by_key(|step| (step.score, step.guard == Disjunct::ALL_GUARDS));
+        forbidden.sort_by_key(|step| (step.guards.len(), step.score));
         for step in forbidden {
-            if let Some(obstacle) = self.explain_guard(nearest, &relaxed[step.action], step)? {
+            // A batch may pass the same guard several times.
+            let guards = &self.context.matcher.relaxed[step.action]
+                .disjunct
+                .footprint
+                .guards;
+            let guard = (step.guards.len() == 1).then(|| guards[step.guards.start].0);
+
+            if let Some((_, next)) =
+                self.best_step(nearest, step.candidate, step.action, &step.arguments)
+                && self.leads_to_match(next, guard)
+                && let Some(obstacle) = self.explain_guard(nearest, step)?
+            {
                 return Ok(Some(obstacle));
             }
         }
         self.explain_enabled(nearest)
     }
 
-    /// Returns how close an action gets, if it explains something that the nearest state does not.
+    /// Lists the guards without which an action gets closer: each one alone, and all of them.
+    fn forbidden_steps(
+        &mut self,
+        nearest: usize,
+        candidate: usize,
+        action: usize,
+    ) -> Result<Vec<Forbidden>, EvalError> {
+        let relaxed = &self.context.matcher.relaxed[action];
+        let inbox = self.inbox(candidate, false);
+        let mut arguments = self.arguments(action, inbox)?;
+        self.pin_actor(action, &mut arguments);
+
+        if self.takes_pattern(relaxed) {
+            match self.wanted_patterns(nearest).first() {
+                Some(pattern) => arguments.set_pattern(*pattern),
+                None => return Ok(Vec::new()),
+            }
+        }
+
+        let allowed = self.score(nearest, candidate, action, &arguments);
+        let all = 0..relaxed.disjunct.footprint.guards.len();
+
+        let mut forbidden = Vec::new();
+        for guards in all.clone().map(|guard| guard..guard + 1).chain([all]) {
+            arguments.skip_guards(self.context, guards.clone());
+            if let Some(score) = self.score(nearest, candidate, action, &arguments)
+                && allowed.is_none_or(|allowed| score < allowed)
+            {
+                let arguments = arguments.clone();
+                forbidden.push(Forbidden {
+                    candidate,
+                    action,
+                    guards,
+                    arguments,
+                    score,
+                });
+            }
+        }
+        Ok(forbidden)
+    }
+
     fn score(
         &mut self,
         nearest: usize,
         index: usize,
-        action: &Action,
+        action: usize,
         arguments: &Arguments,
     ) -> Option<Score> {
-        if !self.allows(index, action) {
+        let size = self.context.evaluator.size();
+        let best = self.best_step(nearest, index, action, arguments);
+        self.context.evaluator.truncate(size);
+        best.map(|(score, _)| score)
+    }
+
+    /// Returns how close an action gets, if it explains something that the nearest state does not.
+    fn best_step(
+        &mut self,
+        nearest: usize,
+        index: usize,
+        number: usize,
+        arguments: &Arguments,
+    ) -> Option<(Score, Candidate<'a>)> {
+        if !self.allows(index, number) || self.context.is_spent() {
             return None;
         }
+        let action = &self.context.matcher.relaxed[number];
+        let kind = self.kind(action, false);
 
         // Without its guards, an action may fail to evaluate.
         let parent = &self.candidates[index];
         let states = self
             .context
-            .step(action.disjunct.id, parent.state, &arguments.0)
-            .ok()?;
+            .step(action.disjunct.id, parent.state, &arguments.0);
 
-        let mut scores = Vec::new();
-        for state in states {
-            if let Ok(Some(step)) = self
-                .goal
-                .rate(self.context, parent, state, StepKind::default())
-                && step.candidate.mismatches() < parent.mismatches()
+        let mut steps = Vec::new();
+        for state in states.ok()? {
+            if let Ok(Some(step)) =
+                self.goal
+                    .rate(self.context, parent, (&action.name, state), kind)
+                && step.candidate.explains_more_than(parent)
                 && step.candidate.explains_more_than(&self.candidates[nearest])
                 && let Ok(None) =
                     self.goal
                         .changed_lock(self.context, self.history, parent.state, state)
             {
-                scores.push((
-                    parent.cost,
-                    step.candidate.mismatches(),
-                    step.candidate.distance(),
-                ));
+                let next = step.candidate;
+                steps.push(((parent.cost, next.mismatches(), next.distance()), next));
             }
         }
-        scores.into_iter().min()
+        steps.into_iter().min_by_key(|(score, _)| *score)
     }
 
     fn explain_guard(
         &mut self,
         nearest: usize,
-        relaxed: &Action,
         mut step: Forbidden,
     ) -> Result<Option<Obstacle>, EvalError> {
+        let relaxed = &self.context.matcher.relaxed[step.action];
+
         // Bind the parameters, so that the explanation is about the step that the code took.
         let mut bound = Vec::new();
         for (parameter, (name, domain)) in relaxed.disjunct.parameters.iter().enumerate() {
             for value in self.parameter_values(step.action, domain.as_ref()) {
                 let mut arguments = step.arguments.clone();
                 arguments.pin(parameter, value);
-                if self.score(nearest, step.candidate, relaxed, &arguments) == Some(step.score) {
+                if self.score(nearest, step.candidate, step.action, &arguments) == Some(step.score)
+                {
                     step.arguments = arguments;
                     bound.push(format!("{name} = {}", self.context.evaluator.value(value)));
                     break;
@@ -139,8 +187,9 @@ impl Search<'_, '_> {
         }
 
         let disjunct = &self.context.matcher.actions[step.action].disjunct;
-        let guards = &relaxed.disjunct.footprint.guards[..];
-        let guards = usize::try_from(step.guard).map_or(guards, |guard| &guards[guard..=guard]);
+        let guards = relaxed.disjunct.footprint.guards[step.guards].iter();
+        let guards = &Vec::from_iter(guards.map(|(span, _)| *span));
+        step.arguments.set_pattern(self.context.matcher.words.any);
         let (state, arguments) = self.export(step.candidate, &step.arguments.0);
         let evaluator = self.context.evaluator.complete();
         let Some(condition) =
@@ -149,17 +198,18 @@ impl Search<'_, '_> {
             return Ok(None);
         };
 
-        let name = &disjunct.name;
+        let name = &relaxed.name;
         let bound = if bound.is_empty() {
             String::new()
         } else {
             format!("({})", bound.join(", "))
         };
         Ok(Some(Obstacle {
-            signature: Some(format!("{name} needs {}", condition.text)),
+            signature: Some(format!("{} needs {}", disjunct.name, condition.text)),
             text: format!(
-                "the nearest action is {name}{bound}, but this is false\n{}",
-                describe(&condition, self.context.spec.sources())
+                "the nearest action is {name}{bound}, but this is false\n{}{}",
+                describe(&condition, self.context.spec.sources()),
+                self.context.bound_in_guard(relaxed, condition.span)
             ),
         }))
     }
@@ -179,19 +229,32 @@ impl Search<'_, '_> {
         }
     }
 
-    /// Names the enabled actions that assign a differing variable, but not the reported value.
+    /// Names the enabled actions that change exactly the differing fields, but not to the reported values.
     fn explain_enabled(&mut self, nearest: usize) -> Result<Option<Obstacle>, EvalError> {
         let parent = self.candidates[nearest].clone();
-        let wanted = self.goal.wanted_variables(self.context, &parent);
-        let wanted = wanted & !self.context.matcher.message_bit();
+        if parent.distances.iter().all(|(distance, _)| *distance == 0) {
+            return Ok(None);
+        }
 
         let mut lines = Vec::new();
-        for (number, state) in self.successors(nearest)? {
+        for (number, state) in self.successors(nearest, !self.goal.reported.transport)? {
             let action = &self.context.matcher.actions[number];
+            let step = (&*action.name, state);
             let step = self
                 .goal
-                .rate(self.context, &parent, state, StepKind::default())?;
+                .rate(self.context, &parent, step, StepKind::default())?;
             let mismatches = step.map_or(parent.mismatches(), |step| step.candidate.mismatches());
+
+            let changed = self
+                .context
+                .evaluator
+                .changed_variables(parent.state, state);
+            let mut fields = self.goal.fields.iter().zip(&parent.distances);
+            let changes_the_gap =
+                fields.all(|((part, _), (gap, _))| *gap == 0 || part.reads & changed != 0);
+
+            // After a message, a spontaneous action is rarely what the code meant to do.
+            let has_input = !self.goal.inputs.is_empty() && self.context.matcher.network.is_some();
 
             let objection =
                 match self
@@ -205,14 +268,13 @@ impl Search<'_, '_> {
                             part.node
                         )
                     }
-                    None if action.writes & wanted != 0 && mismatches <= parent.mismatches() => {
+                    None if changes_the_gap && !has_input && mismatches <= parent.mismatches() => {
                         "computes a different value".to_owned()
                     }
                     _ => continue,
                 };
 
-            let (span, name) = self.context.spec.action_place(action.disjunct.id);
-            let location = place(span, self.context.spec.sources());
+            let (name, location) = (&action.name, action.place(self.context.spec));
             let mut line =
                 format!("the action {name} is enabled, but {objection}\n  at {location}\n");
 
@@ -238,15 +300,21 @@ impl Search<'_, '_> {
     }
 
     /// Returns the states that the acting node can reach in one step, each with the index of its action.
-    pub fn successors(&mut self, index: usize) -> Result<Vec<(usize, StateRef)>, EvalError> {
+    /// Only actions that write one of the `variables` are tried.
+    pub fn successors(
+        &mut self,
+        index: usize,
+        variables: u64,
+    ) -> Result<Vec<(usize, StateRef)>, EvalError> {
         let inbox = self.inbox(index, false);
         let before = self.candidates[index].state;
 
         let mut successors = Vec::new();
         for (number, action) in self.context.matcher.actions.iter().enumerate() {
-            if self.allows(index, action) {
+            let is_spent = self.context.is_spent();
+            if action.writes & variables != 0 && self.allows(index, number) && !is_spent {
                 let mut arguments = self.arguments(number, inbox)?;
-                self.pin_actor(action, &mut arguments);
+                self.pin_actor(number, &mut arguments);
                 let states = self
                     .context
                     .step(action.disjunct.id, before, &arguments.0)?;
@@ -262,7 +330,12 @@ impl Search<'_, '_> {
 
         let mut conditions = Vec::new();
         for (action, arguments, _) in self.hinted_steps(index, hint, false)? {
-            let (state, arguments) = self.export(index, &arguments);
+            let mut arguments = Arguments(arguments);
+            if let HintedSteps::Actions(_) = hint.steps {
+                arguments.set_pattern(self.context.matcher.words.any);
+            }
+
+            let (state, arguments) = self.export(index, &arguments.0);
             let evaluator = self.context.evaluator.complete();
             conditions.extend(evaluator.explain(self.context.spec, action, &state, &arguments)?);
         }

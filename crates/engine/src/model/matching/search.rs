@@ -8,24 +8,20 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::rc::Rc;
 
-use modelfuzz_core::state::Trigger;
-use modelfuzz_tla::fast::{Word, bit};
+use modelfuzz_core::state::{FaultAction, Trigger};
+use modelfuzz_tla::EvalError;
+use modelfuzz_tla::fast::{StateRef, Word, bit};
 use modelfuzz_tla::hash::{Map, Set};
-use modelfuzz_tla::{ActionId, EvalError};
+use modelfuzz_tla::source::Span;
 
-use super::actions::{Action, FaultAction};
+use super::Context;
 use super::choices::Fate;
-use super::goal::{Candidate, Goal, StepKind, mix};
-use super::hints::{Hint, HintedSteps};
-use super::history::Entry;
-use super::{Context, MAX_MEMORY};
-use crate::model::frontier::CheckedState;
+use super::goal::{Candidate, Goal, mix};
+use super::history::{Entry, Hypothesis};
+use super::stages::Stage;
 
 /// The number of candidates at which a search gives up.
 const MAX_CANDIDATES: usize = 50_000;
-
-/// The memory, in 8-byte words, that one search may allocate. States can grow with every step.
-const MAX_GROWTH: usize = MAX_MEMORY / 4;
 
 /// A search with fewer candidates than this continues beyond the bound on detours. Specs with a long
 /// chain of internal steps, such as PlusCal labels, then need no tuning.
@@ -41,18 +37,6 @@ pub(super) enum Effort {
     Thorough,
 }
 
-/// The successors of a candidate are generated in stages, because the first few usually suffice.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Stage {
-    /// The next hinted step.
-    Hint,
-    /// Free steps, from this position in two passes over the actions.
-    Progress(usize),
-    Detours,
-    /// Steps that handle a message from an earlier report. They count as detours.
-    EarlierMessages,
-}
-
 /// A stage to run. The fields are in order of priority.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Task {
@@ -64,20 +48,11 @@ struct Task {
     stage: Stage,
 }
 
-/// What evaluating an action has added to the search.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Added {
-    Nothing,
-    Steps,
-    /// A step that only sends expected messages. Taking it first rules out no explanation.
-    Send,
-}
-
 pub(super) struct Search<'a, 'm> {
     pub context: &'a mut Context<'m>,
     pub goal: &'a Goal<'a>,
     pub history: &'a [Rc<Entry>],
-    effort: Effort,
+    pub effort: Effort,
     /// The starting states come first, in their original order.
     pub candidates: Vec<Candidate<'a>>,
     /// The lowest cost at which each state was reached.
@@ -86,16 +61,22 @@ pub(super) struct Search<'a, 'm> {
     matches: Vec<usize>,
     /// The cost up to which every path is tried.
     bound: usize,
-    /// The memory size at which the search gives up.
-    max_size: usize,
+    /// The number of candidates below which the bound does not apply.
+    small: usize,
     /// Whether the search gave up before it had tried everything within the bound.
     pub gave_up: bool,
     /// Whether the bound has cut off a series of steps that no report would show.
     pub cut_hidden_steps: bool,
+    /// A guard that counts as true in every action, to see whether it alone causes a mismatch.
+    pub ignored_guard: Option<Span>,
     /// Caches each action's subsets of its open sets.
     pub subsets: Map<usize, Vec<Word>>,
     /// Caches the fates of messages by fingerprint.
     pub fates: Map<u64, Fate>,
+    /// Caches the pattern of each of the report's messages.
+    pub patterns: Vec<Word>,
+    /// Caches [`Search::detour_patterns`].
+    pub detour_patterns: Vec<Word>,
 }
 
 impl<'a, 'm> Search<'a, 'm> {
@@ -107,7 +88,7 @@ impl<'a, 'm> Search<'a, 'm> {
     ) -> Search<'a, 'm> {
         Search {
             bound: context.matcher.max_detours,
-            max_size: MAX_MEMORY.min(context.evaluator.size() + MAX_GROWTH),
+            small: SMALL_SEARCH,
             context,
             goal,
             history,
@@ -117,16 +98,19 @@ impl<'a, 'm> Search<'a, 'm> {
             tasks: BinaryHeap::new(),
             matches: Vec::new(),
             gave_up: false,
+            ignored_guard: None,
             cut_hidden_steps: false,
             subsets: Map::default(),
             fates: Map::default(),
+            patterns: Vec::new(),
+            detour_patterns: Vec::new(),
         }
     }
 
     /// Returns the indices of the candidates that explain the report, the most likely one first.
-    pub fn run(&mut self, sources: &[CheckedState]) -> Result<Vec<usize>, EvalError> {
+    pub fn run(&mut self, sources: &[Hypothesis]) -> Result<Vec<usize>, EvalError> {
         for source in sources {
-            let mut candidate = self.goal.start(self.context, source)?;
+            let mut candidate = self.goal.start(self.context, source, self.effort)?;
             if self.goal.fault == Some(FaultAction::Loss) {
                 self.spare_shared_messages(&mut candidate);
             }
@@ -152,6 +136,22 @@ impl<'a, 'm> Search<'a, 'm> {
             self.seen.clear();
             self.add(nearest);
         }
+    }
+
+    /// Returns whether the report is at most one detour away from a candidate of this search.
+    pub fn leads_to_match(
+        &mut self,
+        candidate: Candidate<'a>,
+        ignored_guard: Option<Span>,
+    ) -> bool {
+        let mut rest = Search::new(self.context, self.goal, self.history, Effort::Greedy);
+        (rest.bound, rest.small) = (candidate.cost + 1, 0);
+        rest.ignored_guard = ignored_guard;
+        rest.add(Candidate {
+            step: None,
+            ..candidate
+        });
+        rest.run_tasks().is_ok() && !rest.matches.is_empty()
     }
 
     /// Returns the nearest candidate since `first`, if the bound stopped a failed search while its
@@ -187,24 +187,21 @@ impl<'a, 'm> Search<'a, 'm> {
                 } = self.candidates[task.candidate.0];
                 let is_hidden =
                     hidden_cost == cost && cost >= self.context.matcher.max_detours.max(1);
-                self.cut_hidden_steps |= is_hidden;
+                self.cut_hidden_steps |= is_hidden && self.goal.has_hidden_steps();
                 continue;
             }
-            if self.candidates.len() >= MAX_CANDIDATES
-                || self.context.evaluator.size() > self.max_size
-            {
+
+            self.run_stage(task.candidate.0, task.stage)?;
+            if self.gave_up || self.is_exhausted() {
                 self.gave_up = true;
                 break;
             }
-
-            let Reverse(index) = task.candidate;
-            match task.stage {
-                Stage::Hint => self.take_hint(index, Stage::Hint)?,
-                Stage::Progress(first) => self.make_progress(index, first)?,
-                stage => self.take_detours(index, stage)?,
-            }
         }
         Ok(())
+    }
+
+    pub fn is_exhausted(&self) -> bool {
+        self.candidates.len() >= MAX_CANDIDATES || self.context.is_spent()
     }
 
     /// Returns whether this is a simulated node's first report.
@@ -217,7 +214,7 @@ impl<'a, 'm> Search<'a, 'm> {
     fn is_worth_running(&self, task: &Task) -> bool {
         let is_bounded = task.cost <= self.bound;
         let Some(first) = self.matches.first() else {
-            return is_bounded || self.candidates.len() < SMALL_SEARCH;
+            return is_bounded || self.candidates.len() < self.small;
         };
 
         let cheapest = self.candidates[*first].cost;
@@ -225,22 +222,42 @@ impl<'a, 'm> Search<'a, 'm> {
             let is_done = self
                 .matches
                 .iter()
-                .any(|index| self.candidates[*index].unhandled == 0);
+                .any(|index| self.is_complete(&self.candidates[*index]));
             return !is_done && task.cost <= cheapest;
         }
 
-        let may_differ =
-            !task.is_last_resort && self.may_differ(&self.candidates[task.candidate.0]);
-        task.cost <= cheapest || (is_bounded && self.goal.reported.hidden != 0 && may_differ)
+        let may_differ = self.may_differ(&self.candidates[task.candidate.0]);
+        task.cost <= cheapest || (is_bounded && self.goal.has_hidden_steps() && may_differ)
+    }
+
+    /// Returns whether a match has handled its input, and has not made the code owe another message.
+    fn is_complete(&self, candidate: &Candidate<'_>) -> bool {
+        candidate.unhandled == 0 && candidate.debts() <= self.candidates[0].debts()
     }
 
     /// Once there is a match, a costlier path matters only if it changes hidden variables.
-    fn may_differ(&self, candidate: &Candidate<'_>) -> bool {
+    pub fn may_differ(&self, candidate: &Candidate<'_>) -> bool {
         let cheapest = self
             .matches
             .first()
             .map(|first| self.candidates[*first].cost);
         cheapest.is_none_or(|cheapest| candidate.cost - candidate.hidden_cost <= cheapest)
+    }
+
+    /// Adds a candidate unless an equal one has cost no more, and returns whether it did.
+    pub fn add_if_new(&mut self, candidate: Candidate<'a>) -> bool {
+        let key = self.key(&candidate);
+        if self
+            .seen
+            .get(&key)
+            .is_some_and(|known| *known <= candidate.cost)
+        {
+            return false;
+        }
+
+        self.seen.insert(key, candidate.cost);
+        self.add(candidate);
+        true
     }
 
     fn add(&mut self, candidate: Candidate<'a>) {
@@ -262,7 +279,7 @@ impl<'a, 'm> Search<'a, 'm> {
         }
     }
 
-    fn schedule(&mut self, index: usize, stage: Stage) {
+    pub fn schedule(&mut self, index: usize, stage: Stage) {
         let candidate = &self.candidates[index];
         self.tasks.push(Reverse(Task {
             cost: candidate.cost + usize::from(stage >= Stage::Detours),
@@ -274,262 +291,6 @@ impl<'a, 'm> Search<'a, 'm> {
         }));
     }
 
-    fn take_hint(&mut self, index: usize, stage: Stage) -> Result<(), EvalError> {
-        let hints = self.goal.hints;
-        let Some(hint) = hints.get(hints.len() - self.candidates[index].hints_left) else {
-            return Ok(());
-        };
-
-        let name = Rc::from(&*hint.event.name);
-        for (action, arguments, kind) in
-            self.hinted_steps(index, hint, stage == Stage::EarlierMessages)?
-        {
-            self.expand(
-                index,
-                stage,
-                (action, &name),
-                &arguments,
-                StepKind {
-                    is_hinted: true,
-                    ..kind
-                },
-            )?;
-        }
-        Ok(())
-    }
-
-    /// Returns the actions that a hint allows, with their arguments.
-    pub fn hinted_steps(
-        &mut self,
-        index: usize,
-        hint: &Hint,
-        with_earlier: bool,
-    ) -> Result<Vec<(ActionId, Vec<Word>, StepKind)>, EvalError> {
-        let actions = match &hint.steps {
-            HintedSteps::Actions(actions) => actions,
-            HintedSteps::Operator(id, arguments) => {
-                return Ok(vec![(*id, arguments.clone(), StepKind::default())]);
-            }
-        };
-
-        let inbox = self.inbox(index, with_earlier);
-        let mut steps = Vec::new();
-        for (number, pins) in actions {
-            let mut arguments = self.arguments(*number, inbox)?;
-            for (parameter, value) in pins {
-                arguments.pin(*parameter, *value);
-            }
-
-            let action = &self.context.matcher.actions[*number];
-            steps.push((
-                action.disjunct.id,
-                arguments.0,
-                self.kind(action, with_earlier),
-            ));
-        }
-        Ok(steps)
-    }
-
-    /// Evaluates actions until one gets closer, and leaves the others for later.
-    fn make_progress(&mut self, index: usize, first: usize) -> Result<(), EvalError> {
-        let matcher = self.context.matcher;
-        let candidate = &self.candidates[index];
-        let wanted = self.goal.wanted_variables(self.context, candidate);
-        let has_input = candidate.unhandled > 0;
-        let inbox = self.inbox(index, false);
-
-        // A node usually handles its input and updates its variables before it sends anything, and
-        // state functions are slow to compare. The second pass has all other actions.
-        let direct = wanted & !self.goal.reported.hidden & !matcher.message_bit();
-        let count = matcher.actions.len();
-        for position in first..2 * count {
-            let number = position % count;
-            let action = &matcher.actions[number];
-
-            let may_handle = has_input && (action.fault.is_some() || self.tests_messages(action));
-            let is_likely = may_handle || action.writes & direct != 0;
-            if is_likely != (position < count) || (!is_likely && action.writes & wanted == 0) {
-                continue;
-            }
-
-            match self.take_action(index, Stage::Progress(first), number, inbox)? {
-                Added::Nothing => {}
-                // Otherwise the search would try every order of a broadcast's messages.
-                Added::Send => return Ok(()),
-                Added::Steps => {
-                    self.schedule(index, Stage::Progress(position + 1));
-                    return Ok(());
-                }
-            }
-        }
-
-        let candidate = &self.candidates[index];
-        if !candidate.is_match() || self.awaits_node_fault(candidate) {
-            if matcher.network.is_some() && !candidate.must_receive {
-                self.schedule(index, Stage::EarlierMessages);
-            }
-            self.schedule(index, Stage::Detours);
-        }
-        Ok(())
-    }
-
-    /// Returns whether a crash or restart is still to come. Hidden steps that were postponed, such as
-    /// flushing a buffer, must be tried before it.
-    fn awaits_node_fault(&self, candidate: &Candidate<'_>) -> bool {
-        self.effort == Effort::Thorough
-            && candidate.unhandled > 0
-            && self
-                .goal
-                .fault
-                .is_some_and(|fault| !fault.affects_network())
-    }
-
-    fn take_detours(&mut self, index: usize, stage: Stage) -> Result<(), EvalError> {
-        let with_earlier = stage == Stage::EarlierMessages;
-        if with_earlier {
-            self.take_hint(index, stage)?;
-        }
-
-        let inbox = self.inbox(index, with_earlier);
-        for (number, action) in self.context.matcher.actions.iter().enumerate() {
-            if !with_earlier || action.disjunct.footprint.chooses_message {
-                self.take_action(index, stage, number, inbox)?;
-            }
-        }
-        Ok(())
-    }
-
-    fn take_action(
-        &mut self,
-        index: usize,
-        stage: Stage,
-        number: usize,
-        inbox: Word,
-    ) -> Result<Added, EvalError> {
-        let action = &self.context.matcher.actions[number];
-        if !self.allows(index, action) {
-            return Ok(Added::Nothing);
-        }
-
-        // The first parameter is usually the acting node. If not, the detour stage finds the step.
-        let mut arguments = self.arguments(number, inbox)?;
-        let kind = self.kind(action, stage == Stage::EarlierMessages);
-        if kind.is_fault || stage < Stage::Detours {
-            self.pin_actor(action, &mut arguments);
-        }
-
-        let disjunct = &action.disjunct;
-        self.expand(
-            index,
-            stage,
-            (disjunct.id, &disjunct.name),
-            &arguments.0,
-            kind,
-        )
-    }
-
-    /// Returns whether an action may follow a candidate. The spec must not explain a bug with a
-    /// fault that did not happen.
-    pub fn allows(&self, index: usize, action: &Action) -> bool {
-        let candidate = &self.candidates[index];
-        if candidate.must_receive && !self.tests_messages(action) {
-            return false;
-        }
-
-        match action.fault {
-            _ if self.goal.report.trigger == Trigger::Unknown => true,
-            None if self.awaits_node_fault(candidate) => true,
-            None => matches!(self.goal.fault, None | Some(FaultAction::Restart)),
-            fault => fault == self.goal.fault && candidate.unhandled > 0,
-        }
-    }
-
-    fn tests_messages(&self, action: &Action) -> bool {
-        action.disjunct.footprint.tested & self.context.matcher.message_bit() != 0
-    }
-
-    fn kind(&self, action: &Action, with_earlier: bool) -> StepKind {
-        StepKind {
-            is_hinted: false,
-            is_fault: action.fault.is_some() && action.fault == self.goal.fault,
-            reads_input: action.disjunct.footprint.chooses_message
-                && !with_earlier
-                && self.goal.fault.is_none(),
-        }
-    }
-
-    /// Evaluates an action, and adds the successors that belong to this stage.
-    fn expand(
-        &mut self,
-        index: usize,
-        stage: Stage,
-        (action, name): (ActionId, &Rc<str>),
-        arguments: &[Word],
-        kind: StepKind,
-    ) -> Result<Added, EvalError> {
-        let Candidate {
-            state: before,
-            cost,
-            ..
-        } = self.candidates[index];
-        let size = self.context.evaluator.size();
-        let successors = self.context.step(action, before, arguments)?;
-
-        let mut added = Added::Nothing;
-        let mut readings: Vec<(u128, usize, u64)> = Vec::new();
-        for state in successors {
-            let Some(step) = self
-                .goal
-                .rate(self.context, &self.candidates[index], state, kind)?
-            else {
-                continue;
-            };
-
-            let mut next = step.candidate;
-            if stage == Stage::EarlierMessages {
-                next.cost = next.cost.max(cost + 1);
-            }
-
-            // Of several messages, send one now and the others in the following steps.
-            let is_postponed =
-                added == Added::Send && readings.iter().all(|(unsent, ..)| *unsent != next.unsent);
-            if stage < Stage::Detours && (next.cost > cost || is_postponed)
-                || !self.may_differ(&next)
-                || self.is_locked(kind, before, state)?
-            {
-                continue;
-            }
-
-            // If the code's message fits several in the spec, only later reports can tell which.
-            let mut rivals = readings.iter().filter(|(unsent, unhandled, _)| {
-                (*unsent, *unhandled) == (next.unsent, next.unhandled)
-            });
-            if rivals
-                .next()
-                .is_some_and(|(.., reading)| *reading != step.reading)
-            {
-                next.variant = mix(next.variant, step.reading);
-            }
-            readings.push((next.unsent, next.unhandled, step.reading));
-
-            let key = self.key(&next);
-            if self.seen.get(&key).is_some_and(|known| *known <= next.cost) {
-                continue;
-            }
-            self.seen.insert(key, next.cost);
-
-            let is_send = step.only_sends && self.candidates[index].hints_left == 0;
-            added = added.max(if is_send { Added::Send } else { Added::Steps });
-            next.step = Some((index, name.clone()));
-            self.add(next);
-        }
-
-        if added == Added::Nothing {
-            self.context.evaluator.truncate(size);
-        }
-        Ok(added)
-    }
-
     /// Hashes everything that determines how the search continues from a candidate.
     fn key(&self, candidate: &Candidate<'_>) -> u64 {
         let progress = [
@@ -537,24 +298,16 @@ impl<'a, 'm> Search<'a, 'm> {
             (candidate.unsent >> 64) as u64,
             candidate.unhandled as u64,
             candidate.hints_left as u64,
+            candidate.debts() as u64,
         ];
-        let state = self.hash_variables(candidate, self.goal.reported.relevant);
+        let relevant = self.goal.reported.relevant;
+        let state = self
+            .context
+            .hash_variables(candidate.state, relevant, candidate.variant);
         progress.into_iter().fold(state, mix)
     }
 
-    fn hash_variables(&self, candidate: &Candidate<'_>, variables: u64) -> u64 {
-        let evaluator = &*self.context.evaluator;
-        let mut hash = candidate.variant;
-        for (index, value) in evaluator.values(candidate.state).iter().enumerate() {
-            if variables & bit(index) != 0 {
-                hash = mix(hash, evaluator.fingerprint(*value));
-            }
-        }
-        hash
-    }
-
-    /// Ranks the matches, and drops those that differ from a better one only in history variables,
-    /// or in messages that the code will never deliver.
+    /// Ranks the matches, and drops those that differ from a better one only in ways that do not matter.
     fn distinct_matches(&mut self) -> Vec<usize> {
         let mut matches = std::mem::take(&mut self.matches);
         if matches.len() < 2 {
@@ -562,10 +315,8 @@ impl<'a, 'm> Search<'a, 'm> {
         }
 
         let rank = |index: &usize| {
-            (
-                self.candidates[*index].cost,
-                self.candidates[*index].unhandled,
-            )
+            let candidate = &self.candidates[*index];
+            (candidate.cost, candidate.debts(), candidate.unhandled)
         };
         matches.sort_by_key(rank);
         let best = rank(&matches[0]);
@@ -574,13 +325,23 @@ impl<'a, 'm> Search<'a, 'm> {
             matches.retain(|index| rank(index) == best);
         } else if self.goal.fault.is_some() {
             // Code can ignore a message, but not a fault.
-            matches.retain(|index| self.candidates[*index].unhandled <= best.1);
+            matches.retain(|index| self.candidates[*index].unhandled <= best.2);
         }
 
-        let variables = self.goal.reported.relevant & !self.context.matcher.message_bit();
-        let mut seen = Set::default();
-        matches
-            .retain(|index| seen.insert(self.hash_variables(&self.candidates[*index], variables)));
+        // Of the matches that look the same, keep the best one and the one with the most messages left.
+        let mut groups: Map<u64, [usize; 2]> = Map::default();
+        for index in &matches {
+            let candidate = &self.candidates[*index];
+            let [_, thriftiest] = groups
+                .entry(self.identity(candidate))
+                .or_insert([*index; 2]);
+            if candidate.consumed < self.candidates[*thriftiest].consumed {
+                *thriftiest = *index;
+            }
+        }
+
+        let kept = Set::from_iter(groups.into_values().flatten());
+        matches.retain(|index| kept.contains(index));
         matches
     }
 
@@ -594,5 +355,17 @@ impl<'a, 'm> Search<'a, 'm> {
 
         path.reverse();
         path
+    }
+}
+
+impl Context<'_> {
+    /// Adds the values of some variables to a hash.
+    pub fn hash_variables(&self, state: StateRef, variables: u64, mut hash: u64) -> u64 {
+        for (index, value) in self.evaluator.values(state).iter().enumerate() {
+            if variables & bit(index) != 0 {
+                hash = mix(hash, self.evaluator.fingerprint(*value));
+            }
+        }
+        hash
     }
 }

@@ -12,8 +12,8 @@ fn memory_is_only_renewed_when_it_is_full() {
     assert!(model.memory() >= 8000);
 
     let block = vec![Word::bool(true); 1000];
-    while model.evaluator.size() <= TRIM_THRESHOLD {
-        model.evaluator.add_seq(&block).unwrap();
+    while model.stepper.evaluator.size() <= TRIM_THRESHOLD {
+        model.stepper.evaluator.add_seq(&block).unwrap();
     }
     model.trim().unwrap();
     assert!(model.memory() < 8000);
@@ -25,7 +25,7 @@ fn strings_are_forgotten_when_there_are_too_many() {
     let mut model = register();
     store(&mut model, Value::str("first"));
     model.begin(&mut ()).unwrap();
-    assert_eq!(model.converter.strings(), 1);
+    assert_eq!(model.stepper.converter.strings(), 1);
 
     for number in 0..MAX_STRINGS {
         let value = Value::Str(number.to_string().into());
@@ -35,5 +35,5 @@ fn strings_are_forgotten_when_there_are_too_many() {
         );
     }
     model.begin(&mut ()).unwrap();
-    assert_eq!(model.converter.strings(), 0);
+    assert_eq!(model.stepper.converter.strings(), 0);
 }

@@ -6,6 +6,7 @@ mod reports;
 
 use super::*;
 use crate::failure;
+use crate::observer::Visit;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::trace::Value;
 use modelfuzz_tla::value::Value as Tla;

@@ -138,6 +138,6 @@ fn each_kind_of_conjunct_is_listed_with_its_status() {
         ]
     );
 
-    let for_logs = Model::from_spec(model.spec, &[], &Options::default()).unwrap();
+    let for_logs = Model::from_spec(model.stepper.spec, &[], &Options::default()).unwrap();
     assert!(matches!(for_logs.properties()[2].status, Unchecked(_)));
 }

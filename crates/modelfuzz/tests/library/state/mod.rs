@@ -1,7 +1,10 @@
 //! Tests state matching: nodes report their state, and modelfuzz infers the spec steps.
 
+mod brute_force;
+mod differences;
 mod journal;
 mod messages;
+mod outboxes;
 mod reports;
 mod silence;
 mod start_up;

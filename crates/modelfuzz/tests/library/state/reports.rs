@@ -18,9 +18,9 @@ pub(super) fn model(definitions: &str, config: &str) -> Model {
     load(definitions, config, true)
 }
 
-fn load(definitions: &str, config: &str, compare_evaluators: bool) -> Model {
+pub(super) fn load(definitions: &str, config: &str, compare_evaluators: bool) -> Model {
     let module = format!(
-        "---- MODULE M ----\nEXTENDS Integers, Sequences, TLC\nCONSTANTS n1, n2, None, Up\n\
+        "---- MODULE M ----\nEXTENDS Integers, Sequences, Bags, TLC\nCONSTANTS n1, n2, None, Up\n\
          VARIABLES x, y\nNode == {{n1, n2}}\n{definitions}\n===="
     );
     let config =
@@ -43,7 +43,7 @@ pub(super) fn state(node: NodeId, name: &'static str, value: impl Into<Value>) -
     StateReport {
         nodes: vec![NodeState::new(node.into(), fields)],
         trigger: Trigger::Local,
-        sent: Vec::new(),
+        ..StateReport::default()
     }
 }
 

@@ -109,12 +109,11 @@ impl Statuses {
         } else {
             Trigger::Local
         };
-        let sent = Vec::new();
         trace.push(
             StateReport {
                 nodes,
                 trigger,
-                sent,
+                ..StateReport::default()
             }
             .into_event(),
         );

@@ -3,6 +3,7 @@
 use super::Translator;
 use crate::compile::ir::{Bind, Expr, Kind, Members, Target, Test};
 use crate::fast::code::{Form, Label, Op, Reg};
+use crate::fast::standard::EQUAL_SUBSEQUENCES;
 use crate::standard::Unary;
 
 impl<'a> Translator<'a> {
@@ -77,7 +78,7 @@ impl<'a> Translator<'a> {
                 self.emit(Op::IfEqual { is, a, b, then });
             }
             Kind::Equal(pair) => {
-                let (a, b) = self.pair(pair);
+                let (a, b) = self.sides(pair);
                 self.emit(Op::IfEqual { is, a, b, then });
             }
             Kind::Compare(operator, pair) => {
@@ -122,6 +123,22 @@ impl<'a> Translator<'a> {
             Kind::Exists(bind) => self.quantifier(true, bind, is, then),
             _ => self.membership(expr, is, then),
         }
+    }
+
+    /// Returns two registers that are equal if the sides of an equation are.
+    fn sides(&mut self, pair: &'a [Expr; 2]) -> (Reg, Reg) {
+        let (Kind::Strict("SubSeq", _, one), Kind::Strict("SubSeq", _, other)) =
+            (&pair[0].kind, &pair[1].kind)
+        else {
+            return self.pair(pair);
+        };
+
+        let first = self.temporary(7);
+        for (argument, to) in one.iter().chain(other).zip(first..) {
+            self.value_to(argument, to);
+        }
+        self.apply_standard(EQUAL_SUBSEQUENCES, (first, 6), first + 6);
+        (first + 6, self.truth(true))
     }
 
     /// Translates a condition that a single part can decide. For example, `decided` is false for a

@@ -4,6 +4,7 @@ use super::facts::Computation;
 use super::{Delayed, DelayedKey, MAX_HEIGHT, RESULT, Recursive, SHARED_REGISTERS, Translator};
 use crate::compile::ir::{self, Argument, Expr, Kind, LazyId, UnitId};
 use crate::fast::code::{Label, Op, Reg, Unit};
+use crate::fast::standard::Standard;
 use crate::fast::word::tag;
 use crate::standard::{Arith, Binary, Compare, StrictFn, Unary};
 use crate::value::Value;
@@ -152,7 +153,7 @@ impl<'a> Translator<'a> {
                 let (args, _) = self.operands(args);
                 self.emit(Op::SubSeq { to, args });
             }
-            Kind::Strict(_, function, args) => self.standard(*function, args, to),
+            Kind::Strict(name, function, args) => self.standard(name, *function, args, to),
             Kind::Tuple(items) => {
                 let (items, count) = self.operands(items);
                 self.emit(Op::Tuple { to, items, count });
@@ -209,8 +210,8 @@ impl<'a> Translator<'a> {
     pub fn elements(&mut self, set: &'a Expr) -> Reg {
         let to = self.temporary(1);
         match &set.kind {
-            Kind::FunctionSet(pair) => self.standard(function_set, &**pair, to),
-            Kind::Product(sets) => self.standard(product, sets, to),
+            Kind::FunctionSet(pair) => self.standard("->", function_set, &**pair, to),
+            Kind::Product(sets) => self.standard("\\X", product, sets, to),
             _ => return self.value(set),
         }
         to
@@ -253,9 +254,13 @@ impl<'a> Translator<'a> {
         }
     }
 
-    /// Translates an operator that works on complete values.
-    fn standard(&mut self, function: StrictFn, args: &'a [Expr], to: Reg) {
-        let (args, count) = self.operands(args);
+    fn standard(&mut self, name: &str, function: StrictFn, args: &'a [Expr], to: Reg) {
+        let args = self.operands(args);
+        self.apply_standard(Standard::new(name, function), args, to);
+    }
+
+    /// Applies an operator to the result of [`Translator::operands`].
+    pub fn apply_standard(&mut self, function: Standard, (args, count): (Reg, u16), to: Reg) {
         self.code.functions.push(function);
         let function = self.code.functions.len() as u32 - 1;
 

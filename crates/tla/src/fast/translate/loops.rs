@@ -3,6 +3,7 @@
 use super::Translator;
 use crate::compile::ir::{Bind, Binder, Expr, HigherExpr, Kind, Target};
 use crate::fast::code::{Collection, Form, Label, Op, Reg};
+use crate::fast::standard::COPIES;
 use crate::standard::{Binary, Higher, Unary};
 
 /// Translates a loop body, given the element's register and the label for the next iteration.
@@ -128,7 +129,7 @@ impl<'a> Translator<'a> {
         });
     }
 
-    /// Translates an operator that folds a set, a sequence or a function. Elements are visited in
+    /// Translates an operator that folds a collection. Elements are visited in
     /// the same order as in TLC.
     fn fold(&mut self, fold: &'a HigherExpr, expr: &'a Expr, to: Reg) {
         let [first, second] = fold.slots.map(|slot| self.overwrite(slot));
@@ -137,13 +138,13 @@ impl<'a> Translator<'a> {
         let kind = match fold.operator {
             Higher::FoldSet => Form::Set,
             Higher::FoldFunction => Form::Function,
-            Higher::FoldLeft | Higher::FoldRight => Form::Seq,
+            Higher::FoldLeft | Higher::FoldRight | Higher::FoldBag => Form::Seq,
             _ => return self.give_up(expr.site),
         };
 
         // The operators differ in the order of their arguments.
         let (result, element) = match fold.operator {
-            Higher::FoldLeft => (first, second),
+            Higher::FoldLeft | Higher::FoldBag => (first, second),
             _ => (second, first),
         };
         let (base, mut of) = match fold.operator {
@@ -158,6 +159,10 @@ impl<'a> Translator<'a> {
                 seq: of,
             });
             of = reversed;
+        } else if fold.operator == Higher::FoldBag {
+            let copies = self.temporary(1);
+            self.apply_standard(COPIES, (of, 1), copies);
+            of = copies;
         }
 
         let iter = self.temporary(3);

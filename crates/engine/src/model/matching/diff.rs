@@ -1,0 +1,177 @@
+//! Describes how reported values differ from the spec's.
+
+use modelfuzz_core::trace::Value;
+use modelfuzz_tla::fast::{Kind, Word};
+use modelfuzz_tla::nearest;
+
+use super::compare::{Comparer, Difference, is_collection};
+
+/// The maximum number of differences that are shown for one value.
+const MAX_DIFFERENCES: usize = 4;
+
+/// The maximum length of a spec value in a diff, in bytes.
+pub(super) const MAX_VALUE: usize = 200;
+
+/// How a report differs from the nearest spec state.
+#[derive(Default)]
+pub(super) struct Diff {
+    pub lines: Vec<String>,
+    /// What differs first, for the failure signature.
+    pub subject: Option<String>,
+    /// A difference that no behaviour of the code could remove, such as a string for a number.
+    pub type_error: Option<String>,
+    /// Whether the node has not reported before. Later, a string may be a placeholder like "none".
+    pub is_first_report: bool,
+}
+
+/// Describes how a reported value differs from a spec value, with one line per difference.
+pub(super) fn diff_lines(
+    comparer: Comparer<'_>,
+    label: &str,
+    value: &Value,
+    word: Word,
+) -> Vec<String> {
+    let mut diff = Diff::default();
+    diff.add(comparer, label, value, word);
+    diff.lines
+}
+
+impl Diff {
+    pub fn add(&mut self, comparer: Comparer<'_>, label: &str, value: &Value, word: Word) {
+        let source = if comparer.names.is_log { "log" } else { "code" };
+        let differences = comparer.differences(value, word);
+        for difference in differences.iter().take(MAX_DIFFERENCES) {
+            let spec = difference
+                .spec
+                .map(|word| comparer.evaluator.value(word).brief(MAX_VALUE).to_string());
+            let values = match (difference.reported, spec) {
+                (Some(code), Some(spec)) => format!("the {source} has {code}, the spec has {spec}"),
+                (Some(code), None) => format!("only the {source} has {code}"),
+                (None, Some(spec)) => format!("only the spec has {spec}"),
+                (None, None) => unreachable!("a difference has at least one side"),
+            };
+
+            let line = format!("{label}{}: {values}", difference.path);
+            if let Some(help) = self.type_help(comparer, difference) {
+                self.type_error
+                    .get_or_insert(format!("mismatched types in {line}\nhelp: {help}"));
+            }
+            self.lines.push(line);
+        }
+
+        if let Some(more @ 1..) = differences.len().checked_sub(MAX_DIFFERENCES) {
+            self.lines.push(format!("{label}: and {more} more"));
+        }
+        self.check_field_names(comparer, value);
+    }
+
+    fn type_help(
+        &self,
+        comparer: Comparer<'_>,
+        difference: &Difference<'_>,
+    ) -> Option<&'static str> {
+        let (value, word) = difference.reported.zip(difference.spec)?;
+        let kind = comparer.evaluator.kind(word);
+        let is_name = comparer.evaluator.name(word).is_some();
+
+        let is_mistyped = match value {
+            _ if *value == Value::NIL && !comparer.names.has_null() => {
+                return Some("`None` stands for the constant Nil; define it, as in `Nil == -1`");
+            }
+            Value::Int(_) if kind == Kind::Model && comparer.node(word).is_some() => {
+                return Some(
+                    "report nodes as `NodeId`, or number them in the spec with `n1 == 0` and so on",
+                );
+            }
+            _ if kind == Kind::Function && !is_collection(value) => {
+                return Some(
+                    "if the variable is indexed by node, name the nodes n1, n2, ... in the configuration",
+                );
+            }
+            _ if is_name => {
+                self.is_first_report
+                    && kind != Kind::Model
+                    && matches!(value, Value::Int(_) | Value::Bool(_))
+            }
+            Value::Int(_) => word.to_int().is_none(),
+            Value::Bool(_) => word.to_bool().is_none(),
+            Value::Str(text) => {
+                let is_quoted = word
+                    .to_int()
+                    .is_some_and(|number| text.parse() == Ok(number));
+                is_quoted || (self.is_first_report && !comparer.spec.has_name(text))
+            }
+            Value::Node(_) | Value::Constant(_) => false,
+            // A list may fit a function with another domain.
+            Value::Seq(_) => kind != Kind::Function || self.is_first_report,
+            Value::Set(_) | Value::Record(_) => true,
+        };
+        is_mistyped.then_some("report a value of the type that the spec uses")
+    }
+
+    /// Finds a struct field that no record in the spec has. A record in which no name is known
+    /// may be a map.
+    pub fn check_field_names(&mut self, comparer: Comparer<'_>, value: &Value) {
+        let known = &comparer.names.fields;
+        match value {
+            Value::Seq(items) | Value::Set(items) => {
+                for item in items {
+                    self.check_field_names(comparer, item);
+                }
+            }
+            Value::Record(fields) => {
+                let is_struct = fields.iter().any(|(name, _)| known.contains(&**name));
+                for (name, item) in fields {
+                    if is_struct && !known.contains(&**name) {
+                        let mut names = Vec::from_iter(known.iter().map(String::as_str));
+                        names.sort_unstable();
+                        let help = match nearest(name, names) {
+                            Some(field) => format!("did you mean `{field}`?"),
+                            None => "rename the field, or omit it with `#[serde(skip)]`".to_owned(),
+                        };
+                        self.type_error.get_or_insert(format!(
+                            "no record in the spec has the field `{name}` of {value}\nhelp: {help}"
+                        ));
+                    }
+                    self.check_field_names(comparer, item);
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Returns the kind of a message, such as `Vote` or `Append/heartbeat`.
+pub(super) fn message_kind(content: &Value) -> Option<String> {
+    fn name(value: &Value) -> Option<&str> {
+        match value {
+            Value::Str(name) | Value::Constant(name) => Some(name),
+            _ => None,
+        }
+    }
+
+    match content {
+        Value::Record(fields) => kind_of(
+            fields
+                .iter()
+                .filter_map(|(field, value)| Some((&**field, name(value)?)))
+                .collect(),
+        ),
+        other => name(other).map(str::to_owned),
+    }
+}
+
+/// Joins the values of the fields that are named like a tag.
+pub(super) fn kind_of(mut fields: Vec<(&str, &str)>) -> Option<String> {
+    fields.retain(|(field, _)| {
+        let field = field.to_lowercase();
+        ["type", "kind", "tag"]
+            .iter()
+            .any(|end| field.ends_with(end))
+    });
+
+    // A subtype has the longer field name.
+    fields.sort_by_key(|(field, _)| (field.len(), *field));
+    let tags = Vec::from_iter(fields.into_iter().map(|(_, tag)| tag));
+    (!tags.is_empty()).then(|| tags.join("/"))
+}

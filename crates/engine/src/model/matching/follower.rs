@@ -1,0 +1,452 @@
+//! Follows an execution's reports, and goes back when an earlier explanation turns out to be wrong.
+//!
+//! That can happen in two ways. A greedy search may have guessed the wrong value for something that
+//! is not reported, or a power failure may have undone steps whose writes were not synced.
+
+use std::rc::Rc;
+use std::sync::Arc;
+
+use modelfuzz_core::state::{FaultAction, StateReport, Trigger};
+use modelfuzz_core::trace::Event;
+use modelfuzz_tla::EvalError;
+
+use super::Matcher;
+use super::fields::{Reported, variable_names};
+use super::goal::{Goal, MAX_SENT};
+use super::hints::Hint;
+use super::history::{Belief, Entry, History, Hypothesis, Path};
+use super::limits::differing_variables;
+use super::search::{Effort, Search};
+use super::suspects::Focus;
+use crate::failure::Failure;
+use crate::model::failures;
+use crate::model::stepper::Stepper;
+use crate::observer::Observer;
+
+/// The memory, in 8-byte words, that a search must allocate before freeing its rejected states pays off.
+const MIN_COMPACTED: usize = 1 << 12;
+
+/// A report, and the events that have led up to it.
+#[derive(Clone, Copy)]
+pub(super) struct Observation<'r> {
+    pub report: &'r Arc<StateReport>,
+    pub hints: &'r [Hint],
+}
+
+impl Entry {
+    pub fn observation(&self) -> Observation<'_> {
+        Observation {
+            report: &self.report,
+            hints: &self.hints,
+        }
+    }
+}
+
+/// Extends a [`History`].
+pub(in crate::model) struct StateFollower<'m> {
+    pub stepper: &'m mut Stepper,
+    pub matcher: &'m Matcher,
+}
+
+impl StateFollower<'_> {
+    /// Learns the fields of a report that is still to come.
+    pub fn expect(&mut self, history: &mut History, report: &StateReport) -> Result<(), Failure> {
+        history.belief.reported = self.resolve(history, report)?;
+        Ok(())
+    }
+
+    /// Follows a state report, or keeps an event as a hint for the next report.
+    ///
+    /// # Errors
+    ///
+    /// Fails if no spec steps explain the report, if a step violates a property, or if a limit
+    /// prevents a verdict.
+    pub fn follow(
+        &mut self,
+        history: &mut History,
+        event: &Event,
+        observer: &mut dyn Observer,
+    ) -> Result<(), Failure> {
+        let Some(report) = &event.report else {
+            history
+                .hints
+                .extend(self.stepper.hint(self.matcher, event)?);
+            return Ok(());
+        };
+        if self.matcher.network.is_some() && report.sent.len() > MAX_SENT {
+            return Err(Failure::from_setup_error(format!(
+                "a node sent {} spec messages in one step, but at most {MAX_SENT} can be matched\n\
+                 help: limit the size of its batches",
+                report.sent.len()
+            )));
+        }
+
+        let hints = &std::mem::take(&mut history.hints);
+        self.matcher
+            .budget
+            .open(history.allowance, &self.stepper.evaluator);
+        let result = self.extend(history, Observation { report, hints }, observer);
+        history.allowance = self.matcher.budget.close(&self.stepper.evaluator);
+
+        let states = &history.belief.states;
+        self.stepper
+            .frontier
+            .replace(states.iter().map(|state| &state.checked));
+        self.stepper.path.follow(&states[0].checked);
+        result
+    }
+
+    fn extend(
+        &mut self,
+        history: &mut History,
+        seen: Observation<'_>,
+        observer: &mut dyn Observer,
+    ) -> Result<(), Failure> {
+        let mut effort = Effort::Greedy;
+        loop {
+            if self.undo_unsynced(history, seen, effort, observer)? {
+                return Ok(());
+            }
+
+            let mut focus = None;
+            let mut rejection = None;
+            let is_explained =
+                self.advance_or(history, seen, effort, observer, |search, belief| {
+                    let causes = search.causes()?;
+                    let widened = search.widened_focus(&causes);
+
+                    let is_spent = search.context.is_spent();
+                    if is_spent || (effort == Effort::Thorough && widened == *search.goal.focus) {
+                        search.gave_up |= is_spent;
+                        rejection =
+                            Some((search.reject(belief, &causes)?, search.remote_read(&causes)));
+                    }
+                    focus = Some(widened);
+                    Ok(())
+                })?;
+
+            match rejection {
+                _ if is_explained => return Ok(()),
+                Some((failure, Some(read))) => {
+                    return Err(self.qualify(history, seen, failure, &read));
+                }
+                Some((failure, None)) => return Err(failure),
+                None => self.reconsider(history, focus.expect("the search has failed"))?,
+            }
+            effort = Effort::Thorough;
+        }
+    }
+
+    /// Tries to explain a restart as if the node had never taken its last steps, because the spec has no
+    /// step that forgets a write.
+    fn undo_unsynced(
+        &mut self,
+        history: &mut History,
+        seen: Observation<'_>,
+        effort: Effort,
+        observer: &mut dyn Observer,
+    ) -> Result<bool, Failure> {
+        let unsynced = history.unsynced_entries(seen.report);
+        for kept in 0..unsynced.len() {
+            let size = self.stepper.evaluator.size();
+            let mut undone = history.before(unsynced[kept]);
+            if self.replay(&mut undone, history, &unsynced[kept..], effort)?
+                && self.advance(&mut undone, seen, effort, observer)?
+            {
+                *history = undone;
+                return Ok(true);
+            }
+            self.stepper.evaluator.truncate(size);
+        }
+        Ok(false)
+    }
+
+    /// Explains all reports again, this time keeping every state that fits them and differs within `focus`.
+    fn reconsider(&mut self, history: &mut History, focus: Focus) -> Result<(), Failure> {
+        if focus != *history.focus {
+            (history.focus, history.reconsidered) = (Rc::new(focus), 0);
+        }
+
+        // A variable that is reported late must not count as a history variable until then.
+        let mut thorough = history.before(history.reconsidered);
+        if history.reconsidered == 0 {
+            thorough.belief.reported = Rc::new(Reported {
+                parts: thorough.belief.reported.parts.clone(),
+                observed: history.focus.observed,
+                ..Reported::default()
+            });
+        }
+
+        let size = self.stepper.evaluator.size();
+        if self.replay(&mut thorough, history, &[], Effort::Thorough)? {
+            *history = thorough;
+            return Ok(());
+        }
+
+        let is_spent = self.matcher.budget.is_spent(&self.stepper.evaluator);
+        self.stepper.evaluator.truncate(size);
+
+        // The one explanation that is known to work was among the discarded ones.
+        let mut focus = Focus::clone(&history.focus);
+        if !is_spent && focus.variables != u64::MAX {
+            focus.variables = u64::MAX;
+            return self.reconsider(history, focus);
+        }
+
+        let hidden = history.belief.reported.hidden & focus.all_variables();
+        history.belief.discarded = thorough.belief.discarded.or(Some(hidden));
+        self.matcher.budget.reserve_for_explanation();
+        Ok(())
+    }
+
+    /// Extends a prefix of `original` with its remaining reports, except those at `undone`. Returns
+    /// false if one of them can no longer be explained.
+    fn replay(
+        &mut self,
+        prefix: &mut History,
+        original: &History,
+        undone: &[usize],
+        effort: Effort,
+    ) -> Result<bool, Failure> {
+        for position in prefix.entries.len()..original.entries.len() {
+            let entry = &original.entries[position];
+            if entry.is_undone || undone.contains(&position) {
+                prefix.reconsidered += usize::from(prefix.reconsidered == position);
+                prefix.entries.push(Rc::new(Entry {
+                    before: prefix.belief.clone(),
+                    is_undone: true,
+                    ..Entry::clone(entry)
+                }));
+            } else if !self.advance(prefix, entry.observation(), effort, &mut ())? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Explains a report from the current states. Returns false, and changes nothing, if that fails.
+    pub(super) fn advance(
+        &mut self,
+        history: &mut History,
+        seen: Observation<'_>,
+        effort: Effort,
+        observer: &mut dyn Observer,
+    ) -> Result<bool, Failure> {
+        self.advance_or(history, seen, effort, observer, |_, _| Ok(()))
+    }
+
+    /// Like [`StateFollower::advance`], but shows a failed search to `examine`.
+    fn advance_or(
+        &mut self,
+        history: &mut History,
+        seen: Observation<'_>,
+        effort: Effort,
+        observer: &mut dyn Observer,
+        examine: impl FnOnce(&mut Search<'_, '_>, &Belief) -> Result<(), EvalError>,
+    ) -> Result<bool, Failure> {
+        let Observation { report, hints } = seen;
+        let mut after = Belief {
+            states: Vec::new(),
+            reported: self.resolve(history, report)?,
+            ..history.belief
+        };
+
+        let fault = FaultAction::from_trigger(&report.trigger);
+        if fault.is_some_and(|fault| fault.affects_network() && !self.matcher.models(fault))
+            && hints.is_empty()
+        {
+            after.states = history.belief.states.clone();
+        } else {
+            let paths = self.find_paths(history, seen, effort, &mut after, examine);
+            let paths = paths.map_err(|error| self.faulty(report, &error))?;
+            let Some(first) = paths.first() else {
+                return Ok(false);
+            };
+
+            self.take_note(history, report, first);
+            after.states = self.check_paths(&history.belief, paths, report, observer)?;
+        }
+
+        if effort == Effort::Thorough && history.reconsidered == history.entries.len() {
+            history.reconsidered += 1;
+        }
+        history.entries.push(Rc::new(Entry {
+            report: report.clone(),
+            hints: hints.to_vec(),
+            reported: after.reported.clone(),
+            before: std::mem::replace(&mut history.belief, after),
+            is_undone: false,
+        }));
+        Ok(true)
+    }
+
+    /// Returns the paths to keep, with the most likely one first.
+    fn find_paths(
+        &mut self,
+        history: &History,
+        seen: Observation<'_>,
+        effort: Effort,
+        after: &mut Belief,
+        examine: impl FnOnce(&mut Search<'_, '_>, &Belief) -> Result<(), EvalError>,
+    ) -> Result<Vec<Path>, EvalError> {
+        let limit = match effort {
+            Effort::Greedy => history.belief.states.len(),
+            Effort::Thorough => self.stepper.max_frontier.max(history.belief.states.len()),
+        };
+
+        let size = self.stepper.evaluator.size();
+        let mut context = self.matcher.context(self.stepper);
+        let goal = Goal::new(
+            &context,
+            seen.report,
+            &after.reported,
+            seen.hints,
+            &history.focus,
+        );
+        let mut search = Search::new(&mut context, &goal, &history.entries, effort);
+        let matches = search.run(&history.belief.states)?;
+        if matches.is_empty() {
+            examine(&mut search, &history.belief)?;
+        }
+
+        if effort == Effort::Thorough {
+            after.cut_hidden_steps |= search.cut_hidden_steps;
+            if matches.len() > limit || search.gave_up || search.has_guessed(&matches) {
+                let states = matches.iter().map(|index| search.candidates[*index].state);
+                let differing = differing_variables(search.context.evaluator, states);
+                let tracked = !after.reported.hidden | history.focus.all_variables();
+                after
+                    .discarded
+                    .get_or_insert(differing & after.reported.relevant & tracked);
+            }
+        }
+
+        let mut paths =
+            Vec::from_iter(matches.iter().take(limit).map(|index| search.steps(*index)));
+        let evaluator = &mut self.stepper.evaluator;
+        if evaluator.size() > size + MIN_COMPACTED {
+            let steps = paths.iter_mut().flat_map(|path| &mut path.steps);
+            evaluator.compact(size, &mut Vec::from_iter(steps.map(|(_, state)| state)));
+        }
+        Ok(paths)
+    }
+
+    /// Checks the properties along each path. The observer sees only the first one.
+    fn check_paths(
+        &mut self,
+        before: &Belief,
+        paths: Vec<Path>,
+        report: &StateReport,
+        observer: &mut dyn Observer,
+    ) -> Result<Vec<Hypothesis>, Failure> {
+        let mut states = Vec::new();
+        for path in paths {
+            let from = before.states[path.source].checked.clone();
+            let observer = if states.is_empty() {
+                &mut *observer
+            } else {
+                &mut ()
+            };
+            states.push(Hypothesis {
+                checked: self
+                    .stepper
+                    .check_steps(from, &path.steps, report, observer)?,
+                variant: path.variant,
+                consumed: path.consumed,
+                omitted: path.omitted,
+            });
+        }
+        Ok(states)
+    }
+
+    /// Records what the verdict must say about an explanation.
+    fn take_note(&self, history: &mut History, report: &StateReport, path: &Path) {
+        history
+            .tolerated
+            .extend(path.omitted.iter().filter_map(|it| it.accepted));
+
+        // Nothing tells such a report's faults from its other steps.
+        if report.trigger == Trigger::Unknown {
+            return;
+        }
+
+        // After a power failure, ordinary steps may repeat the writes that have survived.
+        let mut is_recovery = report.trigger == Trigger::Restart { unsynced: 0 }
+            && history.reverts_a_field(report)
+            && !self.matcher.models_crashes();
+        for (name, _) in &path.steps {
+            if std::mem::take(&mut is_recovery) || self.matcher.fault_like.contains(name) {
+                history.undeclared_faults.insert(name.clone());
+            }
+        }
+    }
+
+    fn resolve(
+        &mut self,
+        history: &History,
+        report: &StateReport,
+    ) -> Result<Rc<Reported>, Failure> {
+        let mut context = self.matcher.context(self.stepper);
+        context.resolve(&history.belief.reported, report)
+    }
+
+    fn faulty(&self, report: &StateReport, error: &EvalError) -> Failure {
+        failures::faulty(&report.to_string(), error, self.stepper.spec.sources())
+    }
+}
+
+/// Liveness.
+impl StateFollower<'_> {
+    /// Turns a liveness failure into a setup error if it may be due to a step or a value that the
+    /// reports do not show.
+    pub fn confirm_liveness_failure(&mut self, mut history: History, failure: Failure) -> Failure {
+        self.matcher
+            .budget
+            .open(history.allowance, &self.stepper.evaluator);
+
+        match self.uncertain_variables(&mut history) {
+            Ok(0) => failure,
+            Ok(variables) => {
+                let names = variable_names(&self.stepper.spec, variables).join(", ");
+                let doubt = format!(
+                    "the reports do not determine {names}\n\
+                     help: report more state, or remove the liveness property or fairness condition"
+                );
+                failures::undecided(&failure, &doubt)
+            }
+            Err(error) => error,
+        }
+    }
+
+    fn uncertain_variables(&mut self, history: &mut History) -> Result<u64, Failure> {
+        let mut focus = Focus::clone(&history.focus);
+        (focus.variables, focus.observed) = (u64::MAX, history.belief.reported.observed);
+        self.reconsider(history, focus)?;
+
+        let belief = &history.belief;
+        let states = belief.states.iter().map(|state| state.checked.state);
+        let mut uncertain =
+            differing_variables(&self.stepper.evaluator, states) | belief.discarded.unwrap_or(0);
+
+        // The search postpones a step that no report shows, although the system may have taken it.
+        let report = StateReport {
+            trigger: Trigger::Local,
+            ..StateReport::default()
+        };
+        let mut context = self.matcher.context(self.stepper);
+        let goal = Goal::new(&context, &report, &belief.reported, &[], &history.focus);
+        let mut search = Search::new(&mut context, &goal, &history.entries, Effort::Greedy);
+        let successors = search
+            .run(&belief.states)
+            .and_then(|_| search.successors(0, !belief.reported.transport));
+
+        let first = belief.states[0].checked.state;
+        for (_, state) in successors.map_err(|error| self.faulty(&report, &error))? {
+            let changed = self.stepper.evaluator.changed_variables(first, state);
+            if changed & (belief.reported.observed | belief.reported.transport) == 0 {
+                uncertain |= changed;
+            }
+        }
+        Ok(uncertain & belief.reported.relevant)
+    }
+}

@@ -1,0 +1,193 @@
+//! Outboxes: variables in which messages wait until a *release* action sends them.
+//!
+//! The search never reads an outbox, so its data structure does not matter. To see what a step has
+//! staged, it takes release steps until the outbox is empty, and then discards them.
+
+use modelfuzz_tla::fast::{StateRef, bit};
+use modelfuzz_tla::value::Value;
+use modelfuzz_tla::{Disjunct, EvalError, Footprint, State};
+
+use super::actions::Arguments;
+use super::goal::{Goal, MAX_SENT, tick_off};
+use super::network::Packet;
+use super::omissions::Addressee;
+use super::{Context, Matcher};
+
+/// Returns the variables that start empty, that one action fills, and whose content another one moves to
+/// the variable with the index `messages`.
+pub fn outbox_variables(actions: &[&Disjunct], initial: &State, messages: usize) -> u64 {
+    let mut outboxes = 0;
+    for (index, value) in initial.values().iter().enumerate() {
+        let own = bit(index);
+        let writers = actions
+            .iter()
+            .map(|it| &it.footprint)
+            .filter(|it| it.writes() & own != 0);
+        let (releases, others): (Vec<_>, Vec<_>) =
+            writers.partition(|footprint| releases(footprint, own, bit(messages)));
+
+        if own != bit(messages) && is_empty(value) && !releases.is_empty() && !others.is_empty() {
+            outboxes |= own;
+        }
+    }
+    outboxes
+}
+
+fn releases(action: &Footprint, outbox: u64, messages: u64) -> bool {
+    action.writes() & messages != 0
+        && action.writes() & outbox & (action.sources(messages) | action.bounds) != 0
+        && action.bounds & messages == 0
+        && action.open_sets.is_empty()
+}
+
+/// A model value may stand for an empty slot.
+fn is_empty(value: &Value) -> bool {
+    match value {
+        Value::Model(_) => true,
+        Value::Set(set) => set.is_empty(),
+        _ => value
+            .range()
+            .is_some_and(|parts| parts.iter().all(is_empty)),
+    }
+}
+
+/// A spec's unreported outboxes.
+#[derive(Debug, Default)]
+pub(super) struct Outbox {
+    pub variables: u64,
+    /// The indices of the release actions.
+    pub releases: Vec<usize>,
+    /// The variables that decide what they send.
+    pub reads: u64,
+    /// Whether only these actions depend on the content. Staging a message is then pointless unless it is
+    /// sent.
+    pub is_dedicated: bool,
+    /// Whether a release may build a new message, so that a staged record need not fit its pattern.
+    pub rewrites: bool,
+    /// Whether a release may take the message out of an envelope, with the same effect on patterns.
+    pub unwraps: bool,
+}
+
+impl Outbox {
+    pub fn new(matcher: &Matcher, observed: u64) -> Outbox {
+        let (variables, messages) = (matcher.outboxes & !observed, matcher.message_bit());
+        let mut outbox = Outbox {
+            variables,
+            is_dedicated: true,
+            ..Outbox::default()
+        };
+
+        for (number, action) in matcher.actions.iter().enumerate() {
+            let footprint = &action.disjunct.footprint;
+            if action.fault.is_none() && releases(footprint, variables, messages) {
+                outbox.releases.push(number);
+                outbox.reads |= footprint.tested | footprint.sources(messages | variables);
+                outbox.unwraps |= footprint.with_fields & messages != 0;
+                outbox.rewrites |= footprint.with_new_records & messages != 0;
+            } else if (footprint.tested | footprint.sources(!variables)) & variables != 0 {
+                outbox.is_dedicated = false;
+            }
+        }
+
+        // What such a release sends may depend on when it happens.
+        outbox.is_dedicated &= !outbox.rewrites;
+        outbox
+    }
+}
+
+/// What the acting node would send if it released its outbox now.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Staged {
+    /// Those of the report's messages, as a bit set.
+    pub expected: u128,
+    /// The number of messages that the code sends in a later report.
+    pub foreseen: u8,
+    /// The number of other messages that the node might handle itself.
+    pub loopback: u8,
+    /// The number of the remaining messages.
+    pub surplus: u8,
+    /// Whether they would enter a queue, so that their order matters.
+    pub is_queued: bool,
+}
+
+impl Goal<'_> {
+    /// Looks into the outbox. `unsent` holds the report's messages that the spec has yet to send.
+    pub fn staged(
+        &self,
+        context: &mut Context<'_>,
+        state: StateRef,
+        unsent: u128,
+    ) -> Result<Staged, EvalError> {
+        let mut staged = Staged::default();
+        let size = context.evaluator.size();
+        let packets = self.outbox(context, state)?;
+
+        let (mut left, mut foreseen) = (unsent, u128::MAX);
+        for packet in &packets {
+            let count = if tick_off(context, packet, self.sent, &mut left) {
+                continue;
+            } else if tick_off(context, packet, &self.focus.foreseen, &mut foreseen) {
+                &mut staged.foreseen
+            } else if self.addressee(context, packet) == Addressee::OtherNode {
+                &mut staged.surplus
+            } else {
+                &mut staged.loopback
+            };
+            *count = count.saturating_add(1);
+        }
+
+        context.evaluator.truncate(size);
+        staged.is_queued = packets.iter().any(|packet| packet.is_queued);
+        staged.expected = unsent & !left;
+        Ok(staged)
+    }
+
+    /// Lists the messages that the acting node could release.
+    pub fn outbox(
+        &self,
+        context: &mut Context<'_>,
+        mut state: StateRef,
+    ) -> Result<Vec<Packet>, EvalError> {
+        let mut packets = Vec::new();
+        for _ in 0..MAX_SENT {
+            match self.release(context, state, &mut packets)? {
+                Some(next) => state = next,
+                None => break,
+            }
+        }
+        Ok(packets)
+    }
+
+    /// Takes one release step, if there is any, and adds what it sends to `packets`.
+    fn release(
+        &self,
+        context: &mut Context<'_>,
+        state: StateRef,
+        packets: &mut Vec<Packet>,
+    ) -> Result<Option<StateRef>, EvalError> {
+        let (matcher, outbox) = (context.matcher, &self.reported.outbox);
+        let Some(network) = matcher.network.filter(|_| outbox.variables != 0) else {
+            return Ok(None);
+        };
+        if context.evaluator.changed_variables(context.initial, state) & outbox.variables == 0 {
+            return Ok(None);
+        }
+
+        for action in outbox
+            .releases
+            .iter()
+            .map(|number| &matcher.actions[*number])
+        {
+            let mut arguments = Arguments::new(matcher, action, matcher.words.any);
+            arguments.pin_first(matcher, action, self.actor);
+
+            for next in context.step(action.disjunct.id, state, &arguments.0)? {
+                if context.evaluator.changed_variables(state, next) & outbox.variables != 0 {
+                    packets.extend(network.traffic(context.comparer(), state, next).added);
+                    return Ok(Some(next));
+                }
+            }
+        }
+        Ok(None)
+    }
+}

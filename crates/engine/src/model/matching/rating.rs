@@ -1,0 +1,284 @@
+//! Rates one step: what it explains, and whether it is a detour.
+
+use std::rc::Rc;
+
+use modelfuzz_core::state::FaultAction;
+use modelfuzz_tla::EvalError;
+use modelfuzz_tla::fast::{StateRef, Word};
+
+use super::Context;
+use super::goal::{Candidate, Goal, Sequel, mix, tick_off};
+use super::network::{Network, Packet, Route, Traffic};
+use super::omissions::{Addressee, Omission};
+
+/// What is known about a step apart from its states.
+#[derive(Clone, Copy, Default)]
+pub(super) struct StepKind {
+    pub is_hinted: bool,
+    /// Whether this is the spec's action for the fault in the report.
+    pub is_fault: bool,
+    /// Whether the action chose a message that the node has just received.
+    pub reads_input: bool,
+}
+
+/// A step that may be part of the explanation.
+pub(super) struct Step<'a> {
+    pub candidate: Candidate<'a>,
+    /// Whether the step sends or stages expected messages and does nothing else.
+    pub only_sends: bool,
+    /// A hash of the spec messages that were taken for the code's.
+    pub reading: u64,
+}
+
+/// How a step changes the distances of the reported fields.
+#[derive(Default)]
+struct Approach {
+    /// Whether a field is closer than anywhere else on the path.
+    is_nearest: bool,
+    is_nearer: bool,
+    is_further: bool,
+}
+
+/// What a step's [`Traffic`] means for the report.
+#[derive(Default)]
+struct Delivery {
+    traffic: Traffic,
+    handles_input: bool,
+    removes_other: bool,
+    /// The added messages that the report lacks.
+    others: Vec<Packet>,
+    is_queued: bool,
+    reading: u64,
+}
+
+impl<'a> Goal<'a> {
+    /// Rates a step of an action from `parent` to `state`. Returns `None` if it cannot be of any use.
+    pub fn rate(
+        &self,
+        context: &mut Context<'_>,
+        parent: &Candidate<'a>,
+        (action, state): (&str, StateRef),
+        kind: StepKind,
+    ) -> Result<Option<Step<'a>>, EvalError> {
+        let changed = context.evaluator.changed_variables(parent.state, state);
+        let changed = changed & self.reported.relevant;
+        let mut next = Candidate {
+            state,
+            sequel: Sequel::Any,
+            ..parent.clone()
+        };
+
+        let approach = self.approach(context, changed, &mut next)?;
+        let mut delivery = Delivery::default();
+        if let Some(network) = context.matcher.network {
+            delivery = self.deliver(context, network, parent.state, &mut next);
+
+            // Many specs never remove a message from their set.
+            delivery.handles_input |= kind.reads_input && !network.counts_copies;
+        }
+        if changed & self.reported.outbox.reads != 0 || next.unsent != parent.unsent {
+            next.staged = self.staged(context, state, next.unsent)?;
+        }
+
+        let is_network_fault = self.fault.is_some_and(FaultAction::affects_network);
+        let handles = delivery.handles_input || (kind.is_fault && !is_network_fault);
+        next.unhandled -= usize::from(handles && next.unhandled > 0);
+        next.hints_left -= usize::from(kind.is_hinted);
+
+        // A path has finitely many free steps: each one sets a record, or gets strictly closer.
+        let sends_expected =
+            next.unsent != parent.unsent || parent.unstaged() & !next.unstaged() != 0;
+        let is_progress = kind.is_hinted
+            || next.unhandled < parent.unhandled
+            || sends_expected
+            || approach.is_nearest
+            || (approach.is_nearer && !approach.is_further);
+
+        if sends_expected || approach.is_nearer || self.tracked() != 0 {
+            next.consumed += delivery.traffic.removed.len();
+        }
+
+        let only_messages = changed & !self.reported.transport == 0;
+        let stages_surplus =
+            self.reported.outbox.is_dedicated && next.staged.surplus > parent.staged.surplus;
+        if parent.sequel == Sequel::Release {
+            if delivery.traffic.added.is_empty() {
+                return Ok(None);
+            }
+            let is_out = next.staged.loopback < parent.staged.loopback;
+            next.sequel = if is_out {
+                Sequel::Receive
+            } else {
+                Sequel::Release
+            };
+        } else if !is_progress {
+            if is_network_fault {
+                return Ok(None);
+            }
+            if only_messages {
+                match self.sequel(context, parent, &next, changed, &delivery) {
+                    Some(sequel) => next.sequel = sequel,
+                    None => return Ok(None),
+                }
+            }
+
+            let is_hidden =
+                changed & self.tracked() != 0 || next.staged.foreseen > parent.staged.foreseen;
+            next.cost += if approach.is_further { 2 } else { 1 };
+            next.hidden_cost += usize::from(!approach.is_further && is_hidden);
+        } else if (delivery.removes_other || stages_surplus) && !kind.is_fault && !kind.is_hinted {
+            next.cost += 1;
+            next.hidden_cost += usize::from(!only_messages);
+        }
+
+        if next.sequel == Sequel::Receive {
+            next.loopback = delivery
+                .traffic
+                .added
+                .iter()
+                .map(|packet| packet.content)
+                .collect();
+        }
+        for packet in delivery.others.iter().filter(|_| !kind.is_fault) {
+            let is_received_next = next.sequel == Sequel::Receive
+                && self.addressee(context, packet) != Addressee::OtherNode;
+            if !is_received_next && let Some(omission) = self.omission(context, packet, action) {
+                Rc::make_mut(&mut next.omitted).push(omission);
+            }
+        }
+
+        // Staged messages that fit the same one in the code differ only in the outbox.
+        let mut reading = delivery.reading;
+        if next.staged.expected & !parent.staged.expected != 0 {
+            reading = context.hash_variables(state, self.reported.outbox.variables, reading);
+        }
+
+        Ok(Some(Step {
+            only_sends: only_messages
+                && sends_expected
+                && next.cost == parent.cost
+                && delivery.traffic.removed.is_empty()
+                && delivery.others.is_empty()
+                && !delivery.is_queued
+                && !next.staged.is_queued,
+            reading,
+            candidate: next,
+        }))
+    }
+
+    /// Returns what must follow a detour that only moves messages, or `None` if nothing can.
+    fn sequel(
+        &self,
+        context: &Context<'_>,
+        parent: &Candidate<'_>,
+        next: &Candidate<'_>,
+        changed: u64,
+        delivery: &Delivery,
+    ) -> Option<Sequel> {
+        // Taking a message from a queue lets the next one through.
+        let unblocks = delivery.is_queued && !delivery.traffic.removed.is_empty();
+
+        if !delivery.traffic.added.is_empty() {
+            Some(Sequel::Receive)
+        } else if next.staged.surplus > parent.staged.surplus && !unblocks {
+            None
+        } else if next.staged.loopback > parent.staged.loopback {
+            Some(Sequel::Release)
+        } else {
+            let settles = next.omitted.len() < parent.omitted.len();
+            (unblocks || settles || changed & !context.matcher.message_bit() != 0)
+                .then_some(Sequel::Any)
+        }
+    }
+
+    fn approach(
+        &self,
+        context: &mut Context<'_>,
+        changed: u64,
+        next: &mut Candidate<'_>,
+    ) -> Result<Approach, EvalError> {
+        let mut approach = Approach::default();
+        for ((part, value), (distance, smallest)) in self.fields.iter().zip(&mut next.distances) {
+            if part.reads & changed != 0 {
+                let new = context.read(part, next.state, |comparer, word| {
+                    comparer.distance(value, word)
+                })?;
+                approach.is_nearest |= new < *smallest;
+                approach.is_nearer |= new < *distance;
+                approach.is_further |= new > *distance;
+                (*distance, *smallest) = (new, new.min(*smallest));
+            }
+        }
+        Ok(approach)
+    }
+
+    /// Matches a step's messages with those in the report.
+    fn deliver(
+        &self,
+        context: &Context<'_>,
+        network: Network,
+        before: StateRef,
+        next: &mut Candidate<'a>,
+    ) -> Delivery {
+        let comparer = context.comparer();
+        let traffic = network.traffic(comparer, before, next.state);
+        let mut delivery = Delivery::default();
+
+        let is_duplication = self.fault == Some(FaultAction::Duplication);
+        let handled = if is_duplication {
+            &traffic.added
+        } else {
+            &traffic.removed
+        };
+        for packet in handled {
+            let mut inputs = next.next_inputs(network.counts_copies).iter();
+            if inputs.any(|(message, _)| packet.matches(comparer, message)) {
+                delivery.handles_input = true;
+                delivery.reading = mix_route(delivery.reading, packet.route);
+                continue;
+            }
+
+            let is_own = |own: &Word| context.evaluator.same(*own, packet.content);
+            match next.loopback.iter().position(is_own) {
+                Some(position) => _ = next.loopback.remove(position),
+                None => delivery.removes_other = !network.has_slots,
+            }
+
+            // A message that the node takes back was for itself, unless it names another receiver.
+            let is_own = |it: &Omission| Some(it.sender) == self.actor && it.is(context, packet);
+            if let Some(position) = next.omitted.iter().position(is_own)
+                && self.reported.locality.destination.is_none()
+            {
+                Rc::make_mut(&mut next.omitted).remove(position);
+            }
+        }
+
+        for packet in &traffic.added {
+            let is_expected = tick_off(context, packet, self.sent, &mut next.unsent);
+            if is_expected {
+                let content = context.evaluator.fingerprint(packet.content);
+                delivery.reading = mix_route(mix(delivery.reading, content), packet.route);
+            } else {
+                delivery.others.push(*packet);
+            }
+            if !is_expected || !network.counts_copies {
+                next.loopback.push(packet.content);
+            }
+        }
+
+        delivery.is_queued = traffic
+            .added
+            .iter()
+            .chain(&traffic.removed)
+            .any(|packet| packet.is_queued);
+        delivery.traffic = traffic;
+        delivery
+    }
+}
+
+fn mix_route(hash: u64, route: Route) -> u64 {
+    route
+        .iter()
+        .flatten()
+        .fold(hash, |hash, node| mix(hash, node.0.into()))
+}

@@ -1,0 +1,378 @@
+//! Generates a candidate's successors, with the most promising actions first.
+
+use std::rc::Rc;
+
+use modelfuzz_core::state::{FaultAction, Trigger};
+use modelfuzz_tla::fast::Word;
+use modelfuzz_tla::{ActionId, EvalError};
+
+use super::actions::{Action, Arguments};
+use super::goal::{Candidate, Sequel, mix};
+use super::hints::{Hint, HintedSteps};
+use super::omissions::Omission;
+use super::rating::StepKind;
+use super::search::{Effort, Search};
+
+/// The successors of a candidate are generated in stages, because the first few usually suffice.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Stage {
+    /// The next hinted step.
+    Hint,
+    /// Free steps, from this position in three passes over the actions.
+    Progress(usize),
+    Detours,
+    /// Steps that handle a message from an earlier report. They count as detours.
+    EarlierMessages,
+}
+
+/// What evaluating an action has added to the search.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Added {
+    Nothing,
+    Steps,
+    /// A step that only sends expected messages. The order of such steps does not matter.
+    Send,
+}
+
+impl Search<'_, '_> {
+    pub fn run_stage(&mut self, index: usize, stage: Stage) -> Result<(), EvalError> {
+        match stage {
+            Stage::Hint => self.take_hint(index, stage),
+            Stage::Progress(first) => self.make_progress(index, first),
+            Stage::Detours | Stage::EarlierMessages => self.take_detours(index, stage),
+        }
+    }
+
+    fn take_hint(&mut self, index: usize, stage: Stage) -> Result<(), EvalError> {
+        let hints = self.goal.hints;
+        let Some(hint) = hints.get(hints.len() - self.candidates[index].hints_left) else {
+            return Ok(());
+        };
+
+        let name = Rc::from(&*hint.event.name);
+        for (action, arguments, kind) in
+            self.hinted_steps(index, hint, stage == Stage::EarlierMessages)?
+        {
+            self.expand(
+                index,
+                stage,
+                (action, &name),
+                &arguments,
+                StepKind {
+                    is_hinted: true,
+                    ..kind
+                },
+            )?;
+        }
+        Ok(())
+    }
+
+    /// Returns the actions that a hint allows, with their arguments.
+    pub fn hinted_steps(
+        &mut self,
+        index: usize,
+        hint: &Hint,
+        with_earlier: bool,
+    ) -> Result<Vec<(ActionId, Vec<Word>, StepKind)>, EvalError> {
+        let actions = match &hint.steps {
+            HintedSteps::Actions(actions) => actions,
+            HintedSteps::Operator(id, arguments) => {
+                return Ok(vec![(*id, arguments.clone(), StepKind::default())]);
+            }
+        };
+
+        let inbox = self.inbox(index, with_earlier);
+        let mut steps = Vec::new();
+        for (number, pins) in actions {
+            let mut arguments = self.arguments(*number, inbox)?;
+            for (parameter, value) in pins {
+                arguments.pin(*parameter, *value);
+            }
+
+            let action = &self.context.matcher.actions[*number];
+            steps.push((
+                action.disjunct.id,
+                arguments.0,
+                self.kind(action, with_earlier),
+            ));
+        }
+        Ok(steps)
+    }
+
+    /// Evaluates actions until one gets closer, and leaves the others for later.
+    fn make_progress(&mut self, index: usize, first: usize) -> Result<(), EvalError> {
+        let matcher = self.context.matcher;
+        let candidate = &self.candidates[index];
+        let wanted = self.goal.wanted_variables(self.context, candidate);
+        let has_input = candidate.unhandled > 0;
+        let may_release = candidate.staged.expected != 0 || candidate.sequel == Sequel::Release;
+        let inbox = self.inbox(index, false);
+
+        // A node usually handles its input and updates its variables before it sends anything, and
+        // state functions are slow to compare. It releases its outbox last.
+        let direct = wanted & !self.goal.reported.hidden & !matcher.message_bit();
+        let count = matcher.actions.len();
+        let skips_handlers = self.effort == Effort::Greedy && inbox == matcher.words.empty_set;
+        let mut has_sent = false;
+        for position in first..3 * count {
+            let (pass, number) = (position / count, position % count);
+            let action = &matcher.actions[number];
+            let only_sends = action.writes & !self.goal.reported.transport == 0;
+            if (skips_handlers && action.disjunct.footprint.chooses_message)
+                || (has_sent && only_sends)
+            {
+                continue;
+            }
+
+            let may_handle = has_input && (action.fault.is_some() || self.tests_messages(action));
+            let is_due = if may_handle || action.writes & direct != 0 {
+                pass == 0
+            } else if self.goal.reported.outbox.releases.contains(&number) {
+                pass == 2 && may_release
+            } else {
+                pass == 1 && action.writes & wanted != 0
+            };
+            if !is_due {
+                continue;
+            }
+
+            match self.take_action(index, Stage::Progress(first), number, inbox)? {
+                Added::Nothing => {}
+                // Otherwise the search would try every order of a broadcast's messages.
+                Added::Send if !self.goal.has_hidden_steps() || self.effort == Effort::Greedy => {
+                    return Ok(());
+                }
+                // Another action may send the same message, and change hidden state as well.
+                Added::Send => has_sent = true,
+                Added::Steps => {
+                    self.schedule(index, Stage::Progress(position + 1));
+                    return Ok(());
+                }
+            }
+        }
+
+        let candidate = &self.candidates[index];
+        if self.goal.reported.locality.destination.is_some()
+            && candidate.omitted.iter().any(Omission::is_final)
+        {
+            return Ok(());
+        }
+
+        if !candidate.is_match() || self.awaits_node_fault(candidate) {
+            if matcher.network.is_some() && candidate.sequel == Sequel::Any {
+                self.schedule(index, Stage::EarlierMessages);
+            }
+            self.schedule(index, Stage::Detours);
+        }
+        Ok(())
+    }
+
+    /// Returns whether a crash or restart is still to come. Hidden steps that were postponed, such as
+    /// flushing a buffer, must be tried before it.
+    fn awaits_node_fault(&self, candidate: &Candidate<'_>) -> bool {
+        self.effort == Effort::Thorough
+            && candidate.unhandled > 0
+            && self
+                .goal
+                .fault
+                .is_some_and(|fault| !fault.affects_network())
+    }
+
+    fn take_detours(&mut self, index: usize, stage: Stage) -> Result<(), EvalError> {
+        let with_earlier = stage == Stage::EarlierMessages;
+        if with_earlier {
+            self.take_hint(index, stage)?;
+        }
+
+        let inbox = self.inbox(index, with_earlier);
+        for (number, action) in self.context.matcher.actions.iter().enumerate() {
+            if !with_earlier || action.disjunct.footprint.chooses_message {
+                self.take_action(index, stage, number, inbox)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn take_action(
+        &mut self,
+        index: usize,
+        stage: Stage,
+        number: usize,
+        inbox: Word,
+    ) -> Result<Added, EvalError> {
+        let action = &self.context.matcher.actions[number];
+        if !self.allows(index, number) {
+            return Ok(Added::Nothing);
+        }
+
+        let mut arguments = self.arguments(number, inbox)?;
+        let kind = self.kind(action, stage == Stage::EarlierMessages);
+
+        let mut step = (action.disjunct.id, &action.name);
+        if self.ignored_guard.is_some() {
+            let relaxed = &self.context.matcher.relaxed[number].disjunct;
+            let guards = &relaxed.footprint.guards;
+            let ignored = (0..guards.len()).filter(|at| Some(guards[*at].0) == self.ignored_guard);
+            arguments.skip_guards(self.context, ignored);
+            step.0 = relaxed.id;
+        }
+
+        // If the guess at the acting node's parameter is wrong, the detour stage finds the step.
+        if stage < Stage::Detours || kind.is_fault {
+            self.pin_actor(number, &mut arguments);
+            return self.expand_wanted(index, stage, action, step, arguments);
+        }
+
+        // The only state that a sending action reads may even be its receiver's.
+        let only_sends = action.writes & !self.goal.reported.transport == 0;
+        if only_sends && stage == Stage::Detours && self.candidates[index].unstaged() != 0 {
+            self.expand_wanted(index, Stage::Progress(0), action, step, arguments.clone())?;
+        }
+
+        self.pin_sole_actor(number, &mut arguments);
+        let mut added = Added::Nothing;
+        for pattern in self.detour_patterns(action) {
+            arguments.set_pattern(pattern);
+            added = added.max(self.expand(index, stage, step, &arguments.0, kind)?);
+        }
+        Ok(added)
+    }
+
+    /// Like [`Search::expand`], but an action that only sends a message must send one in the report.
+    fn expand_wanted(
+        &mut self,
+        index: usize,
+        stage: Stage,
+        action: &Action,
+        step: (ActionId, &Rc<str>),
+        mut arguments: Arguments,
+    ) -> Result<Added, EvalError> {
+        let kind = self.kind(action, stage == Stage::EarlierMessages);
+        if !self.takes_pattern(action) {
+            return self.expand(index, stage, step, &arguments.0, kind);
+        }
+
+        let mut added = Added::Nothing;
+        for pattern in self.wanted_patterns(index) {
+            arguments.set_pattern(pattern);
+            added = added.max(self.expand(index, stage, step, &arguments.0, kind)?);
+            if added == Added::Send {
+                break;
+            }
+        }
+        Ok(added)
+    }
+
+    /// Returns whether an action may follow a candidate. The spec must not explain a bug with a
+    /// fault that did not happen.
+    pub fn allows(&self, index: usize, number: usize) -> bool {
+        let (candidate, action) = (
+            &self.candidates[index],
+            &self.context.matcher.actions[number],
+        );
+        let is_sequel = match candidate.sequel {
+            Sequel::Any => true,
+            Sequel::Release => self.goal.reported.outbox.releases.contains(&number),
+            Sequel::Receive => self.tests_messages(action),
+        };
+        if !is_sequel {
+            return false;
+        }
+
+        match action.fault {
+            _ if self.goal.report.trigger == Trigger::Unknown => true,
+            None if self.awaits_node_fault(candidate) => true,
+            None => matches!(self.goal.fault, None | Some(FaultAction::Restart)),
+            fault => fault == self.goal.fault && candidate.unhandled > 0,
+        }
+    }
+
+    fn tests_messages(&self, action: &Action) -> bool {
+        action.disjunct.footprint.tested & self.context.matcher.message_bit() != 0
+    }
+
+    pub fn kind(&self, action: &Action, with_earlier: bool) -> StepKind {
+        StepKind {
+            is_hinted: false,
+            is_fault: action.fault.is_some() && action.fault == self.goal.fault,
+            reads_input: action.disjunct.footprint.chooses_message
+                && !with_earlier
+                && self.goal.fault.is_none(),
+        }
+    }
+
+    /// Evaluates an action, and adds the successors that belong to this stage.
+    fn expand(
+        &mut self,
+        index: usize,
+        stage: Stage,
+        (action, name): (ActionId, &Rc<str>),
+        arguments: &[Word],
+        kind: StepKind,
+    ) -> Result<Added, EvalError> {
+        let Candidate {
+            state: before,
+            cost,
+            ..
+        } = self.candidates[index];
+        let size = self.context.evaluator.size();
+        let successors = self.context.step(action, before, arguments)?;
+
+        let mut added = Added::Nothing;
+        let mut readings: Vec<(u128, usize, u64)> = Vec::new();
+        for state in successors {
+            if self.is_exhausted() {
+                self.gave_up = true;
+                break;
+            }
+
+            let Some(step) =
+                self.goal
+                    .rate(self.context, &self.candidates[index], (name, state), kind)?
+            else {
+                continue;
+            };
+
+            let mut next = step.candidate;
+            if stage == Stage::EarlierMessages && next.cost == cost {
+                next.cost += 1;
+                next.hidden_cost += 1;
+            }
+
+            // Of several messages, send one now and the others in the following steps.
+            let is_postponed = added == Added::Send
+                && readings
+                    .iter()
+                    .all(|(unsent, ..)| *unsent != next.unstaged());
+            if stage < Stage::Detours && (next.cost > cost || is_postponed)
+                || !self.may_differ(&next)
+                || self.is_locked(kind, before, state)?
+            {
+                continue;
+            }
+
+            // If the code's message fits several in the spec, only later reports can tell which.
+            let mut rivals = readings.iter().filter(|(unsent, unhandled, _)| {
+                (*unsent, *unhandled) == (next.unstaged(), next.unhandled)
+            });
+            if rivals
+                .next()
+                .is_some_and(|(.., reading)| *reading != step.reading)
+            {
+                next.variant = mix(next.variant, step.reading);
+            }
+            readings.push((next.unstaged(), next.unhandled, step.reading));
+
+            next.step = Some((index, name.clone()));
+            if self.add_if_new(next) {
+                let is_send = step.only_sends && self.candidates[index].hints_left == 0;
+                added = added.max(if is_send { Added::Send } else { Added::Steps });
+            }
+        }
+
+        if added == Added::Nothing {
+            self.context.evaluator.truncate(size);
+        }
+        Ok(added)
+    }
+}

@@ -1,0 +1,88 @@
+//! Records what state matching has left unchecked.
+
+use modelfuzz_core::obligation::{Checked, Need, Obligation};
+use modelfuzz_core::trace::Value;
+
+use super::Totals;
+use crate::execution::Execution;
+use crate::failure::Failure;
+use crate::model::{Matcher, failures};
+use crate::observer::Observer;
+use crate::verdict::obligations::CONFORMANCE;
+
+impl Totals {
+    pub(super) fn record_matching(&mut self, execution: &Execution) {
+        let Some(model) = execution.model() else {
+            return;
+        };
+        let (Some(matcher), Some(history)) = (model.matcher(), model.history()) else {
+            return;
+        };
+
+        let uncompared = model.uncompared_variables();
+        if let Some(names) = &mut self.reached.uncompared {
+            names.retain(|name| uncompared.contains(&name.as_str()));
+        } else {
+            self.reached.uncompared = Some(uncompared.into_iter().map(str::to_owned).collect());
+            self.learn_actions(matcher);
+        }
+        self.reached.has_unchecked_results |= self.current.has_result && execution.calls.is_none();
+
+        for position in &history.tolerated {
+            self.omissions[*position] += 1;
+        }
+        for action in history
+            .undeclared_faults
+            .iter()
+            .filter(|_| self.checks_spec)
+        {
+            self.ledger.declare(undeclared_fault(action));
+        }
+    }
+
+    fn learn_actions(&mut self, matcher: &Matcher) {
+        for (name, fault) in matcher.step_names() {
+            self.reached.inferable.insert(name.to_owned());
+            if fault.is_some() {
+                self.reached.fault_actions.insert(name.to_owned());
+            }
+        }
+    }
+
+    /// Records a mismatch that may or may not be a bug. Its obligation never holds, so that other
+    /// executions cannot outvote it.
+    pub(super) fn record_undecided(&mut self, failure: &Failure) {
+        let name = failure
+            .obligation
+            .as_deref()
+            .expect("the failure is undecided");
+        let (doubt, help) = failures::doubt_and_help(failure);
+
+        let claim = "every mismatch is decided";
+        self.ledger
+            .declare(Obligation::new(name, Need::Eventually, claim, help));
+
+        let undecided = Checked::Undecided(doubt.to_owned().into());
+        self.ledger.record(name, &undecided);
+        self.checked(CONFORMANCE, &undecided);
+    }
+}
+
+fn undeclared_fault(action: &str) -> Obligation {
+    let help = format!(
+        "if it models a restart, call `.fault_action(FaultAction::Restart, \"{action}\")`, or pass \
+         --fault-actions=restart={action} to `shared_library`"
+    );
+    let obstacle = format!(
+        "{action} looks like a crash or a restart, but the spec may take it at any time, which can hide a bug"
+    );
+
+    let name = format!("{CONFORMANCE}/fault-action/{action}");
+    let claim = "the spec takes faults only when they happen";
+    Obligation::new(name, Need::Eventually, claim, &help).blocked_if(true, &obstacle)
+}
+
+/// Returns whether a call's result could be wrong, unlike `()`.
+pub(super) fn is_informative(result: &Value) -> bool {
+    *result != Value::NIL && !matches!(result, Value::Seq(items) if items.is_empty())
+}

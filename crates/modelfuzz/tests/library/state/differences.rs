@@ -1,0 +1,315 @@
+//! Checks one small program against specs from which it differs in various ways.
+
+use modelfuzz::{
+    AdapterError, Boot, ChoiceKind, Context, FaultAction, Node, NodeId, Operation, Request,
+    Simulation, SpecFiles, Summary, TestError, Value,
+};
+
+#[derive(Clone, Copy, Default, PartialEq)]
+enum Quirk {
+    #[default]
+    None,
+    SkipsLastNode,
+    /// It broadcasts only once its write is on disk.
+    WaitsForDisk,
+    WaitsAndSkipsLastNode,
+    OnlyFirstNodeCounts,
+    /// A follower adds one to what it hears.
+    OnlyFirstNodeCountsAndOthersExaggerate,
+    ForgetsAtThree,
+}
+
+/// Counts its timeouts and calls, broadcasts the count, and adopts higher ones.
+struct Peer {
+    count: u64,
+    quirk: Quirk,
+    unsent: Vec<u64>,
+}
+
+impl Node for Peer {
+    type Message = u64;
+    type Durable = Vec<u64>;
+    type Options = Quirk;
+
+    fn start(_: NodeId, _: u8, quirk: &Quirk, _: Boot, _: &mut Context<'_, Self>) -> Self {
+        Peer {
+            count: 0,
+            quirk: *quirk,
+            unsent: Vec::new(),
+        }
+    }
+
+    fn timeout(&mut self, cx: &mut Context<'_, Self>) {
+        match self.quirk {
+            Quirk::OnlyFirstNodeCounts | Quirk::OnlyFirstNodeCountsAndOthersExaggerate
+                if cx.id() != NodeId(0) =>
+            {
+                return;
+            }
+            Quirk::ForgetsAtThree if self.count == 3 => self.count = 0,
+            _ => {}
+        }
+
+        self.count += 1;
+        self.unsent.push(self.count);
+        if matches!(
+            self.quirk,
+            Quirk::WaitsForDisk | Quirk::WaitsAndSkipsLastNode
+        ) {
+            cx.disk.write(self.count);
+        } else {
+            self.synced(cx);
+        }
+    }
+
+    fn synced(&mut self, cx: &mut Context<'_, Self>) {
+        let skips = matches!(
+            self.quirk,
+            Quirk::SkipsLastNode | Quirk::WaitsAndSkipsLastNode
+        );
+        for count in self.unsent.drain(..) {
+            for peer in cx.peers().filter(|peer| !skips || *peer != NodeId(2)) {
+                cx.send(peer, count);
+            }
+        }
+    }
+
+    fn receive(&mut self, _: NodeId, count: u64, _: &mut Context<'_, Self>) {
+        let excess = u64::from(self.quirk == Quirk::OnlyFirstNodeCountsAndOthersExaggerate);
+        self.count = self.count.max(count + excess);
+    }
+
+    fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
+        self.count += 1;
+        cx.succeed(request.number(), 777_u64);
+        Ok(())
+    }
+
+    fn describe(count: &u64) -> Value {
+        (*count).into()
+    }
+
+    fn state(&self) -> impl serde::Serialize {
+        Value::record([("count", self.count.into())])
+    }
+
+    fn spec_messages(from: NodeId, to: NodeId, count: &u64) -> Vec<Value> {
+        vec![Value::record([
+            ("from", from.into()),
+            ("to", to.into()),
+            ("n", (*count).into()),
+        ])]
+    }
+}
+
+const GOSSIP: &str = include_str!("specs/Gossip.tla");
+const LOOP: &str = include_str!("specs/Loop.tla");
+const THREE: &str = "Node = {n1, n2, n3}";
+
+fn with_crashes(quirk: Quirk, module: &str, constants: &str) -> Simulation<Peer> {
+    let name = module
+        .split_whitespace()
+        .nth(2)
+        .expect("a module has a name")
+        .to_owned()
+        + ".tla";
+    let config = format!("INIT Init NEXT Next CONSTANTS {constants}");
+    let files = SpecFiles::new([(&*name, module)], &name, ("Peer.cfg", &config));
+
+    Simulation::with_options("peer", quirk)
+        .spec(move |_| Ok(files.clone()))
+        .max_choices(30)
+        .disable(&[ChoiceKind::Duplicate, ChoiceKind::Drop])
+}
+
+fn simulation(quirk: Quirk, module: &str, constants: &str) -> Simulation<Peer> {
+    with_crashes(quirk, module, constants).disable(&[ChoiceKind::Crash])
+}
+
+fn search(simulation: &Simulation<Peer>) -> Result<Summary, TestError> {
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    modelfuzz::test(simulation)
+        .failures(directory.path())
+        .runs(30)
+        .try_run()
+}
+
+#[track_caller]
+fn assert_has(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "no {part:?} in\n{text}");
+    }
+}
+
+#[track_caller]
+fn assert_fails(simulation: &Simulation<Peer>, parts: &[&str]) {
+    match search(simulation) {
+        Err(TestError::Failure { explanation, .. }) => assert_has(&explanation, parts),
+        other => panic!("expected a failure, found {other:?}"),
+    }
+}
+
+#[track_caller]
+fn assert_unknown(simulation: &Simulation<Peer>, parts: &[&str]) {
+    match search(simulation) {
+        Err(TestError::Unknown(text)) => assert_has(&text, parts),
+        other => panic!("expected the verdict unknown, found {other:?}"),
+    }
+}
+
+#[test]
+fn an_omitted_message_is_a_difference_that_can_be_accepted() {
+    let gossip = |quirk| simulation(quirk, GOSSIP, THREE).message_variable("net");
+    let omission = "the code omits the message that Bump sends";
+
+    search(&gossip(Quirk::None)).unwrap();
+    assert_fails(
+        &gossip(Quirk::SkipsLastNode),
+        &[omission, "to |-> n3]", "length 1:"],
+    );
+
+    let summary =
+        search(&gossip(Quirk::SkipsLastNode).known_failure(omission, "n3 polls")).unwrap();
+    assert_has(&summary.totals, &["was tolerated in"]);
+}
+
+#[test]
+fn a_node_may_wait_for_its_disk_before_it_sends() {
+    let gossip = |quirk| {
+        simulation(quirk, GOSSIP, THREE)
+            .message_variable("net")
+            .slow_disks()
+    };
+
+    search(&gossip(Quirk::WaitsForDisk)).unwrap();
+    assert_fails(&gossip(Quirk::WaitsAndSkipsLastNode), &["the code omits"]);
+}
+
+#[test]
+fn five_nodes_may_share_an_outbox() {
+    let outbox = simulation(
+        Quirk::None,
+        include_str!("specs/Outbox.tla"),
+        "Node = {n1, n2, n3, n4, n5}",
+    );
+    let summary = search(&outbox.nodes(5).message_variable("net")).unwrap();
+    assert_eq!(summary.missing, ["fault actions: none"]);
+}
+
+#[test]
+fn a_pluscal_mismatch_names_its_branch_and_the_bound() {
+    let bounded = simulation(Quirk::None, LOOP, "Node = {n1, n2, n3} MaxCount = 2");
+    assert_fails(
+        &bounded.message_variable("net"),
+        &[
+            "the nearest action is loop:1",
+            "count[i] < MaxCount",
+            "MaxCount = 2 looks like a bound",
+        ],
+    );
+}
+
+#[test]
+fn a_bound_on_a_chosen_value_is_named() {
+    let spec = GOSSIP
+        .replace(
+            "CONSTANT Node",
+            "CONSTANT Node, MaxCount  Counts == 1..MaxCount",
+        )
+        .replace(
+            "count' = [count EXCEPT ![i] = @ + 1]",
+            r"\E n \in Counts : count' = [count EXCEPT ![i] = n]",
+        );
+    let bounded = simulation(Quirk::None, &spec, "Node = {n1, n2, n3} MaxCount = 2");
+    assert_fails(
+        &bounded.message_variable("net"),
+        &["MaxCount = 2 looks like a bound"],
+    );
+}
+
+#[test]
+fn the_program_counter_needs_no_report_and_raises_no_doubt() {
+    let open = LOOP.replace(
+        "count' = [count EXCEPT ![self] = @ + 1]",
+        r"\E n \in Nat : n = count[self] + 1 /\ count' = [count EXCEPT ![self] = n]",
+    );
+    let pluscal = |quirk| {
+        simulation(quirk, &open, "Node = {n1, n2, n3} MaxCount = 9999").message_variable("net")
+    };
+
+    let summary = search(&pluscal(Quirk::None).require(&["loop"])).unwrap();
+    assert_eq!(summary.missing, ["fault actions: none"]);
+    assert_fails(&pluscal(Quirk::ForgetsAtThree), &["the code has 1"]);
+}
+
+#[test]
+fn a_spec_that_reads_remote_state_is_not_blamed_on_the_code() {
+    let remote = |quirk| {
+        simulation(
+            quirk,
+            include_str!("specs/Remote.tla"),
+            "Node = {n1, n2, n3} Source = n1",
+        )
+    };
+
+    assert_unknown(
+        &remote(Quirk::OnlyFirstNodeCounts),
+        &[
+            "Copy reads another node's count",
+            "of 30 executions",
+            "schedule: ",
+        ],
+    );
+    assert_fails(
+        &remote(Quirk::OnlyFirstNodeCountsAndOthersExaggerate),
+        &["the code has 2"],
+    );
+}
+
+#[test]
+fn the_summary_says_what_is_not_compared() {
+    let tickets = simulation(
+        Quirk::None,
+        include_str!("specs/Tickets.tla"),
+        "Node = {n1}",
+    );
+    let summary = search(&tickets.nodes(1).operation(Operation::write())).unwrap();
+
+    assert_has(
+        &summary.missing.join("\n"),
+        &[
+            "variables that no node reports: reply",
+            "the results of calls are not compared",
+        ],
+    );
+}
+
+#[test]
+fn renaming_the_restart_action_cannot_hide_a_bug() {
+    for name in ["Recover", "RestartFollower", "Wipe"] {
+        let restart = format!(
+            r"{name}(i) == count' = [count EXCEPT ![i] = 0] /\ UNCHANGED net
+              Next == (\E i \in Node : {name}(i)) \/"
+        );
+        let spec = GOSSIP.replace("Next ==", &restart);
+        let gossip = |quirk| with_crashes(quirk, &spec, THREE).message_variable("net");
+        let declared = |quirk| gossip(quirk).fault_action(FaultAction::Restart, name);
+
+        assert_unknown(
+            &gossip(Quirk::ForgetsAtThree),
+            &[&format!("conformance/fault-action/{name}")],
+        );
+        assert_fails(&declared(Quirk::ForgetsAtThree), &["the code has 1"]);
+        assert_eq!(
+            search(&declared(Quirk::None)).unwrap().missing,
+            [format!("fault actions: {name}")]
+        );
+    }
+
+    let misspelled =
+        simulation(Quirk::None, GOSSIP, THREE).fault_action(FaultAction::Crash, "Bmup");
+    assert_has(
+        &search(&misspelled).unwrap_err().to_string(),
+        &["`Bmup` is not part"],
+    );
+}

@@ -1,0 +1,262 @@
+//! Lists the ways in which a system that reports its state differs from its spec.
+//!
+//! Real code always differs, so stopping at the first mismatch would show little. The survey starts
+//! with short schedules, whose mismatches are the easiest to decide and to read.
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+
+use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::{Runtime, Target};
+use modelfuzz_engine::failure::Failure;
+use modelfuzz_engine::features::CoverageSource;
+use modelfuzz_report::counted;
+
+use super::{CheckResult, UNKNOWN};
+use crate::bugs::triage::{Budget, Triage};
+use crate::bugs::{BugStore, Failing, Sighting};
+use crate::fuzz::artifacts::Artifacts;
+use crate::fuzz::flags::artifact_flag;
+use crate::printed_command::shell_command;
+use crate::{Activity, CheckTargetArgs, CommandError, Runner, Settings};
+
+/// The rounds use an eighth, a quarter and half of the longest schedule, but at least this many choices.
+const MIN_CHOICES: usize = 16;
+
+/// A system with one difference usually has more, so the rounds then get this many times the executions.
+const PERSISTENCE: u64 = 15;
+
+/// The number of executions for minimising each difference.
+const MINIMIZE_RUNS: u64 = 2_000;
+
+/// The number of differences at which the survey stops.
+const MAX_DIFFERENCES: usize = 20;
+
+const HELP: &str = "settle each difference in the code, or in a module that extends the spec\n\
+    to accept one instead, add `.known_failure(\"ITS FIRST LINE\", \"REASON\")` to the simulation, or pass\n\
+    --known-failures='ITS FIRST LINE -- REASON' to `shared_library`";
+
+/// The executions with one signature, and the shortest of their schedules.
+struct Group {
+    count: u64,
+    failure: Failure,
+    schedule: Schedule,
+}
+
+#[derive(Default)]
+struct Survey {
+    executions: u64,
+    /// The groups by signature. An undecided mismatch has one of its own.
+    groups: BTreeMap<String, Group>,
+    /// Whether an execution has failed, even if with a known failure.
+    has_failed: bool,
+    /// What the known failures have cost.
+    accepted: String,
+}
+
+/// Returns `None` unless the system is a library that reports its state.
+pub(super) fn survey(
+    target: &dyn Target,
+    settings: &Settings,
+    args: &CheckTargetArgs,
+) -> Result<Option<CheckResult>, CommandError> {
+    if !settings.options.model || target.description().runtime == Runtime::Processes {
+        return Ok(None);
+    }
+    let Some(survey) = Survey::run(target, settings, args)? else {
+        return Ok(None);
+    };
+
+    let count = match survey.groups.len() {
+        0 => "none".to_owned(),
+        count => count.to_string(),
+    };
+    let checked = format!("{count} in {} short schedules", survey.executions);
+    let mut result = CheckResult::new("differences", checked);
+    result
+        .notes
+        .extend(survey.accepted.lines().map(str::to_owned));
+    if survey.groups.is_empty() {
+        return Ok(Some(result));
+    }
+
+    let flag = args
+        .project
+        .as_deref()
+        .map(|root| artifact_flag(root, target.name()));
+    let mut artifacts = Artifacts::from_arguments(&Vec::<OsString>::from_iter(flag.transpose()?));
+    let (undecided, failed): (Vec<_>, Vec<_>) = survey
+        .groups
+        .into_values()
+        .partition(|group| group.failure.is_undecided());
+
+    result.problem = UNKNOWN;
+    if !failed.is_empty() {
+        result.problem = "FAILURE";
+        result.problems = describe_failures(target, settings, &failed, &mut artifacts)?;
+        result.notes.push(HELP.to_owned());
+    }
+
+    for Group {
+        count,
+        failure,
+        schedule,
+    } in undecided
+    {
+        let path = artifacts.add_undecided(&settings.template(target).with_schedule(schedule))?;
+        result.problems.push(format!(
+            "undecided: {}\n{}\n{}\nreplay: {}",
+            failure.signature.detail,
+            counted(count as usize, "execution"),
+            failure.reason,
+            shell_command(
+                "replay",
+                target.name(),
+                &[&path],
+                &settings.replay_args(target)
+            )
+        ));
+    }
+    Ok(Some(result))
+}
+
+impl Survey {
+    fn run(
+        target: &dyn Target,
+        settings: &Settings,
+        args: &CheckTargetArgs,
+    ) -> Result<Option<Survey>, CommandError> {
+        let activity =
+            Activity::counting(|done| format!("looking for differences: {done} schedules"));
+        let mut runner = Runner::new(target, &settings.options)?;
+        let mut search = runner.new_search(CoverageSource::default());
+        let mut survey = Survey::default();
+
+        for round in 0..3 {
+            let choices = (settings.options.max_choices >> (3 - round)).max(MIN_CHOICES);
+            let first = survey.executions;
+
+            while survey.executions - first < survey.round_length(args.runs >> round) {
+                let seed = args.seed.rotate_left(32) ^ survey.executions;
+                let mut plan = search.plan(&[], choices, seed);
+                let failure = runner.run_with(|it| search.run(it, &mut plan, &mut |_, _| {}))?;
+                if failure.is_none() && search.totals().uncompared_variables().is_none() {
+                    return Ok(None);
+                }
+
+                survey.executions += 1;
+                survey.has_failed |= failure.is_some();
+                activity.set_count(survey.executions);
+
+                let failure = failure.filter(|failure| !search.count_if_known(failure));
+                let undecided = runner
+                    .undecided()
+                    .filter(|it| !search.totals().ledger().waives(it));
+                if let Some(failure) = failure.or(undecided.cloned()) {
+                    survey.add(failure, plan.schedule());
+                }
+            }
+        }
+
+        survey.drop_redundant();
+        survey.accepted = search.totals().known_failures_text();
+        Ok(search.totals().uncompared_variables().map(|_| survey))
+    }
+
+    fn round_length(&self, runs: u64) -> u64 {
+        if self.groups.len() >= MAX_DIFFERENCES {
+            0
+        } else if self.has_failed {
+            runs.saturating_mul(PERSISTENCE)
+        } else {
+            runs
+        }
+    }
+
+    fn add(&mut self, failure: Failure, schedule: &Schedule) {
+        let signature = failure.signature.to_string();
+        let new = Group {
+            count: 0,
+            failure,
+            schedule: schedule.clone(),
+        };
+
+        let length = |group: &Group| (group.failure.is_in_stable_phase, group.failure.choice);
+        let old = self.groups.remove(&signature);
+        let count = old.as_ref().map_or(0, |old| old.count) + 1;
+        let shortest = old.filter(|old| length(old) <= length(&new)).unwrap_or(new);
+        self.groups.insert(signature, Group { count, ..shortest });
+    }
+
+    /// Drops the undecided mismatches that look like a decided one. They return if it has another cause.
+    fn drop_redundant(&mut self) {
+        let failures = self.groups.values().map(|group| &group.failure);
+        let decided = failures.filter(|it| !it.is_undecided());
+        let decided = Vec::from_iter(decided.map(|it| it.signature.detail.clone()));
+
+        self.groups.retain(|_, Group { failure, .. }| {
+            !failure.is_undecided() || !decided.contains(&failure.signature.detail)
+        });
+    }
+}
+
+/// Stores and minimises one schedule for each group, and describes the most frequent group first.
+fn describe_failures(
+    target: &dyn Target,
+    settings: &Settings,
+    groups: &[Group],
+    artifacts: &mut Artifacts,
+) -> Result<Vec<String>, CommandError> {
+    let mut budget = Budget {
+        writes_pages: true,
+        ..Budget::default()
+    };
+    budget.limits.runs = Some(MINIMIZE_RUNS);
+
+    let mut triage = Triage::new(target, settings, budget);
+    let mut store = BugStore::default();
+    for Group {
+        count,
+        failure,
+        schedule,
+    } in groups
+    {
+        let sighting = Sighting {
+            signature: failure.signature.to_string(),
+            count: *count,
+            failing: Some(Failing::new(
+                schedule,
+                &schedule.0,
+                &triage.template.text_format,
+            )),
+            ..Sighting::default()
+        };
+        store.add(sighting, &triage.template, artifacts)?;
+    }
+    triage.run(&mut store, artifacts)?;
+
+    let mut texts = Vec::new();
+    for bug in store.bugs(&triage.known_bugs) {
+        let stored = bug.failures[0];
+        let schedule = stored.failing.schedule();
+        let mut runner = Runner::new(target, &settings.allowing(&schedule).options)?;
+        let details = match runner.run(&schedule, &mut ())? {
+            Some(failure) => failure.details(),
+            None => "its schedule does not reproduce it".to_owned(),
+        };
+
+        let mut text = format!("{}\n", stored.signature);
+        push_line!(
+            text,
+            "{}; {}",
+            bug.count_text("execution"),
+            counted(schedule.0.len(), "choice")
+        );
+        push_line!(text, "{}", details.trim_end());
+        for line in stored.next_steps(target, settings).lines() {
+            push_line!(text, "{}", line.trim_start());
+        }
+        texts.push(text);
+    }
+    Ok(texts)
+}
