@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use crate::Bug;
 
-pub const BUGS: [Bug; 3] = ["stays_white", "passes_while_active", "omits_counter"];
+pub const BUGS: &[Bug] = &["stays_white", "passes_while_active", "omits_counter"];
 
 /// The number of jobs that each node hands out.
 const JOBS: u8 = 8;

@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use crate::Bug;
 
-pub const BUGS: [Bug; 3] = ["ignores_votes", "breaks_promise", "forgets_vote"];
+pub const BUGS: &[Bug] = &["ignores_votes", "breaks_promise", "forgets_vote"];
 
 const MAX_BALLOT: i64 = 11;
 

@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use crate::Bug;
 
-pub const BUGS: [Bug; 3] = ["commits_old_term", "votes_twice", "keeps_conflict"];
+pub const BUGS: &[Bug] = &["commits_old_term", "votes_twice", "keeps_conflict"];
 
 #[derive(Clone, Copy, PartialEq, Serialize)]
 pub struct Entry {
@@ -326,7 +326,13 @@ impl<const BATCH: usize> Node for Raft<BATCH> {
 }
 
 pub fn simulation<const BATCH: usize>(bug: Bug) -> Simulation<Raft<BATCH>> {
-    Simulation::with_options("raft", bug)
+    let simulation = Simulation::with_options("raft", bug)
         .operation(Operation::write())
-        .message_variable("messages") // glue
+        .message_variable("messages"); // glue
+    if BATCH == 1 {
+        return simulation;
+    }
+
+    let reason = "one reply acknowledges a whole batch";
+    simulation.known_failure("omits the AppendEntriesResponse", reason) // glue
 }

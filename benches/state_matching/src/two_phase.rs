@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use crate::Bug;
 
-pub const BUGS: [Bug; 3] = ["commits_early", "aborts_after_prepare", "forgets_decision"];
+pub const BUGS: &[Bug] = &["commits_early", "aborts_after_prepare", "forgets_decision"];
 
 const COORDINATOR: NodeId = NodeId(0);
 

@@ -1,0 +1,4 @@
+---- MODULE Commands ----
+EXTENDS MultiPaxos_MC
+InOrder == <<"w1", "w2", "r1">>
+====
