@@ -111,7 +111,7 @@ const OPTIONS: [TargetOption; 11] = [
         "failures to suppress, written as 'PART OF THE SIGNATURE -- REASON'",
     )
     .list()
-    .filter(),
+    .allow_in_schedules(),
 ];
 
 impl Target for SharedLibrary {

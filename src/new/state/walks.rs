@@ -13,7 +13,7 @@ use modelfuzz_tla::{Disjunct, Evaluator, Limits, Spec, State};
 const WALK_LENGTH: usize = 200;
 
 /// Sampling ends after this many consecutive walks without a new kind of step.
-const MAX_IDLE_WALKS: usize = 40;
+const MAX_IDLE_WALKS: usize = 150;
 
 /// The evaluation steps that one action may take, and that all walks may take together.
 const ACTION_BUDGET: u64 = 2_000;
@@ -74,7 +74,8 @@ pub fn sample(spec: &Spec, actions: &[&Disjunct], initial: &[State], nodes: &[Va
                 && let Some(step) = walker.take(action, &state)
             {
                 let pairs = state.values().iter().zip(step.after.values());
-                let changed = Vec::from_iter(pairs.map(|(old, new)| old != new));
+                let changed =
+                    Vec::from_iter(pairs.map(|(old, new)| (old != new).then(|| fill(new))));
                 if kinds.insert((&action.name, changed)) {
                     starts.push(step.after.clone());
                     idle_walks = 0;
@@ -129,6 +130,16 @@ impl Walker<'_> {
             after: self.rng.pick(&successors)?.clone(),
         })
     }
+}
+
+/// Returns the size of a function's largest set, up to a quorum. Collecting votes then counts as new.
+fn fill(value: &Value) -> usize {
+    let sets = value
+        .range()
+        .unwrap_or_default()
+        .iter()
+        .flat_map(Value::as_set);
+    sets.map(|set| set.len().min(3)).max().unwrap_or(0)
 }
 
 /// Stops actions such as `x' = <<x, x>>`, whose values grow exponentially.

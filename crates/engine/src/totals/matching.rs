@@ -28,6 +28,17 @@ impl Totals {
         }
         self.reached.has_unchecked_results |= self.current.has_result && execution.calls.is_none();
 
+        for (name, was_sent) in history.delayed.iter().filter(|_| self.checks_spec) {
+            let name = format!("{CONFORMANCE}/outbox/{name}");
+            let claim = "the code sends such a message after the spec has left it in its outbox";
+            let help = "check whether the code omits this message";
+            self.ledger
+                .declare(Obligation::new(&name, Need::Eventually, claim, help));
+            if *was_sent {
+                self.ledger.record(&name, &Checked::Held);
+            }
+        }
+
         for position in &history.tolerated {
             self.omissions[*position] += 1;
         }

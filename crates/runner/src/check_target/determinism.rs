@@ -129,6 +129,7 @@ pub(super) fn check_repetition(
     );
     let mut observations = Vec::new();
     let mut failures = Vec::new();
+    let mut undecided = 0;
 
     let activity = Activity::for_schedules("checking determinism", count);
     let mut runner = Runner::new(target, &settings.options)?;
@@ -139,6 +140,7 @@ pub(super) fn check_repetition(
         let mut digest = Digest::default();
         let observer = &mut (&mut (&mut log, &mut digest), &mut *counts);
         let failure = runner.run_counted(schedule, &mut totals, observer)?;
+        undecided += usize::from(runner.undecided().is_some());
         let first = Observations::new(&log, failure.as_ref(), digest.0);
         same.compare(run, &first, &Observations::record(&mut runner, schedule)?);
         observations.push(first);
@@ -159,7 +161,13 @@ pub(super) fn check_repetition(
         new.compare(run, first, &Observations::record(&mut runner, schedule)?);
     }
 
-    let executions = check_failures(target, settings, &failures, count);
+    let mut executions = check_failures(target, settings, &failures, count);
+    if undecided > 0 {
+        executions.notes.push(format!(
+            "{undecided} ended in a mismatch that could not be decided"
+        ));
+    }
+
     let results = [
         Some(executions),
         check_totals(&totals),

@@ -16,6 +16,7 @@ use super::goal::{Goal, MAX_SENT};
 use super::hints::Hint;
 use super::history::{Belief, Entry, History, Hypothesis, Path};
 use super::limits::differing_variables;
+use super::outbox::Staged;
 use super::search::{Effort, Search};
 use super::suspects::Focus;
 use crate::failure::Failure;
@@ -248,6 +249,7 @@ impl StateFollower<'_> {
         let mut after = Belief {
             states: Vec::new(),
             reported: self.resolve(history, report)?,
+            delayed: history.belief.delayed.clone(),
             ..history.belief
         };
 
@@ -263,6 +265,7 @@ impl StateFollower<'_> {
                 return Ok(false);
             };
 
+            history.record_delays(report, &after);
             self.take_note(history, report, first);
             after.states = self.check_paths(&history.belief, paths, report, observer)?;
         }
@@ -305,8 +308,18 @@ impl StateFollower<'_> {
         );
         let mut search = Search::new(&mut context, &goal, &history.entries, effort);
         let matches = search.run(&history.belief.states)?;
-        if matches.is_empty() {
-            examine(&mut search, &history.belief)?;
+
+        match matches.first().map(|index| &search.candidates[*index]) {
+            None => examine(&mut search, &history.belief)?,
+            Some(best) if goal.actor.is_some() && after.reported.outbox.is_dedicated => {
+                after.delayed.retain(|it| it.sender != goal.actor);
+                if best.staged != Staged::default() {
+                    after
+                        .delayed
+                        .extend(goal.delayed(search.context, best.state)?);
+                }
+            }
+            Some(_) => {}
         }
 
         if effort == Effort::Thorough {

@@ -33,9 +33,8 @@ impl Search<'_, '_> {
                 .filter(|(distance, smallest)| distance > smallest && *smallest > 0);
 
             // A wrong message counts once, although the right one is then missing as well.
-            let cost = candidate
-                .cost
-                .saturating_sub(candidate.staged.surplus.min(1).into());
+            let has_surplus = candidate.staged.surplus > 0 || candidate.due().is_some();
+            let cost = candidate.cost.saturating_sub(has_surplus.into());
             let is_replaced = candidate.unsent != 0 && candidate.due().is_some();
             let mismatches =
                 candidate.mismatches() - usize::from(is_replaced) + cost + 2 * overshot.count();

@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::{Trigger, Waiting};
-use modelfuzz_tla::fast::{Kind, Word};
+use modelfuzz_tla::fast::{FastEvaluator, Kind, Word};
 
 use super::Context;
 use super::actions::action_of;
@@ -14,6 +14,17 @@ use super::diff::kind_of;
 use super::goal::{Candidate, Goal, MAX_SENT, tick_off};
 use super::network::{Packet, Route};
 use crate::model::failures;
+
+/// The usual names for a message's receiver, for specs whose handlers do not reveal it.
+const RECEIVER_FIELDS: [&str; 7] = [
+    "to",
+    "dst",
+    "dest",
+    "mdest",
+    "destination",
+    "receiver",
+    "recipient",
+];
 
 /// The receiver of a spec message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,17 +76,57 @@ impl Goal<'_> {
             }
         };
 
-        if let Some(name) = &self.reported.locality.destination
-            && let Some(receiver) = comparer.field(packet.content, name.as_str())
-        {
+        if let Some(receiver) = self.receiver(context, packet) {
             return comparer.node(receiver).map_or(Addressee::Environment, of);
         }
 
-        match packet.route {
-            [Some(one), Some(other)] if Some(one) == self.actor => of(other),
-            [Some(one), _] => of(one),
-            _ => self.guess_addressee(context, packet.content),
+        match (packet.route, self.guess_addressee(context, packet.content)) {
+            ([Some(one), Some(other)], _) if Some(one) == self.actor => of(other),
+            // The container may also belong to the sender.
+            ([Some(_), None], Addressee::OtherNode) => Addressee::OtherNode,
+            ([Some(one), _], _) => of(one),
+            (_, guess) => guess,
         }
+    }
+
+    /// Returns the value of a message's field for its receiver, if it has one.
+    pub fn receiver(&self, context: &Context<'_>, packet: &Packet) -> Option<Word> {
+        let comparer = context.comparer();
+        if let Some(name) = &self.reported.locality.destination {
+            return comparer.field(packet.content, name.as_str());
+        }
+
+        let mut values = RECEIVER_FIELDS
+            .iter()
+            .filter_map(|name| comparer.field(packet.content, name));
+        values.find(|value| comparer.node(*value).is_some())
+    }
+
+    /// Ticks off the report's messages that a packet stands for, and returns whether the code has sent it.
+    pub fn is_sent(&self, context: &Context<'_>, packet: &Packet, unsent: &mut u128) -> bool {
+        let comparer = context.comparer();
+        let is_ticked = tick_off(context, packet, self.sent, unsent);
+
+        // In a set, another element may already have passed for the same message.
+        if !is_ticked
+            && context
+                .matcher
+                .network
+                .is_some_and(|network| network.counts_copies)
+        {
+            return false;
+        }
+
+        // A field that is only known by its name may be the end of a longer route.
+        let is_certain = self.reported.locality.destination.is_some();
+        let receiver = self.receiver(context, packet).filter(|_| is_certain);
+        let receiver = receiver.and_then(|receiver| comparer.node(receiver));
+
+        let mut sent = self
+            .sent
+            .iter()
+            .filter(|message| receiver.is_none_or(|node| node == message.to));
+        sent.any(|message| packet.matches(comparer, message))
     }
 
     /// Guesses the receiver from the nodes in a message: the only one besides the sender.
@@ -121,18 +172,7 @@ impl Goal<'_> {
             return None;
         }
 
-        let mut fields = Vec::new();
-        if evaluator.kind(packet.content) == Kind::Record {
-            for (at, value) in evaluator.parts(packet.content).iter().enumerate() {
-                fields.extend(
-                    evaluator
-                        .text(evaluator.key(packet.content, at))
-                        .zip(evaluator.name(*value)),
-                );
-            }
-        }
-
-        let kind = kind_of(fields).unwrap_or_else(|| "message".to_owned());
+        let kind = packet.kind(evaluator);
         let signature = failures::signature(format!(
             "the code omits the {kind} that {} sends",
             action_of(action)
@@ -165,16 +205,7 @@ impl Goal<'_> {
                     continue;
                 };
 
-                // A message that a set already contains does not count as unsent.
-                let counts_copies = context.matcher.network.is_some_and(|it| it.counts_copies);
-                let mut all = u128::MAX;
-                let unsent = if counts_copies {
-                    &mut start.unsent
-                } else {
-                    &mut all
-                };
-
-                let is_sent = tick_off(context, packet, self.sent, unsent);
+                let is_sent = self.is_sent(context, packet, &mut start.unsent);
                 let has_crashed = self.fault.is_some();
                 if is_sent || has_crashed || !self.must_send(omission.addressee) {
                     continue;
@@ -192,5 +223,23 @@ impl Goal<'_> {
             omitted.remove(oldest);
         }
         start.omitted = Rc::new(omitted);
+    }
+}
+
+impl Packet {
+    /// Returns a name such as `Vote`, or just `message`.
+    pub fn kind(&self, evaluator: &FastEvaluator) -> String {
+        let mut fields = Vec::new();
+        if evaluator.kind(self.content) == Kind::Record {
+            for (at, value) in evaluator.parts(self.content).iter().enumerate() {
+                fields.extend(
+                    evaluator
+                        .text(evaluator.key(self.content, at))
+                        .zip(evaluator.name(*value)),
+                );
+            }
+        }
+
+        kind_of(fields).unwrap_or_else(|| "message".to_owned())
     }
 }

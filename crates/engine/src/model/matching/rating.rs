@@ -7,7 +7,7 @@ use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::{StateRef, Word};
 
 use super::Context;
-use super::goal::{Candidate, Goal, Sequel, mix, tick_off};
+use super::goal::{Candidate, Goal, Sequel, mix};
 use super::network::{Network, Packet, Route, Traffic};
 use super::omissions::{Addressee, Omission};
 
@@ -139,7 +139,10 @@ impl<'a> Goal<'a> {
                 .map(|packet| packet.content)
                 .collect();
         }
-        for packet in delivery.others.iter().filter(|_| !kind.is_fault) {
+
+        // The other faults have no node that could send anything.
+        let has_sender = matches!(self.fault, None | Some(FaultAction::Restart));
+        for packet in delivery.others.iter().filter(|_| has_sender) {
             let is_received_next = next.sequel == Sequel::Receive
                 && self.addressee(context, packet) != Addressee::OtherNode;
             if !is_received_next && let Some(omission) = self.omission(context, packet, action) {
@@ -254,7 +257,7 @@ impl<'a> Goal<'a> {
         }
 
         for packet in &traffic.added {
-            let is_expected = tick_off(context, packet, self.sent, &mut next.unsent);
+            let is_expected = self.is_sent(context, packet, &mut next.unsent);
             if is_expected {
                 let content = context.evaluator.fingerprint(packet.content);
                 delivery.reading = mix_route(mix(delivery.reading, content), packet.route);

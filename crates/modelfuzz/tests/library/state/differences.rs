@@ -313,3 +313,25 @@ fn renaming_the_restart_action_cannot_hide_a_bug() {
         &["`Bmup` is not part"],
     );
 }
+
+#[test]
+fn a_message_that_stays_in_the_outbox_prevents_a_pass() {
+    let spec = r"---- MODULE Staged ----
+EXTENDS Naturals
+CONSTANT Node
+VARIABLES count, out, net
+Init == count = [i \in Node |-> 0] /\ out = {} /\ net = {}
+Bump(i) == /\ count' = [count EXCEPT ![i] = @ + 1] /\ UNCHANGED net
+           /\ out' = out \cup {[from |-> i, to |-> j, n |-> count[i] + 1] : j \in Node \ {i}}
+Send(i) == \E m \in out : m.from = i /\ net' = net \cup {m} /\ out' = out \ {m} /\ UNCHANGED count
+Hear(m) == m.n > count[m.to] /\ count' = [count EXCEPT ![m.to] = m.n] /\ UNCHANGED <<out, net>>
+Next == (\E i \in Node : Bump(i) \/ Send(i)) \/ \E m \in net : Hear(m)
+====";
+    let staged = |quirk| simulation(quirk, spec, THREE).message_variable("net");
+
+    search(&staged(Quirk::WaitsForDisk)).unwrap();
+    assert_unknown(
+        &staged(Quirk::SkipsLastNode),
+        &["conformance/outbox/message/n3"],
+    );
+}

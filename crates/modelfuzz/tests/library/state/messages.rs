@@ -167,3 +167,56 @@ fn a_node_may_buffer_many_messages() {
     reports.push(state(N2, "x", 10));
     exchange("{}", next, &reports).unwrap();
 }
+
+#[test]
+fn an_omitted_message_is_noticed_in_every_layout() {
+    for (empty, sent) in [
+        ("{}", "{[src |-> n1, dst |-> n2, leader |-> n1]}"),
+        (r"[i \in Node |-> {}]", "[y EXCEPT ![n1] = {<<n1, n2>>}]"),
+        (r"[i \in Node |-> {}]", "[y EXCEPT ![n2] = {7}]"),
+    ] {
+        let next = format!(
+            r"Restart == x' = Add(n1, -1) /\ y' = {sent}  Next == Restart \/ (x' = Add(n1, 1) /\ y' = {sent})"
+        );
+        let restart = StateReport {
+            trigger: Trigger::Restart { unsynced: 0 },
+            ..state(N1, "x", -1)
+        };
+
+        for report in [state(N1, "x", 1), restart] {
+            assert_failure(exchange(empty, &next, &[report]), "the code omits");
+        }
+    }
+}
+
+#[test]
+fn an_equal_message_on_the_reverse_link_causes_no_omission() {
+    let next = r"Next == \E i \in Node : \E j \in Node \ {i} : x' = Add(i, 1) /\ y' = [y EXCEPT ![i, j] = {7}]";
+    let reports = [send(&message(N1, N2, 7), 1), send(&message(N2, N1, 7), 1)];
+    exchange(r"[i, j \in Node |-> {}]", next, &reports).unwrap();
+}
+
+#[test]
+fn a_message_must_go_to_the_node_that_it_names() {
+    let next = r"Put == x' = Add(n1, 1) /\ y' = {[for |-> n2]}
+        Get == \E m \in y : x' = Add(m.for, 5) /\ UNCHANGED y
+        Next == Put \/ Get";
+    let send_to = |to| {
+        let content = modelfuzz::Value::record([("for", N2.into())]);
+        exchange(
+            "{}",
+            next,
+            &[send(
+                &Message {
+                    from: N1,
+                    to,
+                    content,
+                },
+                1,
+            )],
+        )
+    };
+
+    send_to(N2).unwrap();
+    assert_failure(send_to(N1), "the code omits");
+}
