@@ -32,8 +32,8 @@ use modelfuzz_core::schedule::ChoiceKind;
 use modelfuzz_core::state::{FaultAction, Matching};
 use modelfuzz_core::system::System;
 use modelfuzz_core::{
-    ApiSpec, Description, KnownFailure, Options, Owner, Profile, SpecFiles, Target, TargetError,
-    TargetOption,
+    ApiSpec, Description, Disabled, KnownFailure, Options, Owner, Profile, SpecFiles, Target,
+    TargetError, TargetOption,
 };
 use modelfuzz_simulator::foreign::{ForeignCode, Library};
 
@@ -50,7 +50,7 @@ const LIBRARY: TargetOption = TargetOption::new(
 const SPEC: TargetOption =
     TargetOption::new("spec", "", "root module of the spec, such as Protocol.tla");
 
-const OPTIONS: [TargetOption; 11] = [
+const OPTIONS: [TargetOption; 12] = [
     LIBRARY,
     SPEC,
     TargetOption::new(
@@ -85,6 +85,13 @@ const OPTIONS: [TargetOption; 11] = [
     )
     .allow_in_schedules(),
     TargetOption::new(
+        "disable",
+        "",
+        "choice kinds to disable, such as duplicate,crash",
+    )
+    .list()
+    .allow_in_schedules(),
+    TargetOption::new(
         "unused",
         "",
         "choice kinds that the library ignores, such as tick,timeout",
@@ -106,7 +113,7 @@ const OPTIONS: [TargetOption; 11] = [
     .list()
     .filter(),
     TargetOption::new(
-        "known-failures",
+        "known-failure",
         "",
         "failures to suppress, written as 'PART OF THE SIGNATURE -- REASON'",
     )
@@ -161,9 +168,10 @@ impl Target for SharedLibrary {
             observe: Some(declared),
             ignored_events: vec!["DropMessage", "DuplicateMessage"],
             ignored_fields: Some(items(options, "ignore-fields").map(str::to_owned).collect()),
-            unused: unused(options)?,
+            unused: choice_kinds(options, "unused")?,
+            disabled: disabled(options)?,
             waivers: with_reasons(options, "waive", Waiver::new)?,
-            known_failures: with_reasons(options, "known-failures", |text, reason| {
+            known_failures: with_reasons(options, "known-failure", |text, reason| {
                 KnownFailure::signature(text, reason)
             })?,
             ..Profile::default()
@@ -273,17 +281,28 @@ fn fault_actions(options: &Options) -> Result<Vec<(FaultAction, &'static str)>, 
     Ok(actions)
 }
 
-/// Parses the choice kinds that the system ignores: `--unused=tick,timeout`.
-fn unused(options: &Options) -> Result<Vec<ChoiceKind>, String> {
+fn disabled(options: &Options) -> Result<Disabled, String> {
+    let mut kinds = choice_kinds(options, "disable")?;
+    if kinds.contains(&ChoiceKind::Crash) {
+        kinds.push(ChoiceKind::Restart);
+    }
+    Ok(Disabled {
+        kinds,
+        ..Disabled::default()
+    })
+}
+
+/// Parses an option such as `--unused=tick,timeout`.
+fn choice_kinds(options: &Options, option: &str) -> Result<Vec<ChoiceKind>, String> {
     let mut kinds = Vec::new();
-    for word in items(options, "unused") {
+    for word in items(options, option) {
         let Some(kind) = ChoiceKind::COMMON
             .into_iter()
             .find(|kind| kind.word() == word)
         else {
             let words = ChoiceKind::COMMON.map(ChoiceKind::word).join(", ");
             return Err(format!(
-                "invalid value `{word}` for `--unused`: expected any of {words}"
+                "invalid value `{word}` for `--{option}`: expected any of {words}"
             ));
         };
         kinds.push(kind);

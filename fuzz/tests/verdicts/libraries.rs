@@ -413,7 +413,7 @@ fn a_survey_lists_each_difference_until_it_is_accepted() {
         .current_dir(project.path("."))
         .args(survey.split(' ').chain(project.option.split(' ')));
     let output = command
-        .arg("--known-failures=count differs -- it wraps")
+        .arg("--known-failure=count differs -- it wraps")
         .output()
         .unwrap();
 
@@ -422,6 +422,15 @@ fn a_survey_lists_each_difference_until_it_is_accepted() {
         text.contains("differences: none") && text.contains("\"count differs\" ended"),
         "{text}"
     );
+}
+
+#[test]
+fn a_shared_library_can_disable_a_choice_kind() {
+    let project = Project::counter(&["-DON_THIRD_TIMEOUT=s->count[step->node] = 0"]);
+    let search = "-seed=1 -runs=20 --max-choices=60";
+
+    project.expect(search, FOUND, "count differs");
+    project.expect(&format!("{search} --disable=timeout"), UNKNOWN, "unknown: ");
 }
 
 #[test]

@@ -124,11 +124,12 @@ pub(super) fn run(
     };
 
     // Most long schedules would end in one of the differences, so a few are enough.
-    let differences = survey(target, &settings, args)?;
-    let runs = match &differences {
-        Some(result) if !result.problems.is_empty() => args.runs.min(RUNS_AFTER_DIFFERENCES),
-        _ => args.runs,
-    };
+    let mut differences = survey(target, &settings, args)?;
+    let mut runs = args.runs;
+    if let Some(result) = differences.as_mut().filter(|it| !it.problems.is_empty()) {
+        runs = runs.min(RUNS_AFTER_DIFFERENCES);
+        result.notes.push(format!("while differences remain, the other checks use at most {RUNS_AFTER_DIFFERENCES} schedules"));
+    }
     report(Vec::from_iter(differences))?;
 
     let mut random = RandomSchedules::new(target, &settings.options, args.seed)?;

@@ -34,7 +34,7 @@ const MAX_DIFFERENCES: usize = 20;
 
 const HELP: &str = "settle each difference in the code, or in a module that extends the spec\n\
     to accept one instead, add `.known_failure(\"ITS FIRST LINE\", \"REASON\")` to the simulation, or pass\n\
-    --known-failures='ITS FIRST LINE -- REASON' to `shared_library`";
+    --known-failure='ITS FIRST LINE -- REASON' to `shared_library`";
 
 /// The executions with one signature, and the shortest of their schedules.
 struct Group {
