@@ -28,9 +28,9 @@ impl Totals {
         }
         self.reached.has_unchecked_results |= self.current.has_result && execution.calls.is_none();
 
-        for (name, was_sent) in history.delayed.iter().filter(|_| self.checks_spec) {
-            let name = format!("{CONFORMANCE}/outbox/{name}");
-            let claim = "the code sends such a message after the spec has left it in its outbox";
+        for (name, was_sent) in history.unsent.iter().filter(|_| self.checks_spec) {
+            let name = format!("{CONFORMANCE}/unsent/{name}");
+            let claim = "the code sends such a message, which the spec sends or is about to send";
             let help = "check whether the code omits this message";
             self.ledger
                 .declare(Obligation::new(&name, Need::Eventually, claim, help));

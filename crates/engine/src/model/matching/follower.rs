@@ -16,7 +16,6 @@ use super::goal::{Goal, MAX_SENT};
 use super::hints::Hint;
 use super::history::{Belief, Entry, History, Hypothesis, Path};
 use super::limits::differing_variables;
-use super::outbox::Staged;
 use super::search::{Effort, Search};
 use super::suspects::Focus;
 use crate::failure::Failure;
@@ -249,7 +248,7 @@ impl StateFollower<'_> {
         let mut after = Belief {
             states: Vec::new(),
             reported: self.resolve(history, report)?,
-            delayed: history.belief.delayed.clone(),
+            unsent: history.belief.unsent.clone(),
             ..history.belief
         };
 
@@ -265,7 +264,9 @@ impl StateFollower<'_> {
                 return Ok(false);
             };
 
-            history.record_delays(report, &after);
+            for (name, was_sent) in after.unsent.evidence.drain(..) {
+                *history.unsent.entry(name).or_default() |= was_sent;
+            }
             self.take_note(history, report, first);
             after.states = self.check_paths(&history.belief, paths, report, observer)?;
         }
@@ -309,17 +310,9 @@ impl StateFollower<'_> {
         let mut search = Search::new(&mut context, &goal, &history.entries, effort);
         let matches = search.run(&history.belief.states)?;
 
-        match matches.first().map(|index| &search.candidates[*index]) {
+        match matches.first() {
+            Some(best) => search.track_unsent(*best, &mut after.unsent)?,
             None => examine(&mut search, &history.belief)?,
-            Some(best) if goal.actor.is_some() && after.reported.outbox.is_dedicated => {
-                after.delayed.retain(|it| it.sender != goal.actor);
-                if best.staged != Staged::default() {
-                    after
-                        .delayed
-                        .extend(goal.delayed(search.context, best.state)?);
-                }
-            }
-            Some(_) => {}
         }
 
         if effort == Effort::Thorough {

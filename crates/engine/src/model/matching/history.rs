@@ -12,9 +12,9 @@ use super::fields::{Part, Reported};
 use super::hints::Hint;
 use super::limits::Allowance;
 use super::omissions::Omission;
-use super::outbox::Delayed;
 use super::search::Search;
 use super::suspects::Focus;
+use super::unsent::Unsent;
 use crate::model::frontier::CheckedState;
 
 /// One spec state in which the system may be.
@@ -49,8 +49,7 @@ pub(super) struct Belief {
     pub discarded: Option<u64>,
     /// Whether more hidden steps than the bound allows would have led to further states.
     pub cut_hidden_steps: bool,
-    /// The messages that wait in the outbox of the first state.
-    pub delayed: Vec<Delayed>,
+    pub unsent: Unsent,
 }
 
 /// A report that has been explained.
@@ -91,8 +90,8 @@ pub struct History {
     pub(super) allowance: Allowance,
     /// The positions of the known failures that have accepted an omitted message.
     pub tolerated: BTreeSet<usize>,
-    /// The names of the messages that have waited in an outbox, and whether one was then sent.
-    pub delayed: BTreeMap<String, bool>,
+    /// The names of the messages that the code could have left unsent, and whether it has sent one.
+    pub unsent: BTreeMap<String, bool>,
     /// The steps that look like crashes or restarts, although they are not fault actions.
     pub undeclared_faults: BTreeSet<Rc<str>>,
 }
@@ -144,18 +143,6 @@ impl History {
         earlier.entries.truncate(position);
         earlier.reconsidered = self.reconsidered.min(position);
         earlier
-    }
-
-    /// Compares the outbox before and after a report.
-    pub(super) fn record_delays(&mut self, report: &StateReport, after: &Belief) {
-        for delayed in &after.delayed {
-            self.delayed.entry(delayed.name.clone()).or_default();
-        }
-        for delayed in &self.belief.delayed {
-            if !report.sent.is_empty() && !after.delayed.contains(delayed) {
-                self.delayed.insert(delayed.name.clone(), true);
-            }
-        }
     }
 
     /// Returns whether a report changes a field back to an earlier value, as losing memory does.

@@ -200,7 +200,8 @@ impl Search<'_, '_> {
             if !matcher.models(fault) {
                 return Some(format!(
                     "the network {verb} a message, but the spec has no {kind}Message action\n\
-                     help: call `.disable(&[ChoiceKind::{kind}])`"
+                     help: call `.disable(&[ChoiceKind::{kind}])`, or pass --disable={} to `shared_library`",
+                    kind.to_lowercase()
                 ));
             }
         }

@@ -140,7 +140,7 @@ impl Search<'_, '_> {
             && !matcher.models(FaultAction::Duplication)
         {
             notes += "note: the network duplicated such a message; if the spec rules that out, call \
-                      `.disable(&[ChoiceKind::Duplicate])`\n";
+                      `.disable(&[ChoiceKind::Duplicate])`, or pass --disable=duplicate to `shared_library`\n";
         }
         notes
     }

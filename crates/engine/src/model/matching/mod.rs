@@ -30,6 +30,7 @@ mod remote_reads;
 mod search;
 mod stages;
 mod suspects;
+mod unsent;
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;

@@ -85,8 +85,24 @@ impl Goal<'_> {
             // The container may also belong to the sender.
             ([Some(_), None], Addressee::OtherNode) => Addressee::OtherNode,
             ([Some(one), _], _) => of(one),
+            (_, Addressee::Anyone) => self
+                .broadcast_receiver(context, packet)
+                .map_or(Addressee::Anyone, of),
             (_, guess) => guess,
         }
+    }
+
+    /// Returns a packet's receiver if it differs in nothing else from a message that the code has sent.
+    fn broadcast_receiver(&self, context: &Context<'_>, packet: &Packet) -> Option<NodeId> {
+        let comparer = context.comparer();
+        self.sent.iter().find_map(|message| {
+            let [only] = &comparer.differences(&message.content, packet.content)[..] else {
+                return None;
+            };
+            let receiver = *context.matcher.words.nodes.get(message.to.index())?;
+            let is_receiver = comparer.matches(only.reported?, receiver);
+            comparer.node(only.spec?).filter(|_| is_receiver)
+        })
     }
 
     /// Returns the value of a message's field for its receiver, if it has one.
@@ -152,7 +168,7 @@ impl Goal<'_> {
 
     /// Returns whether the code must send a message. One without a receiver may be meant for the sender
     /// itself, like a proposer's own vote, unless the node sends nothing at all.
-    fn must_send(&self, addressee: Addressee) -> bool {
+    pub fn must_send(&self, addressee: Addressee) -> bool {
         addressee == Addressee::OtherNode
             || (addressee == Addressee::Anyone && self.sent.is_empty())
     }
@@ -229,6 +245,13 @@ impl Goal<'_> {
 impl Packet {
     /// Returns a name such as `Vote`, or just `message`.
     pub fn kind(&self, evaluator: &FastEvaluator) -> String {
+        if evaluator.kind(self.content) == Kind::Seq
+            && let [first, ..] = evaluator.parts(self.content)
+            && let Some(tag) = evaluator.text(*first)
+        {
+            return tag.to_owned();
+        }
+
         let mut fields = Vec::new();
         if evaluator.kind(self.content) == Kind::Record {
             for (at, value) in evaluator.parts(self.content).iter().enumerate() {

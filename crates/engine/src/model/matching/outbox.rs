@@ -3,7 +3,6 @@
 //! The search never reads an outbox, so its data structure does not matter. To see what a step has
 //! staged, it takes release steps until the outbox is empty, and then discards them.
 
-use modelfuzz_core::node::NodeId;
 use modelfuzz_tla::fast::{StateRef, bit};
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{Disjunct, EvalError, Footprint, State};
@@ -190,46 +189,5 @@ impl Goal<'_> {
             }
         }
         Ok(None)
-    }
-}
-
-/// A message for another node that is still in the outbox after its sender's report.
-///
-/// The spec allows any delay, so this is no failure. A run cannot pass, though, unless the code has sent
-/// a delayed message of that kind to that node at least once.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Delayed {
-    pub sender: Option<NodeId>,
-    fingerprint: u64,
-    /// The kind and, if it is known, the receiver, as in `Vote/n2`.
-    pub name: String,
-}
-
-impl Goal<'_> {
-    pub fn delayed(
-        &self,
-        context: &mut Context<'_>,
-        state: StateRef,
-    ) -> Result<Vec<Delayed>, EvalError> {
-        let mut delayed = Vec::new();
-        for packet in self.outbox(context, state)? {
-            if self.addressee(context, &packet) != Addressee::OtherNode {
-                continue;
-            }
-
-            let mut name = packet.kind(context.evaluator);
-            if let Some(node) = self
-                .receiver(context, &packet)
-                .and_then(|it| context.comparer().node(it))
-            {
-                name += &format!("/{node}");
-            }
-            delayed.push(Delayed {
-                sender: self.actor,
-                fingerprint: context.evaluator.fingerprint(packet.content),
-                name,
-            });
-        }
-        Ok(delayed)
     }
 }

@@ -17,6 +17,10 @@ enum Quirk {
     /// A follower adds one to what it hears.
     OnlyFirstNodeCountsAndOthersExaggerate,
     ForgetsAtThree,
+    /// Only the first node counts, and only once.
+    CountsOnce {
+        skips_last_node: bool,
+    },
 }
 
 /// Counts its timeouts and calls, broadcasts the count, and adopts higher ones.
@@ -46,6 +50,7 @@ impl Node for Peer {
             {
                 return;
             }
+            Quirk::CountsOnce { .. } if cx.id() != NodeId(0) || self.count > 0 => return,
             Quirk::ForgetsAtThree if self.count == 3 => self.count = 0,
             _ => {}
         }
@@ -65,7 +70,11 @@ impl Node for Peer {
     fn synced(&mut self, cx: &mut Context<'_, Self>) {
         let skips = matches!(
             self.quirk,
-            Quirk::SkipsLastNode | Quirk::WaitsAndSkipsLastNode
+            Quirk::SkipsLastNode
+                | Quirk::WaitsAndSkipsLastNode
+                | Quirk::CountsOnce {
+                    skips_last_node: true
+                }
         );
         for count in self.unsent.drain(..) {
             for peer in cx.peers().filter(|peer| !skips || *peer != NodeId(2)) {
@@ -332,6 +341,46 @@ Next == (\E i \in Node : Bump(i) \/ Send(i)) \/ \E m \in net : Hear(m)
     search(&staged(Quirk::WaitsForDisk)).unwrap();
     assert_unknown(
         &staged(Quirk::SkipsLastNode),
-        &["conformance/outbox/message/n3"],
+        &["conformance/unsent/message/n3"],
     );
+}
+
+#[test]
+fn a_process_that_stops_before_it_has_sent_everything_prevents_a_pass() {
+    let spec = r#"---- MODULE Labels ----
+EXTENDS Naturals
+CONSTANT Node
+\* BEGIN TRANSLATION
+VARIABLES count, net, pc, todo
+ProcSet == Node
+Init == count = [i \in Node |-> 0] /\ net = {} /\ todo = {} /\ pc = [i \in ProcSet |-> "loop"]
+Go(i, old, new) == pc[i] = old /\ pc' = [pc EXCEPT ![i] = new]
+loop(self) == \/ /\ Go(self, "loop", "tell") /\ count' = [count EXCEPT ![self] = @ + 1]
+                 /\ todo' = Node \ {self} /\ UNCHANGED net
+              \/ \E m \in net : /\ Go(self, "loop", "loop") /\ m.to = self
+                                /\ count' = [count EXCEPT ![self] = m.n] /\ UNCHANGED <<net, todo>>
+tell(self) == \E j \in todo : /\ Go(self, "tell", "again") /\ todo' = todo \ {j} /\ UNCHANGED count
+                              /\ net' = net \cup {[from |-> self, to |-> j, n |-> count[self]]}
+again(self) == Go(self, "again", IF todo = {} THEN "loop" ELSE "tell") /\ UNCHANGED <<count, net, todo>>
+Next == \E self \in Node : loop(self) \/ tell(self) \/ again(self)
+===="#;
+    let once = |skips_last_node| {
+        simulation(Quirk::CountsOnce { skips_last_node }, spec, THREE).message_variable("net")
+    };
+
+    search(&once(false)).unwrap();
+    assert_unknown(&once(true), &["conformance/unsent/message/n3"]);
+}
+
+#[test]
+fn a_message_without_a_receiver_must_be_sent_at_some_time() {
+    let spec = GOSSIP
+        .replace(
+            r"net \cup",
+            r#"net \cup {[type |-> "Notice", n |-> 0]} \cup"#,
+        )
+        .replace("Hear(m) ==", r"Hear(m) == m.n > 0 /\");
+
+    let gossip = simulation(Quirk::None, &spec, THREE).message_variable("net");
+    assert_unknown(&gossip, &["conformance/unsent/Notice"]);
 }

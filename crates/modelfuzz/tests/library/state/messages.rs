@@ -220,3 +220,26 @@ fn a_message_must_go_to_the_node_that_it_names() {
     send_to(N2).unwrap();
     assert_failure(send_to(N1), "the code omits");
 }
+
+#[test]
+fn a_broadcast_reveals_which_part_of_a_message_is_its_receiver() {
+    let next = r#"Next == x' = Add(n1, 1) /\ y' = {<<"Ask", n1, n2, to>> : to \in Node}"#;
+    let send_to = |to: modelfuzz::NodeId| {
+        let content = modelfuzz::Value::from_serde(&("Ask", N1, N2, to));
+        exchange(
+            "{}",
+            next,
+            &[send(
+                &Message {
+                    from: N1,
+                    to,
+                    content,
+                },
+                1,
+            )],
+        )
+    };
+
+    send_to(N2).unwrap();
+    assert_failure(send_to(N1), "the code omits the Ask");
+}

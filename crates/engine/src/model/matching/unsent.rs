@@ -1,0 +1,184 @@
+//! Spec messages that the code has not sent, although that is no omission yet.
+//!
+//! A message may wait in an outbox, or behind a PlusCal label, for any length of time. One without a
+//! receiver may be meant for its own sender. No execution fails for these, but a run cannot pass unless
+//! the code has sent such a message at least once.
+
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::state::Trigger;
+use modelfuzz_tla::EvalError;
+use modelfuzz_tla::fast::{StateRef, Word};
+
+use super::actions::{Action, Arguments};
+use super::network::Packet;
+use super::omissions::Addressee;
+use super::outbox::Staged;
+use super::search::Search;
+
+/// What the most likely explanation has left unsent.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Unsent {
+    delayed: Vec<Delayed>,
+    /// The names of the messages that the last report concerns, and whether the code has sent them.
+    pub evidence: Vec<(String, bool)>,
+}
+
+/// A message that the spec is about to send to another node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Delayed {
+    sender: NodeId,
+    fingerprint: u64,
+    name: String,
+}
+
+impl Search<'_, '_> {
+    /// Updates `unsent` for the candidate that explains the report.
+    pub fn track_unsent(&mut self, index: usize, unsent: &mut Unsent) -> Result<(), EvalError> {
+        let (goal, best) = (self.goal, &self.candidates[index]);
+        let (Some(sender), Some(network)) = (goal.actor, self.context.matcher.network) else {
+            return Ok(());
+        };
+
+        if best.step.is_none() || goal.report.trigger == Trigger::Unknown {
+            return Ok(());
+        }
+        let (before, after) = (self.candidates[self.path(index)[0]].state, best.state);
+
+        let mut packets = if goal.reported.outbox.is_dedicated && best.staged != Staged::default() {
+            goal.outbox(self.context, after)?
+        } else {
+            self.next_labels(before, after)?
+        };
+        packets.retain(|packet| goal.must_send(goal.addressee(self.context, packet)));
+
+        let delayed = Vec::from_iter(packets.iter().map(|packet| Delayed {
+            sender,
+            fingerprint: self.context.evaluator.fingerprint(packet.content),
+            name: self.name(packet),
+        }));
+        for earlier in unsent.delayed.extract_if(.., |it| it.sender == sender) {
+            if goal.fault.is_none() && !goal.sent.is_empty() && !delayed.contains(&earlier) {
+                unsent.evidence.push((earlier.name, true));
+            }
+        }
+        unsent
+            .evidence
+            .extend(delayed.iter().map(|it| (it.name.clone(), false)));
+        unsent.delayed.extend(delayed);
+
+        // Unless the node has sent something, a message without a receiver is an omission.
+        if network.has_slots || goal.sent.is_empty() {
+            return Ok(());
+        }
+
+        let comparer = self.context.comparer();
+        for packet in network.traffic(comparer, before, after).added {
+            if goal.receiver(self.context, &packet).is_some() {
+                continue;
+            }
+
+            let is_sent = goal.sent.iter().any(|it| packet.matches(comparer, it));
+            if is_sent || goal.addressee(self.context, &packet) == Addressee::Anyone {
+                unsent.evidence.push((self.name(&packet), is_sent));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns a message's kind and, if it is known, its receiver, as in `Vote/n2`.
+    fn name(&self, packet: &Packet) -> String {
+        let kind = packet.kind(self.context.evaluator);
+        let receiver = self.goal.receiver(self.context, packet);
+
+        match receiver.and_then(|it| self.context.comparer().node(it)) {
+            Some(node) => format!("{kind}/{node}"),
+            None => kind,
+        }
+    }
+
+    /// Lists the messages of which a PlusCal process must send one before it can do anything visible.
+    fn next_labels(
+        &mut self,
+        before: StateRef,
+        mut state: StateRef,
+    ) -> Result<Vec<Packet>, EvalError> {
+        let matcher = self.context.matcher;
+        let Some(network) = matcher.network.filter(|_| matcher.program_counter != 0) else {
+            return Ok(Vec::new());
+        };
+        let processes = self.moved_processes(before, state);
+        let visible = self.goal.reported.observed & !self.goal.reported.transport;
+
+        for _ in 0..matcher.max_detours {
+            let successors = self.own_steps(state, &processes)?;
+            let mut sent = Vec::new();
+            for next in &successors {
+                if self.context.evaluator.changed_variables(state, *next) & visible != 0 {
+                    return Ok(Vec::new());
+                }
+                sent.push(network.traffic(self.context.comparer(), state, *next).added);
+            }
+
+            match successors[..] {
+                _ if sent.iter().all(|packets| !packets.is_empty()) => return Ok(sent.concat()),
+                [only] => state = only,
+                _ => break,
+            }
+        }
+        Ok(Vec::new())
+    }
+
+    /// Returns the next states of the acting node's `processes`, unless their label may wait for input.
+    fn own_steps(
+        &mut self,
+        state: StateRef,
+        processes: &[usize],
+    ) -> Result<Vec<StateRef>, EvalError> {
+        let matcher = self.context.matcher;
+        let takes_input = |action: &Action| {
+            let footprint = &action.disjunct.footprint;
+            footprint.tested & matcher.message_bit() != 0 || !footprint.open_sets.is_empty()
+        };
+
+        let mut successors = Vec::new();
+        for action in matcher.protocol() {
+            let mut branches = matcher
+                .protocol()
+                .filter(|it| it.disjunct.name == action.disjunct.name);
+            if branches.any(takes_input) {
+                continue;
+            }
+
+            let mut arguments = Arguments::new(matcher, action, matcher.words.empty_set);
+            arguments.pin_first(matcher, action, self.goal.actor);
+            let is_pinned = self
+                .goal
+                .actor
+                .is_some_and(|node| action.actors & 1 << node.index() != 0);
+
+            for next in self.context.step(action.disjunct.id, state, &arguments.0)? {
+                if is_pinned
+                    || self
+                        .moved_processes(state, next)
+                        .iter()
+                        .any(|it| processes.contains(it))
+                {
+                    successors.push(next);
+                }
+            }
+        }
+        Ok(successors)
+    }
+
+    /// Returns the positions at which `pc` differs between two states.
+    fn moved_processes(&self, before: StateRef, after: StateRef) -> Vec<usize> {
+        let evaluator = &*self.context.evaluator;
+        let variable = self.context.matcher.program_counter.trailing_zeros() as usize;
+        let [old, new]: [&[Word]; 2] =
+            [before, after].map(|state| evaluator.parts(evaluator.values(state)[variable]));
+
+        (0..old.len().min(new.len()))
+            .filter(|at| !evaluator.same(old[*at], new[*at]))
+            .collect()
+    }
+}
