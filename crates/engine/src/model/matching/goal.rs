@@ -58,6 +58,9 @@ pub(super) struct Candidate<'a> {
     pub distances: Vec<(u64, u64)>,
     /// The messages that the spec has yet to send, as a bit set.
     pub unsent: u128,
+    /// The messages that a set seems to hold already, although it may belong to the opposite direction.
+    /// Sending them is optional, but preferred.
+    pub maybe_unsent: u128,
     pub staged: Staged,
     /// The messages that the spec has sent, but the code has not.
     pub omitted: Rc<Vec<Omission>>,
@@ -98,6 +101,11 @@ impl Candidate<'_> {
             + usize::from(self.due().is_some())
     }
 
+    /// Counts the inputs and messages that a match need not explain, and that the path has not.
+    pub fn loose_ends(&self) -> usize {
+        self.unhandled + self.maybe_unsent.count_ones() as usize
+    }
+
     /// Returns a message that the code should have sent by now.
     pub fn due(&self) -> Option<&Omission> {
         self.omitted.iter().find(|omission| omission.is_due)
@@ -123,7 +131,7 @@ impl Candidate<'_> {
     }
 
     pub fn distance(&self) -> u64 {
-        let messages = u64::from(self.unstaged().count_ones()) + self.unhandled as u64;
+        let messages = u64::from(self.unstaged().count_ones()) + self.loose_ends() as u64;
         let fields = self.distances.iter().map(|(distance, _)| *distance);
         fields.fold(messages, u64::saturating_add)
     }
@@ -221,6 +229,7 @@ impl<'a> Goal<'a> {
             hidden_cost: 0,
             distances,
             unsent: 0,
+            maybe_unsent: 0,
             staged: Staged::default(),
             omitted: source.omitted.clone(),
             unhandled: usize::from(is_node_fault),
@@ -279,6 +288,7 @@ impl<'a> Goal<'a> {
             let is_received = |packet| message.from != message.to && received.contains(&packet);
             let is_new = network.counts_copies || find(message).all(is_received);
             start.unsent |= u128::from(is_new) << index;
+            start.maybe_unsent |= u128::from(!is_new && network.depth > 0) << index;
         }
 
         // A message that omits a field may fit hundreds in a bag, and the first one usually works.
@@ -306,7 +316,7 @@ impl<'a> Goal<'a> {
             }
         }
 
-        if candidate.unsent != 0 {
+        if candidate.unsent | candidate.maybe_unsent != 0 {
             wanted |= context.matcher.message_bit();
         }
         if candidate.unstaged() != 0 {

@@ -300,7 +300,7 @@ impl Search<'_, '_> {
         let mut packets = network
             .traffic(self.context.comparer(), before, after)
             .added;
-        packets.extend(self.goal.outbox(self.context, after)?);
+        packets.extend(self.goal.outbox(self.context, after, self.goal.actor)?);
         Ok(packets)
     }
 

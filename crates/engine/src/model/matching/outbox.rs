@@ -3,6 +3,7 @@
 //! The search never reads an outbox, so its data structure does not matter. To see what a step has
 //! staged, it takes release steps until the outbox is empty, and then discards them.
 
+use modelfuzz_core::node::NodeId;
 use modelfuzz_tla::fast::{StateRef, bit};
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{Disjunct, EvalError, Footprint, State};
@@ -120,7 +121,7 @@ impl Goal<'_> {
     ) -> Result<Staged, EvalError> {
         let mut staged = Staged::default();
         let size = context.evaluator.size();
-        let packets = self.outbox(context, state)?;
+        let packets = self.outbox(context, state, self.actor)?;
 
         let (mut left, mut foreseen) = (unsent, u128::MAX);
         for packet in &packets {
@@ -142,15 +143,16 @@ impl Goal<'_> {
         Ok(staged)
     }
 
-    /// Lists the messages that the acting node could release.
+    /// Lists the messages that one node could release, or all nodes.
     pub fn outbox(
         &self,
         context: &mut Context<'_>,
         mut state: StateRef,
+        node: Option<NodeId>,
     ) -> Result<Vec<Packet>, EvalError> {
         let mut packets = Vec::new();
         for _ in 0..MAX_SENT {
-            match self.release(context, state, &mut packets)? {
+            match self.release(context, state, node, &mut packets)? {
                 Some(next) => state = next,
                 None => break,
             }
@@ -163,6 +165,7 @@ impl Goal<'_> {
         &self,
         context: &mut Context<'_>,
         state: StateRef,
+        node: Option<NodeId>,
         packets: &mut Vec<Packet>,
     ) -> Result<Option<StateRef>, EvalError> {
         let (matcher, outbox) = (context.matcher, &self.reported.outbox);
@@ -179,7 +182,7 @@ impl Goal<'_> {
             .map(|number| &matcher.actions[*number])
         {
             let mut arguments = Arguments::new(matcher, action, matcher.words.any);
-            arguments.pin_first(matcher, action, self.actor);
+            arguments.pin_first(matcher, action, node);
 
             for next in context.step(action.disjunct.id, state, &arguments.0)? {
                 if context.evaluator.changed_variables(state, next) & outbox.variables != 0 {

@@ -29,7 +29,7 @@ impl Search<'_, '_> {
 
     /// Returns the patterns of the messages that a candidate has neither sent nor staged.
     pub fn wanted_patterns(&mut self, index: usize) -> Vec<Word> {
-        let wanted = self.candidates[index].unstaged();
+        let wanted = self.candidates[index].unstaged() | self.candidates[index].maybe_unsent;
         if self.patterns.is_empty() && wanted != 0 {
             let patterns = self
                 .goal

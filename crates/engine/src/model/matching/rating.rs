@@ -7,7 +7,7 @@ use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::{StateRef, Word};
 
 use super::Context;
-use super::goal::{Candidate, Goal, Sequel, mix};
+use super::goal::{Candidate, Goal, Sequel, mix, tick_off};
 use super::network::{Network, Packet, Route, Traffic};
 use super::omissions::{Addressee, Omission};
 
@@ -89,7 +89,7 @@ impl<'a> Goal<'a> {
         let sends_expected =
             next.unsent != parent.unsent || parent.unstaged() & !next.unstaged() != 0;
         let is_progress = kind.is_hinted
-            || next.unhandled < parent.unhandled
+            || next.loose_ends() < parent.loose_ends()
             || sends_expected
             || approach.is_nearest
             || (approach.is_nearer && !approach.is_further);
@@ -259,6 +259,7 @@ impl<'a> Goal<'a> {
         for packet in &traffic.added {
             let is_expected = self.is_sent(context, packet, &mut next.unsent);
             if is_expected {
+                tick_off(context, packet, self.sent, &mut next.maybe_unsent);
                 let content = context.evaluator.fingerprint(packet.content);
                 delivery.reading = mix_route(mix(delivery.reading, content), packet.route);
             } else {

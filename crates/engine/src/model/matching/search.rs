@@ -232,7 +232,7 @@ impl<'a, 'm> Search<'a, 'm> {
 
     /// Returns whether a match has handled its input, and has not made the code owe another message.
     fn is_complete(&self, candidate: &Candidate<'_>) -> bool {
-        candidate.unhandled == 0 && candidate.debts() <= self.candidates[0].debts()
+        candidate.loose_ends() == 0 && candidate.debts() <= self.candidates[0].debts()
     }
 
     /// Once there is a match, a costlier path matters only if it changes hidden variables.
@@ -267,7 +267,7 @@ impl<'a, 'm> Search<'a, 'm> {
         }
 
         // Steps after a match are left to the report that needs them.
-        let is_done = candidate.is_match() && candidate.unhandled == 0;
+        let is_done = candidate.is_match() && candidate.loose_ends() == 0;
         let has_hint = candidate.hints_left > 0;
         self.candidates.push(candidate);
 
@@ -316,7 +316,12 @@ impl<'a, 'm> Search<'a, 'm> {
 
         let rank = |index: &usize| {
             let candidate = &self.candidates[*index];
-            (candidate.cost, candidate.debts(), candidate.unhandled)
+            (
+                candidate.cost,
+                candidate.debts(),
+                candidate.unhandled,
+                candidate.loose_ends(),
+            )
         };
         matches.sort_by_key(rank);
         let best = rank(&matches[0]);

@@ -8,11 +8,11 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::Trigger;
 use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::{StateRef, Word};
+use modelfuzz_tla::hash::Set;
 
 use super::actions::{Action, Arguments};
 use super::network::Packet;
 use super::omissions::Addressee;
-use super::outbox::Staged;
 use super::search::Search;
 
 /// What the most likely explanation has left unsent.
@@ -44,11 +44,8 @@ impl Search<'_, '_> {
         }
         let (before, after) = (self.candidates[self.path(index)[0]].state, best.state);
 
-        let mut packets = if goal.reported.outbox.is_dedicated && best.staged != Staged::default() {
-            goal.outbox(self.context, after)?
-        } else {
-            self.next_labels(before, after)?
-        };
+        let mut packets = self.own_outbox(before, after, unsent)?;
+        packets.extend(self.next_labels(before, after)?);
         packets.retain(|packet| goal.must_send(goal.addressee(self.context, packet)));
 
         let delayed = Vec::from_iter(packets.iter().map(|packet| Delayed {
@@ -56,8 +53,19 @@ impl Search<'_, '_> {
             fingerprint: self.context.evaluator.fingerprint(packet.content),
             name: self.name(packet),
         }));
+
+        let comparer = self.context.comparer();
+        let added = network.traffic(comparer, before, after).added;
         for earlier in unsent.delayed.extract_if(.., |it| it.sender == sender) {
-            if goal.fault.is_none() && !goal.sent.is_empty() && !delayed.contains(&earlier) {
+            let is_same =
+                |it: &Packet| comparer.evaluator.fingerprint(it.content) == earlier.fingerprint;
+            let is_gone = || !delayed.contains(&earlier);
+
+            // A release may rewrite a message.
+            if added
+                .iter()
+                .any(|it| is_same(it) || (self.name(it) == earlier.name && is_gone()))
+            {
                 unsent.evidence.push((earlier.name, true));
             }
         }
@@ -71,8 +79,7 @@ impl Search<'_, '_> {
             return Ok(());
         }
 
-        let comparer = self.context.comparer();
-        for packet in network.traffic(comparer, before, after).added {
+        for packet in added {
             if goal.receiver(self.context, &packet).is_some() {
                 continue;
             }
@@ -94,6 +101,34 @@ impl Search<'_, '_> {
             Some(node) => format!("{kind}/{node}"),
             None => kind,
         }
+    }
+
+    /// Lists the acting node's staged messages. An outbox may be indexed by receiver, so only the report
+    /// in which a message appeared tells who its sender is.
+    fn own_outbox(
+        &mut self,
+        before: StateRef,
+        after: StateRef,
+        unsent: &Unsent,
+    ) -> Result<Vec<Packet>, EvalError> {
+        let mut packets = self.goal.outbox(self.context, after, None)?;
+        if packets.is_empty() {
+            return Ok(packets);
+        }
+
+        let older = self.goal.outbox(self.context, before, None)?;
+        let fingerprint = |packet: &Packet| self.context.evaluator.fingerprint(packet.content);
+        let mut foreign = Set::from_iter(older.iter().map(fingerprint));
+        for own in unsent
+            .delayed
+            .iter()
+            .filter(|it| Some(it.sender) == self.goal.actor)
+        {
+            foreign.remove(&own.fingerprint);
+        }
+
+        packets.retain(|packet| !foreign.contains(&fingerprint(packet)));
+        Ok(packets)
     }
 
     /// Lists the messages of which a PlusCal process must send one before it can do anything visible.

@@ -336,13 +336,16 @@ Send(i) == \E m \in out : m.from = i /\ net' = net \cup {m} /\ out' = out \ {m} 
 Hear(m) == m.n > count[m.to] /\ count' = [count EXCEPT ![m.to] = m.n] /\ UNCHANGED <<out, net>>
 Next == (\E i \in Node : Bump(i) \/ Send(i)) \/ \E m \in net : Hear(m)
 ====";
-    let staged = |quirk| simulation(quirk, spec, THREE).message_variable("net");
+    for owner in ["m.from = i", "m.to = i"] {
+        let spec = spec.replace("m.from = i", owner);
+        let staged = |quirk| simulation(quirk, &spec, THREE).message_variable("net");
 
-    search(&staged(Quirk::WaitsForDisk)).unwrap();
-    assert_unknown(
-        &staged(Quirk::SkipsLastNode),
-        &["conformance/unsent/message/n3"],
-    );
+        search(&staged(Quirk::WaitsForDisk)).unwrap();
+        assert_unknown(
+            &staged(Quirk::SkipsLastNode),
+            &["conformance/unsent/message/n3"],
+        );
+    }
 }
 
 #[test]

@@ -243,3 +243,14 @@ fn a_broadcast_reveals_which_part_of_a_message_is_its_receiver() {
     send_to(N2).unwrap();
     assert_failure(send_to(N1), "the code omits the Ask");
 }
+
+#[test]
+fn a_message_on_the_reverse_link_does_not_replace_a_send() {
+    let next = r"Put(i, j) == y' = [y EXCEPT ![i, j] = {7}] /\ UNCHANGED x
+        Get(i, j) == y[j, i] # {} /\ x' = Add(i, 1) /\ UNCHANGED y
+        Next == \E i \in Node : \E j \in Node \ {i} : Put(i, j) \/ Get(i, j)";
+    let (there, back) = (message(N1, N2, 7), message(N2, N1, 7));
+
+    let reports = [send(&there, 0), send(&back, 0), receive(&back, 1)];
+    exchange(r"[i, j \in Node |-> {}]", next, &reports).unwrap();
+}
