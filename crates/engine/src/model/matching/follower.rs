@@ -379,7 +379,11 @@ impl StateFollower<'_> {
         // After a power failure, ordinary steps may repeat the writes that have survived.
         let mut is_recovery = report.trigger == Trigger::Restart { unsynced: 0 }
             && history.reverts_a_field(report)
-            && !self.matcher.models_crashes();
+            && !self.matcher.models_crashes()
+            && !path
+                .steps
+                .iter()
+                .any(|(name, _)| self.matcher.fault_like.contains(name));
         for (name, _) in &path.steps {
             if std::mem::take(&mut is_recovery) || self.matcher.fault_like.contains(name) {
                 history.undeclared_faults.insert(name.clone());

@@ -244,47 +244,35 @@ impl Search<'_, '_> {
             }
         }
 
-        let sent = self.sent_between(before, after)?;
-        code.extend(
-            self.goal
-                .sent
-                .iter()
-                .take(MAX_MESSAGES)
-                .map(|it| format!("sends {}", it.content)),
-        );
-        spec.extend(
-            sent.iter()
-                .take(MAX_MESSAGES)
-                .map(|it| format!("sends {}", self.show(it.content))),
-        );
-
-        let mut steps = Vec::new();
-        for (name, _) in self.steps(reaction).steps.iter().take(MAX_STEPS) {
-            steps.push(
-                match self
-                    .context
-                    .matcher
-                    .actions
-                    .iter()
-                    .find(|it| it.name == *name)
-                {
-                    Some(action) => format!("takes {name} at {}", action.place(self.context.spec)),
-                    None => format!("takes {name}"),
-                },
-            );
+        for message in self.goal.sent.iter().take(MAX_MESSAGES) {
+            code.push(format!("sends {}", message.content));
         }
-        steps.dedup();
+        for packet in self.sent_between(before, after)?.iter().take(MAX_MESSAGES) {
+            spec.push(format!("sends {}", self.show(packet.content)));
+        }
 
-        let list = |lines: Vec<String>| match lines.is_empty() {
-            true => "    changes nothing that is reported\n".to_owned(),
-            false => format!("    {}\n", lines.join("\n    ")),
-        };
         Ok(format!(
             "with this input, the code\n{}and the spec\n{}{}",
-            list(code),
-            list(steps),
-            list(spec)
+            list(&code),
+            list(&self.located_steps(reaction)),
+            list(&spec)
         ))
+    }
+
+    /// Describes the steps that lead to a candidate, each with its place in the spec.
+    fn located_steps(&self, index: usize) -> Vec<String> {
+        let actions = &self.context.matcher.actions;
+
+        let mut steps = Vec::new();
+        for (name, _) in self.steps(index).steps.iter().take(MAX_STEPS) {
+            steps.push(match actions.iter().find(|it| it.name == *name) {
+                Some(action) => format!("takes {name} at {}", action.place(self.context.spec)),
+                None => format!("takes {name}"),
+            });
+        }
+
+        steps.dedup();
+        steps
     }
 
     /// Lists the messages that are sent or staged in one state, but not sent in an earlier one.
@@ -359,6 +347,13 @@ impl Search<'_, '_> {
             .min_by_key(|(rank, _)| *rank)
             .map(|(_, content)| content))
     }
+}
+
+fn list(effects: &[String]) -> String {
+    if effects.is_empty() {
+        return "    changes nothing that is reported\n".to_owned();
+    }
+    format!("    {}\n", effects.join("\n    "))
 }
 
 /// Returns the part of a signature that names the input, such as ` after Vote`.
