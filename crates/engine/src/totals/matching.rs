@@ -82,10 +82,11 @@ impl Totals {
 fn undeclared_fault(action: &str) -> Obligation {
     let help = format!(
         "if it models a restart, call `.fault_action(FaultAction::Restart, \"{action}\")`, or pass \
-         --fault-actions=restart={action} to `shared_library`"
+         --fault-actions=restart={action} to `shared_library`; if only a part of it does, make \
+         that part a disjunct of the next-state relation"
     );
     let obstacle = format!(
-        "{action} looks like a crash or a restart, but the spec may take it at any time, which can hide a bug"
+        "{action} seems to contain a crash or a restart, but the spec may take it at any time, which can hide a bug"
     );
 
     let name = format!("{CONFORMANCE}/fault-action/{action}");

@@ -531,6 +531,11 @@ impl<'t> Compiler<'t> {
         with_names: bool,
         span: Span,
     ) -> Result<ActionCode> {
+        let name = &self.definition(id).name;
+        if let Some(disjunct) = &mut self.disjunct {
+            disjunct.applied.push(name.clone());
+        }
+
         let (id, env) = match self.meaning(id, env, span) {
             Meaning::Definition(id, env) => (id, env),
             Meaning::Value(value) => {

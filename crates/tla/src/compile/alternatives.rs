@@ -261,10 +261,16 @@ impl<'c, 't> Splitter<'c, 't> {
             }
         }
 
+        // In `MyNext == Next \/ Extra`, `Next` is still a relation rather than an action.
+        let is_relation = call.args.is_empty()
+            && self.compiler.definition(call.def).name.contains("Next")
+            && found.iter().filter(|inner| inner.is_named()).count() > 1;
+
         // An action usually applies other operators in its conjuncts, which are not actions
         // themselves.
-        let is_inner_action =
-            |inner: &Alternative<'_>| inner.is_named() && (is_whole || !inner.is_nested);
+        let is_inner_action = |inner: &Alternative<'_>| {
+            inner.is_named() && (is_whole || is_relation || !inner.is_nested)
+        };
         if !found.iter().any(is_inner_action) {
             found = vec![Alternative::new(Innermost::Owner, false)];
         }

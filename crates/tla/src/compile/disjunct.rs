@@ -49,6 +49,8 @@ pub struct Disjunct {
     pub branch: Option<Span>,
     /// The definition's parameters, each with its domain if it ranges over a constant set.
     pub parameters: Vec<(Rc<str>, Option<Value>)>,
+    /// The names of the definitions that the step applies as actions, at any depth.
+    pub applied: Vec<Rc<str>>,
     /// What the action reads, writes and chooses.
     pub footprint: Footprint,
 }
@@ -75,6 +77,7 @@ impl Disjunct {
 /// The disjunct that is being compiled.
 pub(super) struct OpenDisjunct {
     pub options: DisjunctOptions,
+    pub applied: Vec<Rc<str>>,
     footprint: Footprint,
     inbox: SlotId,
     skipped_guards: SlotId,
@@ -135,6 +138,7 @@ impl<'t> Compiler<'t> {
 
         self.disjunct = Some(OpenDisjunct {
             options,
+            applied: Vec::new(),
             footprint: Footprint::default(),
             inbox: self.frame.slot(),
             skipped_guards: self.frame.slot(),
@@ -180,6 +184,7 @@ impl<'t> Compiler<'t> {
             name,
             branch: alternative.branch,
             parameters: pins.into_iter().map(|pin| (pin.name, pin.domain)).collect(),
+            applied: open.applied,
             footprint: open.footprint,
         })
     }

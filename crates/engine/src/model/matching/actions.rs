@@ -130,6 +130,25 @@ impl Context<'_> {
 }
 
 impl Matcher {
+    pub(super) fn fault_like_actions(&self) -> Vec<Rc<str>> {
+        // Helpers have names such as `RestartTimer`, so a mere suggestion counts only for the action itself.
+        let is_node_fault = |name: &Rc<str>| {
+            self.settings
+                .fault_of(name)
+                .is_some_and(|fault| !fault.affects_network())
+        };
+
+        let mut names = Vec::new();
+        for Action { disjunct, name, .. } in self.protocol() {
+            if FaultAction::suggested_by(&disjunct.name).is_some()
+                || disjunct.applied.iter().any(is_node_fault)
+            {
+                names.push(name.clone());
+            }
+        }
+        names
+    }
+
     /// Rejects a declaration that would have no effect.
     pub(super) fn check_fault_actions(&self) -> Result<(), Failure> {
         for (_, name) in &self.settings.fault_actions {
@@ -141,7 +160,7 @@ impl Matcher {
                 let mut names = Vec::from_iter(self.step_names().map(|(name, _)| name));
                 names.dedup();
                 return Err(Failure::from_setup_error(format!(
-                    "the fault action `{name}` is not part of the next-state relation: expected one of {}",
+                    "the fault action `{name}` is not a disjunct of the next-state relation: expected one of {}",
                     names.join(", ")
                 )));
             }

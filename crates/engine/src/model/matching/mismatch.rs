@@ -71,6 +71,17 @@ impl Search<'_, '_> {
         if let Some(mistake) = self.unmodelled_fault() {
             return Ok(failures::undecided(&failure, &mistake));
         }
+
+        // If the user accepts this difference, it does not matter whether it is real.
+        if self
+            .context
+            .matcher
+            .known
+            .position(&failure.signature)
+            .is_some()
+        {
+            return Ok(failure);
+        }
         Ok(match self.doubt(belief, causes.variables) {
             Some(doubt) => failures::undecided_execution(&failure, "hidden-state", &doubt),
             None => failure,

@@ -149,7 +149,7 @@ pub(crate) struct Matcher {
     settings: Matching,
     known: KnownFailures,
     actions: Vec<Action>,
-    /// The actions that are not fault actions, although their names suggest it.
+    /// The actions that are not fault actions, although they seem to contain a crash or a restart.
     fault_like: Vec<Rc<str>>,
     /// All actions, with guards that can be skipped. Only mismatches need them.
     relaxed: Vec<Action>,
@@ -223,13 +223,7 @@ impl Matcher {
         matcher.actions = matcher.context(stepper).compile(false)?;
         matcher.relaxed = matcher.context(stepper).compile(true)?;
         matcher.check_fault_actions()?;
-        matcher.fault_like = matcher
-            .protocol()
-            .map(|action| action.name.clone())
-            .collect();
-        matcher
-            .fault_like
-            .retain(|name| FaultAction::suggested_by(action_of(name)).is_some());
+        matcher.fault_like = matcher.fault_like_actions();
 
         if let Some(network) = network {
             let protocol = Vec::from_iter(matcher.protocol().map(|action| &action.disjunct));

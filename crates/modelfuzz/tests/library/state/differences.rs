@@ -319,7 +319,7 @@ fn renaming_the_restart_action_cannot_hide_a_bug() {
         simulation(Quirk::None, GOSSIP, THREE).fault_action(FaultAction::Crash, "Bmup");
     assert_has(
         &search(&misspelled).unwrap_err().to_string(),
-        &["`Bmup` is not part"],
+        &["`Bmup` is not a disjunct"],
     );
 }
 
@@ -386,4 +386,46 @@ fn a_message_without_a_receiver_must_be_sent_at_some_time() {
 
     let gossip = simulation(Quirk::None, &spec, THREE).message_variable("net");
     assert_unknown(&gossip, &["conformance/unsent/Notice"]);
+}
+
+#[test]
+fn nesting_the_restart_action_cannot_hide_a_bug() {
+    let nested_in = |name: &str| {
+        let relation = format!(
+            r"Restart(i) == count' = [count EXCEPT ![i] = 0] /\ UNCHANGED net
+              {name} == Node # {{}} /\ \E i \in Node : Restart(i) \/ Bump(i)
+              Next == {name} \/"
+        );
+        simulation(
+            Quirk::ForgetsAtThree,
+            &GOSSIP.replace("Next ==", &relation),
+            THREE,
+        )
+        .message_variable("net")
+    };
+
+    assert_fails(&nested_in("OriginalNext"), &["the code has 1"]);
+    assert_unknown(&nested_in("Step"), &["conformance/fault-action/Step"]);
+}
+
+#[test]
+fn an_accepted_difference_need_not_be_decided() {
+    let spec = r"---- MODULE Secret ----
+EXTENDS Naturals
+CONSTANT Node
+VARIABLES count, key
+Init == count = [i \in Node |-> 0] /\ key = 0
+Bump(i) == count' = [count EXCEPT ![i] = @ + 1] /\ UNCHANGED key
+Guess == \E n \in Nat : key' = n /\ UNCHANGED count
+Wrap(i) == key = 777 /\ count' = [count EXCEPT ![i] = 1] /\ UNCHANGED key
+Next == Guess \/ \E i \in Node : Bump(i) \/ Wrap(i)
+====";
+    let secret = || {
+        simulation(Quirk::ForgetsAtThree, spec, "Node = {n1}")
+            .nodes(1)
+            .max_choices(8)
+    };
+
+    assert_unknown(&secret(), &["conformance/undecided/hidden-state"]);
+    search(&secret().known_failure("Wrap needs", "it wraps")).unwrap();
 }
