@@ -28,7 +28,18 @@ pub fn for_target(command: Command, target: &dyn Target) -> Command {
 pub fn for_any_target(command: Command, built_in: &[&dyn Target]) -> Command {
     let mut command = with_defaults(command, &Description::default(), built_in);
     for target in built_in {
-        command = with_own_options(*target, command);
+        let own = with_own_options(*target, Command::new(command.get_name().to_owned()));
+
+        for option in own.get_arguments() {
+            let id = option.get_id();
+            command = if command.get_arguments().any(|other| other.get_id() == id) {
+                command.mut_arg(id, |shared| {
+                    shared.help_heading("Options for both built-in targets")
+                })
+            } else {
+                command.arg(option)
+            };
+        }
     }
     with_usage(command, "<TARGET>")
 }

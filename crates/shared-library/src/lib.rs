@@ -115,7 +115,7 @@ const OPTIONS: [TargetOption; 12] = [
     TargetOption::new(
         "known-failure",
         "",
-        "failures to suppress, written as 'PART OF THE SIGNATURE -- REASON'",
+        "suppress failures whose signature contains TEXT, written as 'TEXT -- REASON'",
     )
     .list()
     .allow_in_schedules(),

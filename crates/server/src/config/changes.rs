@@ -16,7 +16,7 @@ pub(crate) const OPTIONS: [TargetOption; 3] = [
     TargetOption::new(
         "disable",
         "",
-        "faults and operations to disable, such as 'partition,crash lose'",
+        "faults to disable, such as 'partition'; servers also accept operations and variants such as 'crash lose'",
     )
     .list(),
     TargetOption::new(
