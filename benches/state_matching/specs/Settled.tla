@@ -1,5 +1,5 @@
 ---- MODULE Settled ----
-\* Adds the three things that raft-rs does and etcdraft.tla does not.
+\* Adds the four things that raft-rs does and etcdraft.tla does not.
 EXTENDS etcdraft
 
 Rest == <<serverVars, candidateVars, leaderVars, log, configVars, durableState>>
@@ -25,8 +25,12 @@ CommitByVote(i, m) ==
        log[i][k] = log[m.msource][k] /\ CommitTo(i, k)
   /\ UNCHANGED <<messageVars, Rest>>
 
+\* After a stale rejection, a leader may resend entries that the follower has acknowledged.
+Resend(i, j) == \E b \in 1..matchIndex[i][j] : AppendEntries(i, j, <<b, Len(log[i]) + 1>>)
+
 SettledNext ==
   \/ NextAsyncCrash
   \/ \E m \in DOMAIN messages :
        Refuse(m.mdest, m) \/ FirstCommit(m.mdest, m) \/ CommitByVote(m.mdest, m)
+  \/ \E i, j \in Server : Resend(i, j)
 ====
