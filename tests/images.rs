@@ -20,7 +20,7 @@ impl Project {
         let project = Project(tempfile::tempdir().unwrap());
         project.shell(
             r#"mkdir -p root/bin
-            for name in sh cat ls mkdir sleep sync id; do cp "$(which $name)" root/bin; done
+            for name in sh bash cat ls mkdir sleep sync id; do cp "$(which $name)" root/bin; done
             ldd root/bin/* | grep -o '[[:space:]]/[^ ]*' | sort -u | xargs cp --parents -t root"#,
         );
         project
@@ -97,6 +97,20 @@ impl Project {
         Vec::from_iter(lines.filter(|line| line.contains(" | "))).join("; ")
     }
 
+    /// Drafts `s.toml` from services that all use `root`, and returns the output and the file.
+    #[track_caller]
+    fn compose(&self, services: &[(&str, &str)], code: i32) -> (String, String) {
+        let mut text = "services:\n".to_owned();
+        for (name, keys) in services {
+            text += &format!("  {name}: {{ image: box, {keys} }}\n");
+        }
+        self.write("compose.yaml", &text);
+
+        self.shell("rm -f s.toml; mkdir -p images; ln -sfn ../root images/box");
+        let output = self.run("new s --compose=compose.yaml", code);
+        (output, self.shell("cat s.toml"))
+    }
+
     /// Adds a register that answers on the port in its argument, and keeps its data in its working
     /// directory.
     fn add_register(&self) {
@@ -141,7 +155,7 @@ fn the_entry_point_environment_and_working_directory_apply() {
         ("command = ['own']", "fixed own image image"),
         ("entrypoint = ['/app/start', 'x']", "x image image"),
         ("environment.B = 'own'", "fixed default image own"),
-        ("node_environment.n1.A = '{node}'", "fixed default n1 image"),
+        ("environment.A = '{node}'", "fixed default n1 image"),
     ] {
         let cluster = format!("nodes = 1\n[server]\nimage = 'image.tar'\n{keys}");
         let output = project.output(&cluster, "heal");
@@ -206,10 +220,11 @@ fn the_usual_files_of_a_container_stay_in_place() {
 
     let text = "echo >/etc/new; echo $(pwd) $HOSTNAME $(cat /etc/own /etc/hostname) $(id -un) \
                 $(ls conf.d /var/run/) $(sh /conf.d/script)";
-    let keys = "volumes = ['/etc', '/var']\nfiles.'/conf.d' = 'conf.d'\nhost_names.n1 = ['db']";
+    let keys =
+        "volumes = ['/etc', '/var']\nfiles.'/conf.d' = 'conf.d'\n[roles.a]\nhost_names = ['db']";
     let cluster = script(text, keys).replace("'root'", "'image.tar'");
 
-    let expected = "n1 | / db own db server /var/run/: lock store conf.d: script 7 n1";
+    let expected = "n1 (a) | / db own db server /var/run/: lock store conf.d: script 7 n1";
     assert_eq!(project.output(&cluster, "heal"), expected);
 }
 
@@ -228,8 +243,10 @@ fn mistakes_get_clear_errors() {
         (script(":", "volumes = ['/']"), "cannot be a volume"),
         (script(":", "volumes = ['/bin/sh']"), "is a file"),
         (script(":", "files.'/run/a' = 'schedule'"), "every crash"),
-        (script(":", "host_names.n2 = ['a']"), "unknown node `n2`"),
-        (script(":", "host_names.n1 = ['a b']"), "invalid host name"),
+        (
+            script(":", "[roles.a]\nhost_names = ['a b']"),
+            "invalid host name",
+        ),
         (script(":", "entrypoint = ['env']"), "the image's PATH"),
         (script(":", "upgrade_image = 'etcd:3'"), "does not pull"),
         (script(":", "upgrade_image = 'broken.tar'"), "tar archive"),
@@ -292,11 +309,130 @@ fn a_compose_file_leads_to_a_failure_that_records_its_image() {
     let run = "run server --cluster=cluster.toml --seed=1 --runs=200 -exact_artifact_path=schedule";
     assert_contains(&project.run(run, 77), "failure: linearizability");
     let recorded = project.shell("cat schedule.txt");
-    assert_contains(&recorded, &format!("# uses image = {digest}\n"));
+    assert_contains(&recorded, &format!("# uses image for store = {digest}\n"));
 
     project.write("root/other", "");
     project.save("images/store_1.tar", &config);
     let replayed = project.run(&format!("{REPLAY} --format=verbose"), 1);
     assert_contains(&replayed, "recorded with a different image");
-    assert_contains(&replayed, "n1 | store");
+    assert_contains(&replayed, "n1 (store) | store");
+}
+
+const STORE: (&str, &str) = ("store", "command: register 4000");
+
+#[test]
+fn compose_services_become_servers_jobs_and_clients() {
+    let project = Project::new();
+    project.add_register();
+    project.write(
+        "start.sh",
+        "[ '{node}' != n1 ] && sleep 1 && exec register 4000",
+    );
+
+    let services = [
+        ("client", "command: sleep 9999"),
+        (
+            "setup",
+            "command: bash -c 'true </dev/tcp/127.0.0.1/4000', depends_on: [store]",
+        ),
+        (
+            "store",
+            "command: sh /start.sh, volumes: ['${PWD}/start.sh:/start.sh']",
+        ),
+    ];
+    let (output, text) = project.compose(&services, 0);
+    assert_contains(&output, "Clients use port 4000");
+    assert_contains(&text, "[roles.setup]\nkind = \"job\"");
+    assert_contains(&text, "[roles.client]\nkind = \"client\"");
+
+    let output = project.run("run server --cluster=s.toml --runs=3 --seed=1", 0);
+    assert_contains(&output, "checks only for crashes");
+}
+
+#[test]
+fn compose_does_not_guess_the_port_for_clients() {
+    let project = Project::new();
+    project.add_register();
+
+    let monitored = (
+        "a",
+        "command: sh -c 'register 9000 & exec register 4000', ports: [9000]",
+    );
+    let (output, text) = project.compose(&[monitored, STORE], 0);
+    assert_contains(&output, "The port for clients is ambiguous");
+    assert_contains(&text, "\n# port = 4000");
+    assert!(!text.contains("\nport ="), "{text}");
+}
+
+#[test]
+fn compose_refuses_a_shared_volume() {
+    let project = Project::new();
+    project.add_register();
+
+    let services = [
+        (
+            "a",
+            "volumes: ['keys:/k'], command: sh -c 'echo >/k/k; exec register 80'",
+        ),
+        (
+            "b",
+            "volumes: ['keys:/k'], command: sh -c 'until cat /k/k; do sleep 9; done; register 80'",
+        ),
+    ];
+    let (output, _) = project.compose(&services, 2);
+    assert_contains(&output, "Not translated: the shared volume `keys` of a, b");
+    assert_contains(&output, "b: server that does not listen");
+}
+
+#[test]
+fn test_commands_run_in_their_image_after_its_setup() {
+    let project = Project::new();
+    project.add_register();
+    project.write(
+        "root/prepare",
+        r#"sleep 5; echo prepared >/tmp/state
+        echo '{"antithesis_setup": {"status": "complete"}}' >$ANTITHESIS_SDK_LOCAL_OUTPUT
+        sleep 30; echo late >/tmp/state; sleep 9999"#,
+    );
+    project.write(
+        "root/driver",
+        "#!/bin/sh\necho $HOSTNAME $(cat /tmp/state); exit 3",
+    );
+    project.shell(
+        "t=root/opt/antithesis/test/v1/main; mkdir -p $t; ln -s /driver $t/parallel_driver_a",
+    );
+
+    // The tests need no port for clients, which is ambiguous here.
+    let services = [
+        ("checks", "command: sh /prepare"),
+        ("other", "command: register 80"),
+        STORE,
+    ];
+    let (output, _) = project.compose(&services, 0);
+    assert_contains(&output, "run on checks");
+    assert_contains(&output, "Not translated: the test commands on store");
+
+    project.write("schedule", "call n1 parallel_driver_a\ntick n1");
+    let replay = "replay server schedule --cluster=s.toml";
+    assert_contains(&project.run(replay, 1), "checks prepared");
+
+    project.run(&format!("{replay} --format=html --out=page.html"), 1);
+    assert_contains(&project.shell("cat page.html"), "n2<small title=\"store\">");
+}
+
+#[test]
+fn shell_commands_run_in_the_image_of_the_client_role() {
+    let project = Project::new();
+    project.add_register();
+    project.write("root/own", "image");
+    project.write("note", "host");
+
+    let cluster = "nodes = 1
+        server = { image = 'root', command = ['register', '{port}'] }
+        roles.tools.kind = 'client'
+        bootstrap.requests = [{ send = 'n1 $ cat /own {here}/note', retry_until = '^imagehost$' }]";
+    project.output(cluster, "heal");
+
+    project.shell("rm root/bin/sh");
+    assert_contains(&project.run(REPLAY, 2), "the image has no /bin/sh");
 }

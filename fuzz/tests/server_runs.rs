@@ -60,8 +60,8 @@ impl Cluster {
     fn configure(&self, keys: &str, arguments: &str) {
         let text = format!(
             "nodes = 2
-            server.command = ['{{here}}/a.out', '{{port}}', '{{port.n1}}']
-            server.node_commands.n1 = ['{{here}}/a.out', '{{port}}', '{{port.n2}}', {arguments}]
+            server.command = ['{{here}}/a.out', '{{port}}', '{{port.n2}}', {arguments}]
+            roles.second.command = ['{{here}}/a.out', '{{port}}', '{{port.n1}}']
             client.protocol = 'lines'
             client.definite_errors = 'no quorum'
             {keys}

@@ -46,10 +46,15 @@ fn is_cluster_file(path: &Path) -> bool {
     };
 
     let base = file.get("extends").and_then(Item::as_str);
-    let server = |key| file.get("server")?.get(key);
-    let has_image = server("image").is_some_and(Item::is_str) || server("node_images").is_some();
+    let roles = file.get("roles").and_then(Item::as_table_like);
+    let roles = roles
+        .into_iter()
+        .flat_map(|roles| roles.iter().map(|(_, role)| role));
+    let has_program = |table: &Item| {
+        table.get("command").is_some_and(Item::is_array)
+            || table.get("image").is_some_and(Item::is_str)
+    };
 
     base.is_some_and(|base| base.ends_with(".toml"))
-        || server("command").is_some_and(Item::is_array)
-        || has_image
+        || roles.chain(file.get("server")).any(has_program)
 }

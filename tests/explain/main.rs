@@ -63,6 +63,7 @@ fn explain_under(schedule: &Schedule, options: Options) -> Explanation {
         target: "echo".to_owned(),
         options: vec!["--nodes=3".to_owned()],
         nodes: 3,
+        machine_names: Vec::new(),
         variables,
     };
 

@@ -59,6 +59,8 @@ pub struct Profile {
     /// Whether the spec is modelfuzz's own and only guides the search, in which case a run does not
     /// list unreached actions.
     pub has_generic_spec: bool,
+    /// The names that the user has given to the nodes, and to any clients and jobs after them.
+    pub machine_names: Vec<Option<String>>,
     /// The choices that the user has disabled. Executions skip them, and reports warn about them.
     pub disabled: Disabled,
     /// The choice kinds that have no effect on the system, so that schedulers need not waste time

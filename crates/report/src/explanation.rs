@@ -33,6 +33,8 @@ pub struct Subject {
     pub options: Vec<String>,
     /// The number of nodes that the system has, which may differ from the options.
     pub nodes: u8,
+    /// See [`Profile::machine_names`](modelfuzz_core::Profile::machine_names).
+    pub machine_names: Vec<Option<String>>,
     /// The spec's variables in state order. Empty if there is no model.
     pub variables: Vec<Symbol>,
 }
@@ -195,12 +197,17 @@ impl Explanation {
     }
 
     /// Returns a line of output with its node's name, such as `n1 | ready`.
-    pub(super) fn output_line(&self, node: NodeId, line: &str) -> String {
-        if node.0 < self.subject.nodes {
-            format!("{node} | {line}")
-        } else {
-            format!("client | {line}")
+    pub fn output_line(&self, node: NodeId, line: &str) -> String {
+        let is_server = node.0 < self.subject.nodes;
+        match self.machine_name(node) {
+            Some(name) if is_server => format!("{node} ({name}) | {line}"),
+            None if is_server => format!("{node} | {line}"),
+            name => format!("{} | {line}", name.unwrap_or("client")),
         }
+    }
+
+    pub(super) fn machine_name(&self, node: NodeId) -> Option<&str> {
+        self.subject.machine_names.get(node.index())?.as_deref()
     }
 
     /// Returns all messages, sorted by number.

@@ -228,7 +228,11 @@ impl Prefix {
             },
             same_failures: 0,
             other_failures: 0,
-            output: Vec::from_iter(lines.iter().map(|(node, line)| format!("{node} | {line}"))),
+            output: Vec::from_iter(
+                lines
+                    .iter()
+                    .map(|(node, line)| explanation.output_line(*node, line)),
+            ),
         }
     }
 

@@ -244,6 +244,7 @@ fn subject(settings: &Settings, runner: &Runner<'_>) -> Subject {
         target: target.name().to_owned(),
         options: settings.to_args(target),
         nodes: runner.execution().nodes(),
+        machine_names: runner.execution().profile().machine_names.clone(),
         variables: runner.execution().variables().to_vec(),
     }
 }

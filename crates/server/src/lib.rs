@@ -62,11 +62,13 @@ use modelfuzz_core::{
 
 use config::changes::{self, Changes};
 pub use config::images::open as open_image;
+pub use config::roles::is_role_name;
 pub use config::schema::{SCHEMA, SCHEMA_FILE};
 pub use config::template::escape_placeholders;
 use config::{ClusterFile, disabled};
-pub use draft::{Containers, Draft, DraftError, to_toml};
+pub use draft::{Container, Containers, Draft, DraftError, literal_array, literal_string};
 use system::{Servers, obligations};
+pub use workload::test_directory::MOUNT as TEST_DIRECTORY;
 
 /// The `server` target.
 #[derive(Clone, Copy, Debug, Default)]
@@ -115,7 +117,9 @@ impl Target for Server {
             ignored_events.push(cluster::machines::DAMAGE);
         }
 
+        let machines = file.machines(file.node_count(options.nodes)?);
         Ok(Profile {
+            machine_names: machines.into_iter().map(|it| it.name).collect(),
             fixed_nodes: file.nodes.and_then(|nodes| nodes.try_into().ok()),
             operations: file.plans.operations.clone(),
             settings: file.settings.iter().map(|it| it.option(&file)).collect(),

@@ -2,7 +2,6 @@
 //! imports its API.
 
 mod compose;
-mod interpolation;
 pub mod yaml;
 
 use std::path::Path;
@@ -15,6 +14,7 @@ use super::import::{self, Imported};
 use super::{changes, paths, write};
 use crate::Ended;
 use crate::project::current_directory;
+use compose::Untranslated;
 
 /// The number of skipped operations that are printed for each reason. The file lists all.
 const MAX_PRINTED: usize = 4;
@@ -74,7 +74,25 @@ pub fn run(
         "Created {name}, which lists the remaining steps. The first is:"
     )?;
     writeln!(console.out, "  {next_step}")?;
+
+    check_meaning(&untranslated, &name)?;
     Ok(Exit::Success.into())
+}
+
+/// Fails if the services in the cluster file may behave differently from those in Docker.
+fn check_meaning(untranslated: &[Untranslated], name: &str) -> Result<(), CommandError> {
+    let mut list = String::new();
+    for part in untranslated.iter().filter(|it| it.changes_meaning) {
+        list += &format!("\n  {}", printable(&part.text));
+    }
+
+    if list.is_empty() {
+        return Ok(());
+    }
+    Err(CommandError::usage(format!(
+        "{name} is not equivalent to the Compose file:{list}\n\
+         help: correct {name} before you use it, unless the services do not rely on these parts"
+    )))
 }
 
 /// Runs the services of a Compose file. If they do not start, their translation is still written to
@@ -84,12 +102,12 @@ fn draft_containers(
     path: &Path,
     console: &mut Console<'_>,
 ) -> Result<Draft, CommandError> {
-    for line in &translation.untranslated {
-        writeln!(console.out, "Not translated: {}", printable(line))?;
+    for part in &translation.untranslated {
+        writeln!(console.out, "Not translated: {}", printable(&part.text))?;
     }
 
     let directory = modelfuzz_runner::directory(path);
-    let error = match Draft::of_containers(&mut translation.containers, &directory) {
+    let error = match translation.containers.draft(&directory) {
         Ok(draft) => return Ok(draft),
         Err(error) => error,
     };
@@ -105,13 +123,13 @@ fn draft_containers(
 }
 
 /// Lists the untranslated parts of a Compose file, for the end of the cluster file.
-fn as_comment(untranslated: &[String]) -> String {
+fn as_comment(untranslated: &[Untranslated]) -> String {
     let mut text = String::new();
     if !untranslated.is_empty() {
         text += "\n# These parts of the Compose file were not translated:\n";
     }
-    for line in untranslated {
-        text += &format!("# - {}\n", line.replace(char::is_control, " "));
+    for part in untranslated {
+        text += &format!("# - {}\n", part.text.replace(char::is_control, " "));
     }
     text
 }

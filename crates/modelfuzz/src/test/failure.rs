@@ -138,6 +138,7 @@ pub fn explain(
         target: runner.target().name().to_owned(),
         options: Vec::new(),
         nodes,
+        machine_names: Vec::new(),
         variables,
     };
     let mut explanation = Explanation::new(subject, schedule, recording, failure)

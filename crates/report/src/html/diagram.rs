@@ -58,9 +58,16 @@ impl Lanes {
             ("client".to_owned(), self.client()),
             ("fuzzer".to_owned(), self.fuzzer()),
         ];
-        let nodes = explanation
-            .nodes()
-            .map(|node| (node.to_string(), self.node(node)));
+        let nodes =
+            explanation
+                .nodes()
+                .map(|node| match explanation.machine_name(node).map(escape) {
+                    Some(name) => (
+                        format!("{node}<small title=\"{name}\">{name}</small>"),
+                        self.node(node),
+                    ),
+                    None => (node.to_string(), self.node(node)),
+                });
         for (name, x) in others.into_iter().chain(nodes) {
             page.push_str(&format!(
                 "<span style=\"left:{}px\">{name}</span>",

@@ -20,6 +20,8 @@ const NEEDS_CGO: &str = "Go application under test compiled with CGO enabled";
 #[derive(Debug, Deserialize)]
 struct Record {
     antithesis_assert: Option<SdkAssertion>,
+    #[serde(default)]
+    antithesis_setup: Json,
 }
 
 #[derive(Debug, Deserialize)]
@@ -49,6 +51,8 @@ enum AssertType {
 pub(crate) struct SdkOutput {
     /// Each node's partially written object.
     unfinished: BTreeMap<NodeId, Vec<u8>>,
+    /// Whether a program has called `setup_complete`.
+    pub is_setup_complete: bool,
 }
 
 impl SdkOutput {
@@ -74,6 +78,7 @@ impl SdkOutput {
             match records.next() {
                 None => return Ok(()),
                 Some(Ok(record)) => {
+                    self.is_setup_complete |= record.antithesis_setup["status"] == "complete";
                     trace.extend(record.antithesis_assert.and_then(|own| own.event(node)));
                 }
                 Some(Err(error)) if error.is_eof() => {

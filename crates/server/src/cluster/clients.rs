@@ -45,7 +45,11 @@ impl Cluster {
                 continue;
             }
 
-            let Some((from, to)) = self.network.oldest(|from, to| !self.are_servers(from, to))
+            // Other clients may never pause, so their packets arrive only while time passes.
+            let program = self.client_program();
+            let Some((from, to)) = self
+                .network
+                .oldest(|from, to| [Some(from), Some(to)].contains(&program))
             else {
                 return;
             };

@@ -46,6 +46,10 @@ impl Cluster {
                  error from its library, and keep reading its standard input"
             ));
         } else if self.failure.is_none() {
+            if matches!(ending, Ending::Exit { code: 0 }) {
+                self.setup_errors.note_clean_exit(id);
+            }
+
             let advice = self.nodes[id.index()].faults.advise_on_late_exit(ending);
             self.failure = Some(self.describe_ending("a server", id, ending) + &advice);
             return self.keep_failed(id, Some(ending));
@@ -122,7 +126,13 @@ impl Cluster {
         }
     }
 
-    fn describe_ending(&mut self, subject: &str, id: NodeId, ending: Ending) -> String {
+    /// Returns the server that has failed by terminating, if any.
+    pub(super) fn unexpected_exit(&self) -> Option<(NodeId, Ending)> {
+        let failed = self.failed.as_ref()?;
+        Some((failed.id, failed.ending?))
+    }
+
+    pub(super) fn describe_ending(&mut self, subject: &str, id: NodeId, ending: Ending) -> String {
         let stack = self.stack(id, ending);
         self.output.describe_ending(subject, id, ending, &stack)
     }

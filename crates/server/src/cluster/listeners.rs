@@ -34,6 +34,22 @@ impl Cluster {
         addresses
     }
 
+    /// Returns the help text for a node that does not listen on its port.
+    pub(crate) fn advise_on_port(&self, id: NodeId) -> String {
+        let port = self.clients.saved.port(id);
+        let advice =
+            format!("help: the server must listen on `{{port}}`, which is {port} for {id}");
+
+        let others = Vec::from_iter(self.listeners(id).iter().map(|it| it.port().to_string()));
+        if others.is_empty() {
+            return advice;
+        }
+        format!(
+            "{advice}\nhelp: it listens on {}; you can name its port with `port`",
+            others.join(", ")
+        )
+    }
+
     /// Sends bytes on a new connection, and returns the first bytes of the reply, if any. All other
     /// messages of the node are lost, so the cluster is of no use for an execution.
     pub(crate) fn first_reply(

@@ -40,9 +40,18 @@ impl Cluster {
             .collect()
     }
 
+    /// Lists the servers that are meant to serve clients from the start.
+    pub(crate) fn first_nodes_with_port(&self) -> Vec<NodeId> {
+        let mut nodes = self.first_nodes();
+        nodes.retain(|id| self.clients.saved.has_port(*id));
+        nodes
+    }
+
     /// Lists the recipients of a bootstrap request.
     pub(crate) fn receivers(&self, step: &FormStep) -> Vec<NodeId> {
-        step.nodes.clone().unwrap_or_else(|| self.first_nodes())
+        step.nodes
+            .clone()
+            .unwrap_or_else(|| self.first_nodes_with_port())
     }
 
     pub(crate) fn damaged_nodes(&self) -> Vec<NodeId> {
@@ -56,7 +65,8 @@ impl Cluster {
         let has_calls = !self.clients.plans.calls.is_empty();
         let refuses = |id: &NodeId| {
             let node = &self.nodes[id.index()];
-            node.has_refused || node.is_damaged && has_calls && !self.accepts_clients(*id)
+            let gets_calls = has_calls && self.clients.saved.has_port(*id);
+            node.has_refused || node.is_damaged && gets_calls && !self.accepts_clients(*id)
         };
         self.ids().filter(refuses).collect()
     }

@@ -12,6 +12,7 @@ mod message;
 pub(crate) mod missing_features;
 mod network;
 pub(crate) mod output;
+mod roles;
 pub(crate) mod setup_errors;
 mod shutdown;
 mod skew;
@@ -22,6 +23,7 @@ mod traffic;
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
+use std::rc::Rc;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::system::Movement;
@@ -38,6 +40,7 @@ use crate::cluster::faults::{Crash, Faults, NewFaults};
 use crate::cluster::network::{End, Network, Packet};
 use crate::cluster::output::Output;
 use crate::cluster::setup_errors::SetupErrors;
+use crate::config::roles::Machine;
 use crate::process::restart::{GENERATIONS, Restarts};
 use crate::process::{Loader, Process};
 use crate::workload::client::Clients;
@@ -94,7 +97,9 @@ impl Clone for Processes {
 /// One copy of the cluster.
 #[derive(Clone, Debug)]
 pub(crate) struct Cluster {
-    /// The servers, and then the client program if there is one.
+    /// The servers, and then the clients and the jobs.
+    machines: Rc<[Machine]>,
+    /// The state of each machine.
     pub nodes: Vec<Node>,
     processes: Processes,
     /// The time, in nanoseconds since 1970.
@@ -128,18 +133,27 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    /// Creates a cluster of `size` servers, none of which has started yet.
+    /// Creates a cluster in which no machine has started yet.
     pub(crate) fn new(
-        size: u8,
+        machines: Rc<[Machine]>,
+        wall_offset: i64,
         clients: Clients,
         output: Output,
         setup_errors: SetupErrors,
     ) -> Cluster {
+        let size = machines.iter().filter(|it| it.is_server()).count() as u8;
+        let node = Node {
+            has_run: true,
+            wall_offset,
+            ..Node::default()
+        };
+
         Cluster {
-            nodes: Vec::new(),
-            processes: Processes::default(),
+            nodes: vec![node; machines.len()],
+            processes: Processes(machines.iter().map(|_| None).collect()),
+            machines,
             now: START,
-            max_wall_offset: 0,
+            max_wall_offset: wall_offset,
             size,
             new_nodes: Vec::new(),
             notes: Vec::new(),
@@ -158,33 +172,24 @@ impl Cluster {
         }
     }
 
-    /// Starts the servers and then the client program, and runs each until it blocks.
+    /// Starts a machine for the first time, and runs it until it blocks. A spare node only gets its
+    /// disk.
     pub(crate) fn start(
         &mut self,
         loader: &Loader,
-        launches: Vec<(Launch, Disk)>,
+        launch: Launch,
+        disk: Disk,
         trace: &mut Trace,
     ) -> io::Result<()> {
-        for (launch, _) in &launches {
-            self.max_wall_offset = launch.wall_offset;
-            self.nodes.push(Node {
-                has_run: true,
-                wall_offset: launch.wall_offset,
-                ..Node::default()
-            });
-            self.processes.0.push(None);
+        let id = NodeId(launch.node);
+        if self.is_absent(id) {
+            self.nodes[id.index()].disk = Some(disk);
+            return Ok(());
         }
 
-        for (id, (launch, disk)) in (0..).map(NodeId).zip(launches) {
-            if self.is_absent(id) {
-                self.nodes[id.index()].disk = Some(disk);
-                continue;
-            }
-
-            let (process, reports) = loader.start(launch, &disk)?;
-            self.processes.0[id.index()] = Some(process);
-            self.handle(id, reports, trace);
-        }
+        let (process, reports) = loader.start(launch, &disk)?;
+        self.processes.0[id.index()] = Some(process);
+        self.handle(id, reports, trace);
         Ok(())
     }
 
@@ -228,11 +233,6 @@ impl Cluster {
         (0..self.size).map(NodeId)
     }
 
-    /// Returns the client program's node, which is invisible to schedules.
-    fn client_program(&self) -> Option<NodeId> {
-        (self.nodes.len() > self.size.into()).then_some(NodeId(self.size))
-    }
-
     pub(crate) fn pids(&self) -> impl Iterator<Item = libc::pid_t> {
         self.processes.0.iter().flatten().flat_map(Process::pids)
     }
@@ -259,11 +259,14 @@ impl Cluster {
 
     /// Fails if a server has exited unexpectedly or reported a crash, or if a test command has failed.
     pub(crate) fn check_running(&self) -> Result<(), String> {
-        let failure = self
-            .failure
-            .as_ref()
-            .or(self.clients.tests.failure.as_ref());
-        failure.cloned().map_or(Ok(()), Err)
+        let tests = &self.clients.tests;
+        match (&self.failure, &tests.failure) {
+            (None, None) => Ok(()),
+            (None, Some(failure)) if tests.has_failed_program => {
+                Err(failure.clone() + &self.output.last_lines(NodeId(self.size)))
+            }
+            (Some(failure), _) | (None, Some(failure)) => Err(failure.clone()),
+        }
     }
 
     /// Sends commands to a node and runs it until it blocks. Calls that fail immediately are
@@ -440,7 +443,9 @@ impl Cluster {
         }
 
         // A helper such as `epmd` can outlive its server. That does not mean the server daemonised.
-        if has_exited && self.nodes[id.index()].has_served && !self.accepts_clients(id) {
+        let has_closed =
+            self.nodes[id.index()].has_served && has_exited && !self.accepts_clients(id);
+        if has_closed || has_exited && self.may_finish(id) && self.is_up(id) {
             self.handle_ending(id, Ending::Exit { code: 0 }, trace);
         }
 
@@ -483,6 +488,10 @@ impl Cluster {
         self.output.finish_line(id);
         if self.output.has_crash_report(id) {
             return self.fail_with_report(id, Some(ending));
+        }
+
+        if self.may_finish(id) {
+            return self.finish(id, ending);
         }
 
         let is_allowed = self.completes_shutdown(id, ending) || self.output.tolerate(id, ending);

@@ -11,7 +11,9 @@ use modelfuzz_loader::protocol::{Ending, HANG_SECONDS};
 use modelfuzz_validate::EventReader;
 
 use crate::cluster::setup_errors::Limit;
+use crate::config::RoleKind;
 use crate::config::known_failures::{Suppressions, Symptom};
+use crate::config::roles::Machine;
 use crate::debug::{Stack, crash_report, exit_signature, warnings};
 
 /// The number of lines a report shows before the signature line.
@@ -35,14 +37,11 @@ const KEPT_BYTES: usize = 1 << 20;
 /// The output of all nodes.
 #[derive(Clone, Debug)]
 pub(crate) struct Output {
-    /// The number of servers. The client program comes after them.
-    servers: u8,
+    machines: Rc<[Machine]>,
     /// Finds the events in lines, if the cluster has a spec.
     reader: Option<Rc<EventReader>>,
     /// Whether the cluster file says which lines are events.
     pub has_log_format: bool,
-    /// Whether the output has a line for each system call.
-    pub has_calls: bool,
     pub suppressions: Rc<Suppressions>,
     /// The indices of the known failures that this execution has tolerated.
     pub tolerated: BTreeSet<usize>,
@@ -94,12 +93,11 @@ impl Text {
 
 impl Output {
     /// Creates an empty output.
-    pub(crate) fn new(servers: u8, reader: Option<EventReader>) -> Output {
+    pub(crate) fn new(machines: Rc<[Machine]>, reader: Option<EventReader>) -> Output {
         Output {
-            servers,
+            machines,
             reader: reader.map(Rc::new),
             has_log_format: false,
-            has_calls: false,
             suppressions: Rc::default(),
             tolerated: BTreeSet::new(),
             texts: BTreeMap::new(),
@@ -140,7 +138,7 @@ impl Output {
         text.kinds
             .extend(String::from_utf8_lossy(&lines).lines().map(log_template));
 
-        if id.0 < self.servers && text.crash.is_none() {
+        if self.machines[id.index()].is_server() && text.crash.is_none() {
             text.look_for_crash(length, &mut |line| {
                 let entry = self.suppressions.find(Symptom::Exception, line);
                 self.tolerated.extend(entry);
@@ -193,17 +191,17 @@ impl Output {
         let Some(reader) = &self.reader else {
             return;
         };
-        let node = if id.0 < self.servers {
-            id.to_string()
-        } else {
-            "client".to_owned()
+        let node = match self.machines[id.index()].role.kind {
+            RoleKind::Server => id.to_string(),
+            RoleKind::Client => "client".to_owned(),
+            RoleKind::Job => return,
         };
 
         for line in String::from_utf8_lossy(lines).lines() {
             match reader.event(line, &node) {
                 Ok(event) => trace.extend(event),
                 // Libraries log errors to the client program's standard error.
-                Err(_) if id.0 >= self.servers && !self.has_log_format => {}
+                Err(_) if !self.machines[id.index()].is_server() && !self.has_log_format => {}
                 Err(error) => {
                     self.error.get_or_insert(format!("{node}: {line}\n{error}"));
                 }
@@ -217,18 +215,15 @@ impl Output {
         String::from_utf8_lossy(text.map_or(&[], |text| &text.bytes[text.process_start..]))
     }
 
-    fn name(&self, id: NodeId) -> String {
-        if id.0 < self.servers {
-            id.to_string()
-        } else {
-            "the client program".to_owned()
-        }
+    /// Returns whether a machine's output has a line for each system call.
+    fn has_calls(&self, id: NodeId) -> bool {
+        self.machines[id.index()].role.server.trace_syscalls
     }
 
     /// Describes an unsupported call that a node has just made.
     pub(crate) fn describe_limit(&self, id: NodeId, what: String, stack: &[String]) -> Limit {
         Limit {
-            node: self.name(id),
+            machine: self.machines[id.index()].clone(),
             what,
             details: self.last_lines(id) + &self.quote("stack trace", id, stack),
         }
@@ -250,7 +245,7 @@ impl Output {
     fn quote(&self, title: &str, id: NodeId, lines: &[impl AsRef<str>]) -> String {
         let mut text = String::new();
         if !lines.is_empty() {
-            text = format!("\n{title} from {}:", self.name(id));
+            text = format!("\n{title} from {}:", self.machines[id.index()]);
         }
 
         for line in lines {
@@ -276,7 +271,7 @@ impl Output {
     /// Returns whether a known failure allows a server to terminate like this, and counts it if so.
     pub(crate) fn tolerate(&mut self, id: NodeId, ending: Ending) -> bool {
         let symptom = match ending {
-            _ if id.0 >= self.servers => return false,
+            _ if !self.machines[id.index()].is_server() => return false,
             Ending::Exit { .. } => Symptom::Exit,
             Ending::Signal { signal } if signal.cast_signed() == libc::SIGABRT => Symptom::Abort,
             _ => return false,
@@ -301,7 +296,7 @@ impl Output {
         let bytes = self.texts.get(&id).map_or(&[][..], |text| &text.bytes);
         let text = String::from_utf8_lossy(bytes);
         let lines = filled_lines(&text);
-        let count = if self.has_calls {
+        let count = if self.has_calls(id) {
             LAST_CALLS
         } else {
             LAST_LINES
@@ -342,7 +337,7 @@ impl Output {
     }
 
     fn quote_around(&self, id: NodeId, lines: &[&str], signature: usize) -> String {
-        if self.has_calls {
+        if self.has_calls(id) {
             return self.last_lines(id);
         }
 
@@ -392,6 +387,8 @@ impl Output {
 
         if let Some(signature) = signature {
             text += &self.quote_around(id, &lines, signature.line);
+        } else if self.machines[id.index()].name.is_some() {
+            text += &format!("\nnote: {} printed nothing", self.machines[id.index()]);
         }
         text + &self.quote("stack trace", id, &stack.lines)
     }
@@ -426,7 +423,8 @@ mod tests {
 
     /// Returns the failure signature for the given server output.
     fn first_line(printed: &str, ending: Ending) -> String {
-        let mut output = Output::new(1, None);
+        let machines = crate::config::ClusterFile::default().machines(1);
+        let mut output = Output::new(machines.into(), None);
         output.print(NodeId(0), printed.as_bytes(), &mut Trace::new());
 
         let text = output.describe_ending("n1", NodeId(0), ending, &Stack::default());

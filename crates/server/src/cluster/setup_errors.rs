@@ -4,8 +4,10 @@ use std::cell::RefCell;
 use std::io;
 use std::rc::Rc;
 
+use modelfuzz_core::node::NodeId;
 use modelfuzz_loader::protocol::{COUNTING_LOOP, WRITE_OUTSIDE};
 
+use crate::config::roles::Machine;
 use crate::config::volumes::directory_of;
 use crate::process::host;
 use crate::process::used_files::UsedFiles;
@@ -13,8 +15,7 @@ use crate::process::used_files::UsedFiles;
 /// A call or feature that a program used but the loader does not simulate.
 #[derive(Debug)]
 pub(crate) struct Limit {
-    /// The name of the node.
-    pub node: String,
+    pub machine: Machine,
     /// The name to list in `allow_unsupported`.
     pub what: String,
     /// The stack trace and recent output, as paragraphs to append to a message.
@@ -32,6 +33,8 @@ pub(crate) struct SetupErrors {
 struct Lists {
     limits: Vec<Limit>,
     first_error: Option<String>,
+    /// The first server that exited with code 0, from which a draft concludes that it is a job.
+    clean_exit: Option<NodeId>,
 }
 
 impl SetupErrors {
@@ -47,11 +50,21 @@ impl SetupErrors {
         self.lists.borrow_mut().first_error.get_or_insert(message);
     }
 
-    /// Returns the first read-only path that a server has tried to change.
-    pub(crate) fn refused_write(&self) -> Option<String> {
+    /// Returns the first read-only path that a program has tried to change, after the name of its role.
+    pub(crate) fn refused_write(&self) -> Option<(String, String)> {
         let lists = self.lists.borrow();
-        let mut limits = lists.limits.iter();
-        limits.find_map(|limit| Some(limit.what.strip_prefix(WRITE_OUTSIDE)?.to_owned()))
+        lists.limits.iter().find_map(|limit| {
+            let path = limit.what.strip_prefix(WRITE_OUTSIDE)?;
+            Some((limit.machine.role.name.clone(), path.to_owned()))
+        })
+    }
+
+    pub(crate) fn note_clean_exit(&self, id: NodeId) {
+        self.lists.borrow_mut().clean_exit.get_or_insert(id);
+    }
+
+    pub(crate) fn clean_exit(&self) -> Option<NodeId> {
+        self.lists.borrow().clean_exit
     }
 
     /// Returns whether an error was recorded.
@@ -71,8 +84,15 @@ impl SetupErrors {
         let lists = self.lists.borrow();
 
         // An unsupported call is the likely cause of any other error, so it is reported first.
-        let Some(Limit { node, details, .. }) = lists.limits.first() else {
+        let Some(Limit {
+            machine, details, ..
+        }) = lists.limits.first()
+        else {
             return lists.first_error.clone().map_or(Ok(()), Err);
+        };
+        let table = match machine.name {
+            Some(_) => format!("roles.{}", machine.role.name),
+            None => "server".to_owned(),
         };
         let texts = lists.limits.iter().map(|limit| format!("{:?}", limit.what));
         let texts = texts.collect::<Vec<_>>().join(", ");
@@ -83,9 +103,9 @@ impl SetupErrors {
                 None => format!("files.{path:?} = \"FILE\""),
             };
             return Err(format!(
-                "{node} did something that modelfuzz does not control: {texts}{details}\n\
+                "{machine} did something that modelfuzz does not control: {texts}{details}\n\
                  help: this is not a bug in the server. If it needs to write there, add `{remedy}` \
-                 to `[server]` in the cluster file. Otherwise, add `allow_unsupported = [{texts}]`"
+                 to `[{table}]` in the cluster file. Otherwise, add `allow_unsupported = [{texts}]`"
             ));
         }
 
@@ -101,11 +121,11 @@ impl SetupErrors {
             }
             None => format!(
                 "The call failed, but the server kept running. If the server does not need the \
-                 call, add `allow_unsupported = [{texts}]` to `[server]` in the cluster file"
+                 call, add `allow_unsupported = [{texts}]` to `[{table}]` in the cluster file"
             ),
         };
         Err(format!(
-            "{node} did something that modelfuzz does not control: {texts}{details}\n\
+            "{machine} did something that modelfuzz does not control: {texts}{details}\n\
              help: this is a modelfuzz limitation, not a bug in the server. {advice}"
         ))
     }

@@ -1,26 +1,26 @@
 //! The container images that a cluster file names.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use modelfuzz_core::node::{MAX_NODES, NodeId};
 use modelfuzz_image::Image;
 
-use super::ClusterFile;
+use super::{ClusterFile, Role};
 use crate::process::launch::Stage;
 
 impl ClusterFile {
-    /// Lists each key that names an image, with its value.
-    fn image_keys(&self) -> Vec<(String, String)> {
-        let mut keys = Vec::new();
-        for (key, value) in [
-            ("image", &self.server.image),
-            ("upgrade_image", &self.server.upgrade_image),
-        ] {
-            keys.extend(value.clone().map(|value| (key.to_owned(), value)));
-        }
-        for (node, value) in &self.server.node_images {
-            keys.push((format!("node_images.{node}"), value.clone()));
+    /// Returns the value of each key that names an image.
+    fn image_keys(&self) -> BTreeMap<String, String> {
+        let mut keys = BTreeMap::new();
+        for role in self.all_roles() {
+            for (key, value) in [
+                ("image", &role.server.image),
+                ("upgrade_image", &role.server.upgrade_image),
+            ] {
+                keys.extend(value.clone().map(|value| (self.key_of(&role, key), value)));
+            }
         }
         keys
     }
@@ -28,8 +28,13 @@ impl ClusterFile {
     /// Unpacks the images that are not in the cache yet.
     pub(super) fn open_images(&mut self) -> Result<(), String> {
         for (key, value) in self.image_keys() {
-            let invalid = |error| self.source.error(&format!("server.{key}"), error);
-            ClusterFile::check_placeholders(&value, MAX_NODES).map_err(invalid)?;
+            if self.images.contains_key(&value) {
+                continue;
+            }
+
+            let invalid = |error| self.source.error(&key, error);
+            self.check_placeholders(&value, NodeId(0), MAX_NODES)
+                .map_err(invalid)?;
 
             let path = self.host_path(&value, NodeId(0));
             let image = open(&path).map_err(invalid)?;
@@ -38,28 +43,26 @@ impl ClusterFile {
         Ok(())
     }
 
-    /// Returns the image of a node's program, or `None` if it is one of the host's programs.
-    pub(crate) fn image(&self, node: NodeId, stage: Stage) -> Option<&Image> {
-        let own = self.server.node_images.get(&node.to_string());
-        let first = own.or(self.server.image.as_ref());
-
-        let value = match stage {
-            Stage::Setup | Stage::Normal => first,
-            Stage::Upgraded => self.server.upgrade_image.as_ref().or(first),
-            Stage::Client => None,
+    /// Returns the image of a role's program, or `None` if it is one of the host's programs.
+    pub(crate) fn image(&self, role: &Role, stage: Stage) -> Option<&Image> {
+        let value = match &role.server.upgrade_image {
+            Some(value) if stage == Stage::Upgraded => value,
+            _ => role.server.image.as_ref()?,
         };
-        Some(&self.images[value?])
+        Some(&self.images[value])
     }
 
     /// Returns the name and the digest of each image, as a stored failure records them.
     pub(crate) fn image_digests(&self) -> Vec<(String, String)> {
         let mut digests = Vec::new();
         for (key, value) in self.image_keys() {
+            let (table, key) = key.rsplit_once('.').expect("the key is in a table");
+            let mut name = key.replace('_', " ");
+            if let Some(role) = table.strip_prefix("roles.") {
+                name += &format!(" for {role}");
+            }
+
             if let Some(digest) = &self.images[&value].digest {
-                let name = match key.strip_prefix("node_images.") {
-                    Some(node) => format!("image on {node}"),
-                    None => key.replace('_', " "),
-                };
                 digests.push((name, digest.clone()));
             }
         }

@@ -4,10 +4,10 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use modelfuzz_core::node::NodeId;
 use modelfuzz_loader::disk::{Change, Disk, Kind, Name};
 
 use crate::config::ClusterFile;
+use crate::config::roles::Machine;
 use crate::config::volumes::Volumes;
 
 /// The maximum depth of a copied directory. A link to a parent directory would never end.
@@ -31,10 +31,10 @@ pub(crate) enum Content {
 }
 
 /// Reads the files and directories of a node. Returns a message for the user if this fails.
-pub(crate) fn read(file: &ClusterFile, node: NodeId) -> Result<Vec<Entry>, String> {
+pub(crate) fn read(file: &ClusterFile, machine: &Machine) -> Result<Vec<Entry>, String> {
     let mut entries = Vec::new();
-    for (path, source) in &file.server.files {
-        let source = file.host_path(source, node);
+    for (path, source) in &machine.role.server.files {
+        let source = file.host_path(source, machine.id);
         read_entry(path, &source, 0, &mut entries)?;
     }
     Ok(entries)
@@ -85,12 +85,12 @@ fn read_entry(
 }
 
 /// Returns a disk with the first files of a node.
-pub(crate) fn first_disk(file: &ClusterFile, node: NodeId, nodes: u8) -> Result<Disk, String> {
+pub(crate) fn first_disk(file: &ClusterFile, machine: &Machine, nodes: u8) -> Result<Disk, String> {
     let mut disk = Disk::default();
-    let volumes = Volumes::of(file, node, nodes)?;
+    let volumes = Volumes::of(file, &machine.role)?;
     volumes.create(&mut disk)?;
 
-    for entry in read(file, node)? {
+    for entry in read(file, machine)? {
         let conflict = || {
             format!(
                 "invalid path `{}` in `server.files`: a file has the same name as a directory",
@@ -106,9 +106,12 @@ pub(crate) fn first_disk(file: &ClusterFile, node: NodeId, nodes: u8) -> Result<
                     .ok_or_else(conflict)?;
                 continue;
             }
+            Content::Text(ref text) if machine.role.server.literal_files => {
+                text.clone().into_bytes()
+            }
             Content::Text(ref text) => {
-                let key = format!("server.files.{}", entry.path);
-                let filled = file.fill_copy(text, node, nodes);
+                let key = file.key_of(&machine.role, &format!("files.{}", entry.path));
+                let filled = file.fill_copy(text, machine.id, nodes);
                 filled
                     .map_err(|error| file.source.error(&key, error))?
                     .into_bytes()

@@ -8,6 +8,7 @@ pub(crate) mod known_failures;
 mod node_placeholders;
 #[cfg(test)]
 mod reference;
+pub(crate) mod roles;
 pub(crate) mod schema;
 pub(crate) mod settings;
 mod source;
@@ -19,7 +20,7 @@ pub(crate) mod time;
 mod validation;
 pub(crate) mod volumes;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -44,7 +45,7 @@ use changes::Changes;
 use known_failures::Suppressions;
 pub(crate) use source::Source;
 use source::Surroundings;
-pub(crate) use tables::{ClusterFile, Restart};
+pub(crate) use tables::{ClusterFile, Restart, Role, RoleKind};
 
 /// The keys of the checks that need no spec.
 pub(crate) const REPLICAS: &str = "check.replicas";
@@ -73,7 +74,6 @@ impl ClusterFile {
 
         let directory = Path::new(path).with_file_name(".").canonicalize();
         file.directory = directory.map_err(|error| unreadable(path, error))?;
-        file.resolve_programs();
         file.complete(changes)
     }
 
@@ -86,7 +86,6 @@ impl ClusterFile {
 
         let mut file = source::read("the new cluster file", &[], &surroundings)?;
         directory.clone_into(&mut file.directory);
-        file.resolve_programs();
         file.complete(&Changes::default())
     }
 
@@ -94,44 +93,33 @@ impl ClusterFile {
     ///
     /// A server starts in its data directory, which only has the programs of `files` and `init_command`.
     fn resolve_programs(&mut self) {
-        // In an image, a relative path starts at its working directory.
-        let has_images = self.server.image.is_some() || !self.server.node_images.is_empty();
-        let mut commands = vec![&mut self.client.command];
-        if !has_images {
-            commands.extend([
-                &mut self.server.command,
-                &mut self.server.upgrade_command,
-                &mut self.bootstrap.init_command,
-            ]);
-            commands.extend(self.server.node_commands.values_mut());
-        }
+        let client = self
+            .roles_of(RoleKind::Client)
+            .first()
+            .map(|role| role.server.clone());
+        let client = client.unwrap_or_else(|| self.default_client().server);
+        resolve_program(&mut self.client.command, &client, &self.directory);
+        resolve_program(
+            &mut self.bootstrap.init_command,
+            &self.server,
+            &self.directory,
+        );
 
-        for command in commands {
-            let Some(program) = command.first_mut() else {
-                continue;
-            };
-
-            let path = program.trim_start_matches("./");
-            let is_relative = program.contains('/') && !path.starts_with('/');
-            let mut copies = self
-                .server
-                .files
-                .keys()
-                .map(|copy| copy.trim_start_matches("./"));
-            let is_copied = copies.any(|copy| copy == "." || Path::new(path).starts_with(copy));
-
-            if is_relative && !is_copied && self.directory.join(path).is_file() {
-                *program = format!("{{here}}/{path}");
-            }
+        let of_roles = self.roles.values_mut().map(|role| &mut role.server);
+        for server in of_roles.chain([&mut self.server]) {
+            let keys = server.clone();
+            resolve_program(&mut server.command, &keys, &self.directory);
+            resolve_program(&mut server.upgrade_command, &keys, &self.directory);
         }
     }
 
     /// Validates the tables, applies the command line, and reads the requests.
     fn complete(self, changes: &Changes) -> Result<ClusterFile, String> {
         let mut file = self;
+        file.resolve_roles()?;
+        file.resolve_programs();
         file.validate()?;
         file.open_images()?;
-        file.values.port = file.server.port;
 
         let tests = TestDirectory::read(&file);
         file.tests = tests.map_err(|error| file.source.error("client.test_directory", error))?;
@@ -274,6 +262,14 @@ impl ClusterFile {
 
     /// Returns a warning if nothing checks the results of operations, and the file does not say so.
     pub(crate) fn unchecked_warning(&self) -> Option<String> {
+        if self.plans.calls.is_empty() && self.check.spec.is_none() {
+            return Some(format!(
+                "{} has no operations and no spec, so modelfuzz checks only for crashes, hangs and \
+                 failed assertions",
+                self.source.name()
+            ));
+        }
+
         let plan = self.plans.calls.iter().find(|plan| !plan.check.is_off)?;
         (self.check.api.is_none() && !self.compares()).then(|| {
             format!(
@@ -354,11 +350,19 @@ impl ClusterFile {
 
     /// Loads the descriptors of the gRPC services.
     pub(crate) fn services(&self) -> Result<Services, String> {
+        let mut servers = self.possible_servers().into_iter();
+        let server = servers.find(|it| self.values.has_port(it.id));
+        let server = server.expect("some server has a port");
+
         let path = match &self.client.descriptors {
-            Some(path) => self.host_path(path, NodeId(0)),
-            None => match self.image(NodeId(0), Stage::Normal) {
-                Some(image) => launch::program_in_image(self, image)?,
-                None => self.host_program(&self.command(NodeId(0))[0])?,
+            Some(path) => {
+                self.check_placeholders(path, server.id, MAX_NODES)
+                    .map_err(|error| self.source.error("client.descriptors", error))?;
+                self.host_path(path, server.id)
+            }
+            None => match self.image(&server.role, Stage::Normal) {
+                Some(image) => launch::program_in_image(self, &server, image)?,
+                None => self.host_program(&server.role.server.command[0], &server.role.server)?,
             },
         };
 
@@ -369,18 +373,19 @@ impl ClusterFile {
 
     /// Returns the host file of the client program, if there is one.
     pub(crate) fn client_program(&self) -> Option<PathBuf> {
-        self.host_program(self.client.command.first()?).ok()
+        self.host_program(self.client.command.first()?, &self.server)
+            .ok()
     }
 
     /// Finds the host file for the first word of a command.
-    fn host_program(&self, template: &str) -> Result<PathBuf, String> {
-        ClusterFile::check_placeholders(template, MAX_NODES)?;
+    fn host_program(&self, template: &str, server: &tables::Server) -> Result<PathBuf, String> {
+        self.check_placeholders(template, NodeId(0), MAX_NODES)?;
 
         let program = self.fill_for_host(template, NodeId(0));
         if program.contains('/') {
             return Ok(self.directory.join(program));
         }
-        let list = self.server.environment.get("PATH");
+        let list = server.environment.get("PATH");
         path_search::find(&program, list.map(String::as_str))
             .map_err(|error| format!("could not find `{program}`: {error}"))
     }
@@ -393,23 +398,33 @@ impl ClusterFile {
             .unwrap_or(START)
     }
 
-    /// Returns a node's environment variables with their placeholders.
-    pub(crate) fn environment(&self, node: NodeId) -> BTreeMap<&String, &String> {
-        let own = self.server.node_environment.get(&node.to_string());
-        let all = self.server.environment.iter();
-        all.chain(own.into_iter().flatten()).collect()
-    }
-
     pub(crate) fn has_upgrade(&self) -> bool {
-        !self.server.upgrade_command.is_empty() || self.server.upgrade_image.is_some()
+        let mut roles = self.roles.values();
+        self.server.has_upgrade() || roles.any(|role| role.server.has_upgrade())
     }
 
-    /// Returns the command of a node with its placeholders.
-    pub(crate) fn command(&self, node: NodeId) -> &[String] {
-        self.server
-            .node_commands
-            .get(&node.to_string())
-            .unwrap_or(&self.server.command)
+    /// Returns whether test commands are the only requests. They find the servers by themselves.
+    pub(crate) fn has_only_tests(&self) -> bool {
+        self.tests.is_some() && self.operations.is_empty() && self.status.is_empty()
+    }
+}
+
+fn resolve_program(command: &mut [String], server: &tables::Server, directory: &Path) {
+    // In an image, a relative path starts at its working directory.
+    let Some(program) = command.first_mut().filter(|_| server.image.is_none()) else {
+        return;
+    };
+
+    let path = program.trim_start_matches("./");
+    let is_relative = program.contains('/') && !path.starts_with('/');
+    let mut copies = server
+        .files
+        .keys()
+        .map(|copy| copy.trim_start_matches("./"));
+    let is_copied = copies.any(|copy| copy == "." || Path::new(path).starts_with(copy));
+
+    if is_relative && !is_copied && directory.join(path).is_file() {
+        *program = format!("{{here}}/{path}");
     }
 }
 

@@ -10,9 +10,32 @@ use crate::workload::BUILT_IN;
 
 impl ClusterFile {
     /// Fails if a string from the cluster file has a placeholder that `fill` cannot expand.
-    pub(crate) fn check_placeholders(text: &str, nodes: u8) -> Result<(), String> {
+    pub(crate) fn check_placeholders(
+        &self,
+        text: &str,
+        node: NodeId,
+        nodes: u8,
+    ) -> Result<(), String> {
         for placeholder in Template::parse(text).placeholders() {
-            check(placeholder, nodes)?;
+            self.check_placeholder(placeholder, node, nodes)?;
+        }
+        Ok(())
+    }
+
+    fn check_placeholder(
+        &self,
+        placeholder: &Placeholder,
+        node: NodeId,
+        nodes: u8,
+    ) -> Result<(), String> {
+        placeholder.check(&BUILT_IN)?;
+
+        let owner = match placeholder.node() {
+            Some(name) => parse_node(name, nodes)?,
+            None => node,
+        };
+        if placeholder.variable().is_none() {
+            self.values.get(&placeholder.name, owner)?;
         }
         Ok(())
     }
@@ -55,8 +78,12 @@ impl ClusterFile {
                 Part::Placeholder(found) if is_shell_variable && found.owner.is_none() => {
                     *part = Part::Text(part.source().to_owned());
                 }
-                Part::Placeholder(found) if is_node_placeholder(found) => check(found, nodes)?,
-                Part::Placeholder(found) if self.is_variable(found) => check(found, nodes)?,
+                Part::Placeholder(found) if is_node_placeholder(found) => {
+                    self.check_placeholder(found, node, nodes)?
+                }
+                Part::Placeholder(found) if self.is_variable(found) => {
+                    self.check_placeholder(found, node, nodes)?
+                }
                 Part::Escaped(found) if is_node_placeholder(found) || self.is_variable(found) => {}
                 _ => *part = Part::Text(part.source().to_owned()),
             }
@@ -126,12 +153,4 @@ fn is_node_placeholder(placeholder: &Placeholder) -> bool {
     let owner = placeholder.owner.as_ref();
     BUILT_IN.contains(&placeholder.name.as_str())
         && owner.is_none_or(|owner| owner.parse::<NodeId>().is_ok())
-}
-
-fn check(placeholder: &Placeholder, nodes: u8) -> Result<(), String> {
-    placeholder.check(&BUILT_IN)?;
-    if let Some(owner) = placeholder.node() {
-        parse_node(owner, nodes)?;
-    }
-    Ok(())
 }

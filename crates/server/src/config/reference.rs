@@ -18,8 +18,7 @@ use super::time::Milliseconds;
 const MARKER: &str = "<!-- The rest is generated from crates/server/src/config/tables.rs. -->\n";
 
 /// The top-level tables, in the order in which a cluster file usually lists them.
-const TABLES: &str =
-    "server bootstrap client faults time check known_failures arguments grammar operations status";
+const TABLES: &str = "server roles bootstrap client faults time check known_failures arguments grammar operations status";
 
 impl Serialize for Milliseconds {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
@@ -149,7 +148,11 @@ fn generate_page(root: &Json) -> String {
             None => (format!("{name}.NAME."), &schema["additionalProperties"]),
         };
         for (key, _) in properties(table) {
-            text += &describe_key(&prefix, key, table);
+            let is_inherited =
+                name == "roles" && root["properties"]["server"]["properties"][key].is_object();
+            if !is_inherited {
+                text += &describe_key(&prefix, key, table);
+            }
         }
     }
     text

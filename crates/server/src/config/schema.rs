@@ -48,6 +48,11 @@ pub(super) fn suggest(table: &Json, unknown: &str) -> String {
             elsewhere.push((key, format!("in `[{name}]`")));
         }
     }
+    for (key, _) in properties(&ROOT["properties"]["roles"]["additionalProperties"]) {
+        if elsewhere.iter().all(|(known, _)| *known != key) {
+            elsewhere.push((key, "in `[roles.NAME]`".to_owned()));
+        }
+    }
     let siblings = Vec::from_iter(properties(table).map(|(key, _)| key));
 
     // A correctly spelt key in the wrong table is more likely than a typo.

@@ -15,12 +15,10 @@ use modelfuzz_core::{Options, TargetOption};
 use super::{ClusterFile, changes};
 
 /// The keys, or starts of keys, whose placeholders are expanded for each configuration.
-const KEYS: [&str; 9] = [
+const KEYS: [&str; 7] = [
     "server.command",
-    "server.node_commands.",
     "server.upgrade_command",
     "server.environment.",
-    "server.node_environment.",
     "bootstrap.init_command",
     "bootstrap.requests",
     "bootstrap.async_requests",
@@ -90,6 +88,11 @@ impl Setting {
 
 /// Fails if the value of a key must be the same in every execution.
 pub(super) fn check_use(name: &str, key: &str) -> Result<(), String> {
+    let key = match Vec::from_iter(key.splitn(3, '.'))[..] {
+        ["roles", _, key] => &format!("server.{key}"),
+        _ => key,
+    };
+
     let is_pattern = key.ends_with(".filter") || key.ends_with(".retry_until");
     if !is_pattern && KEYS.iter().any(|start| key.starts_with(start)) {
         return Ok(());

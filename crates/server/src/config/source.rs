@@ -15,6 +15,7 @@ use serde_json::Value as Json;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
+use super::roles::SERVER_ONLY;
 use super::settings::{self, Setting};
 use super::template::{Part, Placeholder, Template};
 use super::{ClusterFile, schema, suggestion};
@@ -73,6 +74,7 @@ pub(super) fn read(
     };
     variables.set(overrides)?;
     source.visit_table(&mut merged, "", &schema::ROOT, &variables)?;
+    inherit(&mut merged);
 
     let deserializer = toml::Deserializer::from(Spanned::new(0..0, merged));
     let mut file =
@@ -105,6 +107,23 @@ impl Source {
         Vec::from_iter(values.map(|value| value.map_or("", String::as_str))).join("\0")
     }
 
+    /// Lists the strings in a top-level table.
+    pub(crate) fn strings_in(&self, table: &str) -> impl Iterator<Item = &String> {
+        let entries = self.strings.iter();
+        entries
+            .filter(move |(key, _)| key.split('.').next() == Some(table))
+            .map(|(_, text)| text)
+    }
+
+    /// Returns where the value of a dotted key starts.
+    pub(crate) fn position(&self, key: &str) -> Option<usize> {
+        self.positions.get(key).copied()
+    }
+
+    pub(crate) fn has(&self, key: &str) -> bool {
+        self.positions.contains_key(key)
+    }
+
     /// Returns the file and line of a position, such as `cluster.toml:7`.
     pub(crate) fn location(&self, position: usize) -> String {
         let Some(file) = self.files.iter().find(|file| position < file.text.len()) else {
@@ -129,6 +148,7 @@ impl Source {
             .replace("expected u8", "expected an integer from 0 to 255")
             .replace("expected u32", "expected an integer from 0 to 4294967295")
             .replace("expected a nonzero u16", "expected a port from 1 to 65535")
+            .replace("expected a nonzero u8", "expected an integer from 1 to 255")
             .replace("expected i64", "expected an integer")
             .replace("expected a nonzero usize", "expected a positive integer");
 
@@ -380,11 +400,47 @@ fn parents(path: &str, text: &str) -> Result<Vec<String>, String> {
     paths.collect()
 }
 
-/// Adds the keys of a later file. Entries that the user names, such as operations, are replaced as
-/// a whole.
+/// Gives each role a `server` table, with its own keys on top of those of `[server]`.
+fn inherit(file: &mut DeTable<'_>) {
+    let schema = &schema::ROOT["properties"]["server"];
+    let defaults = file.get("server").and_then(|it| it.get_ref().as_table());
+    let defaults = defaults.cloned().unwrap_or_default();
+
+    // Deserialisation reports values of the wrong type.
+    let Some(DeValue::Table(roles)) = file.get_mut("roles").map(Spanned::get_mut) else {
+        return;
+    };
+    for (_, role) in roles.iter_mut() {
+        let span = role.span();
+        let DeValue::Table(role) = role.get_mut() else {
+            continue;
+        };
+
+        let mut server = defaults.clone();
+        let kind = role.get("kind").and_then(|it| it.get_ref().as_str());
+        if kind.is_some_and(|kind| kind != "server") {
+            for key in ["command", "entrypoint"].iter().chain(&SERVER_ONLY) {
+                server.remove(*key);
+            }
+        }
+
+        let own = schema::properties(schema).filter_map(|(key, _)| role.remove_entry(key));
+        merge(&mut server, own.collect(), schema);
+        role.insert(
+            Spanned::new(span.clone(), "server".into()),
+            Spanned::new(span, DeValue::Table(server)),
+        );
+    }
+}
+
+/// Adds the keys of a later file. Except for roles, entries that the user names, such as
+/// operations, are replaced as a whole.
 fn merge<'a>(merged: &mut DeTable<'a>, later: DeTable<'a>, schema: &Json) {
+    let has_roles = *schema == schema::ROOT["properties"]["roles"];
+    let role = has_roles.then(|| &schema["additionalProperties"]);
+
     for (key, value) in later {
-        if let Some(schema) = schema["properties"].get(&**key.get_ref())
+        if let Some(schema) = schema["properties"].get(&**key.get_ref()).or(role)
             && let Some(DeValue::Table(earlier)) = merged.get_mut(&key).map(Spanned::get_mut)
             && let DeValue::Table(more) = value.get_ref()
         {

@@ -8,7 +8,7 @@
 //! ```
 
 use std::collections::BTreeMap;
-use std::num::{NonZeroU16, NonZeroUsize};
+use std::num::{NonZeroU8, NonZeroU16, NonZeroUsize};
 use std::path::PathBuf;
 use std::rc::Rc;
 
@@ -28,20 +28,21 @@ use crate::workload::test_directory::TestDirectory;
 use crate::workload::{Entries, Entry, Plans, Saved};
 
 /// A cluster file describes the servers to test, the requests that clients send and the properties
-/// to check. Only `server.command` or `server.image` is required.
+/// to check. Only a command or an image is required.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields, expecting = "a table")]
 pub(crate) struct ClusterFile {
-    /// One or more cluster files in the same directory to inherit from. Tables are merged key by
-    /// key, whereas arrays and named entries, such as an operation, are replaced as a whole.
+    /// One or more cluster files in the same directory to inherit from. Tables and roles are merged
+    /// key by key, whereas arrays and other named entries, such as an operation, are replaced as a whole.
     ///
     /// Example: `extends = "cluster.toml"`
     #[cfg_attr(test, schemars(with = "Option<shapes::Names>"))]
     extends: Option<toml::Value>,
 
-    /// The number of nodes, which are named n1, n2 and so on. If omitted, `--nodes` decides.
-    /// Otherwise, a different `--nodes` is an error.
+    /// The number of nodes, which are named n1, n2 and so on. If omitted, it is the number of
+    /// servers in `roles`, and without any, `--nodes` decides. Otherwise, a different `--nodes` is
+    /// an error.
     ///
     /// Example: `nodes = 5`
     #[cfg_attr(test, schemars(range(min = 1, max = super::MAX_NODES)))]
@@ -54,8 +55,15 @@ pub(crate) struct ClusterFile {
     #[cfg_attr(test, schemars(with = "BTreeMap<String, shapes::Variable>"))]
     variables: Entries,
 
-    /// The process that runs on every node.
+    /// The process that runs on every node without a role. Roles inherit these keys.
     pub server: Server,
+
+    /// The different kinds of machine in the cluster. A role also accepts every key of `[server]`,
+    /// and inherits those that it omits. Its servers are numbered in the order of the file, after
+    /// any nodes without a role.
+    ///
+    /// Example: `roles.sentinel = { count = 3, command = ["redis-sentinel", "sentinel.conf"] }`
+    pub roles: BTreeMap<String, Role>,
 
     /// How the cluster is formed. This happens once, and every execution starts from a copy of the
     /// result.
@@ -154,11 +162,6 @@ pub(crate) struct Server {
     /// Example: `command = ["redis-server", "--port", "{port}"]`
     pub command: Vec<String>,
 
-    /// Commands that replace `command` on individual nodes.
-    ///
-    /// Example: `node_commands.n3 = ["redis-sentinel", "sentinel.conf"]`
-    pub node_commands: BTreeMap<String, Vec<String>>,
-
     /// The command that a node switches to when the `upgrade` fault restarts it.
     ///
     /// Example: `upgrade_command = ["{here}/v2/server", "--port={port}"]`
@@ -171,17 +174,12 @@ pub(crate) struct Server {
     /// Example: `image = "images/etcd.tar"`
     pub image: Option<String>,
 
-    /// Images that replace `image` on individual nodes.
-    ///
-    /// Example: `node_images.n3 = "images/sentinel.tar"`
-    pub node_images: BTreeMap<String, String>,
-
     /// The image that a node switches to when the `upgrade` fault restarts it.
     ///
     /// Example: `upgrade_image = "images/etcd-next.tar"`
     pub upgrade_image: Option<String>,
 
-    /// The words that replace the images' entry points.
+    /// The words that replace the image's entry point.
     ///
     /// Example: `entrypoint = ["/bin/sh", "-c"]`
     pub entrypoint: Option<Vec<String>>,
@@ -198,16 +196,11 @@ pub(crate) struct Server {
     /// Example: `volumes = ["/var/lib/etcd"]`
     pub volumes: Vec<String>,
 
-    /// The value of `{port}` on all nodes. If omitted, n1 has port 7001, n2 has 7002, and so on.
+    /// The port for clients, which is the value of `{port}`. If no server has one, n1 has port 7001,
+    /// n2 has 7002, and so on. If only some roles have one, the others get no requests.
     ///
     /// Example: `port = 2379`
     pub port: Option<NonZeroU16>,
-
-    /// Further names under which the nodes find each other. A node's first name replaces n1, n2
-    /// and so on as its own host name.
-    ///
-    /// Example: `host_names.n1 = ["primary"]`
-    pub host_names: BTreeMap<String, Vec<String>>,
 
     /// Environment variables for the servers and the client program. Neither inherits your own
     /// environment.
@@ -215,17 +208,17 @@ pub(crate) struct Server {
     /// Example: `environment.GOMAXPROCS = "2"`
     pub environment: BTreeMap<String, String>,
 
-    /// Environment variables that add to `environment` on individual nodes.
-    ///
-    /// Example: `node_environment.n1 = { ROLE = "primary" }`
-    pub node_environment: BTreeMap<String, BTreeMap<String, String>>,
-
     /// Files and directories to copy to every node. Each key is a destination, either absolute or
     /// in the data directory, and its value is a source path relative to the cluster file. Node
     /// placeholders are expanded in text files, except after a `$`.
     ///
     /// Example: `files."server.conf" = "template.conf"`
     pub files: BTreeMap<String, String>,
+
+    /// Whether `files` are copied as they are, without expanding placeholders.
+    ///
+    /// Example: `literal_files = true`
+    pub literal_files: bool,
 
     /// Unsupported system calls that may fail without stopping the run. Copy the names from the
     /// error message.
@@ -248,6 +241,78 @@ pub(crate) struct Server {
 #[derive(Clone, Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields, expecting = "a table")]
+pub(crate) struct Role {
+    /// A server is a node, and suffers faults. A job runs once during the bootstrap, and must exit
+    /// with code 0. A client starts at the end of the bootstrap if it has a `command` or an
+    /// `entrypoint`. The first client also runs shell commands, test commands and `client.command`.
+    /// Jobs and clients inherit neither `command` nor `entrypoint`.
+    ///
+    /// Example: `kind = "job"`
+    pub kind: RoleKind,
+
+    /// The number of machines. A single one has the role's name, and several are numbered from 1, as
+    /// in `store1`. These names are also host names.
+    ///
+    /// Example: `count = 3`
+    pub count: NonZeroU8,
+
+    /// The roles that must be ready before this one first starts. A job is ready when it has exited.
+    /// A server is ready when it listens on its `port`, or on any TCP port if it has none, and after
+    /// 60 seconds at the latest.
+    ///
+    /// Example: `after = ["etcd"]`
+    pub after: Vec<String>,
+
+    /// How much longer the role waits before its first start.
+    ///
+    /// Example: `start_delay = "10s"`
+    pub start_delay: Milliseconds,
+
+    /// Further names under which other machines find the role. If it has a single machine, the
+    /// first name is that machine's own host name.
+    ///
+    /// Example: `host_names = ["db.internal"]`
+    pub host_names: Vec<String>,
+
+    // The user writes these keys in the role itself, and `source::inherit` moves them here.
+    #[cfg_attr(test, schemars(flatten))]
+    pub server: Server,
+
+    /// The key in `roles`, which is empty for a machine without a role.
+    #[serde(skip)]
+    pub name: String,
+    /// Whether the role starts a program of its own, which a client need not do.
+    #[serde(skip)]
+    pub has_program: bool,
+}
+
+impl Default for Role {
+    fn default() -> Role {
+        Role {
+            kind: RoleKind::Server,
+            count: NonZeroU8::MIN,
+            after: Vec::new(),
+            start_delay: Milliseconds(0),
+            host_names: Vec::new(),
+            server: Server::default(),
+            name: String::new(),
+            has_program: true,
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[cfg_attr(test, derive(serde::Serialize, schemars::JsonSchema))]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum RoleKind {
+    Server,
+    Job,
+    Client,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(default, deny_unknown_fields, expecting = "a table")]
 pub(crate) struct Bootstrap {
     /// A command that initialises each data directory before the server first starts.
     ///
@@ -255,7 +320,8 @@ pub(crate) struct Bootstrap {
     pub init_command: Vec<String>,
 
     /// The requests that form the cluster, in order. Each begins with its recipients: `n1`,
-    /// `n1,n3`, `n2-n6` or `all`. A failed request is retried for up to 60 simulated seconds.
+    /// `n1,n3`, `n2-n6`, a role or `all`. A failed request is retried for up to 60 simulated
+    /// seconds.
     ///
     /// Example: `requests = ["n2,n3 REPLICAOF 127.0.0.1 {port.n1}"]`
     #[cfg_attr(test, schemars(with = "Vec<shapes::Step>"))]
@@ -273,7 +339,7 @@ pub(crate) struct Bootstrap {
     #[cfg_attr(test, schemars(with = "Vec<String>"))]
     pub async_requests: Vec<Entry>,
 
-    /// Nodes that stay down until the `join` fault starts them. They count towards `nodes`.
+    /// Nodes or roles that stay down until the `join` fault starts them. They count towards `nodes`.
     ///
     /// Example: `spare_nodes = ["n4"]`
     pub spare_nodes: Vec<String>,
@@ -306,7 +372,7 @@ pub(crate) struct Client {
     /// Example: `descriptors = "api.pb"`
     pub descriptors: Option<String>,
 
-    /// The nodes that schedules call. If omitted, they call all nodes.
+    /// The nodes or roles that schedules call. If omitted, they call all nodes that have a port.
     ///
     /// Example: `called_nodes = ["n1"]`
     pub called_nodes: Vec<String>,
@@ -324,7 +390,7 @@ pub(crate) struct Client {
     pub command: Vec<String>,
 
     /// A directory in the layout of Antithesis's Test Composer. Each test command becomes an
-    /// operation.
+    /// operation. If the first client role has an image, an absolute path refers to that image.
     ///
     /// Example: `test_directory = "test/v1"`
     pub test_directory: Option<PathBuf>,

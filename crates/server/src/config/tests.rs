@@ -94,7 +94,7 @@ fn all_cluster_files_in_the_repository_load() {
             .unwrap();
         file.directory = Path::new(&path).with_file_name("");
         let nodes = file.node_count(3).unwrap();
-        initial_files::first_disk(&file, NodeId(0), nodes).unwrap();
+        initial_files::first_disk(&file, &file.machines(3)[0], nodes).unwrap();
     }
 }
 
@@ -275,12 +275,74 @@ fn the_command_line_turns_off_faults_and_operations() {
 }
 
 #[test]
-fn one_node_can_have_its_own_command() {
-    let file = parse("server.command = ['a']\n[server.node_commands]\nn3 = ['b']").unwrap();
+fn roles_are_numbered_in_order_and_inherit_key_by_key() {
+    let base = "server = { command = ['a'], environment = { A = '1', B = '1' } }
+        roles.job = { kind = 'job', command = ['j'] }
+        roles.z = { count = 2, environment.B = '2' }
+        roles.c.kind = 'client'
+        roles.y.command = ['y']";
+    let own = "extends = 'base.toml'\nnodes = 5\n[roles.x]\n[roles.z]\nenvironment.A = '3'";
+    let file = read(&[("c.toml", own), ("base.toml", base)], &[]).unwrap();
+
+    let describe = |machine: &roles::Machine| {
+        let server = &machine.role.server;
+        let values = String::from_iter(server.environment.values().cloned());
+        format!("{machine}: {}{values}", server.command.concat())
+    };
     assert_eq!(
-        [0, 2].map(|node| file.command(NodeId(node))),
-        [["a"], ["b"]]
+        Vec::from_iter(file.machines(5).iter().map(describe)).join(", "),
+        "n1: a11, n2 (z1): a32, n3 (z2): a32, n4 (y): y11, n5 (x): a11, c: 11, job: j11"
     );
+    assert_eq!(parse(base).unwrap().node_count(7), Ok(3));
+}
+
+#[test]
+fn mistakes_in_roles_name_their_keys() {
+    for (lines, expected) in [
+        ("roles.a.count = 0", "`roles.a.count`: invalid value"),
+        ("roles.a.count = 99", "found 99 machines"),
+        ("roles.a.command = 1", "`roles.a.command`: invalid type"),
+        ("roles.a.comand = []", "did you mean `command`?"),
+        ("roles.a.server = {}", "unknown key `roles.a.server`"),
+        ("server.count = 2", "`count` in `[roles.NAME]`"),
+        ("roles.n2 = {}", "invalid name"),
+        (
+            "roles = { a.count = 2, a1 = {} }",
+            "also uses the name `a1`",
+        ),
+        ("nodes = 1\nroles.a.count = 2", "the roles have 2 servers"),
+        ("roles.a.kind = 'job'", "expected a `command` or an `image`"),
+        ("roles.a = { kind = 'client', port = 1 }", "not a server"),
+        ("roles.a.after = ['b']", "unknown role `b`"),
+        (
+            "roles = { a.after = ['b'], b.after = ['a'] }",
+            "never start: a, b",
+        ),
+        (
+            "roles = { a.after = ['b'], b.kind = 'client' }",
+            "starts last",
+        ),
+        (
+            "roles = { a.port = 1, b.command = ['{port}'] }",
+            "n2 has no port",
+        ),
+        (
+            "roles = { a.port = 1, b = {} }\nclient.called_nodes = ['b']",
+            "n2 has no port",
+        ),
+        (
+            "roles.store = {}\nclient.called_nodes = ['stor']",
+            "did you mean `store`?",
+        ),
+        (
+            "roles.a = { kind = 'client', command = ['a'] }\nclient.command = ['b']",
+            "already runs",
+        ),
+    ] {
+        let file = parse(&format!("server.command = ['x']\n{lines}"));
+        let error = file.and_then(|file| file.node_count(3)).unwrap_err();
+        assert!(error.contains(expected), "{lines}\n{error}");
+    }
 }
 
 #[test]
@@ -324,7 +386,7 @@ fn errors_have_a_location_and_say_what_to_do() {
         ("client.command = ['{nod}']", "did you mean `node`?"),
         ("server.environment.A = '{port.n9}'", "from n1 to n3"),
         ("server.files.a = '{node|hex}'", "invalid encoding"),
-        ("server.node_commands.n4 = ['y']", "unknown node `n4`"),
+        ("roles.a.command = ['{port.n4}']", "unknown node `n4`"),
         ("client = ['python3']", "expected a table"),
         (
             "time.per_tick = 500",

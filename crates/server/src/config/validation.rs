@@ -1,15 +1,23 @@
 //! Rejects cluster files whose values are invalid or contradict each other.
 
+use std::collections::BTreeSet;
+
 use modelfuzz_core::node::NodeId;
 
-use super::{ClusterFile, MAX_NODES, fault_names, parse_node, suggestion, time};
+use super::roles::{Machine, SERVER_ONLY, is_role_name};
+use super::{ClusterFile, MAX_NODES, Role, RoleKind, fault_names, suggestion, time};
 use crate::workload::parse_pattern;
 use crate::workload::protocol::Protocol;
 
 impl ClusterFile {
     /// Checks everything that does not depend on the number of nodes.
     pub(super) fn validate(&self) -> Result<(), String> {
-        self.validate_server()?;
+        self.validate_names()?;
+        for role in self.all_roles() {
+            self.validate_program(&role)?;
+            self.validate_paths(&role)?;
+        }
+        self.validate_start_order()?;
         self.validate_faults()?;
         self.validate_time()?;
         self.validate_client()?;
@@ -20,43 +28,115 @@ impl ClusterFile {
         Err(self.source.error(key, message))
     }
 
-    fn validate_server(&self) -> Result<(), String> {
-        const EXPECTED: &str = "expected a program and its arguments";
+    fn validate_names(&self) -> Result<(), String> {
+        let mut names = BTreeSet::from_iter(self.roles.keys().cloned());
 
-        let has_images = self.server.image.is_some() || !self.server.node_images.is_empty();
-        if self.server.command.is_empty() && !has_images {
-            return self.invalid("server.command", EXPECTED);
-        }
-        if self.server.entrypoint.is_some() && !has_images {
-            return self.invalid("server.entrypoint", "has no effect without `server.image`");
-        }
-        for (node, command) in &self.server.node_commands {
-            if command.is_empty() {
-                return self.invalid(&format!("server.node_commands.{node}"), EXPECTED);
+        for (name, role) in &self.roles {
+            let key = format!("roles.{name}");
+            if !is_role_name(name) {
+                let message = "invalid name: expected up to 60 letters, digits and any of `-_`, \
+                               but neither `all` nor a node such as `n1`";
+                return self.invalid(&key, message);
             }
-        }
 
-        for path in self.server.files.keys() {
-            if path.split('/').any(|part| part == "..") {
-                let message = "the destination must not contain `..`";
-                return self.invalid(&format!("server.files.{path}"), message);
+            for machine in (1..=role.count.get()).filter_map(|number| role.machine_name(number)) {
+                if machine != *name && !names.insert(machine.clone()) {
+                    let message =
+                        format!("another role also uses the name `{machine}`: rename one");
+                    return self.invalid(&key, &message);
+                }
             }
-        }
-        if let Some(path) = self.server.volumes.iter().find(|it| !it.starts_with('/')) {
-            let message = format!("invalid value {path:?}: expected an absolute path");
-            return self.invalid("server.volumes", &message);
-        }
 
-        let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
-        for (node, names) in &self.server.host_names {
+            let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
             let is_valid =
-                |name: &&String| (1..=64).contains(&name.len()) && name.chars().all(is_plain);
-            if let Some(name) = names.iter().find(|name| !is_valid(name)) {
+                |name: &str| (1..=64).contains(&name.len()) && name.chars().all(is_plain);
+            if let Some(name) = role.host_names.iter().find(|name| !is_valid(name)) {
                 let message = format!(
                     "invalid host name {name:?}: expected up to 64 letters, digits and any of `-_.`"
                 );
-                return self.invalid(&format!("server.host_names.{node}"), &message);
+                return self.invalid(&format!("{key}.host_names"), &message);
             }
+        }
+        Ok(())
+    }
+
+    fn validate_program(&self, role: &Role) -> Result<(), String> {
+        let invalid = |key, message| self.invalid(&self.key_of(role, key), message);
+        let server = &role.server;
+
+        if server.image.is_none() && server.command.is_empty() && role.has_program {
+            return match role.kind {
+                RoleKind::Server if role.name.is_empty() && !self.roles.is_empty() => invalid(
+                    "command",
+                    "expected a program for the nodes that have no role\n\
+                     help: check `nodes`, and the `kind` and `count` of each role",
+                ),
+                RoleKind::Server => invalid("command", "expected a program and its arguments"),
+                _ => self.invalid(
+                    &format!("roles.{}", role.name),
+                    "expected a `command` or an `image`",
+                ),
+            };
+        }
+        if server.image.is_none() && server.entrypoint.is_some() {
+            return invalid("entrypoint", "has no effect without `image`");
+        }
+
+        for key in SERVER_ONLY {
+            if role.kind != RoleKind::Server
+                && self.source.has(&format!("roles.{}.{key}", role.name))
+            {
+                return invalid(key, "has no effect, because the role is not a server");
+            }
+        }
+        Ok(())
+    }
+
+    fn validate_paths(&self, role: &Role) -> Result<(), String> {
+        for path in role.server.files.keys() {
+            if path.split('/').any(|part| part == "..") {
+                let message = "the destination must not contain `..`";
+                return self.invalid(&self.key_of(role, &format!("files.{path}")), message);
+            }
+        }
+        if let Some(path) = role.server.volumes.iter().find(|it| !it.starts_with('/')) {
+            let message = format!("invalid value {path:?}: expected an absolute path");
+            return self.invalid(&self.key_of(role, "volumes"), &message);
+        }
+        Ok(())
+    }
+
+    fn validate_start_order(&self) -> Result<(), String> {
+        for role in self.roles.values() {
+            for name in &role.after {
+                let message = match self.roles.get(name) {
+                    None => {
+                        let help = suggestion(name, &Vec::from_iter(self.roles.keys()));
+                        format!("unknown role `{name}`\nhelp: {help}")
+                    }
+                    Some(other) if other.kind == RoleKind::Client && role.kind != other.kind => {
+                        format!(
+                            "`{name}` is a client, so it starts last: make it a job or a server"
+                        )
+                    }
+                    Some(_) => continue,
+                };
+                return self.invalid(&self.key_of(role, "after"), &message);
+            }
+        }
+
+        // Every round starts at least one role, unless the rest wait for each other.
+        let mut waiting = Vec::from_iter(self.roles.values());
+        for _ in 0..self.roles.len() {
+            let names = Vec::from_iter(waiting.iter().map(|role| &role.name));
+            waiting.retain(|role| role.after.iter().any(|name| names.contains(&name)));
+        }
+
+        if let Some(role) = waiting.first() {
+            let names = Vec::from_iter(waiting.iter().map(|role| role.name.as_str())).join(", ");
+            let message =
+                format!("the start order has a cycle, so these roles never start: {names}");
+            return self.invalid(&self.key_of(role, "after"), &message);
         }
         Ok(())
     }
@@ -114,12 +194,19 @@ impl ClusterFile {
                 "requires `protocol = \"http\"` or `\"grpc\"`",
             );
         }
-        if let Some(path) = &client.descriptors {
-            if client.protocol != Protocol::Grpc {
-                return self.invalid("client.descriptors", "requires `protocol = \"grpc\"`");
-            }
-            ClusterFile::check_placeholders(path, MAX_NODES)
-                .map_err(|error| self.source.error("client.descriptors", error))?;
+        if client.descriptors.is_some() && client.protocol != Protocol::Grpc {
+            return self.invalid("client.descriptors", "requires `protocol = \"grpc\"`");
+        }
+        if let Some(role) = self.roles_of(RoleKind::Client).first()
+            && role.has_program
+            && !client.command.is_empty()
+        {
+            let message = format!(
+                "the first client role, `{}`, already runs a program\n\
+                 help: put a client role without a `command` before it",
+                role.name
+            );
+            return self.invalid("client.command", &message);
         }
 
         for (key, pattern) in [
@@ -159,61 +246,12 @@ impl ClusterFile {
             return Err(self.source.error("nodes", message));
         };
 
-        let check = |key: &str, texts: &[String]| {
-            for text in texts {
-                ClusterFile::check_placeholders(text, nodes)
-                    .map_err(|error| self.source.error(key, error))?;
-            }
-            Ok::<(), String>(())
-        };
-        check("server.command", &self.server.command)?;
-        check("server.upgrade_command", &self.server.upgrade_command)?;
-        check("bootstrap.init_command", &self.bootstrap.init_command)?;
-        check("client.command", &self.client.command)?;
-
-        for (node, command) in &self.server.node_commands {
-            let key = format!("server.node_commands.{node}");
-            parse_node(node, nodes).map_err(|error| self.source.error(&key, error))?;
-            check(&key, command)?;
-        }
-        check(
-            "server.entrypoint",
-            self.server.entrypoint.as_deref().unwrap_or_default(),
-        )?;
-
-        let check_node = |table: &str, node: &str| {
-            let key = format!("server.{table}.{node}");
-            parse_node(node, nodes).map_err(|error| self.source.error(&key, error))
-        };
-        for node in self.server.node_images.keys() {
-            check_node("node_images", node)?;
-        }
-        for node in self.server.host_names.keys() {
-            check_node("host_names", node)?;
-        }
-        for (node, variables) in &self.server.node_environment {
-            check_node("node_environment", node)?;
-            let values = Vec::from_iter(variables.values().cloned());
-            check(&format!("server.node_environment.{node}"), &values)?;
+        for machine in self.machines(nodes) {
+            self.check_machine(&machine, nodes)?;
         }
 
-        for (table, entries) in [
-            ("environment", &self.server.environment),
-            ("files", &self.server.files),
-        ] {
-            for (name, value) in entries {
-                check(
-                    &format!("server.{table}.{name}"),
-                    std::slice::from_ref(value),
-                )?;
-            }
-        }
-
-        for name in &self.client.called_nodes {
-            parse_node(name, nodes)
-                .map_err(|error| self.source.error("client.called_nodes", error))?;
-        }
-        if self.check.replicas && nodes < 2 {
+        self.called_nodes(nodes)?;
+        if self.check.replicas && self.nodes_with_port(nodes).len() < 2 {
             return Err(self
                 .source
                 .error("check.replicas", "a single node has no replicas"));
@@ -223,18 +261,73 @@ impl ClusterFile {
         Ok(nodes)
     }
 
+    /// Checks every placeholder that is expanded for a machine.
+    pub(crate) fn check_machine(&self, machine: &Machine, nodes: u8) -> Result<(), String> {
+        let check = |key: &str, texts: &[String]| {
+            for text in texts {
+                self.check_placeholders(text, machine.id, nodes)
+                    .map_err(|error| self.source.error(key, error))?;
+            }
+            Ok::<(), String>(())
+        };
+        let key = |name: &str| self.key_of(&machine.role, name);
+        let server = &machine.role.server;
+
+        check(&key("command"), &server.command)?;
+        check(&key("upgrade_command"), &server.upgrade_command)?;
+        check(
+            &key("entrypoint"),
+            server.entrypoint.as_deref().unwrap_or_default(),
+        )?;
+        for (table, entries) in [
+            ("environment", &server.environment),
+            ("files", &server.files),
+        ] {
+            for (name, value) in entries {
+                check(
+                    &key(&format!("{table}.{name}")),
+                    std::slice::from_ref(value),
+                )?;
+            }
+        }
+
+        if machine.is_server() {
+            check("bootstrap.init_command", &self.bootstrap.init_command)?;
+        }
+        if machine.runs_requests {
+            check("client.command", &self.client.command)?;
+        }
+        Ok(())
+    }
+
+    /// Lists the nodes that serve clients in a cluster of this size.
+    pub(crate) fn nodes_with_port(&self, size: u8) -> Vec<NodeId> {
+        let nodes = (0..size).map(NodeId);
+        nodes.filter(|id| self.values.has_port(*id)).collect()
+    }
+
+    /// Lists the nodes that schedules call. Fails if they do not fit a cluster of this size.
+    pub(crate) fn called_nodes(&self, size: u8) -> Result<Vec<NodeId>, String> {
+        const KEY: &str = "client.called_nodes";
+
+        if self.client.called_nodes.is_empty() {
+            return Ok(self.nodes_with_port(size));
+        }
+
+        let nodes = self.resolve_nodes(KEY, &self.client.called_nodes, size)?;
+        for &id in &nodes {
+            self.values
+                .check_port(id)
+                .map_err(|error| self.source.error(KEY, error))?;
+        }
+        Ok(nodes)
+    }
+
     /// Lists the nodes that start later. Fails if they do not fit a cluster of this size.
     pub(crate) fn spare_nodes(&self, size: u8) -> Result<Vec<NodeId>, String> {
         const KEY: &str = "bootstrap.spare_nodes";
 
-        let mut nodes = Vec::new();
-        for name in &self.bootstrap.spare_nodes {
-            let id = parse_node(name, size).map_err(|error| self.source.error(KEY, error))?;
-            if !nodes.contains(&id) {
-                nodes.push(id);
-            }
-        }
-
+        let nodes = self.resolve_nodes(KEY, &self.bootstrap.spare_nodes, size)?;
         if nodes.len() == usize::from(size) {
             return Err(self
                 .source

@@ -8,11 +8,10 @@ use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path, PathBuf};
 
-use modelfuzz_core::node::NodeId;
 use modelfuzz_image::Image;
 use modelfuzz_loader::disk::{Disk, HOME, InodeId, Kind, Name, ROOTS};
 
-use super::ClusterFile;
+use super::{ClusterFile, Role};
 use crate::process::launch::Stage;
 
 /// The directories that the loader simulates, so that they cannot be volumes.
@@ -40,33 +39,26 @@ pub(crate) struct Volumes<'a> {
 impl Volumes<'_> {
     /// Collects the volumes of the images and of the cluster file. An absolute destination in
     /// `server.files` is a volume as well, like a bind mount.
-    pub(crate) fn of(file: &ClusterFile, node: NodeId, nodes: u8) -> Result<Volumes<'_>, String> {
-        let (stage, later_stage) = if node.0 < nodes {
-            (Stage::Normal, Stage::Upgraded)
-        } else {
-            (Stage::Client, Stage::Client)
-        };
+    pub(crate) fn of<'a>(file: &'a ClusterFile, role: &Role) -> Result<Volumes<'a>, String> {
         let mut volumes = Volumes {
-            image: file.image(node, stage),
+            image: file.image(role, Stage::Normal),
             paths: Vec::new(),
             directories: BTreeSet::new(),
         };
 
-        let mut declared = Vec::new();
-        if stage != Stage::Client {
-            declared.extend(&file.server.volumes);
-        }
-        for image in [volumes.image, file.image(node, later_stage)] {
+        let mut declared = Vec::from_iter(&role.server.volumes);
+        for image in [volumes.image, file.image(role, Stage::Upgraded)] {
             declared.extend(image.into_iter().flat_map(|image| &image.config.volumes));
         }
         volumes.directories = declared.iter().map(|path| volumes.resolve(path)).collect();
 
         let mut all = volumes.directories.clone();
-        for path in file.server.files.keys().filter(|it| it.starts_with('/')) {
+        for path in role.server.files.keys().filter(|it| it.starts_with('/')) {
             let resolved = volumes.resolve(path);
             if is_in_memory(&resolved) {
                 let message = "every crash would delete a file in this directory";
-                return Err(file.source.error(&format!("server.files.{path}"), message));
+                let key = file.key_of(role, &format!("files.{path}"));
+                return Err(file.source.error(&key, message));
             }
             all.insert(resolved);
         }

@@ -5,13 +5,14 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use modelfuzz_core::node::NodeId;
 use modelfuzz_image::Image;
 use modelfuzz_loader::protocol::{GROUPS, Launch, USERS};
 
 use crate::config::ClusterFile;
+use crate::config::roles::Machine;
 use crate::process::environment::{self, PATH};
 use crate::process::launch::Stage;
+use crate::workload::client::shell;
 
 /// The maximum size of an image's `/etc/passwd` or `/etc/group`, in bytes.
 const MAX_ACCOUNTS_SIZE: u64 = 1 << 16;
@@ -19,7 +20,7 @@ const MAX_ACCOUNTS_SIZE: u64 = 1 << 16;
 /// A node that runs from an image.
 pub(super) struct Container<'a> {
     pub file: &'a ClusterFile,
-    pub id: NodeId,
+    pub machine: &'a Machine,
     pub image: &'a Image,
 }
 
@@ -33,11 +34,20 @@ impl Container<'_> {
         stage: Stage,
     ) -> Result<(), String> {
         let config = &self.image.config;
-        let entrypoint = self.file.server.entrypoint.as_deref();
+        let server = &self.machine.role.server;
+        let entrypoint = server.entrypoint.as_deref();
 
         // The image sees only the host directories that the cluster file refers to.
-        let own_texts = command.iter().chain(entrypoint.into_iter().flatten());
-        for text in own_texts.chain(self.file.environment(self.id).into_values()) {
+        let mut texts = Vec::from_iter(command.iter().chain(entrypoint.into_iter().flatten()));
+        texts.extend(server.environment.values());
+        if stage == Stage::Client {
+            self.check_shell()?;
+            texts.extend(&server.command);
+            for table in ["bootstrap", "operations", "grammar", "status"] {
+                texts.extend(self.file.source.strings_in(table));
+            }
+        }
+        for text in texts {
             launch.mounts.extend(self.file.mounts_in(text));
         }
 
@@ -46,18 +56,18 @@ impl Container<'_> {
 
         // As in Docker, another entry point also discards the image's command.
         launch.arguments = match entrypoint {
-            _ if stage == Stage::Setup => command,
+            _ if matches!(stage, Stage::Setup | Stage::Client) => command,
             Some(entrypoint) => [entrypoint, command].concat(),
             None if command.is_empty() => [&config.entrypoint[..], &config.command].concat(),
             None => [config.entrypoint.clone(), command].concat(),
         };
 
         let mut all_variables = config.environment.clone();
-        let host_name = &launch.hosts[self.id.index()][0];
+        let host_name = &launch.hosts[self.machine.id.index()][0];
         all_variables.insert("HOSTNAME".to_owned(), host_name.clone());
 
         if let Some(directory) = &config.working_directory
-            && self.file.server.working_directory.is_none()
+            && server.working_directory.is_none()
         {
             launch.directory.clone_from(directory);
         }
@@ -84,16 +94,36 @@ impl Container<'_> {
         Ok(())
     }
 
+    fn check_shell(&self) -> Result<(), String> {
+        if !self.file.plans.has_commands || self.image.host_path(shell::PROGRAM.as_ref()).is_some()
+        {
+            return Ok(());
+        }
+
+        let message = format!(
+            "the image has no {}, which runs shell commands and test commands\n\
+             help: use an image with a shell for the first client role",
+            shell::PROGRAM
+        );
+        Err(self
+            .file
+            .source
+            .error(&self.file.key_of(&self.machine.role, "image"), message))
+    }
+
     fn fill(&self, words: &[String]) -> Vec<String> {
         let words = words.iter();
-        words.map(|word| self.file.fill(word, self.id)).collect()
+        words
+            .map(|word| self.file.fill(word, self.machine.id))
+            .collect()
     }
 
     /// Returns the path of the first argument, as the server sees it.
     fn find_program(&self, arguments: &[String], search_path: &str) -> Result<String, String> {
         let Some(name) = arguments.first() else {
-            let message = format!("{}'s image has no command of its own", self.id);
-            return Err(self.file.source.error("server.command", message));
+            let message = format!("the image of {} has no command of its own", self.machine);
+            let key = self.file.key_of(&self.machine.role, "command");
+            return Err(self.file.source.error(&key, message));
         };
 
         if name.contains('/') {

@@ -5,7 +5,6 @@ use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-use modelfuzz_core::node::NodeId;
 use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
 
 use crate::config::ClusterFile;
@@ -61,9 +60,9 @@ impl Dependencies {
         let mut list = Vec::new();
         let mut others = hash_copied_files(cluster, nodes);
 
-        // Test commands only run after the bootstrap.
-        if let Some(tests) = &cluster.tests {
-            others.push(Some(hash_directory(&tests.path)));
+        // Test commands only run after the bootstrap. Those in an image are part of its digest.
+        if let Some(path) = cluster.tests.as_ref().and_then(|it| it.host_path.as_ref()) {
+            others.push(Some(hash_directory(path)));
         }
 
         for file in &self.files {
@@ -136,8 +135,8 @@ fn hash_directory(directory: &Path) -> u64 {
 /// Returns the hashes of the files that `server.files` copies to the nodes.
 fn hash_copied_files(cluster: &ClusterFile, nodes: u8) -> Vec<Option<u64>> {
     let mut hashes = Vec::new();
-    for id in (0..nodes).map(NodeId) {
-        let Ok(entries) = initial_files::read(cluster, id) else {
+    for machine in cluster.machines(nodes) {
+        let Ok(entries) = initial_files::read(cluster, &machine) else {
             return vec![None];
         };
         for entry in entries {

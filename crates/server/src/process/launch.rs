@@ -5,11 +5,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use modelfuzz_core::node::{MAX_NODES, NodeId};
+use modelfuzz_core::node::MAX_NODES;
 use modelfuzz_image::Image;
 use modelfuzz_loader::protocol::{LIBRARY_CACHE, Launch, Role, START};
 
 use crate::cluster::time::STEP;
+use crate::config::roles::Machine;
 use crate::config::volumes::Volumes;
 use crate::config::{ClusterFile, HOME, here};
 use crate::process::container::Container;
@@ -31,7 +32,7 @@ pub(crate) enum Stage {
     Normal,
     /// The server after the `upgrade` fault.
     Upgraded,
-    /// The client program, on the node after the last server.
+    /// The client program, or the shell for requests and test commands.
     Client,
 }
 
@@ -42,34 +43,38 @@ pub(crate) enum Stage {
 /// Returns a message for the user if the program does not exist.
 pub(crate) fn describe(
     file: &ClusterFile,
-    nodes: u8,
-    id: NodeId,
+    machines: &[Machine],
+    machine: &Machine,
     stage: Stage,
 ) -> Result<Launch, String> {
+    let (id, server) = (machine.id, &machine.role.server);
     let mut launch = Launch {
         node: id.0,
-        hosts: host_names(file, nodes),
+        hosts: host_names(machines),
         program: String::new(),
         arguments: Vec::new(),
         environment: Vec::new(),
         mounts: BTreeMap::new(),
         root: String::new(),
-        directory: match &file.server.working_directory {
-            Some(directory) if stage != Stage::Client => directory.clone(),
-            _ => HOME.to_owned(),
-        },
-        run_directories: Volumes::of(file, id, nodes)?.run_directories(),
+        directory: server
+            .working_directory
+            .as_deref()
+            .unwrap_or(HOME)
+            .to_owned(),
+        run_directories: Volumes::of(file, &machine.role)?.run_directories(),
         fixed_files: BTreeMap::new(),
         now: START + STEP * i64::from(id.0),
         wall_offset: file.start_date() - START,
         first_connection: 1,
         role: match stage {
             Stage::Setup => Role::Setup,
+            // A job must not wait for its standard input.
+            Stage::Normal if !machine.is_server() => Role::Setup,
             Stage::Normal | Stage::Upgraded => Role::Server,
             Stage::Client => Role::Client,
         },
-        traces: file.server.trace_syscalls,
-        allowed: file.server.allow_unsupported.clone(),
+        traces: server.trace_syscalls,
+        allowed: server.allow_unsupported.clone(),
         seed: id.0.into(),
         pause_before: None,
         breakpoints: Vec::new(),
@@ -77,61 +82,60 @@ pub(crate) fn describe(
 
     let command = match stage {
         Stage::Setup => file.bootstrap.init_command.clone(),
-        Stage::Upgraded if !file.server.upgrade_command.is_empty() => {
-            file.server.upgrade_command.clone()
-        }
-        Stage::Normal | Stage::Upgraded => file.command(id).to_vec(),
+        Stage::Upgraded if !server.upgrade_command.is_empty() => server.upgrade_command.clone(),
+        Stage::Normal | Stage::Upgraded => server.command.clone(),
         Stage::Client => file.client_command(),
     };
 
     let mut variables = BTreeMap::new();
-    for (name, value) in file.environment(id) {
+    for (name, value) in &server.environment {
         variables.insert(name.clone(), file.fill(value, id));
     }
 
-    match file.image(id, stage) {
+    match file.image(&machine.role, stage) {
         Some(image) => {
-            let container = Container { file, id, image };
+            let container = Container {
+                file,
+                machine,
+                image,
+            };
             container.complete(&mut launch, &command, variables, stage)?;
         }
-        None => complete_for_host(file, id, &mut launch, &command, variables)?,
+        None => complete_for_host(file, machine, &mut launch, &command, variables)?,
     }
 
-    if let Some(tests) = file.tests.as_ref().filter(|_| stage == Stage::Client) {
-        launch.mounts.extend([tests.mount()]);
+    if stage == Stage::Client {
+        launch
+            .mounts
+            .extend(file.tests.as_ref().and_then(|tests| tests.mount()));
     }
     Ok(launch)
 }
 
-/// Returns the host path of the first node's program, which is in an image.
-pub(crate) fn program_in_image(file: &ClusterFile, image: &Image) -> Result<PathBuf, String> {
-    let entrypoint = file.server.entrypoint.iter().flatten();
-    let words = file.command(NodeId(0)).iter().chain(entrypoint);
-    for text in words.chain(file.environment(NodeId(0)).into_values()) {
-        ClusterFile::check_placeholders(text, MAX_NODES)?;
-    }
+/// Returns the host path of a server's program, which is in an image.
+pub(crate) fn program_in_image(
+    file: &ClusterFile,
+    server: &Machine,
+    image: &Image,
+) -> Result<PathBuf, String> {
+    file.check_machine(server, MAX_NODES)?;
 
-    let launch = describe(file, 1, NodeId(0), Stage::Normal)?;
+    let launch = describe(file, &file.possible_servers(), server, Stage::Normal)?;
     let program = Path::new(&launch.directory).join(launch.program);
     let path = image.host_path(&program);
     path.ok_or_else(|| format!("the image has no file {program:?}"))
 }
 
-fn host_names(file: &ClusterFile, nodes: u8) -> Vec<Vec<String>> {
-    let mut hosts = Vec::new();
-    for node in (0..nodes).map(|node| NodeId(node).to_string()) {
-        let given = &file.server.host_names;
-        let mut names = given.get(&node).cloned().unwrap_or_default();
+fn host_names(machines: &[Machine]) -> Vec<Vec<String>> {
+    let mut hosts = Vec::from_iter(machines.iter().map(Machine::host_names));
+
+    for machine in machines.iter().filter(|it| it.is_server()) {
+        let (index, node) = (machine.id.index(), machine.id.to_string());
 
         // Services may be called n0, n1 and n2.
-        if names.is_empty() || !given.values().flatten().any(|name| *name == node) {
-            names.push(node);
+        if hosts[index].is_empty() || !hosts.iter().flatten().any(|name| *name == node) {
+            hosts[index].push(node);
         }
-        hosts.push(names);
-    }
-
-    if !file.client_command().is_empty() {
-        hosts.push(vec!["client".to_owned()]);
     }
     hosts
 }
@@ -139,16 +143,16 @@ fn host_names(file: &ClusterFile, nodes: u8) -> Vec<Vec<String>> {
 /// Adds a command that runs one of the host's programs.
 fn complete_for_host(
     file: &ClusterFile,
-    id: NodeId,
+    machine: &Machine,
     launch: &mut Launch,
     command: &[String],
     mut variables: BTreeMap<String, String>,
 ) -> Result<(), String> {
-    let Some(program) = command.first() else {
-        let message = format!("{id} has neither a command nor an image");
-        return Err(file.source.error("server.command", message));
-    };
-    launch.program = find_program(file, id, program).map_err(|error| {
+    let id = machine.id;
+    let program = command
+        .first()
+        .expect("a role without an image has a command");
+    launch.program = find_program(file, machine, program).map_err(|error| {
         let program = file.fill_for_host(program, id);
         format!("could not start `{program}`: {error}")
     })?;
@@ -167,7 +171,8 @@ fn complete_for_host(
 }
 
 /// Returns the path of a program as the server sees it.
-fn find_program(file: &ClusterFile, id: NodeId, template: &str) -> Result<String, String> {
+fn find_program(file: &ClusterFile, machine: &Machine, template: &str) -> Result<String, String> {
+    let id = machine.id;
     let real = file.fill_for_host(template, id);
     if real.starts_with('/') {
         Path::new(&real)
@@ -178,7 +183,8 @@ fn find_program(file: &ClusterFile, id: NodeId, template: &str) -> Result<String
         return Ok(file.fill(template, id));
     }
 
-    let cluster_path = file
+    let cluster_path = machine
+        .role
         .server
         .environment
         .get("PATH")

@@ -38,8 +38,17 @@ pub(crate) fn form(
     }
 
     cluster.operate(file.bootstrap.settle_time.nanoseconds(), trace);
+    cluster.check_running()
+}
+
+/// Prepares a formed cluster for its executions, once the clients have started.
+pub(crate) fn finish(
+    cluster: &mut Cluster,
+    setup_errors: &SetupErrors,
+    trace: &mut Trace,
+) -> Result<(), String> {
     test_commands::run_first(cluster, setup_errors, trace)?;
-    for step in &file.plans.start {
+    for step in &cluster.clients.plans.clone().start {
         for id in cluster.receivers(step) {
             await_listener(cluster, id, trace)?;
         }
@@ -50,6 +59,7 @@ pub(crate) fn form(
 
 /// Runs the cluster until a server accepts requests.
 fn await_listener(cluster: &mut Cluster, id: NodeId, trace: &mut Trace) -> Result<(), String> {
+    cluster.clients.saved.check_port(id)?;
     cluster.operate_until(TIMEOUT, |cluster| cluster.accepts_clients(id), trace);
     cluster.check_running()?;
     if cluster.accepts_clients(id) {
@@ -57,10 +67,10 @@ fn await_listener(cluster: &mut Cluster, id: NodeId, trace: &mut Trace) -> Resul
     }
 
     Err(format!(
-        "{id} did not accept requests within {} seconds\n\
-         help: the server must listen on `{{port}}`, which is {} for {id}{}",
+        "{} did not accept requests within {} seconds\n{}{}",
+        cluster.machine(id),
         TIMEOUT / SECOND,
-        cluster.clients.saved.port(id),
+        cluster.advise_on_port(id),
         cluster.output.last_lines(id)
     ))
 }

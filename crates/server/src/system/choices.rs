@@ -149,8 +149,12 @@ impl Servers {
 
     /// Returns whether schedules can call a node now.
     pub(super) fn gets_calls(&self, id: NodeId) -> bool {
-        let listed = &self.file.client.called_nodes;
-        self.cluster.accepts_clients(id) && (listed.is_empty() || listed.contains(&id.to_string()))
+        let is_reachable = if self.file.has_only_tests() {
+            self.cluster.is_up(id)
+        } else {
+            self.cluster.accepts_clients(id)
+        };
+        is_reachable && self.called_nodes.contains(&id)
     }
 
     fn call(&mut self, node: NodeRef, call: Call, trace: &mut Trace) -> Option<Choice> {
@@ -186,7 +190,8 @@ impl Servers {
         upgrades: bool,
         trace: &mut Trace,
     ) -> Option<NodeRef> {
-        let id = self.pick_node(node, |id| self.cluster.is_down(id))?;
+        let has_program = |id| !upgrades || self.cluster.machine(id).role.server.has_upgrade();
+        let id = self.pick_node(node, |id| self.cluster.is_down(id) && has_program(id))?;
         self.cluster.nodes[id.index()].is_upgraded |= upgrades;
         self.start_node(id, trace);
         Some(NodeRef::to(id))
@@ -201,7 +206,7 @@ impl Servers {
         }
 
         // In the restart check, an outdated clock reading could hide a difference or cause one.
-        let is_cold = self.file.server.cold_restart || self.reference.is_some();
+        let is_cold = self.cluster.machine(id).role.server.cold_restart || self.reference.is_some();
         if let Err(error) = self
             .cluster
             .restart(id, &mut self.start.restarts, is_cold, trace)

@@ -36,6 +36,7 @@ mod fault_draws;
 mod fault_table;
 pub(crate) mod obligations;
 pub(crate) mod start;
+mod start_order;
 mod test_commands;
 mod times;
 mod trial_requests;
@@ -52,6 +53,7 @@ const MIN_RUNS_PER_NODE: usize = 2;
 #[derive(Debug)]
 pub(crate) struct Servers {
     file: ClusterFile,
+    called_nodes: Vec<NodeId>,
     /// The cluster of the current execution.
     cluster: Cluster,
     /// A frozen execution. Each tail runs in copies of its processes.
@@ -98,6 +100,7 @@ impl Servers {
 
         start.formed.reuse_copies();
         Ok(Servers {
+            called_nodes: file.called_nodes(nodes)?,
             file,
             cluster,
             snapshot: None,
@@ -357,6 +360,7 @@ impl Processes for Servers {
 
     fn notes(&self) -> Vec<String> {
         let mut notes = self.cluster.notes.clone();
+        notes.extend(self.cluster.describe_names());
         for id in self.cluster.ids() {
             if self.cluster.nodes[id.index()].has_refused {
                 notes.push(format!(

@@ -42,7 +42,7 @@ pub(crate) fn test_command(command: &TestCommand) -> String {
 
 /// Lists what a cluster file claims to check, apart from its specs.
 pub(crate) fn of(file: &ClusterFile, options: &Options) -> Result<Vec<Obligation>, String> {
-    let nodes = Vec::from_iter((0..file.node_count(options.nodes)?).map(NodeId));
+    let nodes = file.nodes_with_port(file.node_count(options.nodes)?);
 
     let mut all = of_tests(file);
     if file.check.replicas {
@@ -189,7 +189,7 @@ fn of_tests(file: &ClusterFile) -> Vec<Obligation> {
     let claim = "the test commands succeed";
     let mut all = vec![Obligation::new(StableCheck::Test.name(), Soon, claim, help)];
 
-    for path in tests.misnamed_commands() {
+    for path in &tests.misnamed_commands {
         let help = "give the file a prefix such as `finally_`, or `helper_` if it is not a command";
         let obligation =
             Obligation::new(format!("test/{path}"), Eventually, "the command runs", help);

@@ -16,14 +16,16 @@ use crate::cluster::Cluster;
 use crate::cluster::missing_features::MissingFeatures;
 use crate::cluster::output::Output;
 use crate::cluster::setup_errors::{SetupErrors, describe_lost_control};
-use crate::config::ClusterFile;
 use crate::config::initial_files;
+use crate::config::roles::Machine;
+use crate::config::{ClusterFile, RoleKind};
 use crate::debug::Stack;
 use crate::process::Loader;
 use crate::process::host;
 use crate::process::launch::{self, Stage};
 use crate::process::restart::Restarts;
-use crate::system::bootstrap::form;
+use crate::system::bootstrap;
+use crate::system::start_order::{Program, start_in_order};
 use crate::workload::client::{Clients, Statuses};
 
 /// The maximum time that `bootstrap.init_command` may take.
@@ -57,59 +59,66 @@ pub(crate) fn start(
     let loader = Loader::new(setup_errors.used_files.clone())
         .map_err(|error| format!("could not prepare the loader: {error}"))?;
 
+    let machines: Rc<[Machine]> = file.machines(nodes).into();
+    let servers = &machines[..nodes.into()];
+
     // All programs are checked before the first one starts.
     let mut launches = BTreeMap::new();
-    for id in (0..nodes).map(NodeId) {
-        launches.insert(
-            (id, false),
-            launch::describe(file, nodes, id, Stage::Normal)?,
-        );
-        if file.has_upgrade() {
-            launches.insert(
-                (id, true),
-                launch::describe(file, nodes, id, Stage::Upgraded)?,
-            );
+    for server in servers {
+        let describe = |stage| launch::describe(file, &machines, server, stage);
+        launches.insert((server.id, false), describe(Stage::Normal)?);
+        if server.role.server.has_upgrade() {
+            launches.insert((server.id, true), describe(Stage::Upgraded)?);
         }
     }
 
     for launch in launches.values_mut() {
         launch.breakpoints = breakpoints.to_vec();
     }
+    let (others, workloads) = jobs_and_clients(file, &machines, nodes)?;
 
-    let mut first = Vec::new();
-    for id in (0..nodes).map(NodeId) {
-        let mut disk = initial_files::first_disk(file, id, nodes)?;
+    let (mut programs, mut first_disks) = (Vec::new(), Vec::new());
+    for server in servers {
+        let mut disk = initial_files::first_disk(file, server, nodes)?;
         if !file.bootstrap.init_command.is_empty() {
-            let setup = launch::describe(file, nodes, id, Stage::Setup)?;
-            disk = run_setup(&loader, setup, &disk, setup_errors)?;
+            let setup = launch::describe(file, &machines, server, Stage::Setup)?;
+            disk = run_setup(&loader, &machines, setup, &disk, setup_errors)?;
         }
-        first.push((launches[&(id, false)].clone(), disk));
+
+        first_disks.push(disk.clone());
+        programs.push(Program {
+            machine: server.clone(),
+            launch: launches[&(server.id, false)].clone(),
+            disk: Some(disk),
+        });
     }
-    if !file.client_command().is_empty() {
-        let id = NodeId(nodes);
-        first.push((
-            launch::describe(file, nodes, id, Stage::Client)?,
-            initial_files::first_disk(file, id, nodes)?,
-        ));
-    }
+    programs.extend(others);
 
     let statuses = Statuses::new(&file.plans, reader.as_ref());
-    let mut output = Output::new(nodes, reader);
+    let mut output = Output::new(machines.clone(), reader);
     output.suppressions = file.suppressions.clone();
     output.recorded = Some(Vec::new());
-    output.has_calls = file.server.trace_syscalls;
     output.has_log_format = file.check.log_format.is_some();
     let mut clients = Clients::new(file.plans.clone(), nodes, statuses, setup_errors.clone());
     clients.saved = Rc::new(file.values.clone());
-    let mut formed = Cluster::new(nodes, clients, output, setup_errors.clone());
+    let wall_offset = file.start_date() - START;
+    let mut formed = Cluster::new(
+        machines.clone(),
+        wall_offset,
+        clients,
+        output,
+        setup_errors.clone(),
+    );
     formed.new_nodes = file.spare_nodes(nodes)?;
-    let first_disks = Vec::from_iter(first.iter().map(|(_, disk)| disk.clone()));
+
     let mut events = Trace::new();
-    formed
-        .start(&loader, first, &mut events)
-        .map_err(describe_lost_control)?;
-    form(&mut formed, file, setup_errors, &mut events)
-        .map_err(|error| error + &formed.missing_features.advice())?;
+    let run_bootstrap = || {
+        start_in_order(&mut formed, programs, &loader, setup_errors, &mut events)?;
+        bootstrap::form(&mut formed, file, setup_errors, &mut events)?;
+        start_in_order(&mut formed, workloads, &loader, setup_errors, &mut events)?;
+        bootstrap::finish(&mut formed, setup_errors, &mut events)
+    };
+    run_bootstrap().map_err(|error| error + &formed.advise_on_start())?;
 
     // The bootstrap is not part of an execution. Without a spec, its events only provide coverage,
     // which is the same every time. Assertion events are kept, however, because an SDK reports each
@@ -133,23 +142,21 @@ pub(crate) fn start(
 
     // Record the upgrade's files now, so that later changes to them are detected.
     let mut restarts = Restarts::new(loader, launches, disks);
-    if file.has_upgrade() {
-        let disk = formed.disk(NodeId(0)).map_err(describe_lost_control)?;
-        restarts
-            .copy(NodeId(0), true, file.server.cold_restart, 0, &disk)
-            .map_err(describe_lost_control)?;
+    for of_role in servers.chunk_by(|one, other| one.role.name == other.role.name) {
+        let Machine { id, role, .. } = &of_role[0];
+        if role.server.has_upgrade() {
+            let disk = formed.disk(*id).map_err(describe_lost_control)?;
+            restarts
+                .copy(*id, true, role.server.cold_restart, 0, &disk)
+                .map_err(describe_lost_control)?;
+        }
     }
 
     // The same applies to the files of new nodes.
     for &id in &formed.new_nodes {
+        let is_cold = servers[id.index()].role.server.cold_restart;
         restarts
-            .copy(
-                id,
-                false,
-                file.server.cold_restart,
-                0,
-                &first_disks[id.index()],
-            )
+            .copy(id, false, is_cold, 0, &first_disks[id.index()])
             .map_err(describe_lost_control)?;
     }
     Ok(Start {
@@ -160,6 +167,40 @@ pub(crate) fn start(
         restarts,
         first_disks,
     })
+}
+
+/// Returns the programs that start with the servers, and the clients' own programs. Those start
+/// last, so that most of their work happens during the executions.
+fn jobs_and_clients(
+    file: &ClusterFile,
+    machines: &[Machine],
+    nodes: u8,
+) -> Result<(Vec<Program>, Vec<Program>), String> {
+    let (mut early, mut late) = (Vec::new(), Vec::new());
+
+    for machine in &machines[nodes.into()..] {
+        // The program that starts the machine gets its disk.
+        let mut disk = Some(initial_files::first_disk(file, machine, nodes)?);
+        let mut program = |stage| {
+            Ok::<_, String>(Program {
+                machine: machine.clone(),
+                launch: launch::describe(file, machines, machine, stage)?,
+                disk: disk.take(),
+            })
+        };
+
+        if machine.runs_requests {
+            let mut shell = program(Stage::Client)?;
+            shell.machine.role.start_delay.0 = 0;
+            early.push(shell);
+        }
+        if machine.role.kind == RoleKind::Job {
+            early.push(program(Stage::Normal)?);
+        } else if machine.role.has_program {
+            late.push(program(Stage::Normal)?);
+        }
+    }
+    Ok((early, late))
 }
 
 /// Returns the event reader for server output, if the cluster has a spec.
@@ -177,14 +218,14 @@ fn event_reader(file: &ClusterFile) -> Result<Option<EventReader>, String> {
 /// Runs a node's `bootstrap.init_command` to completion, and returns the resulting disk.
 fn run_setup(
     loader: &Loader,
+    machines: &Rc<[Machine]>,
     mut launch: Launch,
     disk: &Disk,
     setup_errors: &SetupErrors,
 ) -> Result<Disk, String> {
     let id = NodeId(launch.node);
     launch.seed += 1 << 32;
-    let mut output = Output::new(id.0 + 1, None);
-    output.has_calls = launch.traces;
+    let mut output = Output::new(machines.clone(), None);
     let mut missing_features = MissingFeatures::default();
     let (mut process, mut reports) = loader.start(launch, disk).map_err(describe_lost_control)?;
 

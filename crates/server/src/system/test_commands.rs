@@ -13,12 +13,20 @@ use crate::workload::test_directory::Role;
 /// The time limit for a `first_` command.
 const TIMEOUT: i64 = 300 * SECOND;
 
+/// How long the tests wait for `setup_complete`.
+const SETUP_TIMEOUT: i64 = 60 * SECOND;
+
 /// Runs the selected `first_` command as the last step of the bootstrap.
 pub(super) fn run_first(
     cluster: &mut Cluster,
     setup_errors: &SetupErrors,
     trace: &mut Trace,
 ) -> Result<(), String> {
+    let mut calls = cluster.clients.plans.calls.iter();
+    if calls.any(|plan| plan.test.is_some()) {
+        await_setup(cluster, trace)?;
+    }
+
     for plan in cluster.clients.test_commands(Role::First) {
         cluster.clients.start_test(&plan, trace);
         let is_done = |cluster: &Cluster| cluster.clients.running_tests().is_empty();
@@ -38,6 +46,18 @@ pub(super) fn run_first(
         }
     }
     Ok(())
+}
+
+/// Waits for the client's own program to call `setup_complete`, as Antithesis does, or to exit.
+fn await_setup(cluster: &mut Cluster, trace: &mut Trace) -> Result<(), String> {
+    // In one long step, a sleeping program would run far past its signal.
+    for _ in 0..SETUP_TIMEOUT / SECOND {
+        if cluster.is_setup_complete() || !cluster.clients.runs_own_program() {
+            break;
+        }
+        cluster.operate(SECOND, trace);
+    }
+    cluster.check_running()
 }
 
 impl Servers {

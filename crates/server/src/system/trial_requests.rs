@@ -51,7 +51,10 @@ pub(crate) fn check_requests(file: &ClusterFile, cluster: &mut Cluster) -> Resul
         return Ok(Trial::default());
     }
 
-    let mut warnings = check_ports(cluster)?;
+    let mut warnings = Vec::new();
+    if !file.has_only_tests() {
+        warnings = check_ports(cluster)?;
+    }
     cluster.clients.records.0 = Some(Records::new());
     try_status(cluster)?;
     let errors_without_data = try_reads_without_data(file, cluster)?;
@@ -109,16 +112,16 @@ pub(crate) fn check_requests(file: &ClusterFile, cluster: &mut Cluster) -> Resul
 
 /// Returns a warning for each server that accepts no requests. Fails if no server accepts them.
 fn check_ports(cluster: &mut Cluster) -> Result<Vec<String>, String> {
-    let nodes = cluster.first_nodes();
+    let nodes = cluster.first_nodes_with_port();
     let all_listen = |cluster: &Cluster| nodes.iter().all(|&id| cluster.accepts_clients(id));
     cluster.operate_until(TIMEOUT, all_listen, &mut Trace::new());
 
     let mut warnings = Vec::new();
     for &id in nodes.iter().filter(|&&id| !cluster.accepts_clients(id)) {
         warnings.push(format!(
-            "{id} did not accept requests\n\
-             help: the server must listen on `{{port}}`, which is {} for {id}",
-            cluster.clients.saved.port(id)
+            "{} did not accept requests\n{}",
+            cluster.machine(id),
+            cluster.advise_on_port(id)
         ));
     }
 

@@ -187,7 +187,7 @@ impl Reader<'_> {
                 "invalid request `{text}`: expected a node and a request"
             ));
         };
-        let nodes = parse_nodes(nodes)?;
+        let nodes = parse_nodes(nodes, self.file)?;
         let step = self.plain_step(request, &[], &[])?;
 
         let (save, result) = self.saved_part(&table)?.unzip();
@@ -488,19 +488,25 @@ fn pattern(text: &Option<String>) -> Result<Option<Regex>, String> {
     text.as_deref().map(parse_pattern).transpose()
 }
 
-/// Parses `n1`, `n1,n3`, `n2-n6` or `all`. Returns `None` for all nodes.
-fn parse_nodes(text: &str) -> Result<Option<Vec<NodeId>>, String> {
+/// Parses `n1`, `n1,n3`, `n2-n6`, a role or `all`. Returns `None` for all nodes.
+fn parse_nodes(text: &str, file: &ClusterFile) -> Result<Option<Vec<NodeId>>, String> {
     if text == "all" {
         return Ok(None);
     }
 
     let invalid = || {
         format!(
-            "invalid node `{text}`: a request starts with nodes such as `n1`, `n1,n3`, `n2-n6` or `all`"
+            "invalid node `{text}`: a request starts with nodes such as `n1`, `n1,n3`, `n2-n6`, a role or `all`"
         )
     };
     let mut nodes = Vec::new();
     for part in text.split(',') {
+        let named = file.nodes_named(part);
+        if !named.is_empty() {
+            nodes.extend(named);
+            continue;
+        }
+
         let (first, last) = part.split_once('-').unwrap_or((part, part));
         match (first.parse(), last.parse()) {
             (Ok(NodeId(first)), Ok(NodeId(last))) if first <= last => {

@@ -22,15 +22,34 @@ pub(crate) struct Saved {
     replies: BTreeMap<String, BTreeMap<NodeId, Value>>,
     /// The cluster file's variables.
     pub variables: BTreeMap<String, String>,
-    /// The port of all nodes, if they have the same one.
-    pub port: Option<NonZeroU16>,
+    /// The ports of the nodes that do not have their default one. `None` stands for no port at all.
+    pub ports: BTreeMap<NodeId, Option<NonZeroU16>>,
 }
 
 impl Saved {
-    /// Returns the port on which a node accepts clients.
+    /// Returns the port on which a node accepts clients. Without one, it is 0, on which no socket
+    /// can listen.
     pub(crate) fn port(&self, node: NodeId) -> u16 {
-        self.port
-            .map_or(FIRST_PORT + u16::from(node.0), NonZeroU16::get)
+        match self.ports.get(&node) {
+            Some(port) => port.map_or(0, NonZeroU16::get),
+            None => FIRST_PORT + u16::from(node.0),
+        }
+    }
+
+    /// Returns whether a node is meant to serve clients, and not only other nodes.
+    pub(crate) fn has_port(&self, node: NodeId) -> bool {
+        self.port(node) != 0
+    }
+
+    /// Fails with a message for the user if a node has no port.
+    pub(crate) fn check_port(&self, node: NodeId) -> Result<(), String> {
+        if self.has_port(node) {
+            return Ok(());
+        }
+        Err(format!(
+            "{node} has no port for clients, because only other roles set `port`\n\
+             help: set `port` in its role as well"
+        ))
     }
 
     pub(crate) fn insert(&mut self, name: &str, node: NodeId, value: Value) {
@@ -43,7 +62,10 @@ impl Saved {
     /// Returns a value of a node, or a message for the user.
     pub(crate) fn get(&self, name: &str, node: NodeId) -> Result<Value, String> {
         Ok(match name {
-            "port" => self.port(node).into(),
+            "port" => {
+                self.check_port(node)?;
+                self.port(node).into()
+            }
             "node" => node.into(),
             "number" => (node.index() + 1).into(),
             "data_dir" => HOME.into(),

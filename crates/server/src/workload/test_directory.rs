@@ -16,17 +16,19 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use modelfuzz_core::operation::Operation;
+use modelfuzz_image::Image;
 
 use super::{Check, Plan, RequestStep, Saved};
-use crate::config::ClusterFile;
 use crate::config::settings::Setting;
 use crate::config::template::{Part, Template};
+use crate::config::{ClusterFile, RoleKind};
+use crate::process::launch::Stage;
 
 /// The setting that selects a template and a `first_` command.
 pub(crate) const TEST: &str = "test";
 
-/// The path at which commands see the templates.
-const MOUNT: &str = "/opt/antithesis/test/v1";
+/// The directory in which Antithesis expects the templates. Those on the host are mounted there.
+pub const MOUNT: &str = "/opt/antithesis/test/v1";
 
 /// When a command runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,9 +71,12 @@ impl Role {
 
 #[derive(Debug)]
 pub(crate) struct TestDirectory {
-    /// The directory on the host, and the path at which commands see it.
-    pub path: PathBuf,
+    /// The directory on the host, unless it is in the client's image.
+    pub host_path: Option<PathBuf>,
+    /// The path at which commands see a directory from the host.
     mount: String,
+    /// The executables beside the commands that never run, as `TEMPLATE/FILE`.
+    pub misnamed_commands: BTreeSet<String>,
     /// The commands of all templates, ordered by name.
     pub commands: Vec<TestCommand>,
 }
@@ -83,52 +88,44 @@ pub(crate) struct TestCommand {
     pub template: String,
     pub file: String,
     pub role: Role,
+    /// The path at which the client sees the file.
+    program: String,
 }
 
 impl TestDirectory {
-    /// Lists the executables beside the commands that never run, as `TEMPLATE/FILE`.
-    pub(crate) fn misnamed_commands(&self) -> BTreeSet<String> {
-        let mut names = BTreeSet::new();
-        for template in BTreeSet::from_iter(self.commands.iter().map(|it| &it.template)) {
-            // The directory may itself be the only template.
-            let files = children(&self.path.join(template)).or_else(|_| children(&self.path));
-
-            for path in files.into_iter().flatten() {
-                let file = path.file_name().unwrap_or_default().to_string_lossy();
-                let is_known =
-                    file.starts_with("helper_") || self.commands.iter().any(|it| it.file == file);
-                if !is_known
-                    && path
-                        .metadata()
-                        .is_ok_and(|it| it.is_file() && it.mode() & 0o100 != 0)
-                {
-                    names.insert(format!("{template}/{file}"));
-                }
-            }
-        }
-        names
-    }
-
     /// Reads `client.test_directory`, which is a template or a directory of templates.
     pub(crate) fn read(file: &ClusterFile) -> Result<Option<Rc<TestDirectory>>, String> {
         let Some(path) = &file.client.test_directory else {
             return Ok(None);
         };
-        let path = file.directory.join(path);
-        let path = path
-            .canonicalize()
-            .map_err(|error| unreadable(&path, &error))?;
 
-        let mut commands = read_template(&path)?;
+        let client = file.roles_of(RoleKind::Client).first().copied();
+        let image = client.and_then(|role| file.image(role, Stage::Client));
+        let mut reader = Reader {
+            image: image.filter(|_| path.is_absolute()),
+            ..Reader::default()
+        };
+
+        let mut path = file.directory.join(path);
+        if reader.image.is_none() {
+            path = path
+                .canonicalize()
+                .map_err(|error| unreadable(&path, &error))?;
+        }
+
         let mut mount = MOUNT.to_owned();
-        if let Some(first) = commands.first() {
+        reader.add_template(&path)?;
+        if let Some(first) = reader.commands.first() {
             mount += &format!("/{}", first.template);
         } else {
-            for child in children(&path)?.into_iter().filter(|child| child.is_dir()) {
-                commands.extend(read_template(&child)?);
+            for child in reader.children(&path)? {
+                if reader.metadata(&child).is_ok_and(|it| it.is_dir()) {
+                    reader.add_template(&child)?;
+                }
             }
         }
 
+        let mut commands = reader.commands;
         if !commands
             .iter()
             .any(|command| command.role.is_driver() || command.role == Role::Anytime)
@@ -147,15 +144,19 @@ impl TestDirectory {
             }
         }
         Ok(Some(Rc::new(TestDirectory {
-            path,
+            host_path: reader.image.is_none().then_some(path),
             mount,
+            misnamed_commands: reader.misnamed,
             commands,
         })))
     }
 
     /// Returns the mount point and the host directory.
-    pub(crate) fn mount(&self) -> (String, String) {
-        (self.mount.clone(), self.path.display().to_string())
+    pub(crate) fn mount(&self) -> Option<(String, String)> {
+        Some((
+            self.mount.clone(),
+            self.host_path.as_ref()?.display().to_string(),
+        ))
     }
 
     /// Returns the setting at this index, with a value for each way to start. There may be just one.
@@ -205,7 +206,7 @@ impl TestCommand {
             operation.weight = 0;
         }
 
-        let command = super::client::shell::quoted(&format!("{MOUNT}/{}", self.path()));
+        let command = super::client::shell::quoted(&self.program);
         let step = RequestStep {
             receiver: None,
             request: Template {
@@ -229,52 +230,93 @@ impl TestCommand {
     }
 }
 
-fn read_template(directory: &Path) -> Result<Vec<TestCommand>, String> {
-    let name_of = |path: &Path| {
-        path.file_name()
-            .unwrap_or_default()
-            .to_string_lossy()
-            .into_owned()
-    };
-
-    let mut commands = Vec::new();
-    if name_of(directory).starts_with("helper_") {
-        return Ok(commands);
-    }
-
-    for path in children(directory)? {
-        let file = name_of(&path);
-        let Some((_, role)) = PREFIXES.iter().find(|(prefix, _)| file.starts_with(prefix)) else {
-            continue;
-        };
-
-        let metadata = fs::metadata(&path).map_err(|error| unreadable(&path, &error))?;
-        if metadata.is_dir() {
-            continue;
-        }
-        if metadata.mode() & 0o100 == 0 {
-            return Err(format!(
-                "{} is not executable\nhelp: run `chmod +x` on it",
-                path.display()
-            ));
-        }
-
-        commands.push(TestCommand {
-            name: identifier(&file),
-            template: name_of(directory),
-            file,
-            role: *role,
-        });
-    }
-    Ok(commands)
+/// Collects the commands from the host's files or from an image.
+#[derive(Default)]
+struct Reader<'a> {
+    image: Option<&'a Image>,
+    commands: Vec<TestCommand>,
+    misnamed: BTreeSet<String>,
 }
 
-fn children(directory: &Path) -> Result<Vec<PathBuf>, String> {
-    let entries =
-        fs::read_dir(directory).and_then(|list| list.map(|entry| Ok(entry?.path())).collect());
-    let mut paths: Vec<PathBuf> = entries.map_err(|error| unreadable(directory, &error))?;
-    paths.sort();
-    Ok(paths)
+impl Reader<'_> {
+    fn add_template(&mut self, directory: &Path) -> Result<(), String> {
+        let template = name_of(directory);
+        if template.starts_with("helper_") {
+            return Ok(());
+        }
+
+        let is_executable = |it: fs::Metadata| it.is_file() && it.mode() & 0o100 != 0;
+        let (mut commands, mut misnamed) = (Vec::new(), Vec::new());
+
+        for path in self.children(directory)? {
+            let file = name_of(&path);
+            let Some((_, role)) = PREFIXES.iter().find(|(prefix, _)| file.starts_with(prefix))
+            else {
+                if !file.starts_with("helper_") && self.metadata(&path).is_ok_and(is_executable) {
+                    misnamed.push(format!("{template}/{file}"));
+                }
+                continue;
+            };
+
+            let metadata = self.metadata(&path)?;
+            if metadata.is_dir() {
+                continue;
+            }
+            if !is_executable(metadata) {
+                return Err(format!(
+                    "{} is not executable\nhelp: run `chmod +x` on it",
+                    path.display()
+                ));
+            }
+
+            commands.push(TestCommand {
+                name: identifier(&file),
+                program: match self.image {
+                    Some(_) => path.display().to_string(),
+                    None => format!("{MOUNT}/{template}/{file}"),
+                },
+                template: template.clone(),
+                file,
+                role: *role,
+            });
+        }
+
+        // A directory without any command is not a template.
+        if !commands.is_empty() {
+            self.commands.extend(commands);
+            self.misnamed.extend(misnamed);
+        }
+        Ok(())
+    }
+
+    /// Returns the path on the host. An image's links must not lead out of it.
+    fn locate(&self, path: &Path) -> Result<PathBuf, String> {
+        let Some(image) = self.image else {
+            return Ok(path.to_owned());
+        };
+        let found = image.host_path(path);
+        found.ok_or_else(|| format!("the client's image does not contain {}", path.display()))
+    }
+
+    fn metadata(&self, path: &Path) -> Result<fs::Metadata, String> {
+        fs::metadata(self.locate(path)?).map_err(|error| unreadable(path, &error))
+    }
+
+    fn children(&self, directory: &Path) -> Result<Vec<PathBuf>, String> {
+        let failed = |error| unreadable(directory, &error);
+
+        let mut paths = Vec::new();
+        for entry in fs::read_dir(self.locate(directory)?).map_err(failed)? {
+            paths.push(directory.join(entry.map_err(failed)?.file_name()));
+        }
+        paths.sort();
+        Ok(paths)
+    }
+}
+
+fn name_of(path: &Path) -> String {
+    let name = path.file_name().unwrap_or_default();
+    name.to_string_lossy().into_owned()
 }
 
 fn identifier(text: &str) -> String {

@@ -50,7 +50,7 @@ fn a_relative_program_is_beside_the_cluster_file_unless_the_node_has_a_copy() {
             "n1: n1",
         ),
     ] {
-        let lines = format!("{files}\nserver.node_commands.n1 = ['{program}', '{{port}}']");
+        let lines = format!("{files}\nroles.a.command = ['{program}', '{{port}}']");
         let setup = python(1, &lines, "read = lambda: print(os.environ['NAME'])");
 
         // `files` replaces the placeholder, so the output tells a copy from the original.

@@ -23,7 +23,7 @@ pub(crate) fn cluster(moment: &str, action: &str) -> String {
         "nodes = 2\n\
          time.per_timeout = '3600s'\n\
          server.command = ['{{here}}/misbehave', 'never', 'nothing']\n\
-         server.node_commands.n2 = ['{{here}}/misbehave', '{moment}', '{action}']\n"
+         roles.odd.command = ['{{here}}/misbehave', '{moment}', '{action}']\n"
     )
 }
 

@@ -36,6 +36,7 @@ mod process_trees;
 mod processes;
 mod python;
 mod rewinds;
+mod roles;
 mod runtimes;
 mod schedules;
 mod settings;

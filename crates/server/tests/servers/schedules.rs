@@ -276,8 +276,8 @@ fn errors_of_a_cluster_file_name_the_file_or_the_program() {
         ("server.command = ['false']", "a server exited with code 1"),
         ("comand = []", "cluster.toml:1: "),
         (
-            "server.command = ['x']\nserver.node_commands.n1 = []",
-            "`server.node_commands.n1`: expected a program",
+            "server.command = ['x']\nroles.a.command = []",
+            "`roles.a.command`: expected a program",
         ),
         (
             "server.command = ['x']\nnodes = 0",

@@ -33,7 +33,7 @@ impl Answers {
         trace: &mut Trace,
     ) -> io::Result<Answers> {
         let refusing = cluster.refusing_nodes();
-        let mut nodes = Vec::from_iter(cluster.ids());
+        let mut nodes = file.nodes_with_port(cluster.size());
         nodes.retain(|id| !cluster.is_absent(*id) && !refusing.contains(id));
 
         let mut answers = Answers::default();

@@ -62,6 +62,7 @@ impl Servers {
         }
 
         let mut nodes = nodes.to_vec();
+        nodes.retain(|node| self.file.values.has_port(*node));
         nodes.retain(|node| !self.file.allows_silence(&obligations::availability(*node)));
         nodes
     }

@@ -328,7 +328,7 @@ impl Clients {
         let node = nodes.find(|node| self.saved.port(*node) == redirect.port);
 
         // A port that all nodes have does not say where to go.
-        let node = node.filter(|_| self.saved.port.is_none());
+        let node = node.filter(|_| self.saved.ports.is_empty());
 
         // A later step belongs to the same server as the first step. Bootstrap and status requests are
         // meant for one server.

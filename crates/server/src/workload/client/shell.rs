@@ -22,12 +22,17 @@ pub(crate) const PROGRAM: &str = "/bin/sh";
 /// node's processes.
 const MAX_RUNNING: usize = 8;
 
+/// The task number under which the shell reports the end of the client role's own program.
+const OWN_PROGRAM: TaskId = TaskId::MAX;
+
 /// The state of the conversation with the shell.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Shell {
     /// The start of a job's output.
     output: Vec<u8>,
     running: BTreeSet<TaskId>,
+    /// The name of the client, while its own program runs beside the commands.
+    own_program: Option<String>,
 }
 
 impl Shell {
@@ -58,10 +63,26 @@ impl Clients {
         ));
     }
 
+    /// Starts the program of the client role, which shares its files with the commands.
+    pub(crate) fn start_own_program(&mut self, client: String, arguments: &[String]) {
+        self.shell.own_program = Some(client);
+
+        let command = Vec::from_iter(arguments.iter().map(|word| quoted(word))).join(" ");
+        self.send_to_shell(format!(
+            "(trap '' TERM; (exec {command}) </dev/null >&2; printf '%s %s \\0' {OWN_PROGRAM} $?) &\n"
+        ));
+    }
+
+    pub(crate) fn runs_own_program(&self) -> bool {
+        self.shell.own_program.is_some()
+    }
+
     /// Terminates all commands. Their outcomes are unknown.
     pub(crate) fn kill_commands(&mut self, trace: &mut Trace) {
         let running = std::mem::take(&mut self.shell.running);
         if !running.is_empty() {
+            // The role's own program ignores the signal, unless it has a handler and exits.
+            self.shell.own_program = None;
             self.send_to_shell("trap '' TERM; kill 0; trap - TERM\n".to_owned());
         }
         for task in running {
@@ -102,6 +123,16 @@ impl Clients {
     }
 
     fn end_command(&mut self, task: TaskId, code: u64, output: &str, trace: &mut Trace) {
+        if task == OWN_PROGRAM {
+            if let Some(client) = self.shell.own_program.take().filter(|_| code != 0) {
+                self.tests
+                    .failure
+                    .get_or_insert(format!("the client {client} exited with code {code}"));
+                self.tests.has_failed_program = true;
+            }
+            return;
+        }
+
         self.shell.running.remove(&task);
         let Some(plan) = self.tasks.get(&task).map(|task| task.plan.clone()) else {
             return;
@@ -111,7 +142,8 @@ impl Clients {
         if matches!(code, 126 | 127) {
             return self.setup_errors.add_error(format!(
                 "{}: could not run the command: {output}\n\
-                 help: commands see the host's programs, and the cluster file's directory as `{{here}}`",
+                 help: commands see the programs of the host or the client role's image, \
+                 and the cluster file's directory as `{{here}}`",
                 plan.place
             ));
         }

@@ -23,6 +23,8 @@ pub(crate) struct TestsInProgress {
     pub passed: BTreeSet<String>,
     /// The description of the first command that has failed.
     pub failure: Option<String>,
+    /// Whether the client role's own program has failed. Its output is that of its machine.
+    pub has_failed_program: bool,
     /// The number of `finally_` and `eventually_` commands that have been started or skipped.
     pub final_commands: usize,
 }
