@@ -365,6 +365,17 @@ fn compose_does_not_guess_the_port_for_clients() {
 }
 
 #[test]
+fn a_draft_is_complete_although_a_service_makes_an_unsupported_call() {
+    let project = Project::new();
+    project.add_register();
+
+    let (output, text) =
+        project.compose(&[("a", "command: sh -c 'echo >/a; exec register 80'")], 2);
+    assert_eq!(output.matches("does not control").count(), 1, "{output}");
+    assert_contains(&text, "\nport = 80\n");
+}
+
+#[test]
 fn compose_refuses_a_shared_volume() {
     let project = Project::new();
     project.add_register();

@@ -76,6 +76,9 @@ pub fn run(
     writeln!(console.out, "  {next_step}")?;
 
     check_meaning(&untranslated, &name)?;
+    if let Some(error) = draft.and_then(|draft| draft.unsupported_call) {
+        return Err(CommandError::usage(error));
+    }
     Ok(Exit::Success.into())
 }
 

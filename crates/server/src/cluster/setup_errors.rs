@@ -50,12 +50,15 @@ impl SetupErrors {
         self.lists.borrow_mut().first_error.get_or_insert(message);
     }
 
-    /// Returns the first read-only path that a program has tried to change, after the name of its role.
-    pub(crate) fn refused_write(&self) -> Option<(String, String)> {
+    /// Returns the first role that has tried to change a read-only path, and the volume that it lacks.
+    pub(crate) fn missing_volume(&self) -> Option<(String, String)> {
         let lists = self.lists.borrow();
         lists.limits.iter().find_map(|limit| {
             let path = limit.what.strip_prefix(WRITE_OUTSIDE)?;
-            Some((limit.machine.role.name.clone(), path.to_owned()))
+            Some((
+                limit.machine.role.name.clone(),
+                directory_of(path)?.to_owned(),
+            ))
         })
     }
 
@@ -70,6 +73,11 @@ impl SetupErrors {
     /// Returns whether an error was recorded.
     pub(crate) fn has_error(&self) -> bool {
         self.lists.borrow().first_error.is_some()
+    }
+
+    /// Fails with the first error. An unsupported call is none, because the program continues.
+    pub(crate) fn check_fatal(&self) -> Result<(), String> {
+        self.lists.borrow().first_error.clone().map_or(Ok(()), Err)
     }
 
     /// Records the error of a [`Process`](crate::process::Process).
@@ -88,7 +96,7 @@ impl SetupErrors {
             machine, details, ..
         }) = lists.limits.first()
         else {
-            return lists.first_error.clone().map_or(Ok(()), Err);
+            return self.check_fatal();
         };
         let table = match machine.name {
             Some(_) => format!("roles.{}", machine.role.name),

@@ -8,7 +8,6 @@ use super::observation::{Listener, Observation};
 use super::{Draft, to_toml};
 use crate::cluster::setup_errors::SetupErrors;
 use crate::config::template::escape_placeholders;
-use crate::config::volumes::directory_of;
 use crate::config::{ClusterFile, RoleKind};
 
 /// The maximum number of times that the services start. Each failed start leads to one correction.
@@ -101,9 +100,9 @@ impl Containers {
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if a service does not start or makes an unsupported call.
+    /// Returns a message for the user if a service does not start.
     pub fn draft(&mut self, directory: &Path) -> Result<Draft, String> {
-        let observation = self.observe(directory)?;
+        let (observation, setup_errors) = self.observe(directory)?;
         for index in 0..self.services.len() {
             if self.services[index].listeners.is_empty() && self.may_be_client(index) {
                 self.services[index].kind = RoleKind::Client;
@@ -129,13 +128,14 @@ impl Containers {
             listener,
             test_directory: client.and_then(|it| it.container.test_directory.clone()),
             first_steps: steps,
+            unsupported_call: setup_errors.check(None).err(),
             lacks_peers: false,
             summary: self.summary(),
         })
     }
 
     /// Starts the servers and jobs until they need no further correction.
-    fn observe(&mut self, directory: &Path) -> Result<Observation, String> {
+    fn observe(&mut self, directory: &Path) -> Result<(Observation, SetupErrors), String> {
         for starts in 1.. {
             let text = self.text_of(&[RoleKind::Server, RoleKind::Job])
                 + "[bootstrap]\nsettle_time = '0s'";
@@ -151,7 +151,7 @@ impl Containers {
                         let index = self.position(&server.role.name);
                         self.services[index].listeners.clone_from(listeners);
                     }
-                    return Ok(observation);
+                    return Ok((observation, setup_errors));
                 }
                 Err(_) if starts < MAX_STARTS && self.correct(&file, &setup_errors) => {}
                 Err(error) => return Err(error),
@@ -162,8 +162,8 @@ impl Containers {
 
     /// Learns from a failed start. Returns whether another one is worthwhile.
     fn correct(&mut self, file: &ClusterFile, setup_errors: &SetupErrors) -> bool {
-        if let Some((role, path)) = setup_errors.refused_write() {
-            return directory_of(&path).is_some_and(|volume| self.add_volume(&role, volume));
+        if let Some((role, volume)) = setup_errors.missing_volume() {
+            return self.add_volume(&role, &volume);
         }
         let Some(id) = setup_errors.clean_exit() else {
             return false;

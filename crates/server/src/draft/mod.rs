@@ -39,6 +39,8 @@ pub struct Draft {
     lacks_peers: bool,
     /// One or more lines that describe how the servers started.
     pub summary: String,
+    /// The error for an unsupported call, if containers have started in spite of one.
+    pub unsupported_call: Option<String>,
 }
 
 /// The reason why a command could not be turned into a cluster file.
@@ -81,18 +83,20 @@ impl Draft {
         let file = ClusterFile::from_text(&text, directory).map_err(DraftError::Command)?;
         file.node_count(nodes).map_err(DraftError::Command)?;
 
-        let observation =
-            Observation::of(&file, nodes, &SetupErrors::default()).map_err(|error| {
-                DraftError::Start(format!(
-                    "{error}\n\
+        let setup_errors = SetupErrors::default();
+        let observation = Observation::of(&file, nodes, &setup_errors);
+        let observation = observation.and_then(|it| setup_errors.check(None).map(|()| it));
+        let observation = observation.map_err(|error| {
+            DraftError::Start(format!(
+                "{error}\n\
                  help: the server starts in an empty data directory, and `{{here}}` is the current \
                  directory. If it needs `server.files`, `bootstrap.init_command` or other keys, \
                  create {name} by hand, starting with:\n  \
                  [server]\n  \
                  command = {}",
-                    to_toml(&command)
-                ))
-            })?;
+                to_toml(&command)
+            ))
+        })?;
 
         let port = file.values.port(NodeId(0));
         let mut listeners = observation.listeners[0].clone();
@@ -121,6 +125,7 @@ impl Draft {
             listener: listeners.first().copied(),
             test_directory: None,
             first_steps,
+            unsupported_call: None,
             lacks_peers: nodes == 1,
             summary: summary(&listeners, observation.start_time),
         })

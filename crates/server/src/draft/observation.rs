@@ -48,7 +48,8 @@ impl fmt::Display for Listener {
 }
 
 impl Observation {
-    /// Runs a cluster until it has settled. Returns a message for the user if it fails.
+    /// Runs a cluster until it has settled. Returns a message for the user if it fails. The
+    /// unsupported calls that it has survived remain in `setup_errors`.
     pub(super) fn of(
         file: &ClusterFile,
         nodes: u8,
@@ -56,7 +57,9 @@ impl Observation {
     ) -> Result<Observation, String> {
         // A setup error is the likely cause of any other error, so it is reported first.
         let observation = observe(file, nodes, setup_errors);
-        setup_errors.check(observation.as_ref().err().map(String::as_str))?;
+        if let Err(error) = &observation {
+            setup_errors.check(Some(error))?;
+        }
         observation
     }
 
@@ -117,7 +120,10 @@ fn await_listeners(cluster: &mut Cluster, setup_errors: &SetupErrors) -> Result<
         cluster
             .check_running()
             .map_err(|error| error + &cluster.advise_on_start())?;
-        setup_errors.check(None)?;
+        setup_errors.check_fatal()?;
+        if let Some((_, volume)) = setup_errors.missing_volume() {
+            return Err(format!("{volume} is not writable"));
+        }
 
         if counts(cluster) != known {
             last_change = cluster.now();

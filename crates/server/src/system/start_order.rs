@@ -73,7 +73,7 @@ pub(super) fn start_in_order(
         };
         cluster.operate_until(time - cluster.now(), has_changed, trace);
         cluster.check_running()?;
-        setup_errors.check(None)?;
+        setup_errors.check_fatal()?;
 
         starts.forget_ready(cluster)?;
     }

@@ -114,7 +114,9 @@ impl Service {
 
         // Docker creates a missing source as an empty directory.
         if !path.exists() && !source.starts_with('~') {
-            self.ignore(&key, "the source does not exist, so it is a new volume");
+            if !path.starts_with(&project.base) {
+                self.ignore(&key, "the source does not exist, so it is a new volume");
+            }
             self.volumes.push(target);
         } else if source.starts_with('~') || !stays_within(&path, &project.base) {
             return self.refuse(

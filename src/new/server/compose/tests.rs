@@ -153,7 +153,6 @@ files."/c" = "a2.conf"
         "`networks` of a, b, n0:",
         "`networks.ipv4_address` of b:",
         "`restart` of a, b:",
-        "`volumes../missing` of b:",
         "`volumes./etc` of a:",
         "`$UNSET`",
     ];
