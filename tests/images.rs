@@ -354,14 +354,14 @@ fn compose_does_not_guess_the_port_for_clients() {
     let project = Project::new();
     project.add_register();
 
-    let monitored = (
-        "a",
-        "command: sh -c 'register 9000 & exec register 4000', ports: [9000]",
-    );
-    let (output, text) = project.compose(&[monitored, STORE], 0);
-    assert_contains(&output, "The port for clients is ambiguous");
-    assert_contains(&text, "\n# port = 4000");
-    assert!(!text.contains("\nport ="), "{text}");
+    let monitored = "command: sh -c 'register 9000 & exec register 4000', ports: [9000]";
+    let router = "command: register 4000, ports: [4000]";
+    for keys in [monitored, router] {
+        let (output, text) = project.compose(&[("a", keys), STORE], 0);
+        assert_contains(&output, "port for clients is ambiguous");
+        assert_contains(&text, "\n# port = 4000");
+        assert!(!text.contains("\nport ="), "{text}");
+    }
 }
 
 #[test]

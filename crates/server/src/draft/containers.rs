@@ -118,7 +118,7 @@ impl Containers {
         if self.port.is_none() && !self.open_ports().is_empty() {
             steps.push(match client {
                 Some(_) => "To add operations of your own, uncomment `port` in each role that should get them.",
-                None => "The port for clients is ambiguous: uncomment `port` in each role that clients should call.",
+                None => "The service or port for clients is ambiguous: uncomment `port` in each role that clients should call.",
             }.to_owned());
         }
 
@@ -244,9 +244,15 @@ impl Containers {
         let port = ports.first().copied().filter(|_| ports.len() == 1)?;
 
         let listening = Vec::from_iter(self.services.iter().filter(|it| !it.listeners.is_empty()));
-        let is_alike = |it: &&Service| {
-            it.listens_on(port) && it.container.image == listening[0].container.image
+
+        // A router may differ from its shards only in that it publishes the port.
+        let purpose = |it: &Service| {
+            (
+                it.container.image.clone(),
+                it.container.declared_ports.contains(&port),
+            )
         };
+        let is_alike = |it: &&Service| it.listens_on(port) && purpose(it) == purpose(listening[0]);
         listening.iter().all(is_alike).then_some(port)
     }
 

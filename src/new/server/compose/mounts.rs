@@ -112,19 +112,16 @@ impl Service {
             return self.ignore(&key, "servers use UTC, unless `TZ` is set");
         }
 
-        // Docker creates a missing source as an empty directory.
-        if !path.exists() && !source.starts_with('~') {
-            if !path.starts_with(&project.base) {
-                self.ignore(&key, "the source does not exist, so it is a new volume");
-            }
-            self.volumes.push(target);
-        } else if source.starts_with('~') || !stays_within(&path, &project.base) {
-            return self.refuse(
+        if source.starts_with('~') || !stays_within(&path, &project.base) {
+            self.refuse(
                 &key,
                 "the source is outside the project; add it to `files` yourself",
             );
+        } else if !path.exists() {
+            // Docker creates a missing source as an empty directory.
+            self.volumes.push(target);
         } else if is_in_memory(&target) {
-            return self.refuse(
+            self.refuse(
                 &key,
                 "a crash empties `/run`; add the source to `files` with another destination",
             );

@@ -187,6 +187,7 @@ fn whatever_changes_the_meaning_is_refused() {
             "networks: {n: {ipv4_address: 10.0.0.2}}",
             true,
         ),
+        ("volumes: ['/missing/docker.sock:/a']", "", true),
         ("volumes_from: [b]", "", true),
         ("network_mode: 'service:b'", "", true),
         ("post_start: [{command: x}]", "", true),
