@@ -1,4 +1,4 @@
-//! File corruption, disk replacement, and nodes that join later.
+//! Power failures, file corruption, disk replacement, and nodes that join later.
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::trace::{Event, Trace, Value};
@@ -6,6 +6,7 @@ use modelfuzz_loader::disk::{Damage, Disk};
 use modelfuzz_loader::protocol::Ending;
 
 use super::faults::{Crash, may_be_planned};
+use super::lost_data::PowerFailure;
 use super::{Cluster, Node};
 use crate::workload::FormStep;
 
@@ -71,6 +72,29 @@ impl Cluster {
         self.is_down(id) && (damaged.contains(&id) || damaged.len() < tolerated.into())
     }
 
+    /// Discards the part of a node's unsynced data that does not survive a crash.
+    pub(super) fn crash_disk(&mut self, id: NodeId, disk: &mut Disk, crash: Crash) {
+        disk.set_time(self.now, self.now + self.nodes[id.index()].wall_offset);
+        let before = disk.clone();
+
+        match crash {
+            Crash::Keep => return,
+            Crash::Tear { variant } => disk.tear(variant),
+            Crash::Lose => disk.lose_power(),
+            Crash::LoseNames => {
+                let paths = disk.lose_names();
+                self.notes.extend(describe_lost_names(id, &paths));
+            }
+        }
+
+        self.power_failures.push(PowerFailure {
+            node: id,
+            time: self.now,
+            before,
+            after: disk.clone(),
+        });
+    }
+
     /// Corrupts a file on a stopped node. Returns `None` if the server has not written any.
     pub(crate) fn damage(
         &mut self,
@@ -110,7 +134,7 @@ impl Cluster {
 }
 
 /// Returns a note on `lose-dirents`, if its result differs from an ordinary power failure.
-pub(super) fn describe_lost_names(id: NodeId, paths: &[String]) -> Option<String> {
+fn describe_lost_names(id: NodeId, paths: &[String]) -> Option<String> {
     const MAX_PATHS: usize = 8;
     if paths.is_empty() {
         return None;

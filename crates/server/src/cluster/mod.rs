@@ -7,6 +7,7 @@ mod clients;
 mod failure;
 pub(crate) mod faults;
 mod listeners;
+pub(crate) mod lost_data;
 pub(crate) mod machines;
 mod message;
 pub(crate) mod missing_features;
@@ -32,6 +33,7 @@ use modelfuzz_loader::protocol::{Command, Ending, Launch, MILLISECOND, Port, Rep
 use acknowledgements::Acknowledgements;
 use antithesis::SdkOutput;
 use failure::Failed;
+use lost_data::PowerFailure;
 use missing_features::MissingFeatures;
 
 use crate::cluster::faults::{Crash, Faults, NewFaults};
@@ -105,8 +107,9 @@ pub(crate) struct Cluster {
     size: u8,
     /// The servers that do not start until a `join` choice.
     pub new_nodes: Vec<NodeId>,
-    /// What a failure report says about the faults, such as lost data and clock skew.
+    /// What a failure report says about the faults, such as corruption and clock skew.
     pub notes: Vec<String>,
+    pub power_failures: Vec<PowerFailure>,
     pub network: Network,
     pub clients: Clients,
     setup_errors: SetupErrors,
@@ -143,6 +146,7 @@ impl Cluster {
             size,
             new_nodes: Vec::new(),
             notes: Vec::new(),
+            power_failures: Vec::new(),
             network: Network::new(size),
             clients,
             setup_errors,
@@ -541,18 +545,9 @@ impl Cluster {
         };
         let process = self.processes.0[id.index()].take();
 
-        let node = &mut self.nodes[id.index()];
-        disk.set_time(self.now, self.now + node.wall_offset);
-        match crash {
-            Crash::Keep => {}
-            Crash::Tear { variant } => disk.tear(variant),
-            Crash::Lose => disk.lose_power(),
-            Crash::LoseNames => {
-                let paths = disk.lose_names();
-                self.notes.extend(machines::describe_lost_names(id, &paths));
-            }
-        }
+        self.crash_disk(id, &mut disk, crash);
 
+        let node = &mut self.nodes[id.index()];
         node.disk = Some(disk);
         node.next_timer = None;
         node.children = 0;

@@ -67,6 +67,11 @@ impl Restarts {
         }
     }
 
+    /// Returns a node's disk after the bootstrap.
+    pub(crate) fn disk(&self, node: NodeId) -> &Disk {
+        &self.disks[node.index()]
+    }
+
     pub(crate) fn pids(&self) -> impl Iterator<Item = libc::pid_t> {
         let processes = self.points.values().filter_map(|point| match point {
             Point::Paused { process, .. } => Some(process),

@@ -16,6 +16,7 @@ use modelfuzz_core::trace::{Trace, Value};
 use modelfuzz_core::{CheckError, TargetError};
 
 use crate::cluster::Cluster;
+use crate::cluster::lost_data::Bootstrap;
 use crate::cluster::setup_errors::{SetupErrors, describe_lost_control};
 use crate::cluster::spinning::SpinCheck;
 use crate::config::ClusterFile;
@@ -357,6 +358,14 @@ impl Processes for Servers {
 
     fn notes(&self) -> Vec<String> {
         let mut notes = self.cluster.notes.clone();
+        for failure in &self.cluster.power_failures {
+            notes.extend(failure.describe(Bootstrap {
+                disk: self.start.restarts.disk(failure.node),
+                time: self.start.formed.now(),
+                settle_time: self.file.bootstrap.settle_time.nanoseconds(),
+            }));
+        }
+
         for id in self.cluster.ids() {
             if self.cluster.nodes[id.index()].has_refused {
                 notes.push(format!(

@@ -349,3 +349,65 @@ fn the_disk_is_not_persistent_memory() {
     let lines = output(&mut *python(1, "", code).start(), "call n1 write");
     assert_eq!(lines, ["n1: 5", "n1: True", "n1: True"]);
 }
+
+/// Returns what a failure report would say after a schedule.
+fn notes_after(system: &mut dyn System, schedule: &str) -> String {
+    events(system, schedule);
+    system.processes().unwrap().notes().join("\n")
+}
+
+#[test]
+fn a_report_says_what_each_file_has_lost() {
+    let code = "
+        for name in ['appended', 'intact', 'overwritten', 'removed', 'replaced', 'truncated']:
+            append(name, 'abc')
+            sync(name)
+        def write():
+            append('appended', 'de')
+            os.pwrite(os.open('overwritten', os.O_WRONLY), b'x', 1)
+            os.truncate('truncated', 1)
+            os.rename('removed', 'replaced')
+            append('/tmp/new\\n', 'a')
+            append('/run/volatile', 'a')";
+    let mut system = node("", code);
+
+    let expected = r"n1 lost power after 0.0 simulated seconds:
+  /node/overwritten lost 1 unsynced byte
+  /node/appended lost 2 unsynced bytes
+  /node/truncated lost an unsynced truncation, and now has 3 bytes
+  /node/replaced lost an unsynced replacement, and is an older file again
+  /tmp/new\n lost its unsynced directory entry, and is gone
+  /node/removed lost an unsynced removal or rename, and exists again";
+    assert_eq!(
+        notes_after(&mut *system, "call n1 write\ncrash n1 lose"),
+        expected
+    );
+
+    for schedule in [
+        "call n1 write\ntear n1 1",
+        "call n1 write\nlose-dirents n1",
+        "crash-at n1 3 lose\ncall n1 write",
+    ] {
+        let notes = notes_after(&mut *system, schedule);
+        assert!(notes.contains("n1 lost power"), "{schedule}: {notes}");
+    }
+    for schedule in ["call n1 write\ncrash n1 keep", "crash n1 lose"] {
+        assert_eq!(notes_after(&mut *system, schedule), "", "{schedule}");
+    }
+}
+
+#[test]
+fn a_file_that_every_start_rewrites_is_not_put_down_to_the_bootstrap() {
+    let code = "
+        os.write(os.open('version', os.O_WRONLY | os.O_CREAT | os.O_TRUNC), b'1.5')
+        sync('.')";
+
+    let notes = notes_after(
+        &mut *node("", code),
+        "crash n1 keep\nrestart n1\ncrash n1 lose",
+    );
+    assert!(
+        notes.ends_with("/node/version lost 3 unsynced bytes, and is now empty"),
+        "{notes}"
+    );
+}
