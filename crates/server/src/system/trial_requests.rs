@@ -14,7 +14,7 @@ use modelfuzz_loader::protocol::SECOND;
 use crate::cluster::Cluster;
 use crate::cluster::setup_errors::describe_lost_control;
 use crate::config::ClusterFile;
-use crate::workload::client::{Record, describe_unclassified};
+use crate::workload::client::{Record, TaskId, describe_unclassified};
 use crate::workload::protocol::Reply;
 use crate::workload::{Plan, Plans};
 
@@ -128,11 +128,12 @@ fn check_ports(cluster: &mut Cluster) -> Result<Vec<String>, String> {
     Ok(warnings)
 }
 
-/// Runs the cluster until all requests have replies.
-fn wait(cluster: &mut Cluster) {
+/// Runs the cluster until the task `first` and all later ones have replies. An earlier task has had
+/// its time, and may never get one.
+fn wait(cluster: &mut Cluster, first: TaskId) {
     let trace = &mut Trace::new();
     cluster.serve_clients(trace);
-    cluster.operate_until(TIMEOUT, |cluster| !cluster.clients.is_waiting(), trace);
+    cluster.operate_until(TIMEOUT, |cluster| !cluster.clients.is_waiting(first), trace);
 }
 
 fn listeners(cluster: &Cluster) -> Vec<NodeId> {
@@ -143,6 +144,8 @@ fn listeners(cluster: &Cluster) -> Vec<NodeId> {
 }
 
 fn try_status(cluster: &mut Cluster) -> Result<(), String> {
+    // The requests from the end of the bootstrap may still be pending.
+    let first = TaskId::MIN;
     let listeners = listeners(cluster);
     for id in &listeners {
         cluster.clients.ask_status(*id, &mut Trace::new());
@@ -162,7 +165,7 @@ fn try_status(cluster: &mut Cluster) -> Result<(), String> {
         }
     }
 
-    wait(cluster);
+    wait(cluster, first);
     Ok(())
 }
 
@@ -321,6 +324,7 @@ fn call_everywhere(cluster: &mut Cluster, position: usize) {
 fn call_round(cluster: &mut Cluster, position: usize, round: u8) {
     let operation = cluster.clients.plans.operations[position].clone();
     let rng = &mut Rng::new(round.into());
+    let first = cluster.clients.next_task();
 
     for id in listeners(cluster) {
         let mut call = Call::of(position);
@@ -334,7 +338,7 @@ fn call_round(cluster: &mut Cluster, position: usize, round: u8) {
         }
         cluster.clients.call(id, call, &mut Trace::new());
     }
-    wait(cluster);
+    wait(cluster, first);
 }
 
 /// Fails if a part of a filter has found nothing in any reply.

@@ -38,7 +38,7 @@ pub(crate) use status::Statuses;
 use tests_in_progress::TestsInProgress;
 
 /// The number of a task within an execution.
-type TaskId = u64;
+pub(crate) type TaskId = u64;
 
 /// The reason why a client sends requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -249,17 +249,20 @@ impl Clients {
         self.tasks.is_empty() && !self.has_doubtful_call
     }
 
-    /// Returns whether a task is still waiting for its outcome.
-    pub(crate) fn is_waiting(&self) -> bool {
-        let has_lines = self
-            .program
-            .calls
-            .iter()
-            .any(|(_, has_outcome)| !has_outcome);
+    /// Returns the ID that the next task will get.
+    pub(crate) fn next_task(&self) -> TaskId {
+        self.last_task + 1
+    }
+
+    /// Returns whether the task `first`, or a later one, is still waiting for its outcome.
+    pub(crate) fn is_waiting(&self, first: TaskId) -> bool {
         if self.plans.has_program {
-            has_lines
+            let mut calls = self.program.calls.iter();
+            calls.any(|(task, has_outcome)| *task >= first && !has_outcome)
         } else {
-            self.tasks.values().any(|task| !task.is_streaming)
+            self.tasks
+                .range(first..)
+                .any(|(_, task)| !task.is_streaming)
         }
     }
 
