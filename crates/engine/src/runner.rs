@@ -8,7 +8,7 @@ use modelfuzz_core::environment;
 use modelfuzz_core::schedule::{Choice, Schedule};
 use modelfuzz_core::{Options, Target};
 
-use crate::execution::{Execution, Observer, SetUpError};
+use crate::execution::{Execution, Observer, SetUpError, ShortPhase};
 use crate::failure::Failure;
 use crate::features::CoverageSource;
 use crate::minimize::{AppliedChoices, FailedRun};
@@ -22,7 +22,7 @@ use crate::{own_thread, panics};
 pub struct Runner<'a> {
     target: &'a dyn Target,
     options: Options,
-    /// `None` only while the runner is replacing it.
+    /// `None` only while the runner is replacing it, and after [`Runner::shut_down`].
     execution: Option<Execution>,
     /// Systems that panic when dropped. They stay reachable, or LeakSanitizer would report them.
     abandoned: Vec<ManuallyDrop<Execution>>,
@@ -105,6 +105,33 @@ impl<'a> Runner<'a> {
     /// Returns the execution mutably. Use [`Runner::run_with`] to run the system.
     pub fn execution_mut(&mut self) -> &mut Execution {
         self.execution.as_mut().expect("the system has started")
+    }
+
+    /// Makes stable phases end with an [interruption](Failure::is_interruption) once a function returns
+    /// true. `None` lets them finish again.
+    pub fn interrupt_when(&mut self, must_stop: Option<Box<dyn Fn() -> bool>>) {
+        self.execution_mut().must_stop = must_stop;
+    }
+
+    /// Calls a function whose executions have a short stable phase, if one is given.
+    pub fn with_short_phase<T>(
+        &mut self,
+        phase: Option<ShortPhase>,
+        run: impl FnOnce(&mut Self) -> T,
+    ) -> T {
+        self.execution_mut().short_phase = phase;
+        let result = run(self);
+
+        // The system may have failed to start again after a panic.
+        if let Some(execution) = &mut self.execution {
+            execution.short_phase = None;
+        }
+        result
+    }
+
+    /// Drops the system, in a process that will exit without dropping the runner.
+    pub fn shut_down(&mut self) {
+        self.execution = None;
     }
 
     /// Returns the mismatch that has ended the last execution without a verdict, if any.
@@ -281,7 +308,7 @@ impl<'a> Runner<'a> {
                 self.undecided = Some(failure);
                 Ok(None)
             }
-            Ok(Err(failure)) if failure.is_setup_error() => {
+            Ok(Err(failure)) if failure.is_setup_error() && !failure.is_interruption() => {
                 Err(SetUpError::Options(failure.reason))
             }
             Ok(Err(failure)) => Ok(Some(failure)),

@@ -12,11 +12,10 @@ use modelfuzz_core::{Runtime, Target};
 use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_engine::failure::{CRASH, Failure};
 use modelfuzz_engine::features::{COUNTERS, CoverageSource, Feature};
-use modelfuzz_engine::regression::Recorder;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::search::{Plan, Search};
 use modelfuzz_engine::verdict::Scope;
-use modelfuzz_report::{ExecutionLog, ReproFile};
+use modelfuzz_report::ReproFile;
 use modelfuzz_runner::bugs::Failing;
 use modelfuzz_runner::child::{Message, send_error};
 use modelfuzz_runner::fuzz::artifacts::Directories;
@@ -37,6 +36,7 @@ use crate::edges::HiddenEdges;
 use crate::engine::{self, Input};
 use crate::leaks::LeakCheck;
 use crate::parent::{self, Parent};
+use crate::repetition::Repetition;
 use crate::signature::OriginalSignature;
 use crate::{
     input_recorder, leaks, panic_handlers, report, signals, system_exit, timeout_watchdog,
@@ -98,6 +98,8 @@ pub(crate) struct Driver {
     /// Whether libFuzzer has finished loading its corpus and started requesting new inputs.
     is_searching: bool,
     start: Instant,
+    /// The value of `--seconds`, for servers. libFuzzer checks it only between executions.
+    time_limit: Option<Duration>,
     next_directory_check: Duration,
 }
 
@@ -173,6 +175,12 @@ impl Driver {
             has_skipped_schedule: false,
             is_searching: false,
             start: Instant::now(),
+            time_limit: line
+                .number("max_total_time")
+                .filter(|&seconds| {
+                    seconds > 0 && target.description().runtime == Runtime::Processes
+                })
+                .map(Duration::from_secs),
             next_directory_check: DIRECTORY_CHECK_INTERVAL,
         };
 
@@ -244,7 +252,10 @@ impl Driver {
             let is_other_signature =
                 original.is_some_and(|original| !original.is(&failure.signature));
 
-            if !is_other_signature && !self.search.count_if_known(&failure) {
+            if !is_other_signature
+                && !failure.is_interruption()
+                && !self.search.count_if_known(&failure)
+            {
                 self.fail(failure, input)?;
             }
             return Ok(REJECT);
@@ -322,31 +333,26 @@ impl Driver {
             self.stop_without_verdict(&failure);
         }
 
-        // Events are not recorded while fuzzing, so rerun the schedule.
-        let mut log = ExecutionLog::default();
-        let mut recorder = Recorder::default();
-        let repeated = self.runner.run(&schedule, &mut (&mut log, &mut recorder));
-
-        // The script of a passing execution would make a flaky failure look fixed.
-        let script = matches!(repeated, Ok(Some(_))).then(|| recorder.into_script(&schedule));
-        if let Ok(repeated) = &repeated
-            && let Some(warning) = repetition_warning(&failure, repeated.as_ref())
-        {
+        self.runner.interrupt_when(None);
+        let repeated = Repetition::of(&mut self.runner, &schedule, &failure);
+        if let Some(warning) = repeated.warning(&failure) {
             self.status.clear();
             warn(warning);
         }
 
         let Some(failures) = &mut self.failures else {
             self.report_end();
-            report::fail(&failure, input.bytes(), &log, script)
+            self.reap_servers();
+            report::fail(&failure, input.bytes(), &repeated.log, repeated.script)
         };
 
-        repeated?;
+        repeated.result?;
         let needs_no_choice = failure.choice.is_none() || schedule.0.is_empty();
         let mut file = self.file.clone().with_schedule(schedule);
-        file.script = script;
+        file.script = repeated.script;
+        let file = file.with_execution(&repeated.log, Some(&failure));
         failures
-            .add_first(&failure, &file.with_execution(&log, Some(&failure)))
+            .add_first(&failure, &file, &repeated.applied)
             .inspect_err(|_| print_message(format_args!("\n{failure}")))?;
 
         if let Some(parent) = &mut self.parent {
@@ -354,6 +360,13 @@ impl Driver {
         }
         if needs_no_choice {
             self.stop_early();
+        }
+
+        // Until now, cutting an execution short could have turned a failing run into a pass.
+        if let Some(limit) = self.time_limit {
+            let start = self.start;
+            self.runner
+                .interrupt_when(Some(Box::new(move || start.elapsed() > limit)));
         }
         Ok(())
     }
@@ -407,8 +420,11 @@ impl Driver {
         self.summarize(format!("{}\n", failure.reason));
         input_recorder::discard();
 
+        let unknown = self.report_missing();
+        self.reap_servers();
+
         // A job leaves the verdict to its parent.
-        let Some(reason) = self.report_missing() else {
+        let Some(reason) = unknown else {
             parent::send(&Message::Done);
             signals::exit(0)
         };
@@ -419,6 +435,7 @@ impl Driver {
     /// Stops a `--keep-going` run after a failure that occurs even with an empty schedule.
     fn stop_early(&mut self) -> ! {
         self.report_end();
+        self.reap_servers();
         warn(jobs::EMPTY_SCHEDULE_WARNING);
         parent::send(&Message::Done);
 
@@ -429,10 +446,18 @@ impl Driver {
     /// Exits after an error that is not a failure of the system under test.
     fn stop(&mut self, error: &CommandError) -> ! {
         self.report_end();
+        self.reap_servers();
         if !send_error(error.exit(), format_args!("{error}")) {
             print_message(format_args!("error: {error}\n"));
         }
         panic_handlers::exit_without_failure(error.exit())
+    }
+
+    /// Kills the servers and waits for them, so that `time` and batch systems count their CPU time.
+    fn reap_servers(&mut self) {
+        if self.runner.target().description().runtime == Runtime::Processes {
+            self.runner.shut_down();
+        }
     }
 
     /// Updates the log and status line and checks the directories, whenever each is due.
@@ -558,21 +583,6 @@ impl Driver {
     }
 }
 
-/// Returns a warning if rerunning a schedule does not reproduce its failure.
-fn repetition_warning(first: &Failure, second: Option<&Failure>) -> Option<String> {
-    let result = match second {
-        Some(second) if second.signature == first.signature => return None,
-        Some(second) => format!("failed with `{}`", second.signature),
-        None => "passed".to_owned(),
-    };
-
-    Some(format!(
-        "a schedule failed with `{}`, but its second execution {result}; run \
-         `modelfuzz check-target` to see whether the target is deterministic",
-        first.signature
-    ))
-}
-
 /// Does the work that must not count towards libFuzzer's timeout.
 pub(crate) fn between_executions() {
     let mut driver = driver().borrow_mut();
@@ -634,6 +644,7 @@ pub(crate) extern "C" fn finish() {
         driver.status.clear();
         unknown = driver.report_missing();
         driver.report_end();
+        driver.reap_servers();
         parent::send(&Message::Done);
         is_minimizing = driver.original_signature.is_some();
     }
@@ -686,24 +697,4 @@ pub(crate) fn test(mut input: Input) -> libc::c_int {
     #[cfg(any(fuzzing, test))]
     driver.hidden_edges.clear();
     result
-}
-
-#[cfg(test)]
-mod tests {
-    use modelfuzz_engine::failure::wrong;
-
-    use super::*;
-
-    #[test]
-    fn an_unreproducible_failure_causes_a_warning() {
-        let (lost, stale) = (wrong("lost"), wrong("stale"));
-
-        assert_eq!(repetition_warning(&lost, Some(&lost)), None);
-        assert!(repetition_warning(&lost, None).unwrap().contains("passed"));
-        assert!(
-            repetition_warning(&lost, Some(&stale))
-                .unwrap()
-                .contains("stale")
-        );
-    }
 }

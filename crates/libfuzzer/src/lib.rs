@@ -32,6 +32,7 @@ mod leaks;
 mod ordinary;
 mod panic_handlers;
 mod parent;
+mod repetition;
 mod report;
 mod run;
 mod signals;

@@ -255,10 +255,22 @@ pub(crate) fn explain(
 ) -> Result<Explanation, CommandError> {
     let mut recording = Recording::new(schedule.0.len(), runner.execution().text_format());
     let failure = runner.run(schedule, &mut recording)?;
+    Ok(explain_recording(
+        settings, schedule, runner, recording, failure,
+    ))
+}
 
+/// Explains the execution that the runner has just finished.
+pub(crate) fn explain_recording(
+    settings: &Settings,
+    schedule: &Schedule,
+    runner: &Runner<'_>,
+    recording: Recording,
+    failure: Option<Failure>,
+) -> Explanation {
     let mut explanation = Explanation::new(subject(settings, runner), schedule, recording, failure);
     explanation.doubt = runner.doubt();
-    Ok(explanation.with_history(runner.execution().explanation()))
+    explanation.with_history(runner.execution().explanation())
 }
 
 /// Writes a spec that lets TLC check the execution's events.

@@ -6,6 +6,8 @@ use std::str::FromStr;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::system::System;
 use modelfuzz_core::{Options, Runtime, Target};
+use modelfuzz_engine::execution::Observer;
+use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::regression::Recorder;
 use modelfuzz_engine::runner::Runner;
@@ -109,7 +111,7 @@ impl Settings {
         file.with_dependencies(&dependencies(system))
     }
 
-    /// Runs a schedule and returns its text file, with its events and its failure.
+    /// Runs a schedule and returns its failure, after a text file that records the execution.
     ///
     /// # Errors
     ///
@@ -119,10 +121,11 @@ impl Settings {
         &self,
         runner: &mut Runner<'_>,
         schedule: &Schedule,
-    ) -> Result<ReproFile, CommandError> {
+        observer: &mut dyn Observer,
+    ) -> Result<(ReproFile, Option<Failure>), CommandError> {
         let mut log = ExecutionLog::default();
         let mut recorder = Recorder::default();
-        let failure = runner.run(schedule, &mut (&mut log, &mut recorder))?;
+        let failure = runner.run(schedule, &mut (&mut (&mut log, &mut recorder), observer))?;
 
         let mut file = self.repro_file(
             runner.target(),
@@ -130,7 +133,7 @@ impl Settings {
             schedule,
         );
         file.script = Some(recorder.into_script(schedule));
-        Ok(file.with_execution(&log, failure.as_ref()))
+        Ok((file.with_execution(&log, failure.as_ref()), failure))
     }
 
     /// Returns all settings as sorted arguments.

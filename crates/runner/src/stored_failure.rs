@@ -46,7 +46,8 @@ pub(crate) fn send_recheck(
 
     let mut failing = None;
     if exit == Exit::Failure {
-        failing = Some(input.settings.record(runner, &input.schedule)?.text());
+        let (file, _) = input.settings.record(runner, &input.schedule, &mut ())?;
+        failing = Some(file.text());
     }
     send(&Message::Rechecked(exit, failing))
 }

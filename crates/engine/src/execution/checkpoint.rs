@@ -30,6 +30,12 @@ impl Execution {
         self.reset(configuration, observer)
     }
 
+    /// Continues the prefix that [`Execution::resume`] has restored, to set a later checkpoint.
+    pub(crate) fn extend_prefix(&mut self) {
+        let checkpoint = self.checkpoint.take().expect("the execution has resumed");
+        self.recorded = Some(checkpoint.events);
+    }
+
     /// Sets a checkpoint. `prefix` holds the choices made since [`Execution::begin_prefix`].
     pub(crate) fn end_prefix(&mut self, prefix: &[Choice]) {
         let events = self.recorded.take().expect("a prefix has begun");

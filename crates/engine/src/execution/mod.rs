@@ -12,6 +12,7 @@ use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 pub use crate::observer::{ApiVisit, ModelState, Observer, Visit};
+pub use stable_phase::ShortPhase;
 
 use crate::failure::{Failure, KnownFailures, wrong};
 use crate::model::{MAX_SYMMETRIC_NODES, Model};
@@ -147,6 +148,9 @@ pub struct Execution {
     checkpoint: Option<Checkpoint>,
     /// The events so far, while a prefix runs.
     recorded: Option<Trace>,
+    pub(crate) short_phase: Option<ShortPhase>,
+    /// Interrupts the stable phase when it returns true.
+    pub(crate) must_stop: Option<Box<dyn Fn() -> bool>>,
 }
 
 impl Execution {
@@ -224,6 +228,8 @@ impl Execution {
             assertions: recording::Recorder::start(),
             checkpoint: None,
             recorded: None,
+            short_phase: None,
+            must_stop: None,
         })
     }
 

@@ -121,6 +121,8 @@ pub struct Failure {
 /// The pseudo-oracle name for setup errors.
 const SETUP: &str = "setup";
 
+const INTERRUPTED: &str = "the execution was interrupted";
+
 impl Failure {
     /// Converts a message of [`modelfuzz_core::system::System::setup_error`].
     pub(crate) fn from_setup_error(message: String) -> Failure {
@@ -129,6 +131,19 @@ impl Failure {
             detail: "modelfuzz cannot run the system".to_owned(),
         };
         Failure::new(signature, "none".to_owned(), message)
+    }
+
+    /// Creates the pseudo-failure that ends an interrupted execution.
+    pub(crate) fn interruption() -> Failure {
+        let mut failure = Failure::from_setup_error(INTERRUPTED.to_owned());
+        failure.signature.detail = INTERRUPTED.to_owned();
+        failure
+    }
+
+    /// Returns whether the execution [was interrupted](crate::runner::Runner::interrupt_when), and so has
+    /// neither passed nor failed.
+    pub fn is_interruption(&self) -> bool {
+        self.is_setup_error() && self.signature.detail == INTERRUPTED
     }
 
     /// Creates a failure for an unmet stable-phase goal.

@@ -8,7 +8,7 @@ use crate::failure::Signature;
 use crate::observer::Observer;
 
 /// An observer that records how the system applied each choice.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct AppliedChoices {
     /// The choices that had an effect, with their indices.
     done: Vec<(usize, Choice)>,

@@ -15,10 +15,12 @@
 
 mod applied_choices;
 mod causality;
+mod checkpoints;
 mod normal_form;
 mod simpler;
 
 pub use applied_choices::AppliedChoices;
+pub use checkpoints::Checkpoints;
 pub use normal_form::{NormalForm, normalize};
 
 use crate::failure::Signature;

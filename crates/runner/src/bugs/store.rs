@@ -66,6 +66,8 @@ pub struct Sighting {
     pub file: Option<String>,
     /// The text that explains the failure. A process sends it once for each signature.
     pub report: Option<String>,
+    /// The choices that led to that failure, as text, with the nodes that have really acted.
+    pub applied: Option<Vec<String>>,
 }
 
 impl Sighting {
@@ -78,6 +80,7 @@ impl Sighting {
             failing: Some(Failing::new(&file.schedule, executed, &file.text_format)),
             file: Some(path),
             report: Some(failure.to_string()),
+            applied: None,
         }
     }
 
@@ -86,6 +89,7 @@ impl Sighting {
         let signature = signature_in(file).to_owned();
         Sighting {
             report: Some(format!("failure: {signature}\n")),
+            applied: None,
             signature,
             count: 1,
             failing: Some(Failing {
@@ -123,6 +127,10 @@ pub(crate) struct StoredFailure {
     pub signature: String,
     /// The smallest schedule so far.
     pub failing: Failing,
+    /// The text that explains its failure, if that is known.
+    pub report: Option<String>,
+    /// The [readable form](Sighting::applied) of a schedule that has had no turn yet.
+    pub applied: Option<Vec<String>>,
     /// The paths of its file and its HTML report. A campaign derives them from the ID instead, because its
     /// directory may move.
     #[serde(skip)]
@@ -187,6 +195,7 @@ impl BugStore {
 
         let file = template.clone().with_schedule(failing.schedule());
         let failure = self.insert(signature, failing);
+        (failure.report, failure.applied) = (sighting.report, sighting.applied);
         failure.file = sighting.file;
         if failure.file.is_none() {
             storage.save(failure, &file.with_signature(signature))?;
@@ -226,6 +235,8 @@ impl BugStore {
             id: self.last_id,
             signature: signature.to_owned(),
             failing,
+            report: None,
+            applied: None,
             file: None,
             page: None,
             is_minimized: false,

@@ -4,7 +4,7 @@
 //! so that it gets past the candidates already rejected. Every result is saved as it arrives.
 
 use std::collections::BTreeSet;
-use std::time::Instant;
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use modelfuzz_core::Target;
 use modelfuzz_engine::minimize::default_limit;
@@ -48,6 +48,13 @@ impl Budget {
         self.deadline.is_some_and(|end| Instant::now() >= end) || shutdown::is_requested()
     }
 
+    /// Returns the deadline in a form that another process understands.
+    #[expect(clippy::disallowed_methods, reason = "the user limits the time")]
+    fn unix_deadline(&self) -> Option<Duration> {
+        let left = self.deadline?.saturating_duration_since(Instant::now());
+        Some(UNIX_EPOCH.elapsed().ok()? + left)
+    }
+
     pub(crate) fn processes(&self) -> usize {
         match std::thread::available_parallelism() {
             Ok(cores) if self.is_parallel => cores.get(),
@@ -67,6 +74,7 @@ struct Candidate {
 /// What a turn has produced.
 struct Minimized {
     file: ReproFile,
+    report: Option<String>,
     is_final: bool,
     cause: Option<Cause>,
     page: Option<String>,
@@ -126,7 +134,7 @@ impl<'a> Triage<'a> {
             }
 
             let _activity = Activity::start("minimising");
-            let tasks = Vec::from_iter(candidates.iter().map(|it| self.task(&it.failing)));
+            let tasks = Vec::from_iter(candidates.iter().map(|it| self.task(it)));
             runner.run_all(&tasks, |index, child| {
                 self.accept(&candidates[index], child, store, storage)?;
                 storage.commit(store)
@@ -208,10 +216,13 @@ impl<'a> Triage<'a> {
         failing.is_fatal || self.dangerous.contains(&failing.bytes)
     }
 
-    fn task(&self, failing: &Failing) -> Task {
+    fn task(&self, candidate: &Candidate) -> Task {
+        let failing = &candidate.failing;
         let runs = self.executions(failing.turns);
         Task::Minimize(Turn {
             schedule: failing.bytes.clone(),
+            signature: candidate.signature.clone(),
+            deadline: self.budget.unix_deadline(),
             limits: MinimizeLimits {
                 runs: Some(runs),
                 ..self.budget.limits
@@ -279,6 +290,7 @@ impl<'a> Triage<'a> {
                 (
                     Message::Minimized {
                         file,
+                        report,
                         executions,
                         is_final,
                     },
@@ -296,6 +308,7 @@ impl<'a> Triage<'a> {
                         });
                     result = Some(Minimized {
                         file: file.ok()?,
+                        report,
                         is_final: is_final && !self.budget.normalizes,
                         cause: None,
                         page: None,
@@ -368,6 +381,7 @@ impl Candidate {
 
         storage.save(failure, &minimized.file)?;
         (failure.failing, failure.page) = (failing, None);
+        (failure.report, failure.applied) = (minimized.report, None);
         (failure.is_minimized, failure.cause) = (minimized.is_final, minimized.cause);
         if let Some(html) = minimized.page {
             storage.save_page(failure, &html)?;

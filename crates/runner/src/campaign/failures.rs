@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use modelfuzz_core::Runtime;
 use modelfuzz_report::ReproFile;
 
 use super::Campaign;
@@ -47,8 +48,14 @@ pub(super) fn add(
         }
     }
 
+    // The first schedule with a signature is stored, so it should come with an explanation.
     let size = |failing: &Failing| (failing.needs.names().len(), failing.bytes.len());
-    all.sort_by_cached_key(|sighting| sighting.failing.as_ref().map(size));
+    all.sort_by_cached_key(|sighting| {
+        (
+            sighting.report.is_none(),
+            sighting.failing.as_ref().map(size),
+        )
+    });
 
     let template = campaign.settings.template(campaign.target);
     let mut store = state.bugs.clone();
@@ -147,12 +154,35 @@ impl Files<'_> {
         read_repro_file(&path, &self.campaign.format)
     }
 
+    /// Returns whether the last round has found a failure with the current code, and nothing has touched
+    /// its schedule since.
+    fn is_fresh(&mut self, failure: &StoredFailure) -> bool {
+        let recent = self.state.recent.get(&failure.signature);
+        let is_current = !self.state.is_outdated && recent.is_some_and(|it| it.count > 0);
+        let is_untouched = failure.failing.turns == 0
+            && self
+                .read(failure)
+                .is_some_and(|file| file.schedule == failure.failing.schedule());
+
+        is_current
+            && is_untouched
+            && failure.reproduces
+            && self.history(failure).first_round == self.round
+    }
+
     /// Finds out which stored schedules still fail as they are written.
     fn replay_all(&mut self, store: &mut BugStore) -> Result<(), CommandError> {
         let Campaign {
             target, settings, ..
         } = self.campaign;
-        let stored = Vec::from_iter(store.failures.iter().map(|it| self.read(it)));
+
+        // A server's failure can take minutes, and the minimiser is about to confirm the new ones.
+        let mut failures = Vec::from_iter(&mut store.failures);
+        if target.description().runtime == Runtime::Processes {
+            failures.retain(|failure| !self.is_fresh(failure));
+        }
+
+        let stored = Vec::from_iter(failures.iter().map(|it| self.read(it)));
         let schedules = Vec::from_iter(stored.iter().flatten().map(|file| file.schedule.clone()));
 
         let outcomes = ChildRunner::new(*target, settings, None).run_all(&schedules);
@@ -166,7 +196,7 @@ impl Files<'_> {
         let mut outcomes = outcomes?.into_iter();
         let mut other_symptoms = Vec::new();
 
-        for (failure, file) in store.failures.iter_mut().zip(stored) {
+        for (failure, file) in failures.into_iter().zip(stored) {
             let history = self.history(failure);
             let Some(file) = file else {
                 failure.reproduces = false;
@@ -272,6 +302,7 @@ impl Files<'_> {
             Some(file) if failure.is_in(&file) => {
                 (failure.failing, failure.reproduces) = (Failing::of(&file), true);
                 (failure.is_minimized, failure.cause) = (false, None);
+                (failure.report, failure.applied) = (None, None);
                 self.save(failure, &file)
             }
             Some(file) if file.failure.is_some() => store.add_other_symptom(&file, false, self),

@@ -63,6 +63,8 @@ pub enum Message {
     Minimized {
         /// The text of a schedule file.
         file: String,
+        /// The text that explains its failure, unless that is fatal.
+        report: Option<String>,
         /// The number of executions that the search took.
         executions: u64,
         /// Whether the schedule needs no further turn.

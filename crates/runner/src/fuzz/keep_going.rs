@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 
+use modelfuzz_core::schedule::Choice;
 use modelfuzz_engine::failure::{Failure, Signature};
 use modelfuzz_report::ReproFile;
 
@@ -51,18 +52,31 @@ impl FailureSampler {
         self.seen.contains_key(signature)
     }
 
-    /// Saves and sends the first failure with a signature.
+    /// Saves and sends the first failure with a signature. `applied` has the choices that led to it.
     ///
     /// # Errors
     ///
     /// Returns an error if a file cannot be written.
-    pub fn add_first(&mut self, failure: &Failure, file: &ReproFile) -> Result<(), CommandError> {
+    pub fn add_first(
+        &mut self,
+        failure: &Failure,
+        file: &ReproFile,
+        applied: &[Choice],
+    ) -> Result<(), CommandError> {
         let path = self.artifacts.add(file).inspect_err(|_| {
             // Even a full disk has room for an empty file, which keeps a campaign from passing.
             let _ = File::create_new(format!("{}crash-unrecorded", self.artifacts.prefix()));
         })?;
 
-        let sighting = Sighting::first(failure, file, path);
+        let sighting = Sighting {
+            applied: Some(
+                applied
+                    .iter()
+                    .map(|it| file.text_format.show(*it))
+                    .collect(),
+            ),
+            ..Sighting::first(failure, file, path)
+        };
         let seen = Seen {
             count: 1,
             unsent: 0,

@@ -138,7 +138,7 @@ impl Command<'_> {
                 count: 1,
                 failing: Some(failing),
                 file: Some(input.path),
-                report: None,
+                ..Sighting::default()
             });
         }
         Ok(sightings)

@@ -1,27 +1,23 @@
 //! `minimize`: shrinks a failing schedule. Given a directory, it groups the failures by bug.
 
 mod directory;
+mod minimizer;
+mod search;
 mod turn;
 
 use std::path::Path;
-use std::time::{Duration, Instant};
 
-use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::{Runtime, Target};
-use modelfuzz_engine::minimize::{self, FailedRun, Minimized};
 use modelfuzz_report::counted;
 
-use super::Runner;
 use super::schedule_files::{self as files, Input};
-use crate::bugs::Cause;
 use crate::child::executions::ChildRunner;
-use crate::fuzz::shutdown;
 use crate::printed_command::shell_command;
 use crate::stored_failure::DOES_NOT_FAIL;
 use crate::{
-    Activity, CommandError, Console, Exit, MinimizeArgs, MinimizeLimits, Outcome, ReproFile,
-    Settings, is_descriptor, stored_failure,
+    Activity, CommandError, Console, Exit, MinimizeArgs, Outcome, is_descriptor, stored_failure,
 };
+use minimizer::{Minimizer, Reproduction};
 pub(crate) use turn::Turn;
 
 const INCOMPLETE_NOTE: &str = "note: stopped by a signal or at the --runs or --seconds limit; \
@@ -62,7 +58,12 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
     }
 
     let mut runner = input.runner(target, console)?;
-    if !died && runner.failed_run(&input.schedule)?.is_none() {
+    let failed = if died {
+        None
+    } else {
+        runner.failed_run(&input.schedule)?
+    };
+    if !died && failed.is_none() {
         match stored_failure::revisit(&mut input, &mut runner, console)? {
             Exit::Success | Exit::Failure => {}
             exit => return Ok(exit),
@@ -74,11 +75,21 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
         settings: &input.settings,
         limits: args.limits,
         runner,
-        child,
+        child: in_child.then_some(child),
+        is_fatal: died,
+        writes_page: false,
     };
     drop(activity);
 
-    let Some((minimized, time)) = minimizer.minimize(&input.schedule, in_child)? else {
+    let signature = failed.map(|failed| failed.signature);
+    let result = minimizer.minimize(&input.schedule, signature.as_ref())?;
+    let Some(Reproduction {
+        minimized,
+        time,
+        file,
+        ..
+    }) = result
+    else {
         return Err(CommandError::usage(format!("{path} {DOES_NOT_FAIL}")));
     };
 
@@ -98,11 +109,9 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
     }
 
     if files::has_text_name(&out) {
-        let file = minimizer.repro_file(&minimized, died)?;
         files::write_repro_file(out.as_ref(), &file)?;
     } else {
         files::write_schedule(out.as_ref(), &minimized.schedule)?;
-        let file = minimizer.repro_file(&minimized, died)?;
         files::write_text_beside(out.as_ref(), &file)?;
     }
 
@@ -134,150 +143,5 @@ fn output_path(args: &MinimizeArgs) -> Result<String, CommandError> {
             Some(stem) => Ok(format!("{stem}.min.txt")),
             None => Ok(format!("{input}.min")),
         },
-    }
-}
-
-/// The settings and runners of the command.
-struct Minimizer<'a> {
-    target: &'a dyn Target,
-    settings: &'a Settings,
-    limits: MinimizeLimits,
-    runner: Runner<'a>,
-    child: ChildRunner,
-}
-
-impl Minimizer<'_> {
-    /// Minimises a schedule. Returns the result and elapsed time, or `None` if it does not fail.
-    fn minimize(
-        &mut self,
-        schedule: &Schedule,
-        in_child: bool,
-    ) -> Result<Option<(Minimized, Duration)>, CommandError> {
-        let default = minimize::default_limit(self.target.description().runtime);
-        let max_executions = self.limits.runs.unwrap_or(default);
-        let format = self.runner.execution().text_format().clone();
-
-        let activity = Activity::counting(move |done| {
-            format!("minimising: {done} of at most {max_executions} executions")
-        });
-        let mut search = Search::new(self, in_child, activity);
-
-        // Ctrl-C and `kill` end the search, rather than discard its progress.
-        #[cfg(not(test))]
-        shutdown::defer_once();
-
-        let mut minimized = minimize::minimize(&mut search, schedule, &format, max_executions)?;
-        if let Some(minimized) = &mut minimized
-            && search.is_out_of_time
-        {
-            minimized.complete = false;
-            minimized.executions = search.executions;
-        }
-        Ok(minimized.map(|minimized| (minimized, search.start.elapsed())))
-    }
-
-    /// Returns the normal form of a minimised schedule and the number of executions, unless time runs out.
-    fn cause(
-        &mut self,
-        minimized: &Minimized,
-        in_child: bool,
-    ) -> Result<Option<(Cause, u64)>, CommandError> {
-        let format = self.runner.execution().text_format().clone();
-        let mut search = Search::new(self, in_child, Activity::start("normalising"));
-
-        let Minimized {
-            schedule,
-            signature,
-            ..
-        } = minimized;
-        let form = minimize::normalize(&mut search, schedule, signature, &format)?;
-        Ok((!search.is_out_of_time).then(|| (form.into(), search.executions)))
-    }
-
-    /// Describes a minimised schedule. The events are known only if the schedule can run in this
-    /// process.
-    fn repro_file(
-        &mut self,
-        minimized: &Minimized,
-        is_fatal: bool,
-    ) -> Result<ReproFile, CommandError> {
-        if is_fatal {
-            let file = self.settings.repro_file(
-                self.target,
-                self.runner.execution_mut().system_mut(),
-                &minimized.schedule,
-            );
-            return Ok(file.with_signature(&minimized.signature));
-        }
-        self.settings.record(&mut self.runner, &minimized.schedule)
-    }
-}
-
-/// One search for a smaller schedule.
-struct Search<'a, 'b> {
-    minimizer: &'a mut Minimizer<'b>,
-    in_child: bool,
-    start: Instant,
-    executions: u64,
-    is_out_of_time: bool,
-    activity: Activity,
-}
-
-impl<'a, 'b> Search<'a, 'b> {
-    #[expect(clippy::disallowed_methods, reason = "the user limits the time")]
-    fn new(minimizer: &'a mut Minimizer<'b>, in_child: bool, activity: Activity) -> Self {
-        Search {
-            minimizer,
-            in_child,
-            start: Instant::now(),
-            executions: 0,
-            is_out_of_time: false,
-            activity,
-        }
-    }
-
-    /// Counts an execution, or returns false once time is up. All remaining candidates are then
-    /// rejected without running, which leaves the minimiser with its best schedule so far.
-    fn begin_execution(&mut self) -> bool {
-        let limit = self.minimizer.limits.seconds;
-        let is_late = limit.is_some_and(|seconds| self.start.elapsed().as_secs() >= seconds);
-
-        // The first execution establishes that the schedule fails at all.
-        if self.executions > 0 && (is_late || shutdown::is_requested()) {
-            self.is_out_of_time = true;
-            return false;
-        }
-
-        self.activity.set_count(self.executions);
-        self.executions += 1;
-        true
-    }
-}
-
-impl minimize::Runner for Search<'_, '_> {
-    type Error = CommandError;
-
-    fn run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, CommandError> {
-        if !self.begin_execution() {
-            Ok(None)
-        } else if self.in_child {
-            Ok(self.minimizer.child.run(schedule)?.failure)
-        } else {
-            Ok(self.minimizer.runner.failed_run(schedule)?)
-        }
-    }
-
-    fn run_choices(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, CommandError> {
-        if self.in_child {
-            self.run(schedule)
-        } else if !self.begin_execution() {
-            Ok(None)
-        } else {
-            Ok(self.minimizer.runner.failed_choices(schedule)?)
-        }
-    }
-
-    fn max_choices(&self) -> usize {
-        self.minimizer.runner.options().max_choices
     }
 }

@@ -1,18 +1,25 @@
 //! One turn of a triage, as its child process carries it out.
 
-use modelfuzz_core::Target;
+use std::time::{Duration, UNIX_EPOCH};
+
 use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::{Runtime, Target};
+use modelfuzz_engine::failure::Signature;
 use serde::{Deserialize, Serialize};
 
 use super::Minimizer;
 use crate::child::executions::ChildRunner;
 use crate::child::{Message, send};
-use crate::{CommandError, MinimizeLimits, Runner, Settings, replay};
+use crate::{CommandError, MinimizeLimits, Runner, Settings};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Turn {
     pub schedule: Vec<u8>,
+    /// The signature with which the schedule has failed.
+    pub signature: String,
     pub limits: MinimizeLimits,
+    /// When the parent will stop this process, as a Unix time.
+    pub deadline: Option<Duration>,
     /// Whether the result is final even if the executions run out.
     pub is_last: bool,
     /// Whether each candidate needs a process of its own.
@@ -28,38 +35,54 @@ impl Turn {
     pub(crate) fn run(&self, target: &dyn Target, settings: Settings) -> Result<(), CommandError> {
         let schedule = Schedule::from_bytes(&self.schedule, usize::MAX);
         let settings = &settings.allowing(&schedule);
+        let signature = Signature::parse(&self.signature);
+        let runner = Runner::new(target, &settings.options)?;
+
+        // Confirming such a failure can take minutes, and an unconfirmed result would be lost.
+        let mut limits = self.limits;
+        if let Some(deadline) = self.deadline
+            && target.description().runtime == Runtime::Processes
+            && signature
+                .as_ref()
+                .is_some_and(Signature::needs_stable_phase)
+        {
+            let left = deadline.saturating_sub(UNIX_EPOCH.elapsed().unwrap_or_default());
+            limits.seconds.get_or_insert(left.as_secs() / 2);
+        }
+
         let mut minimizer = Minimizer {
             target,
             settings,
-            limits: self.limits,
-            runner: Runner::new(target, &settings.options)?,
-            child: ChildRunner::new(target, settings, self.limits.timeout),
+            limits,
+            runner,
+            child: self
+                .in_child
+                .then(|| ChildRunner::new(target, settings, limits.timeout)),
+            is_fatal: self.is_fatal,
+            writes_page: self.writes_page,
         };
 
-        let Some((minimized, _)) = minimizer.minimize(&schedule, self.in_child)? else {
+        let result = minimizer.minimize(&schedule, signature.as_ref())?;
+        let Some(result) = result.filter(|it| it.file.failure.is_some()) else {
             return send(&Message::Ended(None));
         };
-        let file = minimizer.repro_file(&minimized, self.is_fatal)?;
-        if file.failure.is_none() {
-            return send(&Message::Ended(None));
-        }
 
+        let minimized = result.minimized;
         let executions = minimized.executions;
         let is_final = minimized.complete || self.is_last && Some(executions) >= self.limits.runs;
         send(&Message::Minimized {
-            file: file.text(),
+            file: result.file.text(),
+            report: result.failure.map(|failure| failure.to_string()),
             executions,
             is_final,
         })?;
 
-        if self.writes_page && !self.is_fatal {
-            let explanation =
-                replay::explain(settings, &minimized.schedule, &mut minimizer.runner)?;
-            send(&Message::Page(modelfuzz_report::html(&explanation)))?;
+        if let Some(page) = result.page {
+            send(&Message::Page(page))?;
         }
         if self.normalizes
             && is_final
-            && let Some((cause, executions)) = minimizer.cause(&minimized, self.in_child)?
+            && let Some((cause, executions)) = minimizer.cause(&minimized)?
         {
             send(&Message::Normalized(cause, executions))?;
         }

@@ -236,8 +236,9 @@ fn replay_and_minimize_use_a_variation_that_exceeds_the_choice_limit() {
     let schedule = Schedule::from_bytes(&writes(2), 2);
     let mut runner = Runner::new(&Toy, &Toy.defaults()).unwrap();
     let old = Settings::defaults(&Toy)
-        .record(&mut runner, &schedule)
-        .unwrap();
+        .record(&mut runner, &schedule, &mut ())
+        .unwrap()
+        .0;
     let text = old
         .with_signature(&"conformance: Bad needs count > 7")
         .text();

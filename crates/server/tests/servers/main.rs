@@ -39,6 +39,7 @@ mod rewinds;
 mod runtimes;
 mod schedules;
 mod settings;
+mod shortcuts;
 mod shutdown;
 mod snapshots;
 mod sockets_and_pipes;

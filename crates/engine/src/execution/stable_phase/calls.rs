@@ -12,7 +12,7 @@ use modelfuzz_core::trace::{Event, Fields, OBSERVATION, Value};
 use modelfuzz_core::{Profile, TargetError};
 use modelfuzz_tla::shorten;
 
-use super::StablePhase;
+use super::{PATIENCE, StablePhase};
 use crate::execution::Execution;
 use crate::failure::{Failure, LIVENESS, Signature, one_line};
 use crate::observer::Observer;
@@ -263,7 +263,10 @@ impl StablePhase<'_> {
     /// run out of call numbers.
     pub(super) fn make_due_calls(&mut self, round: usize) -> Result<bool, Failure> {
         let operation = self.attempts.operation;
-        let longest_delay = self.limit.div_ceil(CALLS_WITH_LONGEST_DELAY);
+
+        // A short phase must make the same calls as the start of a full one.
+        let full_limit = self.execution.expected_rounds().saturating_mul(PATIENCE);
+        let longest_delay = full_limit.div_ceil(CALLS_WITH_LONGEST_DELAY);
 
         for node in self.serving_nodes()? {
             let (due, delay) = self.attempts.due.get(&node).copied().unwrap_or((0, 1));

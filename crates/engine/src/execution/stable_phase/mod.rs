@@ -16,6 +16,7 @@ mod calls;
 mod goals;
 mod outage;
 mod rounds;
+mod shortened;
 mod system_checks;
 mod withheld;
 
@@ -36,6 +37,7 @@ use outage::Outage;
 use rounds::Rounds;
 
 pub(super) use calls::select_operations;
+pub use shortened::ShortPhase;
 
 /// The safety factor applied to the expected length of a wait, to avoid blaming a slow system.
 const PATIENCE: usize = 4;
@@ -60,6 +62,8 @@ struct StablePhase<'a> {
     index: usize,
     /// The choices disabled for schedules. The phase may still need some of them.
     disabled: Disabled,
+    /// The number of rounds that a wait should take at most.
+    expected: usize,
     /// The number of rounds after which a wait fails.
     limit: usize,
     outage: Outage,
@@ -110,9 +114,16 @@ impl Execution {
             return Ok(0);
         }
 
+        let expected = self.expected_rounds();
+        let mut limit = expected.saturating_mul(PATIENCE);
+        if let Some(short) = self.short_phase {
+            limit = short.limit(limit);
+        }
+
         let mut phase = StablePhase {
             disabled: self.profile.disabled.clone(),
-            limit: self.expected_rounds().saturating_mul(PATIENCE),
+            expected: expected.min(limit),
+            limit,
             execution: self,
             observer,
             index: count,
@@ -174,7 +185,14 @@ impl StablePhase<'_> {
 
         self.wait_for_check(StableCheck::Availability)?;
         self.wait_for_check(StableCheck::Test)?;
-        self.wait_for_check(StableCheck::Restart)
+        if self
+            .execution
+            .short_phase
+            .is_none_or(|short| short.has_restart_check)
+        {
+            self.wait_for_check(StableCheck::Restart)?;
+        }
+        Ok(())
     }
 
     fn run_stage(&mut self, outage: Outage) -> Result<Checked, Failure> {
@@ -272,7 +290,7 @@ impl StablePhase<'_> {
 
         // Call the other nodes even if they cannot guarantee progress without the corrupted node,
         // because their reads can reveal data loss.
-        let nodes = if is_over || round >= self.limit / PATIENCE {
+        let nodes = if is_over || round >= self.expected {
             self.missing_nodes()
         } else {
             self.outage.nodes()
@@ -282,6 +300,15 @@ impl StablePhase<'_> {
 
     /// Applies a choice even if it is disabled. Returns whether it had an effect.
     fn apply(&mut self, choice: Choice) -> Result<bool, Failure> {
+        if self
+            .execution
+            .must_stop
+            .as_ref()
+            .is_some_and(|must_stop| must_stop())
+        {
+            return Err(Failure::interruption());
+        }
+
         let observer = &mut (&mut self.attempts, &mut *self.observer);
         let has_effect = self.execution.force(self.index, choice, observer)?;
 

@@ -3,7 +3,7 @@
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::system::{Patience, Progress, StableCheck};
 
-use super::{PATIENCE, StablePhase};
+use super::StablePhase;
 use crate::failure::Failure;
 
 impl StablePhase<'_> {
@@ -16,7 +16,7 @@ impl StablePhase<'_> {
         for round in 0..=self.limit {
             let patience = Patience {
                 round,
-                expected: self.limit / PATIENCE,
+                expected: self.expected,
                 limit: self.limit,
             };
             let serving = self.nodes_that_must_serve()?;

@@ -77,6 +77,8 @@ pub(super) struct Failure {
     pub status: Status,
     /// Why the failure is ignored or unverified, or else the comparison with the known bugs.
     pub notes: Vec<String>,
+    /// The text that explains the failure, if it is known.
+    pub report: Option<String>,
     pub is_minimized: bool,
     pub reproduces: bool,
     /// The choices, as text.
@@ -177,6 +179,7 @@ impl Reader<'_> {
         };
         let schedule = recorded.unwrap_or_default().schedule;
         let settings = settings.allowing(&schedule);
+        let choices = schedule.0.iter().map(|it| format.show(*it)).collect();
         let page = replay_page(stored);
 
         Failure {
@@ -185,11 +188,8 @@ impl Reader<'_> {
             notes,
             is_minimized: stored.is_minimized,
             reproduces: stored.reproduces,
-            schedule: schedule
-                .0
-                .into_iter()
-                .map(|choice| format.show(choice))
-                .collect(),
+            report: stored.report.clone(),
+            schedule: stored.applied.clone().unwrap_or(choices),
             replay: shell_command(
                 "replay",
                 target.name(),

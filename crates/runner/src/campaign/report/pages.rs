@@ -193,6 +193,9 @@ pub(super) fn bug(bug: &Bug) -> Document {
         for note in &failure.notes {
             document.line(note);
         }
+        document
+            .blocks
+            .extend(failure.report.clone().map(Block::Code));
 
         let schedule = match &failure.schedule[..] {
             [] => "(no choices)".to_owned(),
