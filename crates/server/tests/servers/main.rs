@@ -40,6 +40,7 @@ mod roles;
 mod runtimes;
 mod schedules;
 mod settings;
+mod shortcuts;
 mod shutdown;
 mod snapshots;
 mod sockets_and_pipes;
