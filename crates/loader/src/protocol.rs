@@ -443,20 +443,31 @@ impl Port {
         if own.is_unspecified() {
             own.is_ipv4() == to.is_ipv4() || self.is_dual_stack
         } else {
-            own == to.ip()
+            is_same_host(own, to.ip())
         }
     }
 }
 
-/// Returns a node's unique address, starting at 127.0.1.1 for node 0.
+/// Returns the address to which a node's name resolves, starting at 127.0.1.1 for node 0.
 pub fn address_of(node: u8) -> IpAddr {
     Ipv4Addr::new(127, 0, 1, node + 1).into()
+}
+
+/// Returns the address of a node's `eth0`, starting at 10.0.1.1 for node 0.
+pub fn ethernet_address_of(node: u8) -> IpAddr {
+    Ipv4Addr::new(10, 0, 1, node + 1).into()
+}
+
+/// Returns whether two addresses are interchangeable, as a node's own addresses are. A server that
+/// listens only on `eth0` must be reachable by its name, as in a container.
+pub fn is_same_host(one: IpAddr, other: IpAddr) -> bool {
+    one == other || node_of(one).is_some_and(|node| node_of(other) == Some(node))
 }
 
 /// Returns the index of the node that owns an address. All other loopback addresses are shared.
 pub fn node_of(address: IpAddr) -> Option<u8> {
     match address {
-        IpAddr::V4(address) if address.octets()[..3] == [127, 0, 1] => {
+        IpAddr::V4(address) if matches!(address.octets(), [10 | 127, 0, 1, _]) => {
             address.octets()[3].checked_sub(1)
         }
         _ => None,

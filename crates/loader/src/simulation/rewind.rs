@@ -21,8 +21,8 @@ use super::machine::checkpoint::{self, Backup, PageMap};
 use super::machine::cpu::Extended;
 use super::machine::heap;
 use super::machine::kernel::Descriptor;
-use super::machine::memory::{Backing, Changes, Memory, intersection, is_zero};
-use crate::disk::PAGE;
+use super::machine::memory::{Backing, Changes, Memory, Region, intersection, is_zero};
+use crate::disk::{Disk, PAGE};
 
 /// The largest total mapping size that can be checkpointed, in bytes. Sanitizers reserve terabytes,
 /// which would take too long to scan for used pages.
@@ -48,12 +48,31 @@ struct SavedPage {
     bytes: &'static [u8],
 }
 
+/// Returns the part of a region that can have contents. A database may map terabytes of a small
+/// file, so that the file has room to grow.
+fn occupied_part(region: &Region, disk: &Disk) -> Range<u64> {
+    let mut length = region.length();
+    if let Backing::Disk { inode, .. } = region.backing
+        && region.is_shared()
+        && !region.is_writable()
+    {
+        let rest = disk.content(inode).size().saturating_sub(region.offset);
+        length = length.min(rest.next_multiple_of(PAGE));
+    }
+    region.range.start..region.range.start + length
+}
+
 /// Lists the pages that a checkpoint must save. Fails if, together with the loader's heap, they
 /// exceed `max_saved` bytes.
-fn used_pages(memory: &Memory, page_map: PageMap, max_saved: u64) -> Result<Vec<u64>, Errno> {
+fn used_pages(
+    memory: &Memory,
+    disk: &Disk,
+    page_map: PageMap,
+    max_saved: u64,
+) -> Result<Vec<u64>, Errno> {
     let regions = memory.regions(0..u64::MAX);
-    let sizes = regions.map(|region| region.range.end - region.range.start);
-    if sizes.sum::<u64>() > MAX_MAPPED {
+    let parts = regions.map(|region| occupied_part(region, disk));
+    if parts.map(|part| part.end - part.start).sum::<u64>() > MAX_MAPPED {
         return Err(ENOMEM);
     }
 
@@ -61,7 +80,7 @@ fn used_pages(memory: &Memory, page_map: PageMap, max_saved: u64) -> Result<Vec<
     for region in memory.regions(0..u64::MAX) {
         // Only patches modify program code, and `Changes` holds the old bytes.
         if !region.is_host_file() {
-            page_map.visit(region.range.clone(), |address, state| {
+            page_map.visit(occupied_part(region, disk), |address, state| {
                 if state.has_content() {
                     pages.push(address);
                 }
@@ -106,8 +125,8 @@ impl Checkpoint {
     }
 
     /// Saves the server's pages and returns the backup that holds them.
-    fn save_pages(&mut self, max_saved: u64) -> Result<Backup, Errno> {
-        let pages = used_pages(&self.memory, self.page_map, max_saved)?;
+    fn save_pages(&mut self, disk: &Disk, max_saved: u64) -> Result<Backup, Errno> {
+        let pages = used_pages(&self.memory, disk, self.page_map, max_saved)?;
         let mut backup = Backup::new()?;
 
         for address in pages {
@@ -279,7 +298,7 @@ impl Node {
     fn try_checkpoint(&mut self, max_saved: u64) -> Result<bool, Errno> {
         let checkpoint = Checkpoint::new(self, PageMap::open()?);
         let checkpoint = self.checkpoint.insert(checkpoint);
-        let backup = checkpoint.save_pages(max_saved)?;
+        let backup = checkpoint.save_pages(&self.disk, max_saved)?;
 
         self.memory.reserved = checkpoint.memory.reserved.clone();
         self.memory.changes = Changes::since(&self.memory);

@@ -72,6 +72,14 @@ Inter-|   Receive                                                |  Transmit
  face |bytes    packets errs drop fifo frame compressed multicast\
 |bytes    packets errs drop fifo colls carrier compressed
     lo: 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0
+  eth0: 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0
+";
+
+/// The default route through 10.0.1.254, and the subnet 10.0.1.0/24.
+const ROUTES: &str = "\
+Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT
+eth0\t00000000\tFE01000A\t0003\t0\t0\t0\t00000000\t0\t0\t0
+eth0\t0001000A\t00000000\t0001\t0\t0\t0\t00FFFFFF\t0\t0\t0
 ";
 
 /// The source of a system file's contents.
@@ -128,7 +136,7 @@ const FILES: &[(&str, Content)] = &[
 
     ("/proc/net/dev", Text(NETWORK_STATISTICS)),
     ("/proc/net/if_inet6", Text("00000000000000000000000000000001 01 80 10 80       lo\n")),
-    ("/proc/net/route", Text("Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT\n")),
+    ("/proc/net/route", Text(ROUTES)),
     ("/proc/net/tcp", SocketTable),
     ("/proc/net/tcp6", SocketTable),
     ("/proc/net/udp", SocketTable),
@@ -153,6 +161,9 @@ const FILES: &[(&str, Content)] = &[
     ("/proc/sys/vm/overcommit_memory", Text("1\n")),
     ("/proc/sys/vm/swappiness", Text("1\n")),
 
+    ("/sys/class/net/eth0/address", Computed(|node| node.hardware_address_file())),
+    ("/sys/class/net/eth0/mtu", Text("1500\n")),
+    ("/sys/class/net/eth0/operstate", Text("up\n")),
     ("/sys/class/net/lo/address", Text("00:00:00:00:00:00\n")),
     ("/sys/class/net/lo/mtu", Text("65536\n")),
     ("/sys/class/net/lo/operstate", Text("unknown\n")),
@@ -229,6 +240,11 @@ impl Node {
             let _ = writeln!(text, "{} {}", address_of(index), names.join(" "));
         }
         text
+    }
+
+    fn hardware_address_file(&self) -> String {
+        let bytes = self.hardware_address().map(|byte| format!("{byte:02x}"));
+        bytes.join(":") + "\n"
     }
 
     fn kernel_statistics(&self) -> String {

@@ -1,4 +1,4 @@
-//! The optional Linux features that the loader refuses: io_uring, and polling with Linux AIO.
+//! The optional Linux features that the loader refuses, such as io_uring and Landlock.
 //!
 //! Most servers fall back to ordinary system calls, so a refusal is not an error in itself.
 

@@ -24,6 +24,7 @@ mod fault_table;
 mod functions;
 mod grammars;
 mod host_limits;
+mod interfaces;
 mod leftovers;
 mod limits;
 mod machines;

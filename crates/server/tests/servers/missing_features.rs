@@ -1,4 +1,4 @@
-//! Tests servers that ask for io_uring.
+//! Tests servers that ask for optional features, such as io_uring.
 
 use crate::python::python;
 use crate::{Setup, assert_contains, events, output};
@@ -44,4 +44,25 @@ fn a_server_that_works_without_a_feature_has_ordinary_results() {
     events(&mut *system, "call n1 write");
     assert_eq!(system.setup_error(), None);
     assert!(system.check().is_err());
+}
+
+#[test]
+fn a_probe_for_an_optional_call_needs_no_setting() {
+    let calls = [
+        libc::SYS_landlock_create_ruleset,
+        libc::SYS_seccomp,
+        libc::SYS_bpf,
+        libc::SYS_perf_event_open,
+        libc::SYS_keyctl,
+        libc::SYS_fchmodat2,
+    ];
+    let code = format!(
+        "
+        import ctypes, errno
+
+        for call in {calls:?}:
+            assert ctypes.CDLL(None, use_errno=True).syscall(call, 0, 0, 0) == -1
+            assert ctypes.get_errno() == errno.ENOSYS"
+    );
+    python(1, "", &code).start();
 }

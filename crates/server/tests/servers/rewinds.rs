@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 
+use crate::python::python;
 use crate::{Running, Setup, output};
 
 /// The lines of `programs/memory.c` before and after its changes.
@@ -106,4 +107,31 @@ fn all_processes_share_the_large_parts_of_a_program() {
         };
         assert!(kilobytes("Shared_Dirty:") >= 12 << 10, "{text}");
     }
+}
+
+#[test]
+fn a_huge_read_only_mapping_follows_its_file_and_is_rewound() {
+    let code = "
+        from ctypes import CDLL, c_long, string_at
+        from mmap import MAP_SHARED, PROT_READ
+
+        file = os.open('db', os.O_RDWR | os.O_CREAT)
+        os.write(file, b'ab')
+        mmap = CDLL(None).mmap
+        mmap.restype = c_long
+        start = mmap(None, c_long(2 << 40), PROT_READ, MAP_SHARED, file, c_long(0))
+
+        def write():
+            os.pwrite(file, b'c', 0)
+            os.pwrite(file, b'd', 9000)
+
+        def read():
+            os.ftruncate(file, 10000)
+            print(string_at(start), string_at(start + 9000))";
+
+    assert_rewinds(
+        &mut python(1, "", code).start(),
+        "call n1 read\ncall n1 write\ncall n1 read",
+        &["n1: b'ab' b''", "n1: b'cb' b'd'"],
+    );
 }

@@ -58,6 +58,7 @@ fn the_jvm_needs_no_settings() {
         &output_of_restart(&setup),
         "host n1/127.0.1.1\n\
          addresses [0:0:0:0:0:0:0:1%lo, 127.0.0.1, 127.0.1.1]\n\
+         eth0 /10.0.1.1\n\
          threads 42\n\
          selector 1\n\
          file 7\n\
@@ -95,6 +96,7 @@ fn go_needs_no_settings() {
         output_of_restart(&setup),
         "host n1 [127.0.1.1] server\n\
          interface lo 65536 [127.0.0.1/8 127.0.1.1/8 ::1/128]\n\
+         interface eth0 1500 [10.0.1.1/24]\n\
          signal hangup\n\
          accepted at 127.0.1.1:7946\n\
          child"
@@ -113,7 +115,7 @@ fn python_needs_no_settings() {
 
         assert_eq!(
             output_of_restart(&setup),
-            "log n1 [(1, 'lo')]\n\
+            "log n1 [(1, 'lo'), (2, 'eth0')]\n\
              threads 42\n\
              asyncio b'hello\\n'\n\
              starts 2\n\

@@ -3,6 +3,7 @@
 //! All real memory is private, so that a copy of the node shares nothing with the original.
 
 use alloc::string::String;
+use alloc::vec::Vec;
 use alloc::{format, vec};
 use core::ops::Range;
 
@@ -69,16 +70,13 @@ impl Node {
         self.save_mappings(inode);
 
         let backing = Backing::Disk { inode, is_shared };
-        let region = Region::new(range.clone(), PROT_READ | PROT_WRITE, backing, offset);
+        let region = Region::new(range, protection, backing, offset);
         if is_shared {
             self.note_shared_mapping(inode, &region);
         }
 
-        self.memory.map(region.clone(), None)?;
-        for (start, bytes) in self.disk.content(inode).parts(region.file_range()) {
-            self.memory.write(range.start + (start - offset), bytes)?;
-        }
-        Ok(self.memory.protect(range, protection)?)
+        let parts = Vec::from_iter(self.disk.content(inode).parts(region.file_range()));
+        Ok(self.memory.map_copy(&region, &parts)?)
     }
 
     /// Maps a copy of a simulated file's text, starting at the given offset.

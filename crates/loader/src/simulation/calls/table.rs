@@ -249,6 +249,13 @@ impl Node {
             SYS_CLONE3 | SYS_STATX | SYS_RSEQ | SYS_OPENAT2 | SYS_PREADV2 | SYS_PWRITEV2
             | SYS_COPY_FILE_RANGE | SYS_MEMFD_CREATE | SYS_PIDFD_OPEN
             | SYS_GET_MEMPOLICY | SYS_SET_MEMPOLICY | SYS_MBIND | SYS_PKEY_ALLOC => Err(ENOSYS.into()),
+            // These are newer than the simulated Linux 6.1.
+            SYS_CACHESTAT | SYS_FCHMODAT2 | SYS_MAP_SHADOW_STACK | SYS_MSEAL => Err(ENOSYS.into()),
+            // Programs probe for these, because many kernels and container runtimes refuse them.
+            SYS_LANDLOCK_CREATE_RULESET | SYS_SECCOMP | SYS_BPF | SYS_PERF_EVENT_OPEN
+            | SYS_USERFAULTFD | SYS_ADD_KEY | SYS_REQUEST_KEY | SYS_KEYCTL | SYS_KCMP
+            | SYS_NAME_TO_HANDLE_AT | SYS_MIGRATE_PAGES | SYS_MOVE_PAGES | SYS_MEMFD_SECRET
+            | SYS_FUTEX_WAITV => Err(self.refuse_feature(&call_name(number), ENOSYS)),
             SYS_IO_URING_SETUP => Err(self.refuse_feature("io_uring", ENOSYS)),
             // On this error, Go copies the data itself.
             SYS_SPLICE => Err(EINVAL.into()),

@@ -12,11 +12,24 @@ pub(crate) const RTM_NEWLINK: u16 = 16;
 pub(crate) const RTM_GETLINK: u16 = 18;
 pub(crate) const RTM_NEWADDR: u16 = 20;
 pub(crate) const RTM_GETADDR: u16 = 22;
+pub(crate) const RTM_NEWROUTE: u16 = 24;
+pub(crate) const RTM_GETROUTE: u16 = 26;
+
+pub(crate) const RT_SCOPE_UNIVERSE: u8 = 0;
+pub(crate) const RT_SCOPE_LINK: u8 = 253;
 pub(crate) const RT_SCOPE_HOST: u8 = 254;
+pub(crate) const RT_TABLE_MAIN: u8 = 254;
+pub(crate) const RTPROT_BOOT: u8 = 3;
+pub(crate) const RTN_UNICAST: u8 = 1;
+pub(crate) const RTA_DST: u16 = 1;
+pub(crate) const RTA_OIF: u16 = 4;
+pub(crate) const RTA_GATEWAY: u16 = 5;
+pub(crate) const RTA_PREFSRC: u16 = 7;
 
 pub(crate) const IFLA_ADDRESS: u16 = 1;
 pub(crate) const IFLA_IFNAME: u16 = 3;
 pub(crate) const IFLA_MTU: u16 = 4;
+pub(crate) const IFLA_TXQLEN: u16 = 13;
 pub(crate) const IFA_ADDRESS: u16 = 1;
 pub(crate) const IFA_LOCAL: u16 = 2;
 pub(crate) const IFA_LABEL: u16 = 3;
@@ -25,6 +38,7 @@ pub(crate) const IFA_F_PERMANENT: u8 = 0x80;
 pub(crate) const IFF_UP: u32 = 1;
 pub(crate) const IFF_LOOPBACK: u32 = 8;
 pub(crate) const IFF_RUNNING: u32 = 0x40;
+pub(crate) const ARPHRD_ETHER: u16 = 1;
 pub(crate) const ARPHRD_LOOPBACK: u16 = 772;
 
 pub(crate) const SIOCGIFNAME: u32 = 0x8910;

@@ -105,6 +105,19 @@ structure! {
         index: u32,
     }
 
+    /// `struct rtmsg`.
+    struct RouteMessage {
+        family: u8,
+        destination_length: u8,
+        source_length: u8,
+        type_of_service: u8,
+        table: u8,
+        protocol: u8,
+        scope: u8,
+        kind: u8,
+        flags: u32,
+    }
+
     /// `struct ifreq`.
     struct InterfaceRequest {
         name: [u8; 16],

@@ -27,6 +27,9 @@ public class Features {
         .forEach(address -> addresses.add(address.getHostAddress()));
     System.out.println("addresses " + addresses);
 
+    NetworkInterface ethernet = NetworkInterface.getByName("eth0");
+    System.out.println("eth0 " + ethernet.getInetAddresses().nextElement());
+
     System.out.println("threads " + Executors.newFixedThreadPool(2).submit(() -> 6 * 7).get());
     System.gc();
     new SecureRandom().nextLong();

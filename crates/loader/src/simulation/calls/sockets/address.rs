@@ -6,7 +6,7 @@ use core::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use super::{Peer, State};
 use crate::disk::{InodeId, Kind};
-use crate::protocol::{address_of, node_of};
+use crate::protocol::{address_of, ethernet_address_of, node_of};
 use crate::simulation::linux::*;
 use crate::simulation::machine::plain::Plain;
 use crate::simulation::open_files::FileId;
@@ -176,7 +176,7 @@ impl Node {
 
     /// Returns whether an address is local to this node.
     pub(super) fn is_own(&self, address: IpAddr) -> bool {
-        address.is_loopback() && node_of(address).is_none_or(|node| node == self.index)
+        node_of(address).map_or(address.is_loopback(), |node| node == self.index)
     }
 
     /// Returns whether an address may belong to another node.
@@ -199,11 +199,17 @@ impl Node {
             to.set_ip(loopback);
         }
         let is_refused = to.is_ipv4() && self.socket_ref(id).is_on(IPPROTO_IPV6, IPV6_V6ONLY);
-        require(to.ip().is_loopback() && !is_refused, ENETUNREACH)?;
+        // Only IPv4 has a default route.
+        require(
+            (to.is_ipv4() || to.ip().is_loopback()) && !is_refused,
+            ENETUNREACH,
+        )?;
 
         let mut from = self.bind_if_necessary(id)?;
         if from.ip().is_unspecified() {
-            from.set_ip(if node_of(to.ip()).is_some() {
+            from.set_ip(if !to.ip().is_loopback() {
+                ethernet_address_of(self.index)
+            } else if node_of(to.ip()).is_some() {
                 address_of(self.index)
             } else {
                 loopback
@@ -219,7 +225,7 @@ impl Node {
         id: FileId,
         to: SocketAddr,
     ) -> Outcome<(SocketAddr, SocketAddr)> {
-        if to.ip().is_loopback() || to.ip().is_unspecified() {
+        if to.ip().is_loopback() || to.ip().is_unspecified() || node_of(to.ip()).is_some() {
             return self.route(id, to);
         }
         Err(self.leaves_cluster(to))

@@ -1,7 +1,7 @@
 //! Opens connections.
 
 use alloc::collections::VecDeque;
-use core::net::SocketAddr;
+use core::net::{IpAddr, SocketAddr};
 
 use super::{Address, BOTH, Peer, Socket, State};
 use crate::protocol::{Connection, Report, TcpTimeouts};
@@ -24,8 +24,14 @@ impl Node {
         } else {
             let address = self.bind_if_necessary(id)?;
             let is_shared = self.socket_ref(id).is_on(SOL_SOCKET, SO_REUSEPORT);
+
+            // A listener on the node's other address is no obstacle.
+            let rival = self
+                .receiver(false, address)
+                .and_then(|id| self.socket_ref(id).port());
+            let conflicts = |ip: IpAddr| ip.is_unspecified() || ip == address.ip();
             require(
-                is_shared || self.receiver(false, address).is_none(),
+                is_shared || rival.is_none_or(|port| !conflicts(port.address.ip())),
                 EADDRINUSE,
             )?;
         }

@@ -5,7 +5,7 @@ use core::mem::{offset_of, take};
 use core::net::SocketAddr;
 
 use super::{Address, Peer, State};
-use crate::protocol::{MAX_REPLY_BYTES, Report, STANDARD_OUTPUT};
+use crate::protocol::{MAX_REPLY_BYTES, Report, STANDARD_OUTPUT, is_same_host};
 use crate::simulation::calls::pipes::take_bytes;
 use crate::simulation::calls::transfer::{part_of, total_length};
 use crate::simulation::linux::*;
@@ -312,9 +312,13 @@ impl Node {
     }
 
     fn datagram_receiver(&self, from: SocketAddr, to: SocketAddr) -> Option<FileId> {
-        self.find_socket(|socket| {
-            let accepts_sender =
-                socket.remote.is_none() || socket.remote == Some(Address::Internet(from));
+        self.find_closest(to, |socket| {
+            let accepts_sender = match socket.remote {
+                Some(Address::Internet(peer)) => {
+                    peer.port() == from.port() && is_same_host(peer.ip(), from.ip())
+                }
+                _ => true,
+            };
             accepts_sender && socket.port().is_some_and(|port| port.receives(true, to))
         })
     }

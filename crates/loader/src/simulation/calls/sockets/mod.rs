@@ -1,4 +1,4 @@
-//! TCP and UDP sockets on the loopback interface, and Unix domain sockets.
+//! TCP, UDP and Unix domain sockets.
 //!
 //! The loader connects sockets on the same node directly. All other connections and datagrams go
 //! through the controller.
@@ -9,6 +9,7 @@ mod closing;
 mod connections;
 mod interface;
 mod messages;
+mod netlink;
 mod options;
 mod passing;
 mod tables;
@@ -191,6 +192,12 @@ impl Socket {
 
 /// Returns whether two bound sockets could receive the same packet.
 fn overlap(one: Port, other: Port) -> bool {
+    // A server may bind a socket to each of its node's addresses.
+    let [first, second] = [one, other].map(|port| port.address.ip());
+    if first != second && !first.is_unspecified() && !second.is_unspecified() {
+        return false;
+    }
+
     let other_v4 = SocketAddr::new(address::LOOPBACK, other.address.port());
     let both_cover_v4 =
         one.receives(other.is_udp, other_v4) && other.receives(other.is_udp, other_v4);
@@ -254,11 +261,19 @@ impl Node {
 
     /// Returns the local socket that receives connections or datagrams for an address.
     fn receiver(&self, is_udp: bool, to: SocketAddr) -> Option<FileId> {
-        self.find_socket(|socket| {
+        self.find_closest(to, |socket| {
             socket
                 .announced
                 .is_some_and(|port| port.receives(is_udp, to))
         })
+    }
+
+    /// Finds a socket that accepts packets for an address. One that is bound to exactly this address
+    /// takes precedence.
+    fn find_closest(&self, to: SocketAddr, accepts: impl Fn(&Socket) -> bool) -> Option<FileId> {
+        let exact = Some(Address::Internet(to));
+        self.find_socket(|socket| socket.local == exact && accepts(socket))
+            .or_else(|| self.find_socket(accepts))
     }
 
     fn add_socket(&mut self, socket: Socket, flags: u32) -> FileId {

@@ -123,6 +123,34 @@ impl Memory {
         Ok(())
     }
 
+    /// Maps a region with a copy of a file's parts, which are sorted by their file offsets.
+    pub(crate) fn map_copy(
+        &mut self,
+        region: &Region,
+        parts: &[(u64, &[u8])],
+    ) -> Result<(), Errno> {
+        self.map(region.clone(), None)?;
+        let Some((last_offset, last_bytes)) = parts.last() else {
+            return Ok(());
+        };
+
+        // LMDB and bbolt map far more than their files contain, and more than may be writable.
+        let length = (last_offset - region.offset + last_bytes.len() as u64).next_multiple_of(PAGE);
+        assert!(length <= region.length(), "the parts are in the region");
+        let pages = region.range.start..region.range.start + length;
+
+        // SAFETY: the pages belong to the new region, and the last statement restores them.
+        unsafe { protect(&pages, PROT_READ | PROT_WRITE) }?;
+        // SAFETY: the pages are writable now, and `parts` cannot be borrowed from them.
+        let target = unsafe { slice::from_raw_parts_mut(pointer(pages.start), length as usize) };
+        for (offset, bytes) in parts {
+            target[(offset - region.offset) as usize..][..bytes.len()].copy_from_slice(bytes);
+        }
+
+        // SAFETY: this restores the region's protection, and the borrow has ended.
+        unsafe { protect(&pages, region.protection) }
+    }
+
     /// Calls a function with whole pages of one region, even if the server cannot read them.
     pub(crate) fn with_pages<T>(
         &self,
