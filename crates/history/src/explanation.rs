@@ -3,7 +3,7 @@
 use std::fmt;
 
 use modelfuzz_core::Consistency;
-use modelfuzz_core::trace::Value;
+use modelfuzz_core::trace::{Fields, Value};
 use modelfuzz_tla::shorten;
 
 use super::{Anomaly, Call, Outcome};
@@ -103,6 +103,32 @@ impl Explanation {
         }
     }
 
+    /// Returns whether the result of `reader` contains the `value` argument of `writer`.
+    pub fn passes_value(&self, writer: CallPart, reader: CallPart) -> bool {
+        let call = &self.calls[reader.call];
+        let result = match (reader.item, &call.outcome) {
+            (Some(item), _) => &call.items[item].value,
+            (None, Outcome::Success(result)) => result,
+            (None, _) => return false,
+        };
+
+        let written = self.calls[writer.call].argument("value");
+        writer.call != reader.call && written.is_some_and(|value| contains(result, value))
+    }
+
+    /// Returns the call that wrote the value in the first blocked step, if only failed calls did.
+    fn failed_source(&self) -> Option<CallPart> {
+        let calls = (0..self.calls.len()).map(|call| CallPart { call, item: None });
+        let sources = calls.filter(|call| self.passes_value(*call, self.blocked[0].step));
+        let (failed, others): (Vec<_>, Vec<_>) = sources
+            .partition(|source| matches!(self.calls[source.call].outcome, Outcome::Failed(_)));
+
+        let value = |source: &CallPart| self.calls[source.call].argument("value");
+        failed
+            .into_iter()
+            .find(|source| others.iter().all(|other| value(other) != value(source)))
+    }
+
     /// Returns a line with a step, its client and its times.
     fn line(&self, step: CallPart) -> String {
         let call = &self.calls[step.call];
@@ -172,6 +198,19 @@ impl Explanation {
     }
 }
 
+fn contains(whole: &Value, part: &Value) -> bool {
+    match whole {
+        _ if whole == part => true,
+        Value::Seq(items) | Value::Set(items) => items.iter().any(|item| contains(item, part)),
+        Value::Record(fields) => {
+            // Other fields, such as revisions, often have the same numbers as values.
+            let value = Fields(fields).get("value");
+            value.is_some_and(|value| contains(value, part))
+        }
+        _ => false,
+    }
+}
+
 /// Shows the end of the longest order and the first blocked steps, so that the text fits a screen.
 impl fmt::Display for Explanation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -198,6 +237,14 @@ impl fmt::Display for Explanation {
             writeln!(f, "  ... ({} more)", self.blocked.len() - SHOWN_BLOCKED)?;
         }
 
+        if let Some(source) = self.failed_source() {
+            writeln!(f, "the result has the value of a call that failed")?;
+            writeln!(f, "  {}", self.line(source))?;
+            writeln!(
+                f,
+                "help: if a call can take effect despite this error, classify the error as indefinite"
+            )?;
+        }
         if self.calls.len() == 1 {
             writeln!(
                 f,

@@ -122,7 +122,7 @@ fn to_node((mut scope, input): Cv<'_, Jq>) -> ValR {
     match (scope.data().to_node)(&name, from_jq(&input)) {
         Some(value) => Ok(to_jq(&value)),
         None => Err(Error::str(format!(
-            "`to_node` needs a bootstrap request with `save_as = {name:?}`"
+            "`to_node` needs a bootstrap request with `save.{name}`"
         ))),
     }
 }

@@ -128,7 +128,7 @@ fn errors_say_what_is_wrong() {
         (".max.a", "cannot index"),
         (".text | @base64d", "as Base64"),
         (r#".text | test("(")"#, "invalid pattern"),
-        (r#"to_node("di")"#, r#"`save_as = "di"`"#),
+        (r#"to_node("di")"#, "`save.di`"),
     ] {
         let error = run(filter).unwrap_err().to_string();
         assert!(error.contains(expected), "{error}");

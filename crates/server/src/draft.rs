@@ -236,7 +236,7 @@ impl Draft {
         let mut text = self.servers.clone();
         for (index, request) in requests.iter().enumerate() {
             text += &format!(
-                "[[bootstrap.requests]]\nsend = 'n1 {request}'\nsave_as = 'reply{index}'\n"
+                "[[bootstrap.requests]]\nsend = 'n1 {request}'\nsave.reply{index} = '.'\n"
             );
         }
 

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use modelfuzz_core::trace::{Fields, Value};
 use modelfuzz_history::{CallPart, Explanation, Outcome};
 
 use super::{LAST_STEPS, last_ended_before, state_before};
@@ -27,7 +26,7 @@ pub(super) fn by_importance(explanation: &Explanation) -> Vec<CallPart> {
     });
 
     let mut others = by_distance(explanation, cause);
-    let is_source = |step: &&CallPart| passes_value(explanation, **step, cause);
+    let is_source = |step: &&CallPart| explanation.passes_value(**step, cause);
     steps.extend(others.iter().find(is_source));
 
     steps.extend(order.iter().rev().take(LAST_STEPS / 2).map(|one| one.step));
@@ -70,31 +69,5 @@ pub(super) fn times(explanation: &Explanation, step: CallPart) -> (u64, Option<u
         (Some(item), _) => (call.items[item].time, Some(call.items[item].time)),
         (None, Outcome::Open | Outcome::Unknown(_)) => (call.called, None),
         (None, _) => (call.called, call.returned.or(Some(call.called))),
-    }
-}
-
-/// Returns whether the result of `reader` contains the `value` argument of `writer`.
-fn passes_value(explanation: &Explanation, writer: CallPart, reader: CallPart) -> bool {
-    let call = &explanation.calls[reader.call];
-    let result = match (reader.item, &call.outcome) {
-        (Some(item), _) => &call.items[item].value,
-        (None, Outcome::Success(result)) => result,
-        (None, _) => return false,
-    };
-
-    let written = explanation.calls[writer.call].argument("value");
-    writer.call != reader.call && written.is_some_and(|value| contains(result, value))
-}
-
-fn contains(whole: &Value, part: &Value) -> bool {
-    match whole {
-        _ if whole == part => true,
-        Value::Seq(items) | Value::Set(items) => items.iter().any(|item| contains(item, part)),
-        Value::Record(fields) => {
-            // Other fields, such as revisions, often have the same numbers as values.
-            let value = Fields(fields).get("value");
-            value.is_some_and(|value| contains(value, part))
-        }
-        _ => false,
     }
 }

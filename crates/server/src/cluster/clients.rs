@@ -55,6 +55,7 @@ impl Cluster {
 
     /// Delivers the next client command to its node. Returns whether there was one.
     pub(super) fn send_request(&mut self, trace: &mut Trace) -> bool {
+        self.clients.send_repetitions(self.now, trace);
         let Some((id, command)) = self.clients.next_command(trace) else {
             return false;
         };

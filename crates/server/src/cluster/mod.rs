@@ -166,6 +166,7 @@ impl Cluster {
         trace: &mut Trace,
     ) -> io::Result<()> {
         for (launch, _) in &launches {
+            self.clients.hosts = launch.hosts.as_slice().into();
             self.max_wall_offset = launch.wall_offset;
             self.nodes.push(Node {
                 has_run: true,
@@ -595,6 +596,7 @@ impl Cluster {
         self.now += MILLISECOND;
         node.known_time = self.now;
         self.network.power_on(id);
+        self.clients.begin_repetition(id);
 
         // Packets for an earlier process's connections may still be in flight.
         let commands = [

@@ -109,10 +109,18 @@ impl Cluster {
 
             let Some((from, to)) = self.network.oldest(|_, _| true) else {
                 in_a_row = 0;
-                if self.fire_next_timer(end, watched, trace) {
+
+                // The clients have one kind of timer: they retry the requests that follow a restart.
+                let retry = self.clients.next_repetition();
+                let limit = retry.map_or(end, |(due, _)| due.min(end));
+                if self.fire_next_timer(limit, watched, trace) {
                     continue;
                 }
-                self.now = self.now.max(end);
+
+                self.now = self.now.max(limit);
+                if limit < end {
+                    continue;
+                }
                 return;
             };
 

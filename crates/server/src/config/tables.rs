@@ -311,8 +311,8 @@ pub(crate) struct Client {
     /// Example: `called_nodes = ["n1"]`
     pub called_nodes: Vec<String>,
 
-    /// Extra headers for every HTTP or gRPC request. A header can contain a rule for a value from an
-    /// earlier reply, such as a token, and is omitted until there is one.
+    /// Extra headers for every HTTP or gRPC request. A header can contain a value that the bootstrap
+    /// saves, or a rule for a value from an earlier reply. It is omitted until there is one.
     ///
     /// Example: `headers.Authorization = "Basic YTpi"`
     pub headers: BTreeMap<String, String>,

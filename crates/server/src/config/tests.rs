@@ -116,7 +116,7 @@ fn the_examples_in_the_guides_are_valid() {
                 "server.command = ['server']
                  client.protocol = '{protocol}'
                  arguments.to = 'node'
-                 bootstrap.requests = [{{ send = 'all GET /id', save_as = 'id' }}]
+                 bootstrap.requests = [{{ send = 'all GET /id', save.id = '.' }}]
                  operations.put = 'PUT /{{to}}'"
             );
 

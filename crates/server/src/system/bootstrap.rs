@@ -1,23 +1,18 @@
 //! Forms the cluster with `bootstrap.requests`.
 
-use std::rc::Rc;
-
 use modelfuzz_core::node::NodeId;
-use modelfuzz_core::trace::{Trace, Value};
-use modelfuzz_loader::protocol::{MILLISECOND, SECOND};
+use modelfuzz_core::trace::Trace;
+use modelfuzz_loader::protocol::SECOND;
 
 use crate::cluster::Cluster;
 use crate::cluster::setup_errors::SetupErrors;
 use crate::config::ClusterFile;
 use crate::system::test_commands;
 use crate::workload::FormStep;
-use crate::workload::client::Outcome;
+use crate::workload::client::RETRY_DELAY;
 
 /// The time limit for each bootstrap step.
 const TIMEOUT: i64 = 60 * SECOND;
-
-/// The delay before a request is retried.
-const RETRY_DELAY: i64 = 500 * MILLISECOND;
 
 /// Sends the requests that form the cluster, and lets time pass.
 ///
@@ -92,7 +87,7 @@ fn repeat(
                 cluster.advise_on_silence(id)
             ));
         };
-        let Err(reason) = accept(cluster, step, id, outcome) else {
+        let Err(reason) = cluster.clients.accept(step, id, outcome) else {
             return Ok(());
         };
 
@@ -106,36 +101,4 @@ fn repeat(
         }
         cluster.operate(RETRY_DELAY, trace);
     }
-}
-
-/// Saves the selected value if the reply completes the step, or explains why it does not.
-fn accept(
-    cluster: &mut Cluster,
-    step: &FormStep,
-    id: NodeId,
-    outcome: Outcome,
-) -> Result<(), String> {
-    let (text, part) = match outcome {
-        Outcome::Success(reply, part) => (reply.text, Ok(part)),
-        Outcome::Failed(error) | Outcome::Unknown(error) => (error.clone(), Err(error)),
-    };
-    let shown = modelfuzz_tla::shorten(text.trim()).replace('\r', "");
-
-    // The pattern may expect an error, such as `already exists`.
-    let part = match (&step.until, part) {
-        (Some(until), _) if !until.is_match(&text) => {
-            return Err(format!("the reply does not match `{until}`: {shown}"));
-        }
-        (Some(_), Err(_)) => Value::NIL,
-        (None, Err(_)) => return Err(shown),
-        (_, Ok(part)) => part,
-    };
-
-    if let Some(name) = &step.save {
-        if part == Value::NIL {
-            return Err(format!("the reply has no value for `{name}`: {shown}"));
-        }
-        Rc::make_mut(&mut cluster.clients.saved).insert(name, id, part);
-    }
-    Ok(())
 }

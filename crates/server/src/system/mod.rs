@@ -365,6 +365,8 @@ impl Processes for Servers {
             }
         }
 
+        notes.extend(self.cluster.clients.describe_repetitions());
+
         // The crash report already quotes the output.
         if self.cluster.failure.is_none() {
             let output = &self.cluster.output;

@@ -116,12 +116,7 @@ fn of_comparison(file: &ClusterFile, check: StableCheck, nodes: &[NodeId]) -> Ve
         "make sure that a write succeeds, and that a read with `compare = true` shows its effect";
     all.push(Obligation::new(read_after_write(check), Soon, claim, help));
 
-    if file
-        .plans
-        .headers
-        .values()
-        .any(|it| it.placeholders().next().is_some())
-    {
+    if file.plans.have_reads_with_token() {
         let claim = "the answers to a client with a token are compared";
         let help = "make sure that a login succeeds, and that its token is valid on every \
                     node and after a restart";

@@ -5,6 +5,7 @@
 
 pub(crate) mod client;
 mod grammar;
+mod headers;
 pub(crate) mod protocol;
 mod reader;
 pub(crate) mod reads;
@@ -14,7 +15,6 @@ pub(crate) mod tables;
 pub(crate) mod test_directory;
 pub(crate) mod values;
 
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use modelfuzz_core::node::NodeId;
@@ -30,6 +30,7 @@ pub(crate) use tables::{Entries, Entry};
 
 use crate::config::parse_node;
 use crate::config::template::{Placeholder, Template};
+use crate::workload::headers::Headers;
 use crate::workload::protocol::Protocol;
 use crate::workload::reads::Tolerances;
 use crate::workload::test_directory::TestCommand;
@@ -40,8 +41,6 @@ pub(crate) struct Plans {
     pub protocol: Protocol,
     /// The gRPC services, if that is the protocol.
     pub services: Services,
-    /// Extra request headers.
-    pub headers: BTreeMap<String, Template>,
     /// Whether some requests are shell commands.
     pub has_commands: bool,
     /// The rules that stand for values from earlier replies.
@@ -80,6 +79,8 @@ pub(crate) struct Plan {
     pub place: String,
     /// The requests, in order. Without requests, the client program gets the name and arguments.
     pub steps: Vec<RequestStep>,
+    /// The extra headers of each request.
+    pub headers: Headers,
     /// Whether a call brings its own requests, drawn from a grammar.
     pub has_grammar: bool,
     /// The part of the last reply that is the result.
@@ -123,8 +124,8 @@ pub(crate) struct RequestStep {
     pub request: Template,
     /// Whether the request is a shell command.
     pub is_command: bool,
-    /// The name under which to save part of the reply, and the filter that selects it.
-    pub save: Option<(String, Option<Filter>)>,
+    /// The names under which to save parts of the reply, and the filters that select them.
+    pub save: Vec<(String, Filter)>,
 }
 
 impl RequestStep {
@@ -140,10 +141,10 @@ impl RequestStep {
 pub(crate) struct FormStep {
     /// The nodes to send the request to in turn, or `None` for all nodes.
     pub nodes: Option<Vec<NodeId>>,
-    /// A plan with one request. Its result is the part to save.
+    /// A plan with one request. Its result is a record of the values to save.
     pub plan: Rc<Plan>,
-    /// The name under which later requests can use the result.
-    pub save: Option<String>,
+    /// Whether a recipient gets the request again whenever it starts.
+    pub follows_restart: bool,
     /// The request is retried until its reply matches this pattern.
     pub until: Option<Regex>,
 }
@@ -152,6 +153,16 @@ impl Plans {
     /// Returns whether an API spec checks an operation's calls.
     pub(crate) fn is_checked(&self, plan: &Plan) -> bool {
         self.has_api && !plan.check.is_off
+    }
+
+    /// Returns whether a compared read has a header with a value from an earlier call.
+    pub(crate) fn have_reads_with_token(&self) -> bool {
+        let mut reads = self.calls.iter().filter(|plan| !plan.reads.is_empty());
+        reads.any(|plan| {
+            self.value_rules
+                .iter()
+                .any(|rule| plan.headers.uses(&rule.name))
+        })
     }
 
     /// Fails if a request names a node that a cluster of this size does not have, or goes to one
@@ -174,7 +185,7 @@ impl Plans {
         }
         for plan in form.map(|step| &step.plan).chain(others) {
             for step in &plan.steps {
-                for name in step.node_names() {
+                for name in step.node_names().chain(plan.headers.node_names()) {
                     named.extend(name.parse::<NodeId>().map(|id| (plan, id)));
                 }
             }

@@ -14,6 +14,7 @@ use regex_lite::Regex;
 use toml::Value as Toml;
 
 use super::grammar::{Pattern, Requests, Rules, recent_name};
+use super::headers::Headers;
 use super::protocol::Protocol;
 use super::reads::{self, Tolerances};
 use super::saved::BUILT_IN;
@@ -72,7 +73,6 @@ impl Plans {
         let mut plans = Plans {
             protocol: file.client.protocol,
             services,
-            headers: rule_tables::headers(file, &value_rules)?,
             value_rules,
             tolerances: Tolerances::read(file)?,
             has_program: !file.client.command.is_empty(),
@@ -98,6 +98,8 @@ impl Plans {
                 steps.push(step.map_err(|error| format!("{place}: {error}"))?);
             }
         }
+
+        reader.check_client_headers()?;
 
         for (key, entry) in tables::in_order(&file.status) {
             let place = reader.place(entry, &format!("status.{key}"));
@@ -150,6 +152,23 @@ impl Reader<'_> {
         format!("{}: `{key}`", self.source.location(entry.span().start))
     }
 
+    fn check_client_headers(&self) -> Result<(), String> {
+        for (name, value) in &self.file.client.headers {
+            self.check_header(value)
+                .map_err(|error| self.source.error(&format!("client.headers.{name}"), error))?;
+        }
+        Ok(())
+    }
+
+    fn check_header(&self, value: &str) -> Result<(), String> {
+        let rules = self
+            .rules
+            .names()
+            .filter(|name| self.recent_values.contains(name));
+        let known = Vec::from_iter(rules.chain(&self.saved).map(String::as_str));
+        Headers::check_value(value, &known)
+    }
+
     fn read_ranges(&mut self) -> Result<(), String> {
         self.ranges.insert("key".to_owned(), Domain::keys(KEYS));
         self.ranges.insert("value".to_owned(), Domain::Fresh);
@@ -175,9 +194,11 @@ impl Reader<'_> {
 
     fn form_step(&mut self, entry: &Toml, place: &str, waits: bool) -> Result<FormStep, String> {
         let table: StepTable = tables::read(entry, "send")?;
-        if !waits && (table.save_as.is_some() || table.retry_until.is_some()) {
+        if !waits && (!table.save.is_empty() || table.retry_until.is_some() || table.after_restart)
+        {
             return Err(
-                "`save_as` and `retry_until` need a reply: use `bootstrap.requests`".to_owned(),
+                "`save`, `retry_until` and `after_restart` need a reply: use `bootstrap.requests`"
+                    .to_owned(),
             );
         }
 
@@ -188,19 +209,18 @@ impl Reader<'_> {
             ));
         };
         let nodes = parse_nodes(nodes)?;
-        let step = self.plain_step(request, &[], &[])?;
+        let mut step = self.plain_step(request, &[], &[])?;
+        step.save = self.saved_parts(&table)?;
+        self.saved.extend(table.save.keys().cloned());
 
-        let (save, result) = self.saved_part(&table)?.unzip();
-        self.saved.extend(save.clone());
         let plan = Plan {
             name: table.send.clone(),
-            result: result.flatten(),
             ..self.plan(place, vec![step])?
         };
         Ok(FormStep {
             nodes,
             plan: Rc::new(plan),
-            save,
+            follows_restart: table.after_restart,
             until: pattern(&table.retry_until)?,
         })
     }
@@ -265,6 +285,11 @@ impl Reader<'_> {
         if table.compare && !self.file.disables(&operation) {
             plan.reads = reads::calls(&operation, position, &typical, table.stream.is_some())?;
         }
+        for value in table.headers.values() {
+            self.check_header(value)?;
+        }
+
+        plan.headers.extend(&table.headers);
         plan.name = name.to_owned();
         plan.has_grammar = operation.grammar().is_some();
         plan.result = parse_filter(&table.result)?;
@@ -350,9 +375,13 @@ impl Reader<'_> {
 
     /// Returns a plan with the patterns that apply to the whole file.
     fn plan(&self, place: &str, steps: Vec<RequestStep>) -> Result<Plan, String> {
+        let mut headers = Headers::default();
+        headers.extend(&self.file.client.headers);
+
         Ok(Plan {
             place: place.to_owned(),
             steps,
+            headers,
             failed: pattern(&self.file.client.definite_errors)?,
             unknown: pattern(&self.file.client.indefinite_errors)?,
             ..Plan::default()
@@ -366,8 +395,11 @@ impl Reader<'_> {
         variables: &[String],
         earlier: &[RequestStep],
     ) -> Result<(RequestStep, Pattern), String> {
-        if table.retry_until.is_some() {
-            return Err("`retry_until` is only valid in `bootstrap.requests`".to_owned());
+        if table.retry_until.is_some() || table.after_restart {
+            return Err(
+                "`retry_until` and `after_restart` are only valid in `bootstrap.requests`"
+                    .to_owned(),
+            );
         }
 
         let (first, rest) = table.send.split_once(' ').unwrap_or_default();
@@ -390,16 +422,16 @@ impl Reader<'_> {
             self.plain_step(request, variables, earlier)?
         };
         step.receiver = has_receiver.then(|| receiver.to_owned());
-        step.save = self.saved_part(table)?;
+        step.save = self.saved_parts(table)?;
         Ok((step, pattern))
     }
 
     /// Returns whether a name stands for a node: as an argument, or because an earlier step saves it
     /// with `to_node`.
     fn is_node(&self, name: &str, earlier: &[RequestStep]) -> bool {
-        let mut saved = earlier.iter().filter_map(|step| step.save.as_ref());
+        let mut saved = earlier.iter().flat_map(|step| &step.save);
         match saved.rfind(|(saved, _)| saved == name) {
-            Some((_, part)) => part.as_ref().is_some_and(|filter| filter.returns_node),
+            Some((_, filter)) => filter.returns_node,
             None => self.ranges.get(name) == Some(&Domain::Node),
         }
     }
@@ -434,8 +466,7 @@ impl Reader<'_> {
             };
             let known = Vec::from_iter(variables.iter().chain(&self.saved).map(String::as_str));
             placeholder.check(&known).map_err(|error| {
-                error
-                    + "\nnote: `[arguments]`, `[grammar]` and `save_as` define further placeholders"
+                error + "\nnote: `[arguments]`, `[grammar]` and `save` define further placeholders"
             })?;
 
             if let Some(owner) = placeholder.node()
@@ -444,7 +475,7 @@ impl Reader<'_> {
             {
                 return Err(format!(
                     "invalid placeholder `{{{name}.{owner}}}`: expected a node such as `n1` after \
-                     the dot, an argument with the domain \"node\", or a value whose `filter` ends with \
+                     the dot, an argument with the domain \"node\", or a value whose filter ends with \
                      `to_node`"
                 ));
             }
@@ -454,22 +485,24 @@ impl Reader<'_> {
             receiver: None,
             request,
             is_command,
-            save: None,
+            save: Vec::new(),
         })
     }
 
-    fn saved_part(&self, table: &StepTable) -> Result<Option<(String, Option<Filter>)>, String> {
-        let part = parse_filter(&table.filter)?;
-        match &table.save_as {
-            Some(name) if BUILT_IN.contains(&name.as_str()) || self.ranges.contains_key(name) => {
-                Err(format!(
-                    "the placeholder `{{{name}}}` already exists: change `save_as`"
-                ))
+    fn saved_parts(&self, table: &StepTable) -> Result<Vec<(String, Filter)>, String> {
+        let mut parts = Vec::new();
+        for (name, filter) in &table.save {
+            let is_rule = self.file.grammar.contains_key(name);
+            if BUILT_IN.contains(&name.as_str()) || self.ranges.contains_key(name) || is_rule {
+                return Err(format!(
+                    "the placeholder `{{{name}}}` already exists: choose another name in `save`"
+                ));
             }
-            Some(name) => Ok(Some((name.clone(), part))),
-            None if part.is_some() => Err("`filter` has no effect without `save_as`".to_owned()),
-            None => Ok(None),
+
+            let filter = Filter::parse(filter).map_err(|error| error.to_string())?;
+            parts.push((name.clone(), filter));
         }
+        Ok(parts)
     }
 }
 

@@ -1,6 +1,4 @@
-//! Reads the `[grammar]` table and the headers, which may use its rules.
-
-use std::collections::BTreeMap;
+//! Reads the `[grammar]` table.
 
 use modelfuzz_jq::Filter;
 use toml::Value as Toml;
@@ -9,7 +7,6 @@ use super::grammar::Rules;
 use super::reader::operation_names;
 use super::tables::{self, ValueTable};
 use super::{BUILT_IN, ValueRule, values};
-use crate::config::template::{Placeholder, Template};
 use crate::config::{ClusterFile, suggestion};
 
 /// Reads the rules.
@@ -86,30 +83,4 @@ fn value_rule(file: &ClusterFile, name: &str, entry: &Toml) -> Result<ValueRule,
         filter: filter.map_err(|error| error.to_string())?,
         default: table.default.map(|value| values::from_toml(&value)),
     })
-}
-
-/// Reads `client.headers`.
-pub(super) fn headers(
-    file: &ClusterFile,
-    rules: &[ValueRule],
-) -> Result<BTreeMap<String, Template>, String> {
-    let names = Vec::from_iter(rules.iter().map(|rule| rule.name.as_str()));
-
-    let mut headers = BTreeMap::new();
-    for (name, value) in &file.client.headers {
-        let template = Template::parse(value);
-        let is_unknown =
-            |found: &&Placeholder| found.owner.is_some() || found.check(&names).is_err();
-        if let Some(found) = template.placeholders().find(is_unknown) {
-            let message = format!(
-                "headers can contain variables and values from earlier replies, but not `{}`",
-                found.source
-            );
-            return Err(file
-                .source
-                .error(&format!("client.headers.{name}"), message));
-        }
-        headers.insert(name.clone(), template);
-    }
-    Ok(headers)
 }

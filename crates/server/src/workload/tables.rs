@@ -26,6 +26,12 @@ pub(crate) struct OperationTable {
     #[cfg_attr(test, schemars(with = "Option<shapes::Requests>"))]
     pub request: Option<Value>,
 
+    /// Headers that extend or override `client.headers` for this operation.
+    ///
+    /// Example: `headers = { Content-Type = "text/csv" }`
+    #[serde(default)]
+    pub headers: BTreeMap<String, String>,
+
     /// Arguments that the operation takes in addition to those in its requests.
     ///
     /// Example: `arguments = ["key", "value"]`
@@ -136,21 +142,25 @@ pub(crate) struct StepTable {
     /// Example: `send = "n1 CLUSTER MYID"`
     pub send: String,
 
-    /// The placeholder name under which later requests can use the reply.
+    /// The values to save from the reply. Each has a name, which later requests can use as a
+    /// placeholder, and a jq filter.
     ///
-    /// Example: `save_as = "id"`
-    pub save_as: Option<String>,
-
-    /// A jq filter that extracts the value to save. If omitted, the whole reply is saved.
-    ///
-    /// Example: `filter = ".header.member_id"`
-    pub filter: Option<String>,
+    /// Example: `save = { unseal_key = ".keys[0]", token = ".root_token" }`
+    #[serde(default)]
+    pub save: BTreeMap<String, String>,
 
     /// A regular expression that the reply must match before the bootstrap continues. Only valid
     /// in `bootstrap.requests`.
     ///
     /// Example: `retry_until = "cluster_state:ok"`
     pub retry_until: Option<String>,
+
+    /// Whether a recipient gets the request again whenever it restarts or joins. Only valid in
+    /// `bootstrap.requests`.
+    ///
+    /// Example: `after_restart = true`
+    #[serde(default)]
+    pub after_restart: bool,
 }
 
 #[derive(Debug, Deserialize)]

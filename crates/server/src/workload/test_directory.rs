@@ -212,7 +212,7 @@ impl TestCommand {
                 parts: vec![Part::Text(command)],
             },
             is_command: true,
-            save: None,
+            save: Vec::new(),
         };
         let plan = Plan {
             name: self.name.clone(),

@@ -165,3 +165,22 @@ fn a_check_that_would_compare_nothing_is_an_error() {
     let setup = registers("check.replicas = true\ncheck.ignore = ['get']");
     assert_contains(&setup.start_error(), "there is no read to compare");
 }
+
+#[test]
+fn a_node_may_add_words_to_an_error_but_not_replace_them() {
+    for (other, agree) in [("from leader: no table", true), ("no column", false)] {
+        let lines = format!(
+            "check.replicas = true
+            bootstrap.requests = [
+                {{ send = 'n1 echo no table', save.text = '.' }},
+                {{ send = 'n2 echo {other}', save.text = '.' }},
+            ]"
+        );
+
+        let failure = verdict(
+            &stores("request = 'echo error: {text}'", &lines),
+            "call n1 put",
+        );
+        assert_eq!(failure.is_empty(), agree, "{failure}");
+    }
+}

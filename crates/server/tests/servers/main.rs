@@ -27,6 +27,7 @@ mod host_limits;
 mod interfaces;
 mod leftovers;
 mod limits;
+mod logins;
 mod machines;
 mod missing_features;
 mod mistakes;

@@ -150,8 +150,8 @@ fn the_requests_of_one_call_share_a_connection_and_their_replies() {
         recall = 'recall'
         steps = [
             'remember {value}',
-            { send = '{to} put a b', save_as = 'other', filter = 'fromjson | .port' },
-            { send = 'recall', save_as = 'note' },
+            { send = '{to} put a b', save.other = 'fromjson | .port' },
+            { send = 'recall', save.note = '.' },
             'echo {note} {other}',
         ]
         fails_late = ['put a b', 'refuse full', 'put b c']
@@ -182,7 +182,7 @@ fn the_requests_of_one_call_share_a_connection_and_their_replies() {
 fn a_reply_can_name_the_receiver_of_a_later_request() {
     let lines = "arguments.word = [7002, 'nobody']
         operations.ask = [
-            { send = 'echo {word}', save_as = 'leader', filter = 'to_node(\"port\")' },
+            { send = 'echo {word}', save.leader = 'to_node(\"port\")' },
             '{leader} echo {node} {port.leader}',
         ]";
 
@@ -277,7 +277,7 @@ fn form_waits_for_replies_and_saves_them() {
     let lines = "bootstrap.requests = [
             'n1 after 2',
             { send = 'n2 age', retry_until = 'age 4' },
-            { send = 'all echo id=x{number}', save_as = 'id', filter = 'first(scan(\"=(.*)\")[0])' },
+            { send = 'all echo id=x{number}', save.id = 'first(scan(\"=(.*)\")[0])' },
             'n1-n2 put a {id.n2}',
         ]
         operations = { age = 'age', get = 'get a', own = { request = 'echo {id}', result = 'to_node(\"id\")' } }";

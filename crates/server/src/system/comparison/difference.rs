@@ -47,10 +47,7 @@ impl Disagreement {
         let mut differences = Vec::new();
         match [&sides[0].1, &sides[1].1] {
             [one, other] if one == other => return None,
-            // An error may quote an address or an ID.
-            [Answer::Refused(one), Answer::Refused(other)]
-                if without_numbers(one) == without_numbers(other) =>
-            {
+            [Answer::Refused(one), Answer::Refused(other)] if is_same_error(read, one, other) => {
                 return None;
             }
             [Answer::Result(one), Answer::Result(other)] => {
@@ -126,6 +123,19 @@ impl Disagreement {
             _ => format!("help: if this may differ, add \"{part}\" to `check.ignore`"),
         }
     }
+}
+
+/// Returns whether two errors differ only in their wording.
+fn is_same_error(read: &Read, one: &str, other: &str) -> bool {
+    if read.has_status {
+        return one.split(' ').next() == other.split(' ').next();
+    }
+
+    // An error may quote an address or an ID, and a follower may add to the leader's error.
+    let mut texts = [one, other].map(without_numbers);
+    texts.sort_by_key(|text| text.len());
+    let [mut shorter, mut longer] = texts.each_ref().map(|text| text.split_whitespace());
+    shorter.all(|word| longer.any(|own| own == word))
 }
 
 fn show_answer(answer: &Answer) -> String {

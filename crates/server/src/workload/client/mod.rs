@@ -3,10 +3,12 @@
 //! The clients have no process of their own. The cluster feeds them the servers' bytes and collects
 //! their commands with [`Clients::next_command`].
 
+mod bootstrap;
 mod connections;
 mod program;
 mod reads;
 mod recent_values;
+mod redirects;
 mod replies;
 pub(crate) mod shell;
 mod status;
@@ -28,6 +30,8 @@ use crate::cluster::setup_errors::SetupErrors;
 use crate::config::template::{Scope, Template};
 use crate::workload::protocol::{Envelope, Protocol, Reader};
 use crate::workload::{Plan, Plans, Saved};
+pub(crate) use bootstrap::RETRY_DELAY;
+use bootstrap::Repetition;
 pub(crate) use connections::ClientFault;
 use connections::{Connections, Incoming};
 pub(crate) use reads::{Answer, Read};
@@ -47,6 +51,8 @@ enum Purpose {
     Call(u64),
     /// A step of the bootstrap.
     Form,
+    /// A step of the bootstrap that is repeated after a restart.
+    Restart,
     Status,
     /// A read whose answer is compared.
     Read,
@@ -81,6 +87,8 @@ pub(crate) struct Clients {
     setup_errors: SetupErrors,
     /// The address at which each server listens for clients.
     addresses: Vec<Option<SocketAddr>>,
+    /// The host names of each node.
+    pub hosts: Rc<[Vec<String>]>,
     workload: Workload,
     tasks: BTreeMap<TaskId, Task>,
     last_task: TaskId,
@@ -107,6 +115,8 @@ pub(crate) struct Clients {
     pub statuses: Statuses,
     /// The outcome of the last bootstrap step.
     pub form_outcome: Option<Outcome>,
+    /// The restarted nodes that still need bootstrap steps.
+    repetitions: BTreeMap<NodeId, Repetition>,
     pub records: Recorder,
     /// The HTTP requests and replies for reports, while messages are being watched.
     pub messages: Option<Vec<String>>,
@@ -139,6 +149,7 @@ impl Clients {
             saved: Rc::default(),
             setup_errors,
             addresses: vec![None; servers.into()],
+            hosts: Rc::default(),
             tasks: BTreeMap::new(),
             last_task: 0,
             connections: Connections::default(),
@@ -162,6 +173,7 @@ impl Clients {
             has_doubtful_call: false,
             control: None,
             form_outcome: None,
+            repetitions: BTreeMap::new(),
             records: Recorder::default(),
             messages: None,
         }
@@ -409,11 +421,12 @@ impl Clients {
         }
 
         // A token from an earlier reply may be valid on only one node, and only until it restarts.
+        let task = &self.tasks[&id];
         let has_values = matches!(task.purpose, Purpose::Call(_))
             || task.purpose == Purpose::Read && self.read_has_token;
         let envelope = Envelope {
             port: self.saved.port(node),
-            headers: self.recent_values.headers(&self.plans, has_values),
+            headers: self.headers(&task.plan, node, has_values),
             services: &self.plans.services,
             is_stream: task.plan.stream.is_some(),
         };
@@ -423,6 +436,20 @@ impl Clients {
                     .add_error(format!("{}: {error}", task.plan.place));
             }
         }
+    }
+
+    /// Returns the headers for a request to a node, with or without the values from earlier calls.
+    fn headers(&self, plan: &Plan, node: NodeId, has_values: bool) -> BTreeMap<String, String> {
+        let mut variables = Vec::new();
+        if has_values && !plan.headers.is_empty() {
+            variables = self.recent_values.variables(&self.plans);
+        }
+
+        plan.headers.fill(&Scope {
+            node,
+            variables: &variables,
+            saved: &self.saved,
+        })
     }
 
     /// Returns whether a node's connection leads to a client.
@@ -470,6 +497,7 @@ impl Clients {
     pub(crate) fn lose_node(&mut self, node: NodeId) {
         self.set_address(node, None);
         self.statuses.lose_node(node);
+        self.cancel_repetition(node);
         self.connections.break_all(node);
     }
 

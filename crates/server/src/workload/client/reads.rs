@@ -8,6 +8,7 @@ use modelfuzz_core::schedule::Call;
 use modelfuzz_core::trace::{Text, Trace, Value};
 
 use super::{Clients, Purpose};
+use crate::workload::protocol::Protocol;
 use crate::workload::values;
 
 /// The number of the schedule's own reads that a comparison repeats.
@@ -24,6 +25,8 @@ pub(crate) struct Read {
     variables: Vec<(Text, Value)>,
     /// Whether to send the headers that need values from earlier replies.
     pub has_token: bool,
+    /// Whether an error starts with an HTTP or gRPC status.
+    pub has_status: bool,
 }
 
 /// What a node has answered to a read.
@@ -95,8 +98,10 @@ impl Clients {
         }
 
         // After a login, a client may see more.
-        if self.recent_values.headers(plans, true) != self.recent_values.headers(plans, false) {
-            for read in reads.clone() {
+        for read in reads.clone() {
+            let headers =
+                |has_token| self.headers(&plans.calls[read.operation], NodeId(0), has_token);
+            if headers(true) != headers(false) {
                 reads.push(Read {
                     text: format!("{} with a token", read.text),
                     has_token: true,
@@ -148,7 +153,11 @@ impl Clients {
             }
         }
 
+        let steps = &self.plans.calls[usize::from(call.operation)].steps;
+        let is_built_in = !self.plans.has_program && steps.iter().all(|step| !step.is_command);
         Some(Read {
+            has_status: is_built_in
+                && matches!(self.plans.protocol, Protocol::Http | Protocol::Grpc),
             operation: call.operation.into(),
             name: request.operation,
             text,

@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Call;
 use modelfuzz_core::trace::{Text, Value};
 use modelfuzz_jq::Context;
 
-use crate::config::template::{Scope, Template};
+use crate::config::template::Template;
+use crate::workload::Plans;
 use crate::workload::grammar::{Rules, recent_name};
-use crate::workload::{Plans, Saved};
 
 /// The latest distinct values of each rule, starting with the most recent.
 #[derive(Clone, Debug, Default)]
@@ -41,7 +40,7 @@ impl RecentValues {
     }
 
     /// Lists the placeholders that have values. If a rule has few values, they repeat.
-    fn variables(&self, plans: &Plans) -> Vec<(Text, Value)> {
+    pub(super) fn variables(&self, plans: &Plans) -> Vec<(Text, Value)> {
         let mut variables = Vec::new();
         for rule in &plans.value_rules {
             let values = self
@@ -76,24 +75,5 @@ impl RecentValues {
             }
         }
         Some(self.variables(plans))
-    }
-
-    /// Fills in the headers, and omits those that need a missing value.
-    pub(super) fn headers(&self, plans: &Plans, has_values: bool) -> BTreeMap<String, String> {
-        let variables = if has_values && !plans.headers.is_empty() {
-            self.variables(plans)
-        } else {
-            Vec::new()
-        };
-        let scope = Scope {
-            node: NodeId(0),
-            variables: &variables,
-            saved: &Saved::default(),
-        };
-
-        let headers = plans.headers.iter();
-        headers
-            .filter_map(|(name, value)| Some((name.clone(), value.fill(&scope).ok()?)))
-            .collect()
     }
 }

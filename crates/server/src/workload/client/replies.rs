@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use modelfuzz_core::node::NodeId;
 use modelfuzz_core::payload::excerpt;
 use modelfuzz_core::system::Control;
 use modelfuzz_core::trace::{Event, Trace, Value};
@@ -14,11 +13,8 @@ use super::connections::Incoming;
 use super::program::{self, Content, Line};
 use super::{Answer, Clients, Purpose, TaskId};
 use crate::workload::Plan;
-use crate::workload::protocol::{self, Redirect, Reply};
+use crate::workload::protocol::Reply;
 use crate::workload::values;
-
-/// The maximum number of redirects per call. Two servers can redirect to each other for a while.
-const MAX_REDIRECTS: usize = 5;
 
 /// The maximum length of an error in an event, in characters.
 const MAX_ERROR_LENGTH: usize = 200;
@@ -240,7 +236,7 @@ impl Clients {
             return;
         }
 
-        let (plan, step, is_streaming) = (task.plan.clone(), task.step, task.is_streaming);
+        let (plan, is_streaming) = (task.plan.clone(), task.is_streaming);
         let is_read = task.purpose == Purpose::Read;
         let is_checked = matches!(task.purpose, Purpose::Call(_)) && self.plans.is_checked(&plan);
         let matches = |pattern: &Option<Regex>| {
@@ -249,11 +245,16 @@ impl Clients {
                 .is_some_and(|pattern| pattern.is_match(&reply.text))
         };
         if !matches(&plan.succeeded) {
-            if let Some(redirect) = reply.redirect.as_ref().filter(|_| !is_streaming) {
-                return self.redirect(id, redirect, &reply.text, trace);
-            }
             let is_definite = matches(&plan.failed);
             let is_classified = is_definite || matches(&plan.unknown);
+
+            if let Some(redirect) = reply.redirect.as_ref().filter(|_| !is_streaming) {
+                // If the request may have taken effect, sending it again could apply it twice.
+                if is_classified && !is_definite {
+                    return self.fail(id, reply.text, false, trace);
+                }
+                return self.redirect(id, redirect, &reply.text, trace);
+            }
 
             // A token may be valid on only one node, and only until it restarts.
             let is_rejected =
@@ -279,16 +280,40 @@ impl Clients {
             return self.add_items(id, &reply, trace);
         }
 
+        self.complete_step(id, reply, client, trace);
+    }
+
+    /// Saves the values in a successful reply, and then sends the next request or ends the task.
+    fn complete_step(
+        &mut self,
+        id: TaskId,
+        reply: Reply,
+        client: Option<Value>,
+        trace: &mut Trace,
+    ) {
+        let task = &self.tasks[&id];
+        let (purpose, plan, step) = (task.purpose, task.plan.clone(), task.step);
+
+        let mut saved = Vec::new();
+        for (name, filter) in plan.steps.get(step).iter().flat_map(|step| &step.save) {
+            let Some(value) = self.select(id, Some(filter), &reply, trace) else {
+                return;
+            };
+            saved.push((name.clone().into(), value));
+        }
+
+        if matches!(purpose, Purpose::Form | Purpose::Restart) {
+            return self.finish(
+                id,
+                Outcome::Success(reply, Value::Record(saved)),
+                client,
+                trace,
+            );
+        }
         if step + 1 < plan.steps.len() {
-            if let Some((name, part)) = &plan.steps[step].save {
-                let Some(value) = self.select(id, part.as_ref(), &reply, trace) else {
-                    return;
-                };
-                self.task_mut(id)
-                    .variables
-                    .push((name.clone().into(), value));
-            }
-            self.task_mut(id).step += 1;
+            let task = self.task_mut(id);
+            task.variables.extend(saved);
+            task.step += 1;
             return self.send_step(id, trace);
         }
 
@@ -320,32 +345,6 @@ impl Clients {
         {
             record.last_unclassified = Some(reply.clone());
         }
-    }
-
-    /// Sends the request of a task to another server, or ends the task.
-    fn redirect(&mut self, id: TaskId, redirect: &Redirect, error: &str, trace: &mut Trace) {
-        let mut nodes = (0..self.servers()).map(NodeId);
-        let node = nodes.find(|node| self.saved.port(*node) == redirect.port);
-
-        // A port that all nodes have does not say where to go.
-        let node = node.filter(|_| self.saved.port.is_none());
-
-        // A later step belongs to the same server as the first step. Bootstrap and status requests are
-        // meant for one server.
-        let task = self.task_mut(id);
-        let may_move = matches!(task.purpose, Purpose::Call(_))
-            && task.step == 0
-            && task.plan.steps[0].receiver.is_none()
-            && task.redirects < MAX_REDIRECTS;
-        let Some(node) = node.filter(|_| may_move) else {
-            return self.fail(id, error.to_owned(), true, trace);
-        };
-
-        task.node = node;
-        task.redirects += 1;
-        task.request = protocol::redirected(&task.request, redirect);
-        self.connections.close_owned(id);
-        self.send_to_server(id, node, redirect.preface, trace);
     }
 
     /// Applies a filter to a reply. Returns `None` after an error, which ends the task.
@@ -401,7 +400,7 @@ impl Clients {
         let task = &self.tasks[&id];
 
         // The bootstrap retries instead, because the server may not be ready yet.
-        if task.purpose != Purpose::Form {
+        if !matches!(task.purpose, Purpose::Form | Purpose::Restart) {
             self.setup_errors.add_error(format!(
                 "{}: {error}\n  {}\n\
                  help: handle this reply in the filter, or match it with `indefinite_errors`",
@@ -498,6 +497,7 @@ impl Clients {
 
         match (purpose, outcome) {
             (Purpose::Form, outcome) => self.form_outcome = Some(outcome),
+            (Purpose::Restart, outcome) => self.continue_repetition(node, outcome),
             (Purpose::Read, Outcome::Success(_, result)) => {
                 self.answers.insert(node, Answer::Result(result));
             }

@@ -263,9 +263,11 @@ impl Response {
         }
 
         let address = self.location.as_ref()?.strip_prefix("http://")?;
-        let (host, path) = address.split_once('/').unwrap_or((address, ""));
+        let (authority, path) = address.split_once('/').unwrap_or((address, ""));
+        let (host, port) = authority.rsplit_once(':').unwrap_or((authority, "80"));
         Some(Redirect {
-            port: host.rsplit_once(':')?.1.parse().ok()?,
+            host: host.to_owned(),
+            port: port.parse().ok()?,
             preface: None,
             path: Some(format!("/{path}")),
         })

@@ -50,7 +50,8 @@ pub(crate) struct Reply {
 /// An instruction to retry a request on another server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Redirect {
-    /// The port of the other server.
+    /// The name or address of the other server.
+    pub host: String,
     pub port: u16,
     /// A request that must come first on the same connection.
     pub preface: Option<&'static str>,

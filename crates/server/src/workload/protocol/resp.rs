@@ -126,8 +126,10 @@ fn redirect(error: &str) -> Option<Redirect> {
         _ => return None,
     };
 
+    let (host, port) = error.rsplit(' ').next()?.rsplit_once(':')?;
     Some(Redirect {
-        port: error.rsplit_once(':')?.1.parse().ok()?,
+        host: host.to_owned(),
+        port: port.parse().ok()?,
         preface,
         path: None,
     })
