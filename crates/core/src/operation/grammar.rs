@@ -1,7 +1,7 @@
 //! The interface to request grammars. Only cluster files have grammars, so the `server` crate
 //! implements it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::panic::RefUnwindSafe;
 
@@ -28,6 +28,18 @@ pub trait Grammar: fmt::Debug + Send + Sync + RefUnwindSafe {
 
     /// Lists requests in which one part is omitted or simpler.
     fn simpler(&self, request: u128) -> Vec<u128>;
+
+    /// Lists the optional parts that a request includes or omits.
+    fn optional_parts(&self, request: u128) -> BTreeSet<OptionalPart>;
+}
+
+/// The decision to include or to omit an optional part of a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct OptionalPart {
+    /// The grammar's number for the decision.
+    pub id: usize,
+    /// Whether the request has the part.
+    pub is_included: bool,
 }
 
 /// Grammars are equal only if they are the same object.
@@ -46,4 +58,6 @@ pub struct Habits {
     pub repeat_percent: u8,
     /// The last outcome of each decision, by the grammar's number for it.
     pub last: BTreeMap<usize, usize>,
+    /// The decisions with which the current operation has always failed.
+    pub avoided: BTreeSet<OptionalPart>,
 }

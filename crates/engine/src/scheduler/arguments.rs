@@ -25,7 +25,7 @@ const RECENT_PERCENT: u8 = 50;
 /// The arguments and the successes of one execution.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Arguments {
-    habits: Habits,
+    pub habits: Habits,
     /// The most recently drawn value for each argument name.
     last: BTreeMap<Text, u16>,
     /// The operation of each call that has not returned.

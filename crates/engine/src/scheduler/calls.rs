@@ -14,6 +14,7 @@ use modelfuzz_core::system::System;
 
 use super::arguments::Arguments;
 use super::groups::Groups;
+use super::refusals::Refusals;
 use super::sessions::{STATEMENTS_PER_CALL, Sessions, is_end};
 use super::{Effect, Scheduler, one_of};
 use crate::features::Place;
@@ -44,12 +45,18 @@ pub struct Calls {
     groups: Option<Groups>,
     sessions: Option<Sessions>,
     arguments: Arguments,
+    /// Present if an operation has a grammar.
+    refusals: Option<Refusals>,
 }
 
 impl Calls {
     /// Prepares calls of these operations.
     pub fn new(operations: Operations) -> Calls {
+        let has_grammar = operations
+            .iter()
+            .any(|operation| operation.grammar().is_some());
         Calls {
+            refusals: has_grammar.then(Refusals::default),
             groups: Groups::of(&operations),
             sessions: Sessions::of(&operations),
             operations,
@@ -183,6 +190,10 @@ impl Calls {
         let position = rng.weighted(self.weights.iter().copied());
         let position = position.expect("an operation has a weight");
 
+        if let Some(refusals) = &self.refusals {
+            self.arguments.habits.avoided = refusals.avoided(position);
+        }
+
         let mut call = Call::of(position);
         let operation = &self.operations[position];
         self.arguments.draw(operation, &mut call, self.nodes, rng);
@@ -209,6 +220,10 @@ impl Scheduler for WithCalls {
             Some(groups) => groups.begin(),
             None => self.calls.draw_weights(rng),
         }
+        if let Some(refusals) = &mut self.calls.refusals {
+            refusals.begin();
+        }
+
         self.calls.arguments = Arguments::new(rng);
         self.calls.sessions = Sessions::of(&self.calls.operations);
         self.inner.begin(choices, focus, rng);
@@ -228,10 +243,19 @@ impl Scheduler for WithCalls {
             self.calls.push(&mut self.rest, choice, rng);
             self.rest.reverse();
         }
-        self.rest.pop().expect("each choice has a replacement")
+
+        let choice = self.rest.pop().expect("each choice has a replacement");
+        if let (Choice::Call { call, .. }, Some(refusals)) = (choice, &mut self.calls.refusals) {
+            refusals.next_call = Some(call);
+        }
+        choice
     }
 
     fn observe(&mut self, effect: Effect<'_>) {
+        if let (Effect::Event(event), Some(refusals)) = (effect, &mut self.calls.refusals) {
+            refusals.observe(event, &self.calls.operations);
+        }
+
         match (effect, &mut self.calls.groups) {
             (Effect::Event(event), _) if self.needs_results => self.calls.arguments.observe(event),
             (Effect::Prefix(choices), Some(groups)) => groups.continue_after(choices),

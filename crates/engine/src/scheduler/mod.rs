@@ -16,6 +16,7 @@ mod outages;
 mod random;
 mod rare_lines;
 mod recovery;
+mod refusals;
 mod rounds;
 mod sessions;
 mod swarm;

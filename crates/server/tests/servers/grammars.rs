@@ -1,8 +1,11 @@
 //! Tests requests from grammars: their values from earlier replies, the search and the minimiser.
 
+use modelfuzz_core::Target;
 use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_core::schedule::{Choice, Rng};
 use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::minimize::minimize;
+use modelfuzz_engine::scheduler::{Algorithm, Effect, Factory};
 use modelfuzz_server::Server;
 
 use crate::fault_table::ServersRunner;
@@ -69,4 +72,39 @@ fn a_schedule_can_have_hundreds_of_operations_calls_and_many_arguments() {
             &[r#"Returned(call = 1000, result = "399 12112 1000")"#],
         )],
     );
+}
+
+#[test]
+fn decisions_that_always_fail_become_rare() {
+    let lines = "client.definite_errors = 'invalid|^start( harmless)?$'
+        operations.say = 'echo start {(invalid)?50} {(needed)?50} {(harmless)?50}'";
+    let setup = store("lines", lines);
+    let mut system = setup.start();
+    system.reset(&mut Vec::new());
+
+    let profile = Server.profile(&setup.options).unwrap();
+    let mut scheduler = Factory::new(&Server.description(), &profile).create(Algorithm::Bursts, 2);
+    let rng = &mut Rng::new(1);
+
+    let mut calls = Vec::new();
+    while calls.len() < 300 {
+        scheduler.begin(10, None, rng);
+        if let choice @ Choice::Call { .. } = scheduler.next(&*system, rng) {
+            let mut trace = Vec::new();
+            system.apply(choice, &mut trace);
+            for event in &trace {
+                scheduler.observe(Effect::Event(event));
+            }
+            calls.push(trace[0].to_string());
+        }
+    }
+
+    for (word, expected) in [
+        ("invalid", 15..60),
+        ("needed", 240..285),
+        ("harmless", 120..180),
+    ] {
+        let count = calls.iter().filter(|call| call.contains(word)).count();
+        assert!(expected.contains(&count), "{word}: {count}");
+    }
 }

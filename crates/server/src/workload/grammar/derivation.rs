@@ -5,6 +5,8 @@
 //! dozens of rarely used fields still fits into a choice. Once the number is used up, every further
 //! decision takes its first option.
 
+use modelfuzz_core::operation::OptionalPart;
+
 use super::Requests;
 use super::rules::{Group, Piece};
 
@@ -24,6 +26,31 @@ pub(super) struct Decision<'a> {
     /// Whether the options are numbers of repetitions rather than alternatives.
     pub is_count: bool,
     pub weights: &'a [u32],
+}
+
+impl Decision<'_> {
+    /// Describes an option, if the decision is about an optional part.
+    pub(super) fn optional_part(&self, option: usize) -> Option<OptionalPart> {
+        let is_optional = self.is_count && self.weights.len() == 2;
+        is_optional.then_some(OptionalPart {
+            id: self.id,
+            is_included: option == 1,
+        })
+    }
+
+    /// Removes this decision from a derivation's number, and returns its option.
+    pub(super) fn take_from(&self, number: &mut u128) -> usize {
+        let weights = self.weights;
+        let (quotient, mut slot) = (*number / total(weights), *number % total(weights));
+
+        let mut option = 0;
+        while slot >= weights[option].into() {
+            slot -= u128::from(weights[option]);
+            option += 1;
+        }
+        *number = quotient * u128::from(weights[option]) + slot;
+        option
+    }
 }
 
 /// Returns the sum of some weights.
@@ -87,17 +114,7 @@ impl Requests {
     }
 
     pub(super) fn decode(&self, mut number: u128) -> Vec<Item> {
-        self.expand(&self.root, &mut |Decision { weights, .. }| {
-            let (quotient, mut slot) = (number / total(weights), number % total(weights));
-
-            let mut option = 0;
-            while slot >= weights[option].into() {
-                slot -= u128::from(weights[option]);
-                option += 1;
-            }
-            number = quotient * u128::from(weights[option]) + slot;
-            option
-        })
+        self.expand(&self.root, &mut |decision| decision.take_from(&mut number))
     }
 
     /// Returns `None` if the number would not fit into a call.

@@ -17,9 +17,10 @@ mod rules;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use modelfuzz_core::operation::{Grammar, Habits};
+use modelfuzz_core::operation::{Grammar, Habits, OptionalPart};
 use modelfuzz_core::schedule::Rng;
 
 use derivation::{Decision, Item};
@@ -31,6 +32,10 @@ const MAX_DRAWS: usize = 8;
 
 /// The number of decisions after which a drawn request takes the shortest way to its end.
 const MAX_DECISIONS: usize = 300;
+
+/// How often a decision that has always failed is reversed, in per cent. It may yet succeed in another
+/// state, and refused requests have bugs too.
+const AVOID_PERCENT: u8 = 80;
 
 /// The requests of one operation.
 #[derive(Debug)]
@@ -119,7 +124,7 @@ impl Grammar for Requests {
     fn draw(&self, habits: &mut Habits, rng: &mut Rng) -> u128 {
         for _ in 0..MAX_DRAWS {
             let items = self.expand_bounded(&mut |decision| {
-                let option = match habits.last.get(&decision.id) {
+                let mut option = match habits.last.get(&decision.id) {
                     Some(last) if rng.percent(habits.repeat_percent) => *last,
                     _ => {
                         let drawn = rng.weighted(decision.weights.iter().copied());
@@ -127,6 +132,13 @@ impl Grammar for Requests {
                     }
                 };
                 habits.last.insert(decision.id, option);
+
+                if let Some(part) = decision.optional_part(option)
+                    && habits.avoided.contains(&part)
+                    && rng.percent(AVOID_PERCENT)
+                {
+                    option = usize::from(!part.is_included);
+                }
                 option
             });
 
@@ -143,6 +155,16 @@ impl Grammar for Requests {
 
     fn parse(&self, text: &str) -> Result<u128, String> {
         matching::find(self, text)
+    }
+
+    fn optional_parts(&self, mut request: u128) -> BTreeSet<OptionalPart> {
+        let mut parts = BTreeSet::new();
+        self.expand(&self.root, &mut |decision| {
+            let option = decision.take_from(&mut request);
+            parts.extend(decision.optional_part(option));
+            option
+        });
+        parts
     }
 
     fn simpler(&self, request: u128) -> Vec<u128> {
