@@ -1,11 +1,14 @@
 //! `modelfuzz new NAME --import=API`: turns an API description into a workload.
 
+mod headers;
 mod openapi;
 mod protobuf;
+mod reads;
 mod redis;
 mod schemas;
 #[cfg(test)]
 mod tests;
+mod values;
 mod workload;
 
 use std::fs;

@@ -5,17 +5,23 @@
 //! that it does not understand rather than reject the document.
 
 use std::cell::Cell;
-use std::collections::BTreeSet;
 
 use serde_json::Value as Json;
 
-use super::schemas::{Place, Schemas, percent_encoded};
+use super::schemas::Schemas;
+use super::values::{Place, is_nullable, percent_encoded, type_of};
 use super::workload::{Imported, Operation, Workload};
+use super::{headers, reads};
 use crate::new::server::yaml;
 
 /// The methods that the built-in client can send.
 const METHODS: [&str; 5] = ["get", "post", "put", "delete", "patch"];
 const OTHER_METHODS: [&str; 3] = ["head", "options", "trace"];
+
+const JSON: &str = "application/json";
+
+/// The maximum number of variables and texts in a base URL, which bounds its expansion.
+const MAX_URL_PARTS: usize = 32;
 
 /// One method of one path.
 struct Endpoint<'a> {
@@ -43,10 +49,8 @@ pub(super) fn import(text: &str) -> Result<Imported, String> {
     let work = Cell::new(0);
     let mut schemas = Schemas::new(&document, &work);
     schemas.workload.client = vec!["protocol = \"http\"".to_owned()];
-    for header in credential_headers(&document) {
-        let line = format!("# The API needs credentials:\n# headers.{header} = \"...\"");
-        schemas.workload.client.push(line);
-    }
+    schemas.workload.base_path = Some(base_path(&document).unwrap_or_default());
+    headers::describe_security(&document, &mut schemas.workload);
 
     let mut endpoints = Vec::new();
     for (path, item) in paths.iter().filter(|(path, _)| !path.starts_with("x-")) {
@@ -63,8 +67,7 @@ pub(super) fn import(text: &str) -> Result<Imported, String> {
 
     // A request can only use the replies of operations that are imported.
     endpoints.retain(|endpoint| {
-        let request = request(&mut Schemas::new(&document, &work), endpoint);
-        request
+        operation(&mut Schemas::new(&document, &work), endpoint)
             .map_err(|reason| schemas.workload.skip(&endpoint.title(), &reason))
             .is_ok()
     });
@@ -77,37 +80,12 @@ pub(super) fn import(text: &str) -> Result<Imported, String> {
         schemas.replies = replies.collect();
         schemas.group.clone_from(&endpoint.group);
 
-        let operation = Operation {
-            name: endpoint.name.clone(),
-            request: request(&mut schemas, endpoint)?,
-            group: Some(endpoint.group.clone()),
-            is_read: endpoint.method == "get",
-            ..Operation::default()
-        };
+        let operation = operation(&mut schemas, endpoint)?;
         schemas.workload.add_operation(operation);
     }
 
     schemas.spend(0)?;
     schemas.workload.finish()
-}
-
-/// Lists the headers that the document's security schemes use.
-fn credential_headers(document: &Json) -> BTreeSet<String> {
-    let tables = [
-        &document["components"]["securitySchemes"],
-        &document["securityDefinitions"],
-    ];
-
-    let mut headers = BTreeSet::new();
-    for (_, scheme) in tables.into_iter().filter_map(Json::as_object).flatten() {
-        headers.extend(match scheme["in"].as_str() {
-            Some("header") => scheme["name"].as_str().map(percent_encoded),
-            Some("cookie") => Some("Cookie".to_owned()),
-            Some(_) => None,
-            None => Some("Authorization".to_owned()),
-        });
-    }
-    headers
 }
 
 fn parse(text: &str) -> Result<Json, String> {
@@ -159,8 +137,8 @@ impl Endpoint<'_> {
     }
 }
 
-/// Returns an endpoint's request, or the reason to skip it.
-fn request<'a>(schemas: &mut Schemas<'a>, endpoint: &Endpoint<'a>) -> Result<String, String> {
+/// Converts an endpoint, or returns the reason to skip it.
+fn operation<'a>(schemas: &mut Schemas<'a>, endpoint: &Endpoint<'a>) -> Result<Operation, String> {
     let mut parameters: Vec<&Json> = Vec::new();
     for object in endpoint.objects {
         for parameter in object["parameters"].as_array().into_iter().flatten() {
@@ -172,75 +150,158 @@ fn request<'a>(schemas: &mut Schemas<'a>, endpoint: &Endpoint<'a>) -> Result<Str
         }
     }
 
-    let (mut query, mut body) = (String::new(), String::new());
-    for parameter in &parameters {
-        let name = parameter["name"].as_str().unwrap_or_default();
-        let is_required = parameter["required"] == true;
+    let method = endpoint.method.to_uppercase();
+    let path = path(schemas, endpoint, &parameters)?;
+    let query = query(schemas, &parameters)?;
+    let body = body(schemas, endpoint, &parameters)?;
 
-        match parameter["in"].as_str() {
-            Some("query") => {
-                let value = schemas.value(parameter_schema(parameter), name, Place::Url)?;
-                let pair = format!("{}={value}&", percent_encoded(name));
-                query += &if is_required {
-                    pair
-                } else {
-                    format!("{{({pair})?}}")
-                };
-            }
-            Some("body") => body = schemas.value(&parameter["schema"], "body", Place::Json)?,
-            Some("formData") => return Err("its body is a form".to_owned()),
-            Some("header" | "cookie") if is_required => {
-                return Err(format!("it requires the header or cookie {name}"));
-            }
-            _ => {}
-        }
+    let mut headers = headers::required(schemas, &parameters)?;
+    if let Some(media_type) = body.media_type {
+        headers.insert("Content-Type".to_owned(), headers::checked(media_type)?);
     }
 
-    let described = schemas.resolve(&endpoint.objects[1]["requestBody"])?;
-    if let Some(content) = described["content"].as_object() {
-        let is_text = |kind: &String| kind.starts_with("text/") || kind.ends_with("/octet-stream");
-        body = match json_content(&described["content"]) {
-            Some(schema) => schemas.value(schema, "body", Place::Json)?,
-            None if content.keys().any(is_text) => "{word}".to_owned(),
-            None => return Err("its body is neither JSON nor text".to_owned()),
+    // This is how grpc-gateway marks a streaming method.
+    let title = reply_schema(schemas, endpoint)["title"].as_str();
+    let is_stream = title.is_some_and(|title| title.starts_with("Stream result of "));
+
+    Ok(Operation {
+        name: endpoint.name.clone(),
+        request: format!("{method} {path}{query} {}", body.grammar),
+        headers,
+        group: Some(endpoint.group.clone()),
+        is_read: !is_stream && reads::is_http_read(endpoint.method, endpoint.path, &endpoint.name),
+        is_stream,
+        weight: None,
+    })
+}
+
+fn query<'a>(schemas: &mut Schemas<'a>, parameters: &[&'a Json]) -> Result<String, String> {
+    let mut query = String::new();
+    for parameter in parameters.iter().filter(|it| it["in"] == "query") {
+        let name = parameter["name"].as_str().unwrap_or_default();
+        let value = schemas.value_of(parameter, name, Place::Url)?;
+        let pair = format!("{}={value}&", percent_encoded(name));
+
+        if query.is_empty() {
+            query.push('?');
+        }
+        query += &if parameter["required"] == true {
+            pair
+        } else {
+            format!("{{({pair})?}}")
         };
     }
-
-    let path = path(schemas, endpoint.path, &parameters)?;
-    let separator = if query.is_empty() { "" } else { "?" };
-    Ok(format!(
-        "{} {path}{separator}{query} {body}",
-        endpoint.method.to_uppercase()
-    ))
+    Ok(query)
 }
 
-/// Version 2 describes a parameter's type in the parameter itself.
-fn parameter_schema(parameter: &Json) -> &Json {
-    parameter.get("schema").unwrap_or(parameter)
+struct Body<'a> {
+    grammar: String,
+    /// The `Content-Type`, unless the client infers it.
+    media_type: Option<&'a str>,
 }
 
-/// Converts a path such as `/users/{id}`, and prefixes the path of the API's base URL.
-fn path<'a>(
+fn body<'a>(
     schemas: &mut Schemas<'a>,
-    template: &str,
+    endpoint: &Endpoint<'a>,
     parameters: &[&'a Json],
-) -> Result<String, String> {
-    let document = schemas.document;
-    let base = document["basePath"]
-        .as_str()
-        .or(document["servers"][0]["url"].as_str())
-        .unwrap_or_default();
-    let base = match base.split_once("//") {
+) -> Result<Body<'a>, String> {
+    if parameters.iter().any(|it| it["in"] == "formData") {
+        return Err("its body is a form".to_owned());
+    }
+    if let Some(parameter) = parameters.iter().find(|it| it["in"] == "body") {
+        let listed = endpoint.objects[1]
+            .get("consumes")
+            .unwrap_or(&schemas.document["consumes"]);
+        let mut kinds = listed
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(Json::as_str);
+        return json_body(
+            schemas,
+            kinds.find(|kind| is_json(kind)).unwrap_or(JSON),
+            parameter,
+        );
+    }
+
+    let content = &schemas.resolve(&endpoint.objects[1]["requestBody"])?["content"];
+    if let Some((kind, media)) = json_content(content) {
+        return json_body(schemas, kind, media);
+    }
+    let Some(content) = content.as_object() else {
+        let needs_type = parameters.iter().any(|it| it["name"] == "Content-Type");
+        return Ok(Body {
+            grammar: String::new(),
+            media_type: needs_type.then_some(JSON),
+        });
+    };
+
+    let is_text = |kind: &&String| kind.starts_with("text/") || kind.ends_with("/octet-stream");
+    let kind = content
+        .keys()
+        .find(is_text)
+        .ok_or("its body is neither JSON nor text")?;
+    Ok(Body {
+        grammar: "{word}".to_owned(),
+        media_type: Some(kind),
+    })
+}
+
+/// `owner` has the body's schema and examples.
+fn json_body<'a>(
+    schemas: &mut Schemas<'a>,
+    kind: &'a str,
+    owner: &'a Json,
+) -> Result<Body<'a>, String> {
+    let kind = if kind.contains('*') { JSON } else { kind };
+    let schema = schemas.resolve(&owner["schema"])?;
+
+    // The client recognises JSON by its opening bracket.
+    let has_bracket = matches!(type_of(schema), "object" | "array") && !is_nullable(schema);
+    Ok(Body {
+        grammar: schemas.value_of(owner, "body", Place::Json)?,
+        media_type: (kind != JSON || !has_bracket).then_some(kind),
+    })
+}
+
+/// Returns the path of the base URL, if a document, a path or an operation has one.
+fn base_path(owner: &Json) -> Option<String> {
+    let server = &owner["servers"][0];
+    let url = owner["basePath"].as_str().or(server["url"].as_str())?;
+
+    // Every second part is the name of a variable.
+    let mut expanded = String::new();
+    for (index, part) in url.split(['{', '}']).enumerate().take(MAX_URL_PARTS) {
+        let default = server["variables"][part]["default"].as_str();
+        expanded += default.filter(|_| index % 2 == 1).unwrap_or(part);
+    }
+
+    let path = match expanded.split_once("//") {
         Some((_, address)) => address.find('/').map_or("", |start| &address[start..]),
-        None if base.starts_with('/') => base,
+        None if expanded.starts_with('/') => &expanded,
         None => "",
     };
+    Some(encoded(path.trim_end_matches('/')))
+}
+
+fn encoded(path: &str) -> String {
+    Vec::from_iter(path.split('/').map(percent_encoded)).join("/")
+}
+
+/// Converts a path such as `/users/{id}`, and prefixes the path of its base URL.
+fn path<'a>(
+    schemas: &mut Schemas<'a>,
+    endpoint: &Endpoint<'a>,
+    parameters: &[&'a Json],
+) -> Result<String, String> {
+    // A fragment only keeps two operations with the same path apart.
+    let template = endpoint.path.split('#').next().unwrap_or_default();
     if !template.starts_with('/') {
         return Err("its path does not start with a slash".to_owned());
     }
 
-    let encoded = |text: &str| Vec::from_iter(text.split('/').map(percent_encoded)).join("/");
-    let mut path = encoded(base.trim_end_matches('/'));
+    let own_base = endpoint.objects.into_iter().rev().find_map(base_path);
+    let mut path = own_base.unwrap_or_else(|| "{var.base_path}".to_owned());
     let mut rest = template;
     while let Some((before, after)) = rest.split_once('{') {
         let (name, after) = after
@@ -249,19 +310,22 @@ fn path<'a>(
         let parameter = parameters
             .iter()
             .find(|it| it["in"] == "path" && it["name"] == name);
-        let schema = parameter.map_or(&Json::Null, |parameter| parameter_schema(parameter));
+        let parameter = parameter.copied().unwrap_or(&Json::Null);
 
         path += &encoded(before);
-        path += &schemas.value(schema, name, Place::Url)?;
+        path += &schemas.value_of(parameter, name, Place::Url)?;
         rest = after;
     }
     Ok(path + &encoded(rest))
 }
 
-fn json_content(content: &Json) -> Option<&Json> {
-    let mut kinds = content.as_object()?.iter();
-    let (_, media) = kinds.find(|(kind, _)| kind.contains("json") || *kind == "*/*")?;
-    Some(&media["schema"])
+fn is_json(media_type: &str) -> bool {
+    media_type.contains("json") || media_type == "*/*"
+}
+
+/// Returns the first JSON media type with its description.
+fn json_content(content: &Json) -> Option<(&String, &Json)> {
+    content.as_object()?.iter().find(|(kind, _)| is_json(kind))
 }
 
 fn reply_schema<'a>(schemas: &Schemas<'a>, endpoint: &Endpoint<'a>) -> &'a Json {
@@ -274,5 +338,5 @@ fn reply_schema<'a>(schemas: &Schemas<'a>, endpoint: &Endpoint<'a>) -> &'a Json 
     let Some(Ok(response)) = success.map(|(_, response)| schemas.resolve(response)) else {
         return &Json::Null;
     };
-    json_content(&response["content"]).unwrap_or(&response["schema"])
+    &json_content(&response["content"]).map_or(response, |(_, media)| media)["schema"]
 }

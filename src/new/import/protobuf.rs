@@ -5,6 +5,7 @@ use std::path::Path;
 use modelfuzz_grpc::Services;
 use modelfuzz_grpc::reflect::{FieldDescriptor, Kind, MessageDescriptor, MethodDescriptor};
 
+use super::reads;
 use super::workload::{
     Imported, Operation, Workload, identifier, is_id, is_same_name, quoted, snake_case,
 };
@@ -18,10 +19,6 @@ const FLAG_PRESENCE: u32 = 25;
 
 /// The depth to which replies are searched for values that a request can use.
 const REPLY_DEPTH: usize = 2;
-
-/// The words by which a method's name suggests a read, unless it also has a word for a write.
-const READS: &str = "get list range status describe read search count query lookup find";
-const WRITES: &str = "delete put set create update add remove or and";
 
 /// The packages of libraries that a Go server links, but rarely serves.
 const LIBRARIES: [&str; 5] = ["grpc.", "google.", "opentelemetry.", "envoy.", "xds."];
@@ -119,10 +116,10 @@ impl Importer {
             let operation = Operation {
                 request: format!("{path} {}", self.message(&method.input())),
                 group: Some(snake_case(service.name())),
-                is_read: is_read(&method),
+                is_read: reads::is_grpc_read(method.name()) && !method.is_server_streaming(),
                 is_stream: method.is_server_streaming(),
                 name,
-                weight: None,
+                ..Operation::default()
             };
             self.workload.add_operation(operation);
         }
@@ -248,13 +245,4 @@ fn paths_to(message: &MessageDescriptor, name: &str, kind: &Kind, depth: usize) 
         }
     }
     paths
-}
-
-fn is_read(method: &MethodDescriptor) -> bool {
-    let name = snake_case(method.name());
-    let has_word = |words: &str| {
-        name.split('_')
-            .any(|word| words.split(' ').any(|known| known == word))
-    };
-    has_word(READS) && !has_word(WRITES) && !method.is_server_streaming()
 }

@@ -216,6 +216,7 @@ fn add_command(
         _ => sequence(workload, &command.arguments(), None),
     };
     let operation = Operation {
+        headers: BTreeMap::new(),
         name: workload.reserve_name(name),
         request: format!("{words}{arguments}"),
         group: (!is_maintenance).then(|| command.text("group")),

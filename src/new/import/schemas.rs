@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
+use super::values::{Place, TYPES, basic_type, is_nullable, literal, simplest, type_of};
 use super::workload::{Workload, identifier, is_id, is_same_name, snake_case};
 
 /// The maximum nesting depth of schemas, and the maximum length of a chain of references.
@@ -21,37 +22,13 @@ const REPLY_DEPTH: usize = 3;
 /// The number of an object's optional properties that a request has on average, at most.
 const OPTIONAL_PROPERTIES: usize = 3;
 
-/// The values of the basic types. The simulated clock starts at 22:13:20 on 14 November 2023.
-const TYPES: [(&str, &[&str]); 8] = [
-    ("word", &["a", "a", "b"]),
-    ("integer", &["1", "1", "1", "0", "2", "3", "-1", "100000"]),
-    ("decimal", &["1", "0", "0.5", "-1"]),
-    ("boolean", &["false", "true"]),
-    (
-        "date_time",
-        &[
-            "2023-11-14T22:00:00Z",
-            "2023-11-14T22:13:40Z",
-            "2030-01-01T00:00:00Z",
-        ],
-    ),
-    ("date", &["2023-11-14", "2030-01-01"]),
-    (
-        "uuid",
-        &[
-            "00000000-0000-4000-8000-000000000001",
-            "00000000-0000-4000-8000-000000000002",
-        ],
-    ),
-    ("uri", &["http://127.0.0.1:9/a"]),
-];
+/// How often an object has a property such as `key`, in per cent, if its schema requires nothing.
+/// Documents that are generated from protobuf cannot say what is required.
+const ESSENTIAL_PERCENT: usize = 90;
+const ESSENTIAL_PROPERTIES: [&str; 4] = ["id", "key", "name", "value"];
 
-/// Where a value goes, which decides how it is written.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Place {
-    Json,
-    Url,
-}
+/// How much likelier a nullable schema's other values are than null.
+const NOT_NULL_WEIGHT: usize = 7;
 
 pub(super) struct Schemas<'a> {
     pub document: &'a Json,
@@ -149,7 +126,71 @@ impl<'a> Schemas<'a> {
         Ok(self.workload.add_rule(&rule, &[text]))
     }
 
+    /// Lists the examples of a schema, a parameter or a media type.
+    pub fn examples(&self, owner: &'a Json) -> Vec<&'a Json> {
+        let mut examples = vec![&owner["example"], &owner["x-example"]];
+        examples.extend(owner["examples"].as_array().into_iter().flatten());
+        for (_, named) in owner["examples"].as_object().into_iter().flatten() {
+            examples.extend(self.resolve(named).map(|named| &named["value"]));
+        }
+
+        examples.retain(|example| !example.is_null());
+        examples
+    }
+
+    /// Like [`Schemas::value`] for a parameter or a media type, whose examples are further
+    /// alternatives.
+    pub fn value_of(
+        &mut self,
+        owner: &'a Json,
+        name: &str,
+        place: Place,
+    ) -> Result<String, String> {
+        // Version 2 describes a parameter's type in the parameter itself.
+        let Some(schema) = owner.get("schema") else {
+            return self.value(owner, name, place);
+        };
+
+        let text = self.value(schema, name, place)?;
+        Ok(self.or_examples(text, owner, self.resolve(schema)?, place))
+    }
+
+    fn or_examples(&self, text: String, owner: &'a Json, schema: &Json, place: Place) -> String {
+        let mut alternatives = vec![text];
+        for example in self.examples(owner) {
+            // Some documents quote the JSON of an object as a string.
+            let quoted = example.as_str().filter(|_| type_of(schema) != "string");
+            let parsed = quoted.and_then(|text| serde_json::from_str::<Json>(text).ok());
+            alternatives.push(literal(parsed.as_ref().unwrap_or(example), place));
+        }
+        one_of(&alternatives)
+    }
+
+    /// Converts a schema that is no reference, including its examples and null.
     fn convert(&mut self, schema: &'a Json, name: &str, place: Place) -> Result<String, String> {
+        let text = self.convert_type(schema, name, place)?;
+        let text = self.or_examples(text, schema, schema, place);
+        if place == Place::Url || !is_nullable(schema) || text == "null" {
+            return Ok(text);
+        }
+
+        let name = identifier(&snake_case(name));
+        let value = self
+            .workload
+            .share_rule(&format!("{name}_not_null"), &[text]);
+        let mut alternatives = vec![value.as_str(); NOT_NULL_WEIGHT];
+        alternatives.push("null");
+        Ok(self
+            .workload
+            .share_rule(&format!("{name}_or_null"), &alternatives))
+    }
+
+    fn convert_type(
+        &mut self,
+        schema: &'a Json,
+        name: &str,
+        place: Place,
+    ) -> Result<String, String> {
         let listed = schema["enum"]
             .as_array()
             .into_iter()
@@ -218,8 +259,11 @@ impl<'a> Schemas<'a> {
             let member = format!("{}: {value}, ", literal(&(*name).into(), Place::Json));
 
             let is_required = required.iter().any(|known| known == name);
+            let is_essential = ESSENTIAL_PROPERTIES.contains(&name.to_lowercase().as_str());
             text += &if is_required {
                 member
+            } else if is_essential && required.is_empty() {
+                format!("{{({member})?{ESSENTIAL_PERCENT}}}")
             } else {
                 format!("{{({member})?{percent}}}")
             };
@@ -257,16 +301,10 @@ impl<'a> Schemas<'a> {
     }
 
     /// Returns the placeholder for a string or a number. Its values come from its type, from the
-    /// document's examples and, for an ID, from earlier replies.
+    /// schema's default and limits and, for an ID, from earlier replies.
     fn scalar(&mut self, schema: &Json, name: &str, place: Place) -> String {
-        let kind = match (type_of(schema), schema["format"].as_str()) {
-            ("integer", _) => "integer",
-            ("number", _) => "decimal",
-            (_, Some("date-time")) => "date_time",
-            (_, Some(format @ ("date" | "uuid" | "uri"))) => format,
-            _ => "word",
-        };
-        let has_quotes = place == Place::Json && !["integer", "decimal"].contains(&kind);
+        let kind = basic_type(schema);
+        let has_quotes = place == Place::Json && !["integer", "number"].contains(&type_of(schema));
         let suffix = if place == Place::Url { "_in_url" } else { "" };
         let rule = format!("{}_{kind}{suffix}", identifier(&snake_case(name)));
 
@@ -276,7 +314,7 @@ impl<'a> Schemas<'a> {
             format!("{{{kind}}}")
         };
         let mut alternatives = vec![own];
-        for key in ["default", "example", "minimum", "maximum"] {
+        for key in ["default", "minimum", "maximum"] {
             let value = schema
                 .get(key)
                 .filter(|value| value.is_number() || value.is_string());
@@ -289,24 +327,23 @@ impl<'a> Schemas<'a> {
             Vec::new()
         };
         if sources.is_empty() {
-            if !self.workload.has_rule(&rule) {
-                self.workload.add_rule(&rule, &alternatives);
-            }
-            return format!("{{{rule}}}");
+            return self.workload.share_rule(&rule, &alternatives);
         }
 
         let group = identifier(&self.group);
         let earlier = format!("{group}_{}_earlier", identifier(&snake_case(name)));
-        let (_, values) = TYPES
-            .iter()
-            .find(|(name, _)| *name == kind)
-            .expect("the kind is a type");
-        self.workload.add_value_rule(&earlier, &sources, values[0]);
-
-        let encoding = if place == Place::Json { "|json" } else { "" };
-        alternatives.extend(vec![format!("{{{earlier}{encoding}}}"); 3]);
         self.workload
-            .add_rule(&format!("{group}_{rule}"), &alternatives)
+            .add_value_rule(&earlier, &sources, simplest(schema));
+
+        let placeholder = match place {
+            // A string such as an `int64` must keep its quotes, even if its value is a number.
+            Place::Json if has_quotes && kind != "word" => format!("\"{{{earlier}}}\""),
+            Place::Json => format!("{{{earlier}|json}}"),
+            Place::Url => format!("{{{earlier}}}"),
+        };
+        alternatives.extend(vec![placeholder; 3]);
+        self.workload
+            .share_rule(&format!("{group}_{rule}"), &alternatives)
     }
 
     /// Lists the operations of the group, and the jq paths, at which replies have an ID.
@@ -353,63 +390,9 @@ impl<'a> Schemas<'a> {
     }
 }
 
-fn type_of(schema: &Json) -> &str {
-    let mut listed = schema["type"].as_array().into_iter().flatten();
-    let declared = schema["type"]
-        .as_str()
-        .or(listed.find(|kind| *kind != "null").and_then(Json::as_str));
-    let has = |key| schema.get(key).is_some();
-
-    match declared {
-        Some(kind) => kind,
-        None if has("properties") || has("allOf") || has("additionalProperties") => "object",
-        None if has("items") => "array",
-        None => "string",
-    }
-}
-
 fn one_of(alternatives: &[String]) -> String {
     match alternatives {
         [only] => only.clone(),
         _ => format!("{{({})}}", alternatives.join("|")),
     }
-}
-
-/// Formats a value from the document so that no part of it can become a placeholder or a group.
-fn literal(value: &Json, place: Place) -> String {
-    match (value, place) {
-        (Json::String(text), Place::Url) => percent_encoded(text),
-        (_, Place::Url) => percent_encoded(&value.to_string()),
-        (Json::String(_), _) => {
-            let escape =
-                |text: String, c: char| text.replace(c, &format!("\\u{:04x}", u32::from(c)));
-            "{}|,".chars().fold(value.to_string(), escape)
-        }
-        (Json::Array(items), _) => {
-            let items = Vec::from_iter(items.iter().map(|item| literal(item, place)));
-            format!("[{}]", items.join(", "))
-        }
-        (Json::Object(fields), _) => {
-            let field = |(name, value): (&String, _)| {
-                format!(
-                    "{}: {}",
-                    literal(&name.as_str().into(), place),
-                    literal(value, place)
-                )
-            };
-            format!(
-                "{{ {} }}",
-                Vec::from_iter(fields.iter().map(field)).join(", ")
-            )
-        }
-        _ => value.to_string(),
-    }
-}
-
-pub(super) fn percent_encoded(text: &str) -> String {
-    let encode = |byte: u8| match char::from(byte) {
-        plain if plain.is_ascii_alphanumeric() || "-._~:@".contains(plain) => plain.to_string(),
-        _ => format!("%{byte:02X}"),
-    };
-    text.bytes().map(encode).collect()
 }

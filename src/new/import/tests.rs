@@ -63,7 +63,7 @@ fn openapi_bodies_are_json_that_follows_the_schema() {
         let body: serde_json::Value = serde_json::from_str(body).expect(body);
 
         assert_eq!(body.get("id"), None);
-        names.insert(body["name"].as_str().unwrap().to_owned());
+        names.extend(body.get("name").unwrap().as_str().map(str::to_owned));
     }
 
     assert_eq!(Vec::from_iter(names), ["a", "b", "{odd}, |name|\""]);
@@ -239,14 +239,150 @@ fn a_description_cannot_read_the_environment_or_run_a_command() {
 }
 
 #[test]
-fn the_import_names_the_header_for_credentials() {
-    let text = "openapi: 3.0.0\n\
-        paths: {/a: {get: {}}}\n\
-        components: {securitySchemes: {token: {type: apiKey, in: header, name: X-Token}}}";
-    assert!(
-        openapi::import(text)
-            .unwrap()
-            .text
-            .contains("# headers.X-Token = ")
+fn the_import_names_each_security_scheme_and_what_it_needs() {
+    for (scheme, expected) in [
+        (
+            "type: apiKey, in: header, name: X-Token",
+            "headers.X-Token = ",
+        ),
+        (
+            "type: apiKey, in: cookie, name: id",
+            "headers.Cookie = \"id=",
+        ),
+        ("type: apiKey, in: query, name: id", "query parameter `id`"),
+        (
+            "type: http, in: header, scheme: bearer",
+            "Authorization = \"Bearer ",
+        ),
+        ("type: http, scheme: basic", "Authorization = \"Basic "),
+        ("type: oauth2", "Authorization = \"Bearer "),
+    ] {
+        let imported = import_post(
+            "",
+            &format!("components: {{securitySchemes: {{door: {{{scheme}}}}}}}"),
+        );
+        for text in [&imported.text, &imported.notes[0]] {
+            assert!(text.contains("`door`") && text.contains(expected), "{text}");
+        }
+    }
+}
+
+/// Imports a document whose only operation, `post_a`, has these fields.
+fn import_post(fields: &str, other_lines: &str) -> Imported {
+    let text = format!("openapi: 3.0.0\npaths: {{/a: {{post: {{{fields}}}}}}}\n{other_lines}");
+    openapi::import(&text).unwrap()
+}
+
+/// Returns the bodies for a JSON media type with these fields.
+fn bodies(fields: &str) -> BTreeSet<String> {
+    let body = format!("requestBody: {{content: {{application/json: {{{fields}}}}}}}");
+    let requests = requests(&import_post(&body, "named: {value: [9]}"), "post_a");
+    requests
+        .iter()
+        .map(|request| request.replace("POST /a ", ""))
+        .collect()
+}
+
+#[test]
+fn values_respect_formats_and_nullability() {
+    for (schema, expected) in [
+        ("type: string, format: byte", r#""YWFh" "YmJi""#),
+        ("type: string, contentEncoding: base64", r#""YWFh" "YmJi""#),
+        (
+            "type: string, format: int64",
+            r#""-1" "0" "1" "100000" "2" "3""#,
+        ),
+        ("type: integer, format: uint32", "0 1 100000 2 3"),
+        ("type: string, format: ipv4", r#""127.0.0.1""#),
+        ("anyOf: [{const: 1}, {nullable: true}]", "1 null"),
+        ("type: boolean, nullable: true", "false null true"),
+        ("type: [boolean, 'null']", "false null true"),
+    ] {
+        let bodies = Vec::from_iter(bodies(&format!("schema: {{{schema}}}")));
+        assert_eq!(bodies.join(" "), expected, "{schema}");
+    }
+}
+
+#[test]
+fn properties_with_the_same_name_keep_their_own_types() {
+    let bodies = bodies(
+        "schema: {oneOf: [{properties: {n: {type: integer}}}, {properties: {n: {format: int64}}}]}",
     );
+    assert_some_contain(&bodies, &[r#""n": 1"#, r#""n": "1""#]);
+}
+
+#[test]
+fn an_example_is_an_alternative_wherever_it_is() {
+    for fields in [
+        "schema: {type: array}, example: [9]",
+        "schema: {type: array}, example: '[9]'",
+        "schema: {type: array}, examples: {one: {$ref: '#/named'}}",
+        "schema: {type: array, example: [9]}",
+        "schema: {type: array, examples: [[9]]}",
+        "schema: {items: {example: 9}}",
+    ] {
+        assert_some_contain(&bodies(fields), &["[9]", "[]"]);
+    }
+
+    let imported = import_post(
+        "parameters: [{in: query, name: wait, schema: {}, example: 5s}]",
+        "",
+    );
+    assert_some_contain(&requests(&imported, "post_a"), &["wait=5s", "wait=a"]);
+}
+
+#[test]
+fn an_operation_has_the_headers_that_it_requires() {
+    let required = |fields| format!("parameters: [{{required: true, {fields}}}]");
+    let body = |kind, schema| {
+        format!("requestBody: {{content: {{{kind}: {{schema: {{type: {schema}}}}}}}}}")
+    };
+
+    for (fields, expected) in [
+        (
+            required("in: header, name: Content-Type"),
+            r#"Content-Type = "application/json""#,
+        ),
+        (
+            required("in: header, name: V, schema: {enum: [2]}"),
+            r#"V = "2""#,
+        ),
+        (
+            required("in: cookie, name: c, example: d"),
+            r#"Cookie = "c=d""#,
+        ),
+        (
+            body("application/json", "string"),
+            r#"Content-Type = "application/json""#,
+        ),
+        (
+            body("application/patch+json", "object"),
+            r#"Content-Type = "application/patch+json""#,
+        ),
+        (body("text/csv", "string"), r#"Content-Type = "text/csv""#),
+    ] {
+        let imported = import_post(&fields, "");
+        let line = definition(&imported, "post_a");
+        assert!(line.contains(&format!("headers.{expected}")), "{line}");
+    }
+
+    // The user's own credentials must not be overridden.
+    let scheme = "securityDefinitions: {door: {type: apiKey, in: header, name: Token}}";
+    let imported = import_post(&required("in: header, name: token"), scheme);
+    assert!(!definition(&imported, "post_a").contains("headers"));
+}
+
+#[test]
+fn a_path_starts_with_the_nearest_base_url() {
+    let servers = "servers: [{url: '{scheme}://h/{version}', variables: {version: {default: v2}}}]";
+    for (own, expected) in [
+        ("", "POST /v2/a?"),
+        ("servers: [{url: /own}], ", "POST /own/a?"),
+    ] {
+        let imported = import_post(
+            &format!("{own}parameters: [{{in: query, name: q}}]"),
+            servers,
+        );
+        assert_some_contain(&requests(&imported, "post_a"), &[expected]);
+    }
 }

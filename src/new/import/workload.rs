@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use toml_edit::Value;
+use toml_edit::{Key, Value};
 
 /// The weight of a read. Reads mostly matter in comparisons, which send them anyway.
 const READ_WEIGHT: u32 = 3;
@@ -12,6 +12,8 @@ const READ_WEIGHT: u32 = 3;
 pub struct Imported {
     pub text: String,
     pub operations: usize,
+    /// What the user may have to add, such as credentials.
+    pub notes: Vec<String>,
     /// The names of the skipped operations, by reason.
     pub skipped: BTreeMap<String, Vec<String>>,
 }
@@ -25,6 +27,7 @@ impl Imported {
         Imported {
             text: text.to_owned(),
             operations: operations.matches(" request = ").count(),
+            notes: Vec::new(),
             skipped: BTreeMap::new(),
         }
     }
@@ -34,6 +37,7 @@ impl Imported {
 pub(super) struct Operation {
     pub name: String,
     pub request: String,
+    pub headers: BTreeMap<String, String>,
     pub group: Option<String>,
     /// Whether the answers are compared.
     pub is_read: bool,
@@ -45,11 +49,16 @@ pub(super) struct Operation {
 pub(super) struct Workload {
     /// The lines of `[client]`.
     pub client: Vec<String>,
+    pub notes: Vec<String>,
+    /// The prefix of all paths in an HTTP API.
+    pub base_path: Option<String>,
     /// The entries of `check.sort`.
     pub sort: Vec<String>,
     /// The values of the basic types, which users edit most often.
     types: Vec<(String, String)>,
     rules: BTreeMap<String, String>,
+    /// The number of each distinct definition that a shared rule has.
+    variants: BTreeMap<String, BTreeMap<String, usize>>,
     operations: Vec<Operation>,
     names: BTreeSet<String>,
     skipped: BTreeMap<String, Vec<String>>,
@@ -67,12 +76,19 @@ impl Workload {
 
     /// Defines a rule, and returns its placeholder.
     pub fn add_rule(&mut self, name: &str, alternatives: &[impl AsRef<str>]) -> String {
-        let value = match alternatives {
-            [only] => quoted(only.as_ref()),
-            _ => list(alternatives),
-        };
-        self.rules.insert(name.to_owned(), value);
+        self.rules.insert(name.to_owned(), rule_value(alternatives));
         format!("{{{name}}}")
+    }
+
+    /// Like [`Workload::add_rule`], but numbers the name if another rule with this name differs.
+    pub fn share_rule(&mut self, wanted: &str, alternatives: &[impl AsRef<str>]) -> String {
+        let variants = self.variants.entry(wanted.to_owned()).or_default();
+        let next = variants.len() + 1;
+
+        match *variants.entry(rule_value(alternatives)).or_insert(next) {
+            1 => self.add_rule(wanted, alternatives),
+            number => self.add_rule(&format!("{wanted}_{number}"), alternatives),
+        }
     }
 
     /// Defines a rule for the values at some paths in the results of some operations.
@@ -151,6 +167,11 @@ impl Workload {
             text += &format!("sort = {}\n", list(&self.sort));
         }
 
+        if let Some(path) = &self.base_path {
+            text += "\n[variables]\n# The prefix of every path. Some documents omit one such as \"/v1\".\n";
+            text += &format!("base_path = {}\n", quoted(path));
+        }
+
         text += "\n[grammar]\n# Few values make requests meet. List a value twice to double its weight.\n";
         for (name, value) in &self.types {
             text += &format!("{name} = {value}\n");
@@ -172,6 +193,7 @@ impl Workload {
         Ok(Imported {
             text,
             operations: self.operations.len(),
+            notes: self.notes,
             skipped: self.skipped,
         })
     }
@@ -185,6 +207,9 @@ impl Operation {
                 .iter()
                 .map(|group| format!("group = {}", quoted(&identifier(group)))),
         );
+        for (name, value) in &self.headers {
+            keys.push(format!("headers.{} = {}", Key::new(name), quoted(value)));
+        }
         if self.is_stream {
             keys.push("stream = \".\"".to_owned());
         }
@@ -201,6 +226,13 @@ impl Operation {
 /// Formats a TOML string. It may come from the description, so it must not read the environment.
 pub(super) fn quoted(text: &str) -> String {
     Value::from(text.replace("{env.", "{ env.")).to_string()
+}
+
+fn rule_value(alternatives: &[impl AsRef<str>]) -> String {
+    match alternatives {
+        [only] => quoted(only.as_ref()),
+        _ => list(alternatives),
+    }
 }
 
 fn list(texts: &[impl AsRef<str>]) -> String {

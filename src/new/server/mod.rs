@@ -140,5 +140,8 @@ fn print_import(imported: &Imported, console: &mut Console<'_>) -> Result<(), Co
         }
         writeln!(console.out, "Skipped, because {reason}: {list}")?;
     }
+    for note in &imported.notes {
+        writeln!(console.out, "{note}")?;
+    }
     Ok(())
 }
