@@ -161,5 +161,8 @@ fn print_import(imported: &Imported, console: &mut Console<'_>) -> Result<(), Co
         }
         writeln!(console.out, "Skipped, because {reason}: {list}")?;
     }
+    for note in &imported.notes {
+        writeln!(console.out, "{note}")?;
+    }
     Ok(())
 }

@@ -599,6 +599,7 @@ impl Cluster {
         self.now += MILLISECOND;
         node.known_time = self.now;
         self.network.power_on(id);
+        self.clients.begin_repetition(id);
 
         // Packets for an earlier process's connections may still be in flight.
         let commands = [

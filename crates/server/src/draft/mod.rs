@@ -173,7 +173,7 @@ impl Draft {
         let mut text = self.servers.clone();
         for (index, request) in requests.iter().enumerate() {
             text += &format!(
-                "[[bootstrap.requests]]\nsend = '{first} {request}'\nsave_as = 'reply{index}'\n"
+                "[[bootstrap.requests]]\nsend = '{first} {request}'\nsave.reply{index} = '.'\n"
             );
         }
 

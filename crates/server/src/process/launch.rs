@@ -126,7 +126,8 @@ pub(crate) fn program_in_image(
     path.ok_or_else(|| format!("the image has no file {program:?}"))
 }
 
-fn host_names(machines: &[Machine]) -> Vec<Vec<String>> {
+/// Lists the names that resolve to each machine, starting with its own.
+pub(crate) fn host_names(machines: &[Machine]) -> Vec<Vec<String>> {
     let mut hosts = Vec::from_iter(machines.iter().map(Machine::host_names));
 
     for machine in machines.iter().filter(|it| it.is_server()) {

@@ -101,6 +101,8 @@ pub(crate) fn start(
     output.has_log_format = file.check.log_format.is_some();
     let mut clients = Clients::new(file.plans.clone(), nodes, statuses, setup_errors.clone());
     clients.saved = Rc::new(file.values.clone());
+    clients.hosts = launch::host_names(&machines).into();
+
     let wall_offset = file.start_date() - START;
     let mut formed = Cluster::new(
         machines.clone(),
