@@ -10,7 +10,10 @@ const READS: &str = "get list range describe read search count lookup find fetch
 const GRPC_READS: &str = "status query";
 
 /// The words that suggest a write, whatever else a name contains.
-const WRITES: &str = "delete put set create update add remove or and respond reset generate issue";
+const WRITES: &str = "delete put set create update add remove or and respond reset";
+
+/// The words for a GET that creates something, such as credentials.
+const ISSUES: &str = "generate issue request";
 
 fn has_word(name: &str, words: &str) -> bool {
     let name = identifier(&snake_case(name));
@@ -25,7 +28,7 @@ pub(super) fn is_grpc_read(name: &str) -> bool {
 /// `name` is the operation's ID, or else its method and path.
 pub(super) fn is_http_read(method: &str, path: &str, name: &str) -> bool {
     match method {
-        "get" => has_word(name, READS) || !has_word(name, WRITES),
+        "get" => has_word(name, READS) || !(has_word(name, WRITES) || has_word(name, ISSUES)),
         // A read with a body has a path such as `/kv/range`.
         "post" => {
             let has_verb = READS
@@ -47,6 +50,7 @@ mod tests {
             ("get", "/health", "health", true),
             ("get", "/issues/1", "getIssue", true),
             ("get", "/creds", "generate-credentials", false),
+            ("get", "/creds", "requestCredentials", false),
             ("post", "/kv/range", "KV_Range", true),
             ("post", "/kv/range", "KV_DeleteRange", false),
             ("post", "/list", "post /list", false),

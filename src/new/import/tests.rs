@@ -386,3 +386,17 @@ fn a_path_starts_with_the_nearest_base_url() {
         assert_some_contain(&requests(&imported, "post_a"), &[expected]);
     }
 }
+
+#[test]
+fn a_gateway_request_usually_has_its_key_and_may_open_a_stream() {
+    let imported = import_post(
+        "parameters: [{in: body, schema: {properties: {key: {const: 1}, limit: {const: 2}}}}], \
+         responses: {200: {schema: {title: Stream result of Event}}}",
+        "",
+    );
+
+    let line = definition(&imported, "post_a");
+    for part in [r#""key": 1, )?90"#, r#""limit": 2, )?40"#, "stream = "] {
+        assert!(line.contains(part), "{line}");
+    }
+}

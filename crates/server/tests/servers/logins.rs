@@ -99,6 +99,16 @@ fn a_restarted_node_is_unsealed_and_logged_in_to_whatever_interrupts_that() {
 }
 
 #[test]
+fn a_node_that_joins_is_unsealed_too() {
+    let lines = format!("{WITH_TOKEN}\ntime.per_tick = '3s'\nbootstrap.spare_nodes = ['n2']");
+    let schedule = "join n2; tick n1; call n2 get key=key1";
+    assert_outcomes(
+        &sealed(&lines),
+        &[(schedule, &["Returned(call = 1, result = Nil)"])],
+    );
+}
+
+#[test]
 fn comparisons_read_with_the_token_of_the_bootstrap() {
     for check in ["check.replicas = true", "check.restart = 'stop'"] {
         let setup = sealed(&format!("{WITH_TOKEN}\n{check}"));
