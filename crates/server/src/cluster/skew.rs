@@ -26,7 +26,7 @@ impl Cluster {
     /// new fault: servers would wait for hours for the deadlines that they have already computed.
     pub(crate) fn remove_skew(&mut self, trace: &mut Trace) -> bool {
         let offset = self.max_wall_offset;
-        let mut behind = Vec::from_iter(self.ids().chain(self.client_program()));
+        let mut behind = Vec::from_iter(self.machines.iter().map(|machine| machine.id));
         behind.retain(|id| self.nodes[id.index()].wall_offset != offset);
 
         for &id in &behind {

@@ -424,6 +424,13 @@ fn inherit(file: &mut DeTable<'_>) {
             }
         }
 
+        // An upgrade must not turn the role into another program.
+        for (key, upgrade) in [("command", "upgrade_command"), ("image", "upgrade_image")] {
+            if role.contains_key(key) {
+                server.remove(upgrade);
+            }
+        }
+
         let own = schema::properties(schema).filter_map(|(key, _)| role.remove_entry(key));
         merge(&mut server, own.collect(), schema);
         role.insert(

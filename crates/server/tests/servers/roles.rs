@@ -143,8 +143,19 @@ fn only_roles_with_a_port_get_requests() {
 #[test]
 fn an_upgrade_needs_a_role_with_a_second_version() {
     let keys = "upgrade_command = ['sh', '-c', 'echo new; sleep 999']";
-    let mut system = cluster(&[("a", keys, "sleep 999")], "").start();
+    let other = "server.upgrade_command = ['sleep', '999']";
+    let mut system = cluster(&[("a", keys, "sleep 999")], other).start();
 
     let schedule = "crash n1 keep\ncrash n3 keep\nupgrade n1\ntick n2";
     assert_eq!(output(&mut *system, schedule), ["n3: new"]);
+}
+
+#[test]
+fn healing_also_corrects_the_clocks_of_clients() {
+    let script = "sleep 1; echo $((EPOCHSECONDS % 1000)); sleep 999";
+    let roles = [("a", "", script), ("b", "kind = 'client'", script)];
+    let mut system = cluster(&roles, "bootstrap.settle_time = '0s'").start();
+
+    let lines = output(&mut *system, "clock-jump n1 +3\nheal\ntick 4");
+    assert_eq!(lines, ["n3: 17", "n4: 17"]);
 }

@@ -85,8 +85,7 @@ pub(crate) struct Network {
     streams: BTreeMap<End, Stream>,
     /// The nodes that have ever listened on a port, keyed by (port, is UDP).
     ports: BTreeMap<(u16, bool), BTreeSet<NodeId>>,
-    /// The number of servers. The node after them is the client program, which is never
-    /// partitioned.
+    /// The number of servers. The clients and jobs after them are never partitioned.
     servers: u8,
     /// The connection that delivers next, if this is not the one with the oldest packet.
     preferred: Option<End>,
