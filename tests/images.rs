@@ -432,6 +432,28 @@ fn test_commands_run_in_their_image_after_its_setup() {
 }
 
 #[test]
+fn a_client_is_still_checked_after_the_drivers_have_been_killed() {
+    let project = Project::new();
+    project.write("root/t/parallel_driver_a", "#!/bin/sh\nsleep 9999");
+    project.write("root/t/eventually_b", "#!/bin/sh\necho >/tmp/end; sleep 3");
+    project.write("schedule", "call n1 parallel_driver_a");
+
+    for (program, code, expected) in [
+        (
+            "until [ -e /tmp/end ]; do sleep 2; done; exit 3",
+            1,
+            "the client c exited with code 3",
+        ),
+        ("true", 0, "the client c exits before the first fault"),
+    ] {
+        let role = format!("[roles.c]\nkind = 'client'\ncommand = ['sh', '-c', '{program}']");
+        let keys = format!("[client]\ntest_directory = '/t'\n{role}");
+        project.write("cluster.toml", &script(":", &keys));
+        assert_contains(&project.run(REPLAY, code), expected);
+    }
+}
+
+#[test]
 fn shell_commands_run_in_the_image_of_the_client_role() {
     let project = Project::new();
     project.add_register();

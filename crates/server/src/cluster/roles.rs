@@ -40,6 +40,35 @@ impl Cluster {
         self.stop(id, Crash::Keep);
     }
 
+    /// Lists the clients that have programs of their own, each with whether that is still running.
+    fn workloads(&self) -> impl Iterator<Item = (&Machine, bool)> {
+        let clients = self
+            .machines
+            .iter()
+            .filter(|it| it.role.kind == RoleKind::Client);
+        clients.filter(|it| it.role.has_program).map(|machine| {
+            if machine.runs_requests {
+                (machine, self.clients.runs_own_program())
+            } else {
+                (machine, self.is_up(machine.id))
+            }
+        })
+    }
+
+    pub(crate) fn has_running_workload(&self) -> bool {
+        self.workloads().any(|(_, is_running)| is_running)
+    }
+
+    /// Returns a warning for each client whose program has exited during the bootstrap.
+    pub(crate) fn describe_finished_clients(&self) -> Vec<String> {
+        let finished = self.workloads().filter(|(_, is_running)| !is_running);
+        finished
+            .map(|(client, _)| {
+                format!("the program of the client {client} exits before the first fault")
+            })
+            .collect()
+    }
+
     /// Returns whether a program has called `setup_complete` in an Antithesis SDK.
     pub(crate) fn is_setup_complete(&self) -> bool {
         self.sdk_output.is_setup_complete

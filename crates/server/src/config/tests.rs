@@ -305,6 +305,14 @@ fn mistakes_in_roles_name_their_keys() {
         ("roles.a.comand = []", "did you mean `command`?"),
         ("roles.a.server = {}", "unknown key `roles.a.server`"),
         ("server.count = 2", "`count` in `[roles.NAME]`"),
+        (
+            "roles = { a = {}, b.host_names = ['n1'] }\noperations.get = '$ get {node}'",
+            "would not reach it",
+        ),
+        (
+            "roles = { a = {}, b.port = 1 }\nbootstrap.spare_nodes = ['b']",
+            "with a `port` must run",
+        ),
         ("roles.n2 = {}", "invalid name"),
         (
             "roles = { a.count = 2, a1 = {} }",

@@ -248,17 +248,50 @@ impl ClusterFile {
 
         for machine in self.machines(nodes) {
             self.check_machine(&machine, nodes)?;
+            self.check_host_names(&machine, nodes)?;
         }
 
         self.called_nodes(nodes)?;
         if self.check.replicas && self.nodes_with_port(nodes).len() < 2 {
-            return Err(self
-                .source
-                .error("check.replicas", "a single node has no replicas"));
+            let help = if nodes > 1 {
+                "\nhelp: set `port` in the roles of the replicas"
+            } else {
+                ""
+            };
+            self.invalid(
+                "check.replicas",
+                &format!("a single node has no replicas{help}"),
+            )?;
         }
 
         self.plans.check_nodes(nodes, &self.spare_nodes(nodes)?)?;
         Ok(nodes)
+    }
+
+    /// Fails if requests that are meant for a node would reach a machine that has its ID as a host name.
+    fn check_host_names(&self, machine: &Machine, nodes: u8) -> Result<(), String> {
+        let mut ids = machine
+            .role
+            .host_names
+            .iter()
+            .filter_map(|name| name.parse::<NodeId>().ok());
+        let Some(id) = ids.find(|id| *id != machine.id && id.0 < nodes) else {
+            return Ok(());
+        };
+
+        let has_node_argument = self
+            .source
+            .strings_in("arguments")
+            .any(|it| it.trim() == "node");
+        if self.source.text().contains("{node") || has_node_argument || self.plans.has_program {
+            let message = format!(
+                "`{id}` is a host name of {machine}, so requests for the node {id} would not reach it\n\
+                 help: rename the host, or move its role to position {}",
+                id.0 + 1
+            );
+            return self.invalid(&self.key_of(&machine.role, "host_names"), &message);
+        }
+        Ok(())
     }
 
     /// Checks every placeholder that is expanded for a machine.
@@ -329,9 +362,17 @@ impl ClusterFile {
 
         let nodes = self.resolve_nodes(KEY, &self.bootstrap.spare_nodes, size)?;
         if nodes.len() == usize::from(size) {
-            return Err(self
-                .source
-                .error(KEY, "at least one node must run from the start"));
+            self.invalid(KEY, "at least one node must run from the start")?;
+        }
+        if self
+            .nodes_with_port(size)
+            .iter()
+            .all(|id| nodes.contains(id))
+        {
+            self.invalid(
+                KEY,
+                "at least one node with a `port` must run from the start",
+            )?;
         }
         Ok(nodes)
     }

@@ -317,7 +317,7 @@ impl Service {
             RoleKind::Job => "job that runs once, before any fault".to_owned(),
             RoleKind::Client => "client that runs during the faults".to_owned(),
             RoleKind::Server if self.listeners.is_empty() => {
-                "server that does not listen on a TCP port; for a workload, set `kind = \"client\"`"
+                "server that does not listen on a TCP port; set its `kind` if it is a client or a slow job"
                     .to_owned()
             }
             RoleKind::Server => {

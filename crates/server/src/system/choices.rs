@@ -137,8 +137,9 @@ impl Servers {
 
     /// Runs the whole cluster for a while without new faults.
     fn tick(&mut self, node: NodeRef, count: u8, trace: &mut Trace) -> Option<Choice> {
-        // The node does not matter, but a tick is skipped if all nodes are down.
-        let id = self.pick_node(node, |id| self.cluster.is_up(id))?;
+        // The node does not matter, but a tick is skipped if there is nothing to run.
+        let has_workload = self.cluster.has_running_workload();
+        let id = self.pick_node(node, |id| has_workload || self.cluster.is_up(id))?;
         self.cluster.operate(self.ticks(count), trace);
 
         Some(Choice::Tick {

@@ -202,6 +202,13 @@ fn jobs_and_clients(
             late.push(program(Stage::Normal)?);
         }
     }
+
+    // If one client had a head start, it might finish before the first fault.
+    let delay = late.iter().map(|it| it.machine.role.start_delay.0).max();
+    for Program { machine, .. } in &mut late {
+        machine.role.start_delay.0 = delay.expect("there is a client");
+        machine.role.after.clear();
+    }
     Ok((early, late))
 }
 

@@ -110,7 +110,8 @@ pub(crate) fn check_requests(file: &ClusterFile, cluster: &mut Cluster) -> Resul
     Ok(Trial { warnings, results })
 }
 
-/// Returns a warning for each server that accepts no requests. Fails if no server accepts them.
+/// Returns a warning for each server that accepts no requests. Fails if no server with the same `port`
+/// accepts them.
 fn check_ports(cluster: &mut Cluster) -> Result<Vec<String>, String> {
     let nodes = cluster.first_nodes_with_port();
     let all_listen = |cluster: &Cluster| nodes.iter().all(|&id| cluster.accepts_clients(id));
@@ -118,15 +119,19 @@ fn check_ports(cluster: &mut Cluster) -> Result<Vec<String>, String> {
 
     let mut warnings = Vec::new();
     for &id in nodes.iter().filter(|&&id| !cluster.accepts_clients(id)) {
-        warnings.push(format!(
-            "{} did not accept requests\n{}",
-            cluster.machine(id),
+        let machine = cluster.machine(id);
+        let warning = format!(
+            "{machine} did not accept requests\n{}",
             cluster.advise_on_port(id)
-        ));
-    }
+        );
 
-    if warnings.len() == nodes.len() && cluster.failure.is_none() {
-        return Err(warnings.swap_remove(0));
+        // A standby need not listen, but a `port` on which nobody does is a mistake.
+        let port = machine.role.server.port;
+        let shares_port = |other: &NodeId| cluster.machine(*other).role.server.port == port;
+        if !listeners(cluster).iter().any(shares_port) && cluster.failure.is_none() {
+            return Err(warning);
+        }
+        warnings.push(warning);
     }
     Ok(warnings)
 }

@@ -92,18 +92,25 @@ fn a_failed_start_names_its_role() {
 
 #[test]
 fn a_client_runs_during_the_schedule_and_must_not_fail() {
-    let load = [(
-        "load",
-        "kind = 'client'",
-        "sleep 1; exec 3<>/dev/tcp/store1/80",
-    )];
+    let load = [
+        (
+            "load",
+            "kind = 'client'",
+            "sleep 1; exec 3<>/dev/tcp/store1/80",
+        ),
+        (
+            "late",
+            "kind = 'client'\nstart_delay = '9s'\nafter = ['load']",
+            "true",
+        ),
+    ];
 
     // With a shell command, the client's program is a child of the shell.
     for lines in ["", "bootstrap.requests = ['n1 $ true']"] {
         let mut system = cluster(&load, lines).start();
         output(&mut *system, "tick n1 4");
 
-        events(&mut *system, "crash n1 keep\ntick n2 4");
+        events(&mut *system, "crash n1 keep\ncrash n2 keep\ntick 4");
         let failure = system.check().unwrap_err().to_string();
         assert_contains(&failure, "the client load exited with code 1");
         assert_contains(&failure, "Connection refused");
@@ -158,4 +165,10 @@ fn healing_also_corrects_the_clocks_of_clients() {
 
     let lines = output(&mut *system, "clock-jump n1 +3\nheal\ntick 4");
     assert_eq!(lines, ["n3: 17", "n4: 17"]);
+}
+
+#[test]
+fn a_port_on_which_nobody_listens_is_an_error() {
+    let setup = cluster(&[("a", "port = 81", "sleep 999")], "operations.write = 'w'");
+    assert_contains(&setup.start_error(), "n3 (a) did not accept requests");
 }

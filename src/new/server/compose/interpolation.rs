@@ -126,38 +126,72 @@ fn split_braces(text: &str) -> Option<(&str, &str)> {
 }
 
 impl Variables {
-    /// Parses the `NAME=VALUE` lines of an environment file, whose values can use earlier variables.
-    pub(super) fn parse_env_file(&mut self, text: &str) -> BTreeMap<String, String> {
+    /// Parses an environment file (Compose Specification, "Env_file format"). Its values can use
+    /// earlier variables.
+    pub(super) fn parse_env_file(&mut self, mut text: &str) -> BTreeMap<String, String> {
         let outer = self.values.clone();
         let mut variables = BTreeMap::new();
 
-        for line in text
-            .lines()
-            .map(str::trim)
-            .filter(|it| !it.starts_with('#'))
-        {
-            let line = line.strip_prefix("export ").unwrap_or(line);
-            if let Some((name, value)) = line.split_once('=') {
-                let value = self.parse_value(value.trim_start());
-                self.values.insert(name.trim().to_owned(), value.clone());
-                variables.insert(name.trim().to_owned(), value);
+        while !text.is_empty() {
+            text = text.trim_start();
+            text = text.strip_prefix("export ").unwrap_or(text);
+            let (name, mut rest) =
+                text.split_at(text.find(['=', ':', '#', '\n']).unwrap_or(text.len()));
+            let name = name.trim();
+
+            // A name without a value passes on the variable from `.env`.
+            let mut value = self.values.get(name).cloned();
+            if let Some(start) = rest.strip_prefix(['=', ':']) {
+                let (parsed, after) = self.parse_value(start);
+                (value, rest) = (Some(parsed), after);
             }
+
+            if let Some(value) = value {
+                self.values.insert(name.to_owned(), value.clone());
+                variables.insert(name.to_owned(), value);
+            }
+            text = rest.split_once('\n').map_or("", |(_, next)| next);
         }
 
         self.values = outer;
         variables
     }
 
-    fn parse_value(&mut self, text: &str) -> String {
-        let between = |quote| Some(text.strip_prefix(quote)?.rsplit_once(quote)?.0);
+    /// Returns the value at the start of a text, and a rest that starts in the value's last line.
+    fn parse_value<'a>(&mut self, text: &'a str) -> (String, &'a str) {
+        let start = text.trim_start_matches([' ', '\t']);
+        if let Some(literal) = unquote(start, '\'') {
+            return literal;
+        }
+        if let Some((value, rest)) = unquote(start, '"') {
+            return (self.expand(&value), rest);
+        }
 
-        if let Some(literal) = between('\'') {
-            literal.to_owned()
-        } else if let Some(text) = between('"') {
-            self.expand(&text.replace("\\n", "\n").replace("\\\"", "\""))
-        } else {
-            let (value, _comment) = text.split_once(" #").unwrap_or((text, ""));
-            self.expand(value.trim_end())
+        let line = text.lines().next().unwrap_or_default();
+        let (value, _comment) = line.split_once(" #").unwrap_or((line, ""));
+        (self.expand(value.trim()), text)
+    }
+}
+
+/// Reads a quoted value, which may span lines, and returns it with the rest of the text.
+fn unquote(text: &str, quote: char) -> Option<(String, &str)> {
+    let mut chars = text.strip_prefix(quote)?.chars();
+    let mut value = String::new();
+
+    loop {
+        match chars.next()? {
+            c if c == quote => return Some((value, chars.as_str())),
+            '\\' => match (quote, chars.next()?) {
+                ('"', 'n') => value.push('\n'),
+                ('"', 'r') => value.push('\r'),
+                ('"', 't') => value.push('\t'),
+                ('"', '\\') => value.push('\\'),
+                // The value has yet to be expanded.
+                ('"', '$') => value.push_str("$$"),
+                (_, c) if c == quote => value.push(c),
+                (_, c) => value.extend(['\\', c]),
+            },
+            c => value.push(c),
         }
     }
 }
@@ -165,6 +199,25 @@ impl Variables {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_environment_file_has_quotes_escapes_and_comments() {
+        for (text, expected) in [
+            ("A=\"one\nB=two\"\n", "one\nB=two"),
+            ("A='y' # it's", "y"),
+            (r#"A="\$b \\new \"" # "c""#, r#"$b \new ""#),
+            (r"A='\n\''", r"\n'"),
+            ("# B=1\r\n\r\nA: b:c=d#e\r\n", "b:c=d#e"),
+            ("A= # empty\nB", ""),
+            ("A", "outer"),
+        ] {
+            let mut variables = Variables::default();
+            variables.values.insert("A".to_owned(), "outer".to_owned());
+
+            let parsed = Vec::from_iter(variables.parse_env_file(text));
+            assert_eq!(parsed, [("A".to_owned(), expected.to_owned())], "{text}");
+        }
+    }
 
     #[test]
     fn variables_are_expanded_as_in_compose() {

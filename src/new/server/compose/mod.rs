@@ -114,7 +114,8 @@ fn read_variables(base: &Path) -> Variables {
         .insert("PWD".to_owned(), base.display().to_string());
 
     let path = base.join(".env");
-    if mounts::stays_within(&path, base)
+    if path.is_file()
+        && mounts::stays_within(&path, base)
         && let Ok(text) = fs::read_to_string(path)
     {
         let values = variables.parse_env_file(&text);

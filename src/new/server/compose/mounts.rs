@@ -13,7 +13,7 @@ use crate::new::paths;
 /// The host files that only set the time zone.
 const TIME_ZONE: [&str; 2] = ["/etc/localtime", "/etc/timezone"];
 
-/// A volume or directory that other services may mount as well.
+/// A volume, directory or file that other services may mount as well.
 #[derive(Debug)]
 pub(super) struct Source {
     /// The name of a volume, or an absolute path.
@@ -115,7 +115,7 @@ impl Service {
         if source.starts_with('~') || !stays_within(&path, &project.base) {
             self.refuse(
                 &key,
-                "the source is outside the project; add it to `files` yourself",
+                "the source, or a link in it, leads outside the project; add it to `files` yourself",
             );
         } else if !path.exists() {
             // Docker creates a missing source as an empty directory.
@@ -129,9 +129,7 @@ impl Service {
             self.mounts.insert(target, path.clone());
         }
 
-        if !path.is_file() {
-            self.sources.push(Source { path, is_writable });
-        }
+        self.sources.push(Source { path, is_writable });
     }
 }
 
@@ -174,7 +172,8 @@ pub(super) fn shared_volumes(services: &[Service], base: &Path) -> Vec<Untransla
                 name.display(),
                 Vec::from_iter(names).join(", ")
             ),
-            changes_meaning: true,
+            // A single file is nearly always a configuration that merely lacks `:ro`.
+            changes_meaning: !(path.is_absolute() && path.is_file()),
         });
     }
     shared

@@ -115,5 +115,7 @@ fn mentions_address(path: &Path, owners: &BTreeMap<String, String>, depth: usize
     }
 
     let mut children = path.read_dir().into_iter().flatten().flatten();
-    depth > 0 && children.any(|child| mentions_address(&child.path(), owners, depth - 1))
+    depth > 0
+        && !path.is_symlink()
+        && children.any(|child| mentions_address(&child.path(), owners, depth - 1))
 }

@@ -271,6 +271,11 @@ impl Service {
                 continue;
             }
 
+            // Reading a FIFO would never end.
+            if path.exists() && !path.is_file() {
+                return Err(format!("{} is not a regular file", path.display()));
+            }
+
             match fs::read_to_string(&path) {
                 Ok(text) => self.environment.extend(variables.parse_env_file(&text)),
                 Err(_) if file["required"] == false => {}

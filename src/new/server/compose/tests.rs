@@ -154,6 +154,7 @@ files."/c" = "a2.conf"
         "`networks.ipv4_address` of b:",
         "`restart` of a, b:",
         "`volumes./etc` of a:",
+        "the shared volume `./a2.conf` of b, n0:",
         "`$UNSET`",
     ];
     assert_eq!(translation.untranslated.len(), starts.len());
@@ -213,6 +214,10 @@ fn errors_say_what_to_do() {
         ("version: 3", "the key `services`"),
         ("services: { a: { image: 'a:$TAG' } }", "set `TAG` in"),
         ("services: { a: { extends: b } }", "flatten"),
+        (
+            "services: { a: { env_file: images } }",
+            "not a regular file",
+        ),
         ("include: [b]", "flatten"),
         ("services: {}", "found 0 services"),
         ("services: { a: 1 }", "`services.a`: expected a mapping"),

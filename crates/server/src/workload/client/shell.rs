@@ -25,6 +25,9 @@ const MAX_RUNNING: usize = 8;
 /// The task number under which the shell reports the end of the client role's own program.
 const OWN_PROGRAM: TaskId = TaskId::MAX;
 
+/// The exit code with which a shell reports SIGTERM.
+const TERMINATED: u64 = 143;
+
 /// The state of the conversation with the shell.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Shell {
@@ -33,6 +36,8 @@ pub(super) struct Shell {
     running: BTreeSet<TaskId>,
     /// The name of the client, while its own program runs beside the commands.
     own_program: Option<String>,
+    /// Whether the shell has sent SIGTERM. The own program ignores that, unless it has a handler.
+    has_killed: bool,
 }
 
 impl Shell {
@@ -81,8 +86,7 @@ impl Clients {
     pub(crate) fn kill_commands(&mut self, trace: &mut Trace) {
         let running = std::mem::take(&mut self.shell.running);
         if !running.is_empty() {
-            // The role's own program ignores the signal, unless it has a handler and exits.
-            self.shell.own_program = None;
+            self.shell.has_killed = true;
             self.send_to_shell("trap '' TERM; kill 0; trap - TERM\n".to_owned());
         }
         for task in running {
@@ -122,15 +126,25 @@ impl Clients {
         }
     }
 
+    fn end_own_program(&mut self, code: u64) {
+        let Some(client) = self.shell.own_program.take() else {
+            return;
+        };
+        if code == 0 || self.shell.has_killed && code == TERMINATED {
+            return;
+        }
+
+        let mut failure = format!("the client {client} exited with code {code}");
+        if self.shell.has_killed {
+            failure += "\nnote: it has received the SIGTERM that ended the remaining drivers";
+        }
+        self.tests.failure.get_or_insert(failure);
+        self.tests.has_failed_program = true;
+    }
+
     fn end_command(&mut self, task: TaskId, code: u64, output: &str, trace: &mut Trace) {
         if task == OWN_PROGRAM {
-            if let Some(client) = self.shell.own_program.take().filter(|_| code != 0) {
-                self.tests
-                    .failure
-                    .get_or_insert(format!("the client {client} exited with code {code}"));
-                self.tests.has_failed_program = true;
-            }
-            return;
+            return self.end_own_program(code);
         }
 
         self.shell.running.remove(&task);
