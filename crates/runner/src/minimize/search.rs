@@ -11,6 +11,9 @@ use super::Minimizer;
 use crate::fuzz::shutdown;
 use crate::{Activity, CommandError, Runner};
 
+/// Shorter schedules run from the start, because rewinding a cluster is cheaper than copying a snapshot.
+const MIN_CHOICES_FOR_CHECKPOINTS: usize = 8;
+
 /// A cheap way to see whether a candidate probably has a certain failure.
 pub(super) struct Shortcut {
     signature: Signature,
@@ -37,7 +40,7 @@ impl Shortcut {
         has_stable_phase: bool,
     ) -> Result<Option<FailedRun>, SetUpError> {
         let mut failed = runner.with_short_phase(self.phase, |runner| {
-            self.checkpoints.run(runner, schedule, has_stable_phase)
+            self.execute(runner, schedule, has_stable_phase)
         })?;
 
         // A short phase may give up in an earlier wait, which only needed more time.
@@ -46,9 +49,33 @@ impl Shortcut {
             && *signature != self.signature
             && signature.needs_stable_phase()
         {
-            failed = self.checkpoints.run(runner, schedule, has_stable_phase)?;
+            failed = self.execute(runner, schedule, has_stable_phase)?;
         }
         Ok(failed.filter(|failed| failed.signature == self.signature))
+    }
+
+    fn execute(
+        &mut self,
+        runner: &mut Runner<'_>,
+        schedule: &Schedule,
+        has_stable_phase: bool,
+    ) -> Result<Option<FailedRun>, SetUpError> {
+        if schedule.0.len() < MIN_CHOICES_FOR_CHECKPOINTS {
+            return run_from_start(runner, schedule, has_stable_phase);
+        }
+        self.checkpoints.run(runner, schedule, has_stable_phase)
+    }
+}
+
+fn run_from_start(
+    runner: &mut Runner<'_>,
+    schedule: &Schedule,
+    has_stable_phase: bool,
+) -> Result<Option<FailedRun>, SetUpError> {
+    if has_stable_phase {
+        runner.failed_run(schedule)
+    } else {
+        runner.failed_choices(schedule)
     }
 }
 
@@ -155,10 +182,8 @@ impl<'a, 'b> Search<'a, 'b> {
             child.run(schedule)?.failure
         } else if let Some(shortcut) = &mut self.shortcut {
             shortcut.run(runner, schedule, has_stable_phase)?
-        } else if has_stable_phase {
-            runner.failed_run(schedule)?
         } else {
-            runner.failed_choices(schedule)?
+            run_from_start(runner, schedule, has_stable_phase)?
         })
     }
 }
