@@ -49,6 +49,12 @@ impl Cluster {
         fs::write(self.0.path().join(name), text).unwrap();
     }
 
+    fn seed(&self, name: &str, schedule: &str) {
+        fs::create_dir_all(self.0.path().join("corpus/server")).unwrap();
+        let text = format!("# modelfuzz schedule, format 1\n{schedule}");
+        self.write(&format!("corpus/server/{name}.txt"), &text);
+    }
+
     /// Runs modelfuzz, checks its exit code, and returns its output.
     #[track_caller]
     fn run(&self, line: &str, code: i32) -> String {
@@ -92,11 +98,7 @@ fn each_report_names_a_lost_first_start_file_and_a_remedy_that_works() {
 #[test]
 fn a_campaign_explains_a_failure_before_and_after_minimising_it() {
     let cluster = Cluster::new("first_start.toml");
-    fs::create_dir_all(cluster.0.path().join("corpus/server")).unwrap();
-    cluster.write(
-        "corpus/server/seed.txt",
-        "# modelfuzz schedule, format 1\ntick n1\ncrash n64 lose\nrestart n64",
-    );
+    cluster.seed("crash", "tick n1\ncrash n64 lose\nrestart n64");
     cluster.run("campaign server night --worker=1 --runs=1", 0);
 
     // The minimiser gets no turn as long as the failure does not reproduce.
@@ -159,4 +161,24 @@ fn every_command_waits_for_its_servers() {
         let text = cluster.run_with(reaper.args(["-c", REAPER, MODELFUZZ]), line, code);
         assert!(text.contains("no orphans"), "{line}: {text}");
     }
+}
+
+#[test]
+fn the_time_limit_ends_an_endless_stable_phase_once_there_is_a_failure() {
+    let cluster = Cluster::new("slow_recovery.toml");
+    let endless = cluster
+        .read("slow_recovery.toml")
+        .replace("100000", "4000000000");
+    cluster.write(
+        "slow_recovery.toml",
+        &(endless + "[check]\nstable_rounds = 10000000"),
+    );
+
+    // libFuzzer runs the shorter seed first.
+    cluster.seed("lost_write", "call n1 write\ncrash n1 lose");
+    cluster.seed("endless", "crash n1 lose\nrestart n1\ncrash n1 lose");
+
+    let text = cluster.run("run server --keep-going --seconds=1 --set=bug=no_sync", 77);
+    assert_eq!(text.matches("failure: ").count(), 1, "{text}");
+    assert!(text.contains("failure: linearizability"), "{text}");
 }

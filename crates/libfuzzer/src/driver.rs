@@ -45,6 +45,9 @@ use crate::{
 /// How often to check that the output directories are still writable.
 const DIRECTORY_CHECK_INTERVAL: Duration = Duration::from_secs(30);
 
+/// The time by which an execution may exceed `--seconds`. libFuzzer keeps starting new ones for a second.
+const GRACE_PERIOD: Duration = Duration::from_secs(2);
+
 /// The return value that tells libFuzzer to read the counters.
 const ACCEPT: libc::c_int = 0;
 
@@ -365,8 +368,9 @@ impl Driver {
         // Until now, cutting an execution short could have turned a failing run into a pass.
         if let Some(limit) = self.time_limit {
             let start = self.start;
-            self.runner
-                .interrupt_when(Some(Box::new(move || start.elapsed() > limit)));
+            self.runner.interrupt_when(Some(Box::new(move || {
+                start.elapsed() > limit + GRACE_PERIOD
+            })));
         }
         Ok(())
     }
