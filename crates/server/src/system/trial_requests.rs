@@ -130,10 +130,10 @@ fn check_ports(cluster: &mut Cluster) -> Result<Vec<String>, String> {
 
 /// Runs the cluster until the task `first` and all later ones have replies. An earlier task has had
 /// its time, and may never get one.
-fn wait(cluster: &mut Cluster, first: TaskId) {
+fn wait(cluster: &mut Cluster, first: TaskId, timeout: i64) {
     let trace = &mut Trace::new();
     cluster.serve_clients(trace);
-    cluster.operate_until(TIMEOUT, |cluster| !cluster.clients.is_waiting(first), trace);
+    cluster.operate_until(timeout, |cluster| !cluster.clients.is_waiting(first), trace);
 }
 
 fn listeners(cluster: &Cluster) -> Vec<NodeId> {
@@ -165,7 +165,7 @@ fn try_status(cluster: &mut Cluster) -> Result<(), String> {
         }
     }
 
-    wait(cluster, first);
+    wait(cluster, first, TIMEOUT);
     Ok(())
 }
 
@@ -338,7 +338,20 @@ fn call_round(cluster: &mut Cluster, position: usize, round: u8) {
         }
         cluster.clients.call(id, call, &mut Trace::new());
     }
-    wait(cluster, first);
+
+    let plan = cluster.clients.plans.calls[position].clone();
+    let unanswered = cluster.clients.unanswered(&plan);
+    wait(cluster, first, SECOND);
+    let has_answer = cluster.clients.unanswered(&plan) < unanswered;
+
+    // Once the request and its filters are known to work, a silent node is not worth the whole timeout.
+    let records = cluster.clients.records.0.as_ref();
+    let record = records.and_then(|records| records.get(&plan.place));
+    let works =
+        record.is_some_and(|it| it.last_success.is_some() && it.hits.values().all(|hit| *hit));
+    if !has_answer || !works {
+        wait(cluster, first, TIMEOUT - SECOND);
+    }
 }
 
 /// Fails if a part of a filter has found nothing in any reply.

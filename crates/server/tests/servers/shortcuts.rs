@@ -24,6 +24,22 @@ fn an_unanswered_trial_request_does_not_delay_later_ones() {
 }
 
 #[test]
+fn a_trial_waits_only_briefly_for_a_silent_node_once_another_has_answered() {
+    let operation = "operations.time = { request = '$ [ {node} = n1 ] || sleep 1000; date +%s', check = false }";
+    let mut system = python(2, operation, "def write(): pass\nread = write").start();
+
+    let times = system.processes().unwrap().healthy_results("time").unwrap();
+    let seconds = |index: usize| {
+        times[index]
+            .to_string()
+            .trim_matches('"')
+            .parse::<i64>()
+            .unwrap()
+    };
+    assert_eq!(seconds(1) - seconds(0), 1);
+}
+
+#[test]
 fn a_candidate_runs_from_a_checkpoint_as_it_does_from_the_start() {
     let code = "
         def write():
