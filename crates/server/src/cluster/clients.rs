@@ -45,7 +45,11 @@ impl Cluster {
                 continue;
             }
 
-            let Some((from, to)) = self.network.oldest(|from, to| !self.are_servers(from, to))
+            // Other clients may never pause, so their packets arrive only while time passes.
+            let program = self.client_program();
+            let Some((from, to)) = self
+                .network
+                .oldest(|from, to| [Some(from), Some(to)].contains(&program))
             else {
                 return;
             };
@@ -55,6 +59,7 @@ impl Cluster {
 
     /// Delivers the next client command to its node. Returns whether there was one.
     pub(super) fn send_request(&mut self, trace: &mut Trace) -> bool {
+        self.clients.send_repetitions(self.now, trace);
         let Some((id, command)) = self.clients.next_command(trace) else {
             return false;
         };

@@ -37,6 +37,7 @@ mod fault_draws;
 mod fault_table;
 pub(crate) mod obligations;
 pub(crate) mod start;
+mod start_order;
 mod test_commands;
 mod times;
 mod trial_requests;
@@ -53,6 +54,7 @@ const MIN_RUNS_PER_NODE: usize = 2;
 #[derive(Debug)]
 pub(crate) struct Servers {
     file: ClusterFile,
+    called_nodes: Vec<NodeId>,
     /// The cluster of the current execution.
     cluster: Cluster,
     /// A frozen execution. Each tail runs in copies of its processes.
@@ -92,13 +94,17 @@ impl Servers {
         start.formed.output.forget();
         let trial = check_requests(&file, &mut cluster);
         setup_errors.check(trial.as_ref().err().map(String::as_str))?;
-        let trial = trial?;
+        let mut trial = trial?;
+        trial
+            .warnings
+            .extend(start.formed.describe_finished_clients());
         for warning in trial.warnings.into_iter().chain(file.unchecked_warning()) {
             warn_once(format!("warning: {warning}"));
         }
 
         start.formed.reuse_copies();
         Ok(Servers {
+            called_nodes: file.called_nodes(nodes)?,
             file,
             cluster,
             snapshot: None,
@@ -358,6 +364,7 @@ impl Processes for Servers {
 
     fn notes(&self) -> Vec<String> {
         let mut notes = self.cluster.notes.clone();
+        notes.extend(self.cluster.describe_names());
         for failure in &self.cluster.power_failures {
             notes.extend(failure.describe(Bootstrap {
                 disk: self.start.restarts.disk(failure.node),
@@ -373,6 +380,8 @@ impl Processes for Servers {
                 ));
             }
         }
+
+        notes.extend(self.cluster.clients.describe_repetitions());
 
         // The crash report already quotes the output.
         if self.cluster.failure.is_none() {

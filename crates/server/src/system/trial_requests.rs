@@ -51,7 +51,10 @@ pub(crate) fn check_requests(file: &ClusterFile, cluster: &mut Cluster) -> Resul
         return Ok(Trial::default());
     }
 
-    let mut warnings = check_ports(cluster)?;
+    let mut warnings = Vec::new();
+    if !file.has_only_tests() {
+        warnings = check_ports(cluster)?;
+    }
     cluster.clients.records.0 = Some(Records::new());
     try_status(cluster)?;
     let errors_without_data = try_reads_without_data(file, cluster)?;
@@ -107,23 +110,28 @@ pub(crate) fn check_requests(file: &ClusterFile, cluster: &mut Cluster) -> Resul
     Ok(Trial { warnings, results })
 }
 
-/// Returns a warning for each server that accepts no requests. Fails if no server accepts them.
+/// Returns a warning for each server that accepts no requests. Fails if no server with the same `port`
+/// accepts them.
 fn check_ports(cluster: &mut Cluster) -> Result<Vec<String>, String> {
-    let nodes = cluster.first_nodes();
+    let nodes = cluster.first_nodes_with_port();
     let all_listen = |cluster: &Cluster| nodes.iter().all(|&id| cluster.accepts_clients(id));
     cluster.operate_until(TIMEOUT, all_listen, &mut Trace::new());
 
     let mut warnings = Vec::new();
     for &id in nodes.iter().filter(|&&id| !cluster.accepts_clients(id)) {
-        warnings.push(format!(
-            "{id} did not accept requests\n\
-             help: the server must listen on `{{port}}`, which is {} for {id}",
-            cluster.clients.saved.port(id)
-        ));
-    }
+        let machine = cluster.machine(id);
+        let warning = format!(
+            "{machine} did not accept requests\n{}",
+            cluster.advise_on_port(id)
+        );
 
-    if warnings.len() == nodes.len() && cluster.failure.is_none() {
-        return Err(warnings.swap_remove(0));
+        // A standby need not listen, but a `port` on which nobody does is a mistake.
+        let port = machine.role.server.port;
+        let shares_port = |other: &NodeId| cluster.machine(*other).role.server.port == port;
+        if !listeners(cluster).iter().any(shares_port) && cluster.failure.is_none() {
+            return Err(warning);
+        }
+        warnings.push(warning);
     }
     Ok(warnings)
 }

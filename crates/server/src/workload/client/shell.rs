@@ -22,12 +22,22 @@ pub(crate) const PROGRAM: &str = "/bin/sh";
 /// node's processes.
 const MAX_RUNNING: usize = 8;
 
+/// The task number under which the shell reports the end of the client role's own program.
+const OWN_PROGRAM: TaskId = TaskId::MAX;
+
+/// The exit code with which a shell reports SIGTERM.
+const TERMINATED: u64 = 143;
+
 /// The state of the conversation with the shell.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Shell {
     /// The start of a job's output.
     output: Vec<u8>,
     running: BTreeSet<TaskId>,
+    /// The name of the client, while its own program runs beside the commands.
+    own_program: Option<String>,
+    /// Whether the shell has sent SIGTERM. The own program ignores that, unless it has a handler.
+    has_killed: bool,
 }
 
 impl Shell {
@@ -58,10 +68,25 @@ impl Clients {
         ));
     }
 
+    /// Starts the program of the client role, which shares its files with the commands.
+    pub(crate) fn start_own_program(&mut self, client: String, arguments: &[String]) {
+        self.shell.own_program = Some(client);
+
+        let command = Vec::from_iter(arguments.iter().map(|word| quoted(word))).join(" ");
+        self.send_to_shell(format!(
+            "(trap '' TERM; (exec {command}) </dev/null >&2; printf '%s %s \\0' {OWN_PROGRAM} $?) &\n"
+        ));
+    }
+
+    pub(crate) fn runs_own_program(&self) -> bool {
+        self.shell.own_program.is_some()
+    }
+
     /// Terminates all commands. Their outcomes are unknown.
     pub(crate) fn kill_commands(&mut self, trace: &mut Trace) {
         let running = std::mem::take(&mut self.shell.running);
         if !running.is_empty() {
+            self.shell.has_killed = true;
             self.send_to_shell("trap '' TERM; kill 0; trap - TERM\n".to_owned());
         }
         for task in running {
@@ -101,7 +126,27 @@ impl Clients {
         }
     }
 
+    fn end_own_program(&mut self, code: u64) {
+        let Some(client) = self.shell.own_program.take() else {
+            return;
+        };
+        if code == 0 || self.shell.has_killed && code == TERMINATED {
+            return;
+        }
+
+        let mut failure = format!("the client {client} exited with code {code}");
+        if self.shell.has_killed {
+            failure += "\nnote: it has received the SIGTERM that ended the remaining drivers";
+        }
+        self.tests.failure.get_or_insert(failure);
+        self.tests.has_failed_program = true;
+    }
+
     fn end_command(&mut self, task: TaskId, code: u64, output: &str, trace: &mut Trace) {
+        if task == OWN_PROGRAM {
+            return self.end_own_program(code);
+        }
+
         self.shell.running.remove(&task);
         let Some(plan) = self.tasks.get(&task).map(|task| task.plan.clone()) else {
             return;
@@ -111,7 +156,8 @@ impl Clients {
         if matches!(code, 126 | 127) {
             return self.setup_errors.add_error(format!(
                 "{}: could not run the command: {output}\n\
-                 help: commands see the host's programs, and the cluster file's directory as `{{here}}`",
+                 help: commands see the programs of the host or the client role's image, \
+                 and the cluster file's directory as `{{here}}`",
                 plan.place
             ));
         }
