@@ -76,8 +76,8 @@ fn a_limit_shows_its_place_and_proposes_allow_only_if_the_server_survives() {
         let error = setup.start_error();
 
         for part in [
-            "n2 did",
-            "output from n2:\n  needs swap",
+            "n2 (odd) did",
+            "output from n2 (odd):\n  needs swap",
             "swap_on (misbehave+",
         ] {
             assert_contains(&error, part);
