@@ -444,7 +444,7 @@ fn a_client_is_still_checked_after_the_drivers_have_been_killed() {
             1,
             "the client c exited with code 3",
         ),
-        ("true", 0, "the client c exits before the first fault"),
+        ("true", 2, "the client c exits before the first fault"),
     ] {
         let role = format!("[roles.c]\nkind = 'client'\ncommand = ['sh', '-c', '{program}']");
         let keys = format!("[client]\ntest_directory = '/t'\n{role}");

@@ -59,14 +59,20 @@ impl Cluster {
         self.workloads().any(|(_, is_running)| is_running)
     }
 
-    /// Returns a warning for each client whose program has exited during the bootstrap.
-    pub(crate) fn describe_finished_clients(&self) -> Vec<String> {
-        let finished = self.workloads().filter(|(_, is_running)| !is_running);
-        finished
-            .map(|(client, _)| {
-                format!("the program of the client {client} exits before the first fault")
-            })
-            .collect()
+    /// Fails if a client's program has exited during the bootstrap, and so would check nothing. Only the
+    /// one that has set up the tests may do so.
+    pub(crate) fn check_workloads(&self) -> Result<(), String> {
+        for (client, is_running) in self.workloads() {
+            let is_setup = client.runs_requests && self.is_setup_complete();
+            if !is_running && !is_setup {
+                return Err(format!(
+                    "the program of the client {client} exits before the first fault\n\
+                     help: if it only prepares the cluster, make it a job or a `first_` test command. \
+                     If you do not need it, remove the role's `command` and `entrypoint`"
+                ));
+            }
+        }
+        Ok(())
     }
 
     /// Returns whether a program has called `setup_complete` in an Antithesis SDK.

@@ -49,7 +49,8 @@ pub(crate) fn finish(
         }
     }
     cluster.await_overdue_thread(trace);
-    cluster.check_running()
+    cluster.check_running()?;
+    cluster.check_workloads()
 }
 
 /// Runs the cluster until a server accepts requests.

@@ -94,10 +94,7 @@ impl Servers {
         start.formed.output.forget();
         let trial = check_requests(&file, &mut cluster);
         setup_errors.check(trial.as_ref().err().map(String::as_str))?;
-        let mut trial = trial?;
-        trial
-            .warnings
-            .extend(start.formed.describe_finished_clients());
+        let trial = trial?;
         for warning in trial.warnings.into_iter().chain(file.unchecked_warning()) {
             warn_once(format!("warning: {warning}"));
         }

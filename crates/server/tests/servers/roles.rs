@@ -48,7 +48,7 @@ fn roles_start_in_order() {
     let serve = format!("{HELLO}; sleep 999");
     let migrate = format!("exec 3<>/dev/tcp/store2/80; cat; {HELLO}; sleep 5");
     let roles = [
-        ("load", "kind = 'client'", HELLO),
+        ("load", "kind = 'client'", serve.as_str()),
         ("last", "after = ['app']", &serve),
         ("app", "after = ['schema']\nstart_delay = '10s'", &serve),
         ("schema", "kind = 'job'\nafter = ['store']", &migrate),
@@ -78,6 +78,7 @@ fn a_failed_start_names_its_role() {
             "the job a exited with code 3: why",
         ),
         ("kind = 'job'", "sleep 999", "the job a did not exit"),
+        ("kind = 'client'", "true", "exits before the first fault"),
         ("", "true", "if n3 (a) is meant to run once"),
         (
             "",
@@ -101,7 +102,7 @@ fn a_client_runs_during_the_schedule_and_must_not_fail() {
         (
             "late",
             "kind = 'client'\nstart_delay = '9s'\nafter = ['load']",
-            "true",
+            "sleep 1",
         ),
     ];
 
