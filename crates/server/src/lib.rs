@@ -64,7 +64,6 @@ use config::changes::{self, Changes};
 pub use config::images::open as open_image;
 pub use config::roles::is_role_name;
 pub use config::schema::{SCHEMA, SCHEMA_FILE};
-pub use config::template::escape_placeholders;
 use config::{ClusterFile, disabled};
 pub use draft::{Container, Containers, Draft, DraftError, literal_array, literal_string};
 use system::{Servers, obligations};

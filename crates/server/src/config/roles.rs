@@ -97,10 +97,7 @@ impl ClusterFile {
             self.nodes.get_or_insert(servers);
         }
         if let Some(nodes) = self.nodes {
-            if !(1..=MAX_NODES.into()).contains(&nodes) {
-                let message = format!("invalid value {nodes}: expected 1 to {MAX_NODES}");
-                return Err(self.source.error("nodes", message));
-            }
+            self.check_node_count(nodes)?;
             if nodes < servers {
                 let message = format!(
                     "invalid value {nodes}: the roles have {servers} servers\nhelp: remove this key"

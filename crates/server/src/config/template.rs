@@ -78,7 +78,7 @@ impl Template {
 }
 
 /// Escapes the braces in a text, so that a cluster file reads it literally.
-pub fn escape_placeholders(text: &str) -> String {
+pub(crate) fn escape_placeholders(text: &str) -> String {
     let mut escaped = String::new();
     for part in Template::parse(text).parts {
         match part {

@@ -238,14 +238,17 @@ impl ClusterFile {
         self.invalid(key, &format!("has no effect without `{missing}`"))
     }
 
-    /// Returns the number of nodes, after checking every node name and node placeholder.
-    pub(crate) fn node_count(&self, default: u8) -> Result<u8, String> {
-        let nodes = self.nodes.unwrap_or(default.into());
+    pub(super) fn check_node_count(&self, nodes: i64) -> Result<u8, String> {
         let Ok(nodes @ 1..=MAX_NODES) = u8::try_from(nodes) else {
             let message = format!("invalid value {nodes}: expected 1 to {MAX_NODES}");
             return Err(self.source.error("nodes", message));
         };
+        Ok(nodes)
+    }
 
+    /// Returns the number of nodes, after checking every node name and node placeholder.
+    pub(crate) fn node_count(&self, default: u8) -> Result<u8, String> {
+        let nodes = self.check_node_count(self.nodes.unwrap_or(default.into()))?;
         for machine in self.machines(nodes) {
             self.check_machine(&machine, nodes)?;
             self.check_host_names(&machine, nodes)?;
