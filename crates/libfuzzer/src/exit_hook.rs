@@ -59,7 +59,7 @@ fn can_restart(words: &[String]) -> bool {
     // A pipe cannot be read twice.
     let may_read_pipe = words[1..].iter().any(|word| is_descriptor(word));
 
-    words[0] == "minimize" && !has_restarted && !may_read_pipe
+    matches!(&*words[0], "minimize" | "minimise") && !has_restarted && !may_read_pipe
 }
 
 /// Builds the new command line in advance, because a signal handler must not allocate.

@@ -10,6 +10,7 @@ use std::fs;
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::features::{CoverageSource, Feature};
+use modelfuzz_engine::verdict::Scope;
 use modelfuzz_report::file_name;
 use modelfuzz_tla::hash::Map;
 
@@ -76,6 +77,11 @@ pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'
             continue;
         }
 
+        if runner.undecided().is_some() {
+            writeln!(console.err, "skipping {path}, which is undecided")?;
+            continue;
+        }
+
         let features = FeatureSet::new(search.features(), &mut numbers);
         if index < present.len() {
             covered.add(&features);
@@ -102,6 +108,13 @@ pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'
         covered.count_outside(&FeatureSet::default()),
         numbers.len()
     )?;
+
+    if exit == Exit::Success
+        && let Some(reason) = search.totals().ledger().unknown(Scope::Schedules)
+    {
+        write!(console.err, "{reason}")?;
+        return Ok(Exit::Unknown);
+    }
     Ok(exit)
 }
 

@@ -152,23 +152,23 @@ const HIDES_A_FATAL_BUG: &str = "timeout n1\n\
 
 #[test]
 fn minimize_survives_a_smaller_schedule_that_crashes() {
-    check_hidden_bug("hidden-segfault", 30);
-    check_hidden_bug("hidden-exit", 30);
+    check_hidden_bug("minimize", "hidden-segfault", 30);
+    check_hidden_bug("minimise", "hidden-exit", 30);
 }
 
 #[test]
 #[ignore = "slow"]
 fn minimize_survives_a_smaller_schedule_that_hangs() {
-    check_hidden_bug("hidden-hang", 2);
+    check_hidden_bug("minimize", "hidden-hang", 2);
 }
 
-fn check_hidden_bug(bug: &str, timeout: u32) {
+fn check_hidden_bug(spelling: &str, bug: &str, timeout: u32) {
     let directory = Directory::new();
     directory.create("found");
     directory.write("found/file", bytes(HIDES_A_FATAL_BUG));
     let options = format!("--inject={bug} --timeout={timeout} --runs=60");
 
-    let command = format!("minimize found/file --out=small {options}");
+    let command = format!("{spelling} found/file --out=small {options}");
     let output = directory.canary(&command, SUCCESS);
     output.reports("a smaller schedule crashes or hangs");
     assert!(output.failure().starts_with("conformance"), "{output:#?}");

@@ -20,8 +20,8 @@ mod guidance;
 mod interrupted;
 mod keep_going;
 mod leaks;
-#[cfg(feature = "shared_library")]
 mod minimize_directory;
+#[cfg(feature = "shared_library")]
 mod operations;
 mod runner;
 mod security;

@@ -186,6 +186,16 @@ fn the_last_line_counts_the_values_of_the_view() {
 }
 
 #[test]
+fn a_view_hides_no_value_in_the_coverage_report() {
+    let project = Project::counter(&[]);
+    project.write(
+        "Count.tla",
+        &SPEC.replace("====", "Nodes == DOMAIN count\n===="),
+    );
+    project.expect("coverage seeds/mine --view=Nodes", PASSED, "| count | 4 |");
+}
+
+#[test]
 fn evidence_expires_with_a_dependency() {
     let project = Project::counter(&[]);
     let build = |body: &str| {
@@ -268,6 +278,16 @@ fn an_error_in_a_view_is_not_fixed_by_leaving_the_view_out() {
     for file in ["found", "found.txt"] {
         project.expect(&format!("replay {file}"), FAILED, "still fails");
     }
+
+    let text = project.expect(
+        &format!("run {SEARCH} --view=Partial"),
+        FOUND,
+        "minimised from 3 to",
+    );
+    let short = text
+        .split_whitespace()
+        .rfind(|it| it.ends_with(".short.txt"));
+    project.expect(&format!("replay {}", short.unwrap()), FAILED, "still fails");
 }
 
 #[test]
@@ -399,6 +419,28 @@ fn each_job_has_its_own_seed() {
 }
 
 #[test]
+fn a_job_does_not_reload_the_corpus() {
+    // libFuzzer would reload it after a second.
+    let project = Project::counter(&["-DON_THIRD_TIMEOUT=usleep(500000)"]);
+    let search = "seeds -seed=1 -max_total_time=2 -verbosity=2 --max-choices=3 --keep-going";
+
+    let text = project.expect(search, PASSED, "INITED");
+    assert!(!text.contains("Reload: "), "{text}");
+}
+
+#[test]
+fn a_signal_in_the_middle_of_minimising_keeps_the_failure() {
+    // Only the minimiser has another parent than this test.
+    let project = Project::counter(&[&format!(
+        "-DON_THIRD_TIMEOUT=s->count[step->node] = 0; static int calls; \
+         if (getppid() != {} && !calls++) {{ kill(getppid(), SIGINT); pause(); }}",
+        std::process::id()
+    )]);
+
+    project.expect(&format!("run {SEARCH}"), FOUND, "\n  minimise: ");
+}
+
+#[test]
 fn a_survey_lists_each_difference_until_it_is_accepted() {
     let project = Project::counter(&["-DON_THIRD_TIMEOUT=s->count[step->node] = 0"]);
     let survey = "check-target --runs=4 --max-choices=30 --unused=call,deliver,drop";
@@ -468,4 +510,7 @@ Next == \E i \in Server : Add(i) \/ Wrap(i)
         let line = format!("{command} seeds/mine/seed.txt --max-matching-states=2");
         project.expect(&line, UNKNOWN, "too many spec states");
     }
+
+    let merge = "merge merged seeds/mine --max-matching-states=2";
+    project.expect(merge, UNKNOWN, "added 0 of 1 schedules");
 }

@@ -75,8 +75,9 @@ impl StoredFailure {
 
     /// Returns the lines that tell the user what to do next.
     pub(crate) fn next_steps(&self, target: &dyn Target, settings: &Settings) -> String {
+        // Only `minimize DIR` may have nowhere to write a schedule.
         let Some(file) = &self.file else {
-            return String::new();
+            return "  help: pass --out=DIR to save this schedule\n".to_owned();
         };
         let options = settings
             .allowing(&self.failing.schedule())

@@ -222,6 +222,7 @@ impl<'a> Triage<'a> {
         Task::Minimize(Turn {
             schedule: failing.bytes.clone(),
             signature: candidate.signature.clone(),
+            view: self.settings.options.view.clone(),
             deadline: self.budget.unix_deadline(),
             limits: MinimizeLimits {
                 runs: Some(runs),

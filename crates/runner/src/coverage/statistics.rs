@@ -134,12 +134,9 @@ impl Observer for SpecCoverage {
     }
 
     fn visit(&mut self, visit: Visit<'_>) {
-        // Record variable values only for states with a new view.
-        if self.states.add(visit.to) {
-            let state = visit.after;
-            for (variable, value) in self.variables.iter_mut().zip(state.values()) {
-                variable.add(state.evaluator(), *value);
-            }
+        self.states.add(visit.to);
+        for (variable, value) in self.variables.iter_mut().zip(visit.after.values()) {
+            variable.add(visit.after.evaluator(), *value);
         }
 
         if visit.before.is_some() {
@@ -164,9 +161,9 @@ pub(crate) struct Seen {
 }
 
 impl Seen {
-    /// Adds an item to the current execution, and returns whether it is new.
-    fn add(&mut self, item: u64) -> bool {
-        self.current.insert(item) && !self.executions.contains_key(&item)
+    /// Adds an item to the current execution.
+    fn add(&mut self, item: u64) {
+        self.current.insert(item);
     }
 
     fn end_execution(&mut self) {

@@ -4,7 +4,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::{Runtime, Target};
-use modelfuzz_engine::failure::Signature;
+use modelfuzz_engine::failure::{SPEC, Signature};
 use serde::{Deserialize, Serialize};
 
 use super::Minimizer;
@@ -17,6 +17,8 @@ pub(crate) struct Turn {
     pub schedule: Vec<u8>,
     /// The signature with which the schedule has failed.
     pub signature: String,
+    /// The search's `--view`, which matters only if the spec could not be evaluated.
+    pub view: Option<String>,
     pub limits: MinimizeLimits,
     /// When the parent will stop this process, as a Unix time.
     pub deadline: Option<Duration>,
@@ -34,8 +36,12 @@ impl Turn {
     /// Sends each result as soon as it exists, because the parent may stop this process at any time.
     pub(crate) fn run(&self, target: &dyn Target, settings: Settings) -> Result<(), CommandError> {
         let schedule = Schedule::from_bytes(&self.schedule, usize::MAX);
-        let settings = &settings.allowing(&schedule);
         let signature = Signature::parse(&self.signature);
+
+        let settings = &mut settings.allowing(&schedule);
+        if signature.as_ref().is_some_and(|it| it.oracle == SPEC) {
+            settings.options.view.clone_from(&self.view);
+        }
         let runner = Runner::new(target, &settings.options)?;
 
         // Confirming such a failure can take minutes, and an unconfirmed result would be lost.

@@ -142,7 +142,9 @@ const SCHEDULE: &str = "crash-at n6 1 keep\ncall n1 0\nupgrade n6\nheal";
 #[test]
 fn the_html_report_shows_all_nodes() {
     let (page, _, _) = replay(SCHEDULE, "--format=html");
-    assert!(page.contains(">n6</span>"), "{page}");
+    for number in 1..=6 {
+        assert!(page.contains(&format!(">n{number}</span>")), "{page}");
+    }
 }
 
 #[test]
