@@ -184,12 +184,14 @@ impl Actions {
         let known: Vec<&str> = self.all.iter().map(|(name, _)| &**name).collect();
         Err(ApiError::new(format!(
             "the API spec has no action `{}` for the operation `{operation}`\n\
-             note: its actions are {}\n\
-             help: define the action, choose another action for the operation, or declare the \
-             operation as unchecked",
+             note: its actions are {}",
             names[0],
             known.join(", ")
-        )))
+        ))
+        .with_help(
+            "define the action, choose another action for the operation, or declare the \
+             operation as unchecked",
+        ))
     }
 
     fn find(&self, name: &str) -> Result<Option<Rc<Action>>, ApiError> {
@@ -239,12 +241,12 @@ impl Action {
                     call,
                     format!(
                         "the action `{}` has the parameter `{parameter}`, but the call {} has no \
-                         such argument\n\
-                         help: rename the parameter to match an argument, or remove it",
+                         such argument",
                         self.name,
                         modelfuzz_tla::shorten(&call.request())
                     ),
-                ));
+                )
+                .with_help("rename the parameter to match an argument, or remove it"));
             };
             values.push(value.into_owned());
         }

@@ -76,9 +76,11 @@ impl Checker {
             && let Some(name) = api.linearizable.first()
         {
             return Err(ApiError::new(format!(
-                "an isolation level cannot make the single operation `{name}` linearizable\n\
-                 help: remove this setting; for real-time order, use a level such as StrictSerializable"
-            )));
+                "an isolation level cannot make the single operation `{name}` linearizable"
+            ))
+            .with_help(
+                "remove this setting; for real-time order, use a level such as StrictSerializable",
+            ));
         }
 
         Ok(Checker {
@@ -165,9 +167,9 @@ impl Checker {
             && let Some(first) = calls.first()
             && calls.iter().all(|call| call.client.is_none())
         {
-            let message = "sequential consistency needs clients, but no call has one\n\
-                help: add a `client` field to every call";
-            return Err(ApiError::at(first, message.to_owned()));
+            let message = "sequential consistency needs clients, but no call has one";
+            return Err(ApiError::at(first, message.to_owned())
+                .with_help("add a `client` field to every call"));
         }
 
         if self.joins_transactions() {
@@ -230,8 +232,10 @@ impl Checker {
             None => Ok(()),
             Some(name) => Err(ApiError::new(format!(
                 "no call to the `{name}` action succeeded{place}, so the history cannot reveal \
-                 the bugs the spec checks for\n\
-                 help: record such a call, or name its operation with --action=OPERATION={name}"
+                 the bugs the spec checks for"
+            ))
+            .with_help(format!(
+                "record such a call, or name its operation with --action=OPERATION={name}"
             ))),
         }
     }
@@ -502,12 +506,11 @@ impl Checker {
         let operation = self.operation(call)?.expect("the call is checked");
         operation.item.clone().ok_or_else(|| {
             let message = format!(
-                "the API spec has no action `{}` for the items of the operation `{}`\n\
-                 help: define the action; `result'` is the item",
+                "the API spec has no action `{}` for the items of the operation `{}`",
                 operation.success.related("Item"),
                 call.operation
             );
-            ApiError::at(call, message)
+            ApiError::at(call, message).with_help("define the action; `result'` is the item")
         })
     }
 

@@ -109,13 +109,10 @@ impl SpecModel {
                  first, or define the action `{}` for unknown outcomes",
                 application.action.related("Unknown")
             )
-        } else if error.message.contains("cannot compare") {
-            "TLA+ cannot compare values of different types; use the spec's types for call \
-             arguments and results (in a cluster file, convert the reply with a `result` filter), \
-             or change the spec"
-                .to_owned()
         } else {
-            "fix the spec, or the calls' arguments and results".to_owned()
+            "fix the spec, or use its types for call arguments and results (in a cluster file, \
+             convert the reply with a `result` filter)"
+                .to_owned()
         };
 
         let mut message = format!("the API spec cannot be evaluated for {}\n", shorten(step));
@@ -123,7 +120,7 @@ impl SpecModel {
         for (name, value) in self.variables(self.state(state)) {
             message += &format!("note: in this state, {name} = {value}\n");
         }
-        ApiError::at(call, format!("{message}help: {help}"))
+        ApiError::at(call, message).with_help(help)
     }
 }
 

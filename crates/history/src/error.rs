@@ -10,7 +10,10 @@ use super::Call;
 pub struct ApiError {
     /// The number of the call that triggered the error.
     pub call: Option<u64>,
-    message: String,
+    /// What is wrong.
+    pub message: String,
+    /// What the user can do about it.
+    pub help: Option<String>,
 }
 
 impl ApiError {
@@ -18,6 +21,7 @@ impl ApiError {
         ApiError {
             call: None,
             message: message.into().trim_end().to_owned(),
+            help: None,
         }
     }
 
@@ -27,11 +31,19 @@ impl ApiError {
             ..ApiError::new(message)
         }
     }
+
+    pub(crate) fn with_help(mut self, help: impl Into<String>) -> ApiError {
+        self.help = Some(help.into());
+        self
+    }
 }
 
 impl fmt::Display for ApiError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.message)
+        match &self.help {
+            Some(help) => write!(f, "{}\nhelp: {help}", self.message),
+            None => f.write_str(&self.message),
+        }
     }
 }
 

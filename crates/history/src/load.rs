@@ -58,24 +58,19 @@ pub(crate) fn load(spec: &ApiSpec) -> Result<Spec, ApiError> {
         }
         ApiSpec::BuiltIn(name) => {
             let names: Vec<&str> = built_in::names().collect();
-            return Err(ApiError::new(format!(
-                "unknown API spec `{name}`\nhelp: specify a .tla file, or one of {}",
-                names.join(", ")
-            )));
+            return Err(
+                ApiError::new(format!("unknown API spec `{name}`")).with_help(format!(
+                    "specify a .tla file, or one of {}",
+                    names.join(", ")
+                )),
+            );
         }
     };
 
     // `Nil` becomes a model value unless the user gives it a value.
     let loaded = match load_files(&files, "") {
         Ok(spec) if !spec.has_name(NIL) || spec.constant(NIL).is_some() => Ok(spec),
-        Err(error)
-            if !error
-                .diagnostics
-                .iter()
-                .any(|error| error.message.contains("`Nil`")) =>
-        {
-            Err(error)
-        }
+        Err(error) if !points_at_nil(&error) => Err(error),
         _ => load_files(&files, "\nCONSTANT Nil = Nil\n"),
     };
     let spec = loaded.map_err(|error| invalid(&error.render()))?;
@@ -91,6 +86,11 @@ pub(crate) fn load(spec: &ApiSpec) -> Result<Spec, ApiError> {
         return Err(invalid(&error.render(spec.sources())));
     }
     Ok(spec)
+}
+
+fn points_at_nil(error: &LoadError) -> bool {
+    let mut spans = error.diagnostics.iter().filter_map(|it| it.span);
+    spans.any(|span| error.sources.text(span) == NIL)
 }
 
 /// Loads files, appending `more_config` to the configuration.
@@ -124,10 +124,9 @@ impl Conventions {
             .iter()
             .position(|name| name.as_str() == RESULT)
         else {
-            return Err(ApiError::new(
-                "the API spec has no variable `result`\nhelp: declare it, and let actions describe \
-                 their results, as in `result' = store[key]`",
-            ));
+            let help =
+                "declare it, and let actions describe their results, as in `result' = store[key]`";
+            return Err(ApiError::new("the API spec has no variable `result`").with_help(help));
         };
 
         let is_true = |name| spec.constant(name) == Some(Tla::Bool(true));
@@ -205,8 +204,7 @@ fn names(spec: &Spec, name: &str, example: &str) -> Result<Option<Vec<String>>, 
     };
 
     names.map(Some).ok_or_else(|| {
-        ApiError::new(format!(
-            "`{name}` is not a set of strings\nhelp: for example, write `{name} == {example}`"
-        ))
+        ApiError::new(format!("`{name}` is not a set of strings"))
+            .with_help(format!("for example, write `{name} == {example}`"))
     })
 }

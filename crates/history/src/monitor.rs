@@ -173,11 +173,13 @@ impl Monitor {
                 call,
                 format!(
                     "the action `{}` has the parameter `client`, but only the call's result \
-                     identifies its client\n\
-                     help: add a `client` argument to the operation, and remove the `client` \
-                     field from its outcome",
+                     identifies its client",
                     operation.success.name
                 ),
+            )
+            .with_help(
+                "add a `client` argument to the operation, and remove the `client` \
+                 field from its outcome",
             ));
         }
 

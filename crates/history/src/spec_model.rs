@@ -132,9 +132,9 @@ impl SpecModel {
                     .map_err(unevaluable)?
                 {
                     return Err(ApiError::new(format!(
-                        "`{name}` is false in an initial state of the API spec\n\
-                         help: fix the condition, the constants or the initial predicate"
-                    )));
+                        "`{name}` is false in an initial state of the API spec"
+                    ))
+                    .with_help("fix the condition, the constants or the initial predicate"));
                 }
             }
 
@@ -145,9 +145,8 @@ impl SpecModel {
         }
 
         if self.initial.is_empty() {
-            return Err(ApiError::new(
-                "the API spec has no initial state\nhelp: fix its initial predicate",
-            ));
+            return Err(ApiError::new("the API spec has no initial state")
+                .with_help("fix its initial predicate"));
         }
         Ok(())
     }

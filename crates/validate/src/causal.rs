@@ -4,6 +4,7 @@
 //! depth-first and remembers which spec states it reached after which lines, so it never explores
 //! the same search state twice.
 
+use modelfuzz_engine::failure::FailureKind;
 use modelfuzz_engine::failure::{self, Failure, Signature};
 use modelfuzz_engine::model::failures;
 use modelfuzz_tla::State;
@@ -239,7 +240,7 @@ impl Search {
         let error = || spec_error(&record.log, Some(record.line), &refusal.failure);
         if let Some(unknown) = follower.undecided(record, &refusal.failure) {
             self.incomplete = Some(unknown);
-        } else if failures::is_ambiguous(&refusal.failure) {
+        } else if refusal.failure.kind == FailureKind::Ambiguous {
             self.incomplete = Some(Verdict::Unknown(error()));
         } else if refusal.failure.signature.oracle == failure::SPEC
             || refusal.failure.is_setup_error()
@@ -298,7 +299,7 @@ impl Search {
         // A mismatched value is more informative than a step that may just be waiting on another
         // log.
         refusals.sort_by_key(|(_, refusal)| {
-            let has_wrong_value = failures::is_unmatched(&refusal.failure);
+            let has_wrong_value = refusal.failure.kind == FailureKind::WrongState;
             let waits_for_message = refusal.failure.signature.oracle == ORDER;
             (!has_wrong_value, waits_for_message)
         });

@@ -5,7 +5,7 @@ use std::io::BufRead;
 use std::rc::Rc;
 
 use modelfuzz_core::Options;
-use modelfuzz_engine::failure::{self, Failure};
+use modelfuzz_engine::failure::{self, Doubt, Failure, FailureKind};
 use modelfuzz_engine::model::failures;
 use modelfuzz_engine::model::{Model, Violations};
 use modelfuzz_tla::value::Symbol;
@@ -238,7 +238,7 @@ impl Follower<'_> {
             let before = self.current_state();
             let matching = self.model.frontier_len();
             if let Err(refusal) = self.step(&record) {
-                if !failures::is_ambiguous(&refusal.failure) {
+                if refusal.failure.kind != FailureKind::Ambiguous {
                     return self.reject(&record, refusal, &before);
                 }
 
@@ -310,10 +310,7 @@ impl Follower<'_> {
             return None;
         }
 
-        let doubt = self.model.log_doubt()?;
-        let (limit, help) = doubt
-            .split_once("\nhelp: ")
-            .unwrap_or((doubt, "log more variables"));
+        let Doubt { limit, help } = self.model.log_doubt()?;
         Some(Verdict::Unknown(InputError {
             log: record.log.to_string(),
             line: Some(record.line),
@@ -398,7 +395,7 @@ fn unlogged_help(allowed: usize) -> String {
 
 /// Converts a failure that says nothing about the system.
 pub(crate) fn spec_error(log: &str, line: Option<u64>, failure: &Failure) -> InputError {
-    let help = if failures::is_ambiguous(failure) {
+    let help = if failure.kind == FailureKind::Ambiguous {
         "log more state variables, or lower --unlogged"
     } else {
         "fix the spec or its configuration, or the value in the log"

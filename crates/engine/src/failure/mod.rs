@@ -11,8 +11,6 @@ use modelfuzz_core::system::StableCheck;
 use modelfuzz_core::without_numbers;
 use modelfuzz_tla::shorten;
 
-use crate::verdict::obligations::UNDECIDED_PREFIX;
-
 pub(crate) use modelfuzz_bridge::{one_line, place};
 
 pub use known::KnownFailures;
@@ -103,6 +101,8 @@ impl fmt::Display for Signature {
 pub struct Failure {
     /// The failure signature.
     pub signature: Signature,
+    /// Whether callers must treat the failure specially.
+    pub kind: FailureKind,
     /// The index of the choice that caused the failure. `None` means that the failure happened at
     /// the start.
     pub choice: Option<usize>,
@@ -118,10 +118,38 @@ pub struct Failure {
     pub reason: String,
 }
 
+/// The failures that a caller does not simply report.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum FailureKind {
+    /// None of the others.
+    Ordinary,
+    /// See [`Failure::is_interruption`].
+    Interruption,
+    /// See [`Failure::is_undecided`].
+    Undecided(Box<Doubt>),
+    /// A setup error: too many spec states match the events.
+    Ambiguous,
+    /// The spec allows a logged event, but it leads to another state than the logged one.
+    WrongState,
+}
+
+/// Why a mismatch may be due to a limit of modelfuzz rather than a bug.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Doubt {
+    /// The limit that was reached.
+    pub limit: String,
+    /// What the user can do about it.
+    pub help: String,
+}
+
+impl fmt::Display for Doubt {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}\nhelp: {}", self.limit, self.help)
+    }
+}
+
 /// The pseudo-oracle name for setup errors.
 const SETUP: &str = "setup";
-
-const INTERRUPTED: &str = "the execution was interrupted";
 
 impl Failure {
     /// Converts a message of [`modelfuzz_core::system::System::setup_error`].
@@ -135,15 +163,16 @@ impl Failure {
 
     /// Creates the pseudo-failure that ends an interrupted execution.
     pub(crate) fn interruption() -> Failure {
-        let mut failure = Failure::from_setup_error(INTERRUPTED.to_owned());
-        failure.signature.detail = INTERRUPTED.to_owned();
-        failure
+        Failure {
+            kind: FailureKind::Interruption,
+            ..Failure::from_setup_error("the execution was interrupted".to_owned())
+        }
     }
 
     /// Returns whether the execution [was interrupted](crate::runner::Runner::interrupt_when), and so has
     /// neither passed nor failed.
     pub fn is_interruption(&self) -> bool {
-        self.is_setup_error() && self.signature.detail == INTERRUPTED
+        self.kind == FailureKind::Interruption
     }
 
     /// Creates a failure for an unmet stable-phase goal.
@@ -189,9 +218,7 @@ impl Failure {
     /// Returns whether a limit of state matching has ended the execution. Unlike other setup errors, this
     /// does not stop a run, but leaves [`Failure::obligation`] unknown.
     pub fn is_undecided(&self) -> bool {
-        self.obligation
-            .as_ref()
-            .is_some_and(|name| name.starts_with(UNDECIDED_PREFIX))
+        matches!(self.kind, FailureKind::Undecided(_))
     }
 
     /// Describes when the failure occurred, such as `at choice 3 of the schedule`.
@@ -209,18 +236,22 @@ impl Failure {
         &schedule.0[..count.min(schedule.0.len())]
     }
 
-    /// Returns the lines that follow the signature in a report: the event and the reason.
+    /// Returns whether the check has rejected a single event.
+    pub fn has_event(&self) -> bool {
+        ![ASSERTION, CHECK, CRASH].contains(&self.signature.oracle)
+            && !self.signature.needs_stable_phase()
+    }
+
+    /// Returns the lines that follow the signature in a report: any event, and the reason.
     pub fn details(&self) -> String {
-        // These checks have no single event to show. A `CHECK` reason starts with its signature.
-        match self.signature.oracle {
-            CHECK => self
-                .reason
-                .split_once('\n')
-                .map_or("", |(_, rest)| rest)
-                .to_owned(),
-            ASSERTION | CRASH => self.reason.clone(),
-            _ if self.signature.needs_stable_phase() => self.reason.clone(),
-            _ => format!("event: {}\n{}", self.event, self.reason),
+        if self.has_event() {
+            format!("event: {}\n{}", self.event, self.reason)
+        } else if self.signature.oracle == CHECK {
+            // This reason starts with the signature.
+            let (_, rest) = self.reason.split_once('\n').unwrap_or_default();
+            rest.to_owned()
+        } else {
+            self.reason.clone()
         }
     }
 
@@ -235,6 +266,7 @@ impl Failure {
 
         Failure {
             signature,
+            kind: FailureKind::Ordinary,
             choice: None,
             is_in_stable_phase: false,
             obligation: None,

@@ -5,7 +5,9 @@ use super::MappingError;
 use super::describe::describe;
 use super::properties::PropertyKind;
 use super::stable_phase::{AFTER_HEALING, STABLE_ROUNDS};
-use crate::failure::{Failure, INVARIANT, LIVENESS, PROPERTY, SPEC, Signature, one_line, place};
+use crate::failure::{
+    Doubt, Failure, FailureKind, INVARIANT, LIVENESS, PROPERTY, SPEC, Signature, one_line, place,
+};
 use crate::verdict::obligations::UNDECIDED_PREFIX;
 use modelfuzz_core::trace::Event;
 use modelfuzz_tla::diagnostic::Diagnostic;
@@ -55,32 +57,18 @@ pub(super) fn with_location(mut failure: Failure, event: &Event) -> Failure {
 }
 
 /// Reports an event whose new states all differ from the state that the system reported.
-pub fn unmatched(event: &Event, differences: &[String]) -> Failure {
+pub(crate) fn unmatched(event: &Event, differences: &[String]) -> Failure {
     let reason = format!(
         "the spec allows this step of {}, but it leads to a different state\n    {}",
         event.name,
         differences.join("\n    ")
     );
-    Failure::new(
-        signature(format!("{} {UNMATCHED}", event.name)),
-        event.to_string(),
-        reason,
-    )
+    let signature = signature(format!("{} leads to another state", event.name));
+    Failure {
+        kind: FailureKind::WrongState,
+        ..Failure::new(signature, event.to_string(), reason)
+    }
 }
-
-const UNMATCHED: &str = "leads to another state";
-
-/// Returns whether a failure comes from [`unmatched`].
-pub fn is_unmatched(failure: &Failure) -> bool {
-    failure.signature.detail.ends_with(UNMATCHED)
-}
-
-/// Returns whether a setup error means that too many spec states match the events.
-pub fn is_ambiguous(failure: &Failure) -> bool {
-    failure.is_setup_error() && failure.signature.detail == AMBIGUOUS
-}
-
-const AMBIGUOUS: &str = "too many spec states match";
 
 /// Reports that too many spec states match the events so far. They differ in `variables`.
 pub(super) fn ambiguous(event: &Event, states: usize, limit: usize, variables: &[&str]) -> Failure {
@@ -92,25 +80,24 @@ pub(super) fn ambiguous(event: &Event, states: usize, limit: usize, variables: &
         event.name,
         variables.join(", ")
     ));
-    failure.signature.detail = AMBIGUOUS.to_owned();
+    failure.kind = FailureKind::Ambiguous;
     failure.event = event.to_string();
     failure
 }
-
-const UNDECIDED: &str = "cannot decide whether the system follows its spec: ";
 
 /// Reports a failure that may be due to a limit of modelfuzz. `doubt` names the limit and a remedy.
 pub(super) fn undecided(failure: &Failure, doubt: &str) -> Failure {
     let details = failure.details().trim_end().replace('\n', "\n  ");
     Failure::from_setup_error(format!(
-        "{UNDECIDED}{doubt}\n\
+        "cannot decide whether the system follows its spec: {doubt}\n\
          note: this may or may not be a bug\n  {details}"
     ))
 }
 
 /// Like [`undecided`], for a limit that only ends the current execution. `cause` names its obligation.
-pub(super) fn undecided_execution(failure: &Failure, cause: &str, doubt: &str) -> Failure {
-    let mut undecided = undecided(failure, doubt);
+pub(super) fn undecided_execution(failure: &Failure, cause: &str, doubt: Doubt) -> Failure {
+    let mut undecided = undecided(failure, &doubt.to_string());
+    undecided.kind = FailureKind::Undecided(Box::new(doubt));
     undecided
         .signature
         .detail
@@ -119,21 +106,13 @@ pub(super) fn undecided_execution(failure: &Failure, cause: &str, doubt: &str) -
     undecided
 }
 
-/// Returns why a failure [is undecided](Failure::is_undecided), and what to do about it.
-pub(crate) fn doubt_and_help(failure: &Failure) -> (&str, &str) {
-    let mut lines = failure.reason.lines();
-    let doubt = lines.next().and_then(|line| line.strip_prefix(UNDECIDED));
-    let help = lines.next().and_then(|line| line.strip_prefix("help: "));
-    doubt.zip(help).expect("a doubt names a remedy")
-}
-
 /// Reports a definition that the model needs but cannot compile.
 pub(super) fn uncompilable(error: &Diagnostic, sources: &SourceMap) -> Failure {
     Failure::from_setup_error(error.describe_styled(sources, false))
 }
 
 /// Reports an evaluation error, which is a problem in the spec rather than the system.
-pub fn faulty(event: &str, error: &EvalError, sources: &SourceMap) -> Failure {
+pub(crate) fn faulty(event: &str, error: &EvalError, sources: &SourceMap) -> Failure {
     let signature = Signature {
         oracle: SPEC,
         detail: error.message.clone(),
@@ -146,7 +125,7 @@ pub fn faulty(event: &str, error: &EvalError, sources: &SourceMap) -> Failure {
 }
 
 /// Like [`faulty`], for a view that the search evaluates between events.
-pub fn faulty_view(error: &EvalError, sources: &SourceMap) -> Failure {
+pub(crate) fn faulty_view(error: &EvalError, sources: &SourceMap) -> Failure {
     let diagnostic = error.to_diagnostic().render(sources);
     Failure {
         reason: format!("the view cannot be evaluated in this state\n{diagnostic}"),
@@ -163,7 +142,7 @@ pub(super) fn signature(detail: String) -> Signature {
 
 /// Reports a false invariant or safety property. `why` is the result of [`describe_invariant`] or
 /// [`describe_step`].
-pub fn broken(kind: PropertyKind, name: &str, event: &str, why: &str) -> Failure {
+pub(crate) fn broken(kind: PropertyKind, name: &str, event: &str, why: &str) -> Failure {
     let (oracle, when) = match kind {
         PropertyKind::Invariant => (INVARIANT, "after this step"),
         PropertyKind::Initial => (PROPERTY, "in an initial state"),
@@ -238,7 +217,7 @@ pub(crate) fn unfulfilled(
 const UNFULFILLED: &str = " is not fulfilled";
 
 /// Returns the name of the liveness property that a failure violates, if any.
-pub fn unfulfilled_property(signature: &Signature) -> Option<&str> {
+pub(crate) fn unfulfilled_property(signature: &Signature) -> Option<&str> {
     let name = signature.detail.strip_suffix(UNFULFILLED)?;
     (signature.oracle == LIVENESS).then_some(name)
 }
@@ -273,8 +252,8 @@ mod tests {
     #[test]
     fn setup_errors_and_limits_differ_from_other_failures() {
         let event = Event::new("Step");
-        assert!(is_ambiguous(&ambiguous(&event, 2, 1, &["x"])));
-        assert!(!is_ambiguous(&unmatched(&event, &[])));
+        assert_eq!(ambiguous(&event, 2, 1, &["x"]).kind, FailureKind::Ambiguous);
+        assert_eq!(unmatched(&event, &[]).kind, FailureKind::WrongState);
 
         assert!(Failure::from_setup_error("no sandbox".to_owned()).is_setup_error());
         assert!(!unmatched(&event, &[]).is_setup_error());

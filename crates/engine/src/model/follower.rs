@@ -5,7 +5,7 @@ use modelfuzz_core::trace::Event;
 
 use super::matching::{History, Log, LogFollower, Matcher, StateFollower};
 use super::{Model, failures};
-use crate::failure::{Failure, KnownFailures};
+use crate::failure::{Doubt, Failure, KnownFailures};
 use crate::observer::Observer;
 
 /// The memory size, in 8-byte words, at which an event calls [`Model::trim`] automatically.
@@ -226,9 +226,9 @@ impl Model {
 
     /// Describes the limit, if any, that may have kept matching states out of the frontier. A line
     /// that fails afterwards may still be correct.
-    pub fn log_doubt(&self) -> Option<&str> {
+    pub fn log_doubt(&self) -> Option<&Doubt> {
         match &self.follower {
-            Follower::Log(log) => log.doubt.as_deref(),
+            Follower::Log(log) => log.doubt.as_ref(),
             _ => None,
         }
     }

@@ -5,7 +5,7 @@ use modelfuzz_core::trace::Value;
 
 use super::Totals;
 use crate::execution::Execution;
-use crate::failure::Failure;
+use crate::failure::{Failure, FailureKind};
 use crate::model::{Matcher, failures};
 use crate::observer::Observer;
 use crate::verdict::obligations::CONFORMANCE;
@@ -63,17 +63,17 @@ impl Totals {
     /// Records a mismatch that may or may not be a bug. Its obligation never holds, so that other
     /// executions cannot outvote it.
     pub(super) fn record_undecided(&mut self, failure: &Failure) {
-        let name = failure
-            .obligation
-            .as_deref()
-            .expect("the failure is undecided");
-        let (doubt, help) = failures::doubt_and_help(failure);
+        let (FailureKind::Undecided(doubt), Some(name)) =
+            (&failure.kind, failure.obligation.as_deref())
+        else {
+            unreachable!("the failure is undecided");
+        };
 
         let claim = "every mismatch is decided";
         self.ledger
-            .declare(Obligation::new(name, Need::Eventually, claim, help));
+            .declare(Obligation::new(name, Need::Eventually, claim, &doubt.help));
 
-        let undecided = Checked::Undecided(doubt.to_owned().into());
+        let undecided = Checked::Undecided(doubt.limit.clone().into());
         self.ledger.record(name, &undecided);
         self.checked(CONFORMANCE, &undecided);
     }

@@ -42,7 +42,7 @@ fn a_result_of_another_type_is_an_error() {
         r#"cannot compare a string "5" with an integer 5"#,
         "Register.tla:8",
         "register = 5",
-        "help: TLA+ cannot compare",
+        "help: fix the spec, or use its types",
     ];
     assert_error(
         &built_in("Register"),

@@ -50,10 +50,10 @@ impl Checker {
             .iter()
             .all(|transaction| transaction.status != Status::Committed)
         {
-            return Err(ApiError::new(
-                "no transaction has committed, so nothing was checked\n\
-                 help: record a `commit` call at the end of each transaction",
-            ));
+            return Err(
+                ApiError::new("no transaction has committed, so nothing was checked")
+                    .with_help("record a `commit` call at the end of each transaction"),
+            );
         }
         self.check_transactions(transactions)
     }
@@ -71,9 +71,9 @@ impl Checker {
         {
             return Err(ApiError::new(
                 "the operations have sessions but no commit, so the API spec would check no \
-                 statement\n\
-                 help: add a `commit` operation with a `session` argument",
-            ));
+                 statement",
+            )
+            .with_help("add a `commit` operation with a `session` argument"));
         }
         Ok(())
     }

@@ -20,7 +20,7 @@ use crate::{ApiError, Call, History, Outcome};
 
 /// The help message for malformed steps.
 const FORM_OF_STEPS: &str =
-    r#"help: write each step as ["r", key, value], ["w", key, value] or ["append", key, value]"#;
+    r#"write each step as ["r", key, value], ["w", key, value] or ["append", key, value]"#;
 
 /// The meaning of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -147,12 +147,12 @@ impl<'h> Session<'h> {
             return Ok(());
         };
         let message = format!(
-            "the call {} has an outcome, but the earlier call {} has none\n\
-             help: make the client issue a session's calls one at a time",
+            "the call {} has an outcome, but the earlier call {} has none",
             call.request(),
             earlier.request()
         );
-        Err(ApiError::at(call, message))
+        Err(ApiError::at(call, message)
+            .with_help("make the client issue a session's calls one at a time"))
     }
 
     fn add(
@@ -242,11 +242,11 @@ fn steps_of(call: &Call) -> Result<Vec<Statement>, ApiError> {
     };
     if done.len() != requested.len() || !requested.iter().zip(&done).all(is_repeated) {
         let message = format!(
-            "the result's steps differ from the call's: {}\n\
-             help: return the same steps, with the observed value filled in for each read",
+            "the result's steps differ from the call's: {}",
             shorten(&call.to_string())
         );
-        return Err(ApiError::at(call, message));
+        return Err(ApiError::at(call, message)
+            .with_help("return the same steps, with the observed value filled in for each read"));
     }
     Ok(done)
 }
@@ -254,8 +254,8 @@ fn steps_of(call: &Call) -> Result<Vec<Statement>, ApiError> {
 fn parse_steps(call: &Call, steps: &Value) -> Result<Vec<Statement>, ApiError> {
     let invalid = |part: &Value| {
         let part = part.to_string();
-        let message = format!("invalid steps: {}\n{FORM_OF_STEPS}", shorten(&part));
-        ApiError::at(call, message)
+        let message = format!("invalid steps: {}", shorten(&part));
+        ApiError::at(call, message).with_help(FORM_OF_STEPS)
     };
     let Value::Seq(steps) = steps else {
         return Err(invalid(steps));
@@ -295,10 +295,10 @@ fn mark_lists(transactions: &mut [Transaction]) -> Result<(), ApiError> {
         };
     }
     if let Some(key) = lists.intersection(&registers).next() {
-        return Err(ApiError::new(format!(
-            "the calls both write and append to the key {key}\n\
-             help: use only one of these operations for each key"
-        )));
+        return Err(
+            ApiError::new(format!("the calls both write and append to the key {key}"))
+                .with_help("use only one of these operations for each key"),
+        );
     }
 
     for transaction in transactions {
@@ -315,10 +315,10 @@ fn mark_lists(transactions: &mut [Transaction]) -> Result<(), ApiError> {
 
             if step.value != Value::NIL && !matches!(step.value, Value::Seq(_)) {
                 let mut error = ApiError::new(format!(
-                    "a read of the key {} returned {}, but calls append to this key\n\
-                     help: return the elements as a list",
+                    "a read of the key {} returned {}, but calls append to this key",
                     step.key, step.value
-                ));
+                ))
+                .with_help("return the elements as a list");
                 error.call = Some(transaction.number);
                 return Err(error);
             }
@@ -331,19 +331,19 @@ fn mark_lists(transactions: &mut [Transaction]) -> Result<(), ApiError> {
 fn argument<'c>(call: &'c Call, name: &str) -> Result<&'c Value, ApiError> {
     call.argument(name).ok_or_else(|| {
         let message = format!(
-            "the call {} has no argument `{name}`\nhelp: add this argument to the operation",
+            "the call {} has no argument `{name}`",
             shorten(&call.request())
         );
-        ApiError::at(call, message)
+        ApiError::at(call, message).with_help("add this argument to the operation")
     })
 }
 
 fn unknown_operation(call: &Call) -> ApiError {
     let message = format!(
         "a transactional spec has no operation `{}`\n\
-         note: its operations are read, get, write, put, append, commit, abort, transaction, txn\n\
-         help: choose one of them as the action, or declare the operation as unchecked",
+         note: its operations are read, get, write, put, append, commit, abort, transaction, txn",
         call.operation
     );
     ApiError::at(call, message)
+        .with_help("choose one of them as the action, or declare the operation as unchecked")
 }

@@ -120,7 +120,7 @@ fn add_failure(explanation: &Explanation, page: &mut String) {
         let mut lines: Vec<&str> = details.lines().collect();
 
         // The diff matters more than the message that led to it, which can be long.
-        if explanation.has_state_reports() && details.starts_with("event: ") {
+        if explanation.has_state_reports() && failure.has_event() {
             lines.rotate_left(1);
         }
         push_line!(page, "<pre class=\"reason\">{}</pre>", escape_lines(&lines));

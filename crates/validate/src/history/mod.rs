@@ -238,14 +238,14 @@ fn unknown(log: &str) -> Verdict {
 
 /// Adds the call's location to a checker error.
 fn spec_error(log: &str, error: &ApiError, lines: &LineOfCall) -> InputError {
-    let text = error.to_string();
-    let (message, help) = text
-        .rsplit_once("\nhelp: ")
-        .unwrap_or((&text, "fix the spec or the history"));
+    let help = error
+        .help
+        .as_deref()
+        .unwrap_or("fix the spec or the history");
 
     InputError {
         line: error.call.map(|number| lines[&number]),
-        ..InputError::new(log, message, help.trim_end())
+        ..InputError::new(log, &error.message, help)
     }
 }
 

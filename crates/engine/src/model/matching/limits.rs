@@ -8,6 +8,7 @@ use modelfuzz_tla::fast::{FastEvaluator, StateRef};
 use super::fields::{Observable, variable_names};
 use super::history::Belief;
 use super::search::Search;
+use crate::failure::Doubt;
 
 /// The work that an execution may do at once, which takes about a second, and what each report adds.
 /// The unit is one action evaluation or one successor state.
@@ -90,30 +91,32 @@ pub(in crate::model) fn differing_variables(
 impl Search<'_, '_> {
     /// Explains why a failed search proves nothing, and what to do about it. Its outcome depends on the
     /// variables in `causes`.
-    pub fn doubt(&self, belief: &Belief, causes: u64) -> Option<String> {
+    pub fn doubt(&self, belief: &Belief, causes: u64) -> Option<Doubt> {
         if let Some(variables) = belief.discarded {
-            return Some(format!(
-                "too many spec states fit the earlier reports\n\
-                 help: {}, or raise --max-matching-states",
-                self.advice(variables)
-            ));
+            return Some(Doubt {
+                limit: "too many spec states fit the earlier reports".to_owned(),
+                help: self.advice(variables) + ", or raise --max-matching-states",
+            });
         }
 
+        let hidden = self.goal.reported.hidden & causes;
         if self.gave_up {
-            return Some(format!(
-                "the search gave up after {} spec states\nhelp: {}",
-                self.candidates.len(),
-                self.advice(self.goal.reported.hidden & causes)
-            ));
+            let count = self.candidates.len();
+            return Some(Doubt {
+                limit: format!("the search gave up after {count} spec states"),
+                help: self.advice(hidden),
+            });
         }
 
         if belief.cut_hidden_steps || self.cut_hidden_steps {
-            return Some(format!(
-                "the spec can take {} or more steps in a row that no report shows\n\
-                 help: {}, or define a higher InternalSteps in a module that extends the spec",
-                self.context.matcher.max_detours,
-                self.advice(self.goal.reported.hidden & causes)
-            ));
+            let bound = self.context.matcher.max_detours;
+            return Some(Doubt {
+                limit: format!(
+                    "the spec can take {bound} or more steps in a row that no report shows"
+                ),
+                help: self.advice(hidden)
+                    + ", or define a higher InternalSteps in a module that extends the spec",
+            });
         }
 
         self.unobserved_choice(causes | self.goal.focus.all_variables())
@@ -258,7 +261,7 @@ impl Search<'_, '_> {
     }
 
     /// Detects an action that can store a value from an infinite set where no report shows it.
-    fn unobserved_choice(&self, causes: u64) -> Option<String> {
+    fn unobserved_choice(&self, causes: u64) -> Option<Doubt> {
         let reported = self.goal.reported;
         let wanted = self
             .goal
@@ -278,13 +281,13 @@ impl Search<'_, '_> {
             if let Some(set) = action.disjunct.footprint.open_sets.first()
                 && unobserved != 0
             {
-                return Some(format!(
-                    "{} chooses from {}, and only the elements that occur in a report were tried\n\
-                     help: {}, or make the set small",
+                let limit = format!(
+                    "{} chooses from {}, and only the elements that occur in a report were tried",
                     action.name,
-                    set.brief(40),
-                    self.advice(unobserved)
-                ));
+                    set.brief(40)
+                );
+                let help = self.advice(unobserved) + ", or make the set small";
+                return Some(Doubt { limit, help });
             }
         }
         None

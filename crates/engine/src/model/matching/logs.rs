@@ -18,7 +18,7 @@ use super::history::{Belief, Hypothesis};
 use super::limits::Allowance;
 use super::search::{Effort, Search};
 use super::suspects::Focus;
-use crate::failure::Failure;
+use crate::failure::{Doubt, Failure};
 use crate::model::failures;
 use crate::model::stepper::Stepper;
 
@@ -28,7 +28,7 @@ pub struct Log {
     /// The parts that have been logged, each with the last node that did so.
     parts: Vec<Part>,
     /// The first limit that may have kept a matching state out of the frontier.
-    pub doubt: Option<String>,
+    pub doubt: Option<Doubt>,
 }
 
 impl Log {

@@ -83,7 +83,7 @@ impl Search<'_, '_> {
             return Ok(failure);
         }
         Ok(match self.doubt(belief, causes.variables) {
-            Some(doubt) => failures::undecided_execution(&failure, "hidden-state", &doubt),
+            Some(doubt) => failures::undecided_execution(&failure, "hidden-state", doubt),
             None => failure,
         })
     }

@@ -13,11 +13,14 @@ use super::follower::{Observation, StateFollower};
 use super::history::History;
 use super::search::{Effort, Search};
 use super::suspects::Causes;
-use crate::failure::Failure;
+use crate::failure::{Doubt, Failure};
 use crate::model::failures;
 
 /// The number of most recent points that are all tried. Before them, the distance doubles.
 const RECENT: usize = 8;
+
+const HELP: &str = "state matching needs actions that read only their node's state and a message; \
+    replace the action in the configuration, or check results with an API spec";
 
 impl Search<'_, '_> {
     /// Describes the actions among the causes of a mismatch that use more than their node can know.
@@ -97,12 +100,13 @@ impl StateFollower<'_> {
         for (age, position) in concurrent.iter().enumerate() {
             let is_tried = age < RECENT || age.is_power_of_two() || age + 1 == concurrent.len();
             if is_tried && self.fits_before(history, *position, &is_past, seen) {
-                let doubt = format!(
-                    "{read}, and this step fits the spec only before steps that the node had not heard of\n\
-                     help: state matching needs actions that read only their node's state and a message; \
-                     replace the action in the configuration, or check results with an API spec"
-                );
-                return failures::undecided_execution(&failure, "remote-read", &doubt);
+                let doubt = Doubt {
+                    limit: format!(
+                        "{read}, and this step fits the spec only before steps that the node had not heard of"
+                    ),
+                    help: HELP.to_owned(),
+                };
+                return failures::undecided_execution(&failure, "remote-read", doubt);
             }
         }
         failure
