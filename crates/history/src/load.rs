@@ -184,10 +184,10 @@ fn independent(spec: &Spec) -> Result<Option<Independent>, ApiError> {
             name,
             declaration: Some(declaration.span),
         })),
-        None => Err(ApiError::new(
-            "`Independent` does not name an action parameter
-help: for example, write `Independent == \"key\"` for the action `Get(key)`",
-        )),
+        None => Err(
+            ApiError::new("`Independent` does not name an action parameter")
+                .with_help("for example, write `Independent == \"key\"` for the action `Get(key)`"),
+        ),
     }
 }
 

@@ -226,7 +226,7 @@ impl Explanation {
     }
 
     /// Returns the failure if it happened in the step at this position.
-    pub fn failure_at(&self, position: usize) -> Option<&Failure> {
+    pub(crate) fn failure_at(&self, position: usize) -> Option<&Failure> {
         self.failure
             .as_ref()
             .filter(|_| self.violation == Some(position))

@@ -6,7 +6,6 @@
 
 use modelfuzz_engine::failure::FailureKind;
 use modelfuzz_engine::failure::{self, Failure, Signature};
-use modelfuzz_engine::model::failures;
 use modelfuzz_tla::State;
 use modelfuzz_tla::hash::{Map, Set};
 

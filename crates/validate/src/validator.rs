@@ -6,7 +6,6 @@ use std::rc::Rc;
 
 use modelfuzz_core::Options;
 use modelfuzz_engine::failure::{self, Doubt, Failure, FailureKind};
-use modelfuzz_engine::model::failures;
 use modelfuzz_engine::model::{Model, Violations};
 use modelfuzz_tla::value::Symbol;
 use modelfuzz_tla::{LoadError, Spec, State, shorten, state_changes};

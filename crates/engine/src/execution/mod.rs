@@ -366,7 +366,7 @@ impl Execution {
     }
 
     /// Returns whether the last execution hit the history checker's limit, and may hide a failure.
-    pub fn is_history_undecided(&self) -> bool {
+    pub(crate) fn is_history_undecided(&self) -> bool {
         self.calls.as_ref().is_some_and(|calls| calls.is_undecided)
     }
 

@@ -48,7 +48,7 @@ impl Signature {
 
     /// Returns whether the system showed wrong data or a wrong state, rather than crashing,
     /// asserting or stalling.
-    pub fn is_wrong_answer(&self) -> bool {
+    pub(crate) fn is_wrong_answer(&self) -> bool {
         ![ASSERTION, CHECK, CRASH, LIVENESS, SPEC].contains(&self.oracle)
     }
 

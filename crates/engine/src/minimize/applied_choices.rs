@@ -18,7 +18,7 @@ pub struct AppliedChoices {
 
 impl AppliedChoices {
     /// Returns all choices.
-    pub fn into_schedule(self) -> Schedule {
+    pub(crate) fn into_schedule(self) -> Schedule {
         let choices = self.done.into_iter().chain(self.interrupted);
         Schedule(choices.map(|(_, choice)| choice).collect())
     }

@@ -42,7 +42,7 @@ pub(super) struct FieldRules {
 
 impl Model {
     /// Rejects mistyped event fields, and fields that are neither parameters nor `ignored`.
-    pub fn require_known_fields(&mut self, ignored: &[String]) {
+    pub(crate) fn require_known_fields(&mut self, ignored: &[String]) {
         self.stepper.field_rules = Some(FieldRules {
             ignored: ignored.to_vec(),
             types: parameter_types(self.spec()),

@@ -5,7 +5,6 @@
 
 use modelfuzz_core::trace::Event;
 use modelfuzz_tla::ActionId;
-use modelfuzz_tla::value::Value;
 
 use super::failures;
 use super::stepper::Stepper;
@@ -30,10 +29,7 @@ impl Stepper {
         }
 
         // Internal steps clear the arguments, so the arguments are read after them.
-        self.read_arguments(event, action)
-            .map_err(|error| failures::unmapped(event, &error))?;
-
-        let id = self.mapping.action(action).id;
+        let id = self.bind(event, action)?;
         self.find_next_states(event, id, observer)?;
         if self.next.states().is_empty() {
             // If only an invariant prevented the step, no condition of the action is to blame.
@@ -63,17 +59,9 @@ impl Stepper {
         Ok(())
     }
 
-    /// Returns the current arguments as values for the complete evaluator.
-    fn argument_values(&self) -> Vec<Value> {
-        self.args
-            .iter()
-            .map(|arg| self.evaluator.value(*arg))
-            .collect()
-    }
-
     /// Explains why no state of the frontier allows an event.
     fn explain(&mut self, event: &Event, action: ActionId) -> Failure {
-        let args = self.argument_values();
+        let args = Vec::from_iter(self.args.iter().map(|arg| self.evaluator.value(*arg)));
 
         // Only the complete evaluator records which condition was false.
         let mut conditions = Vec::new();

@@ -3,7 +3,7 @@
 use modelfuzz_core::state::{Matching, STATE_EVENT, StateReport};
 use modelfuzz_core::trace::Event;
 
-use super::matching::{History, Log, LogFollower, Matcher, StateFollower};
+use super::matching::{History, Log, LogFollower, Matcher, Origin, StateFollower};
 use super::{Model, failures};
 use crate::failure::{Doubt, Failure, KnownFailures};
 use crate::observer::Observer;
@@ -69,11 +69,11 @@ impl Model {
 impl Model {
     /// Says how state reports relate to the spec. Call this before the first one. An omitted message
     /// that is a known failure does not end the execution.
-    pub fn set_matching(&mut self, settings: Matching, known: KnownFailures) {
+    pub(crate) fn set_matching(&mut self, settings: Matching, known: KnownFailures) {
         self.matcher.configure(settings, known);
     }
 
-    /// Like [`Model::set_matching`], with only a message variable.
+    /// Names the spec's message variable. Call this before the first state report.
     pub fn set_message_variable(&mut self, name: Option<&'static str>) {
         let settings = Matching {
             message_variable: name,
@@ -104,7 +104,7 @@ impl Model {
     /// Switches to [`Follower::States`].
     fn states(&mut self) -> Result<(StateFollower<'_>, &mut History), Failure> {
         let stepper = &mut self.stepper;
-        let matcher = self.matcher.compile(stepper, false)?;
+        let matcher = self.matcher.compile(stepper, Origin::System)?;
         if let Follower::Events = self.follower {
             self.follower = Follower::States(Box::new(History::new(stepper.frontier.states())));
         }
@@ -134,7 +134,7 @@ impl Model {
     /// # Errors
     ///
     /// Fails like [`Model::step`].
-    pub fn end_choice(&mut self, observer: &mut dyn Observer) -> Result<(), Failure> {
+    pub(crate) fn end_choice(&mut self, observer: &mut dyn Observer) -> Result<(), Failure> {
         match &self.follower {
             Follower::States(history) if history.has_hints() => {
                 self.step(StateReport::default().into_event(), observer)
@@ -151,7 +151,7 @@ impl Model {
 
     /// Makes a liveness failure undecided if it may be due to a step or a value that the reports do not
     /// show.
-    pub(crate) fn confirm_liveness_failure(&mut self, failure: Failure) -> Failure {
+    pub(super) fn confirm_liveness_failure(&mut self, failure: Failure) -> Failure {
         let (Follower::States(history), Some(matcher)) = (&self.follower, self.matcher.get())
         else {
             return failure;
@@ -168,7 +168,7 @@ impl Model {
     /// Switches to [`Follower::Log`].
     pub(super) fn log(&mut self) -> Result<LogFollower<'_>, Failure> {
         let stepper = &mut self.stepper;
-        let matcher = self.matcher.compile(stepper, true)?;
+        let matcher = self.matcher.compile(stepper, Origin::Log)?;
         if let Follower::Events = self.follower {
             self.follower = Follower::Log(Log::default());
         }

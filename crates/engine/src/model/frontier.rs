@@ -147,9 +147,10 @@ impl InternalSteps {
     /// Qualifies the rejection of an event that more internal steps might have allowed.
     pub fn qualify(&self, mut failure: Failure, spec: &Spec) -> Failure {
         // The constant does not limit the steps of the next-state relation.
-        let (Some(bound), true, None) = (self.bound, self.may_need_more, self.next) else {
+        if self.next.is_some() || !self.may_need_more {
             return failure;
-        };
+        }
+        let bound = self.bound.expect("internal steps were taken");
 
         let hint = format!(
             "the model tried up to {bound} internal steps ({INTERNAL_ACTION}) before this event, \

@@ -21,16 +21,6 @@ pub struct Action {
     pub params: Vec<Rc<str>>,
 }
 
-/// The result of mapping an event.
-pub enum Mapped {
-    /// The target ignores the event.
-    Ignored,
-    /// No action matches the event, for this reason.
-    Unmapped(String),
-    /// The index of the action.
-    Action(usize),
-}
-
 /// The actions of a spec by name.
 #[derive(Debug, Default)]
 pub struct Mapping {
@@ -79,20 +69,21 @@ impl Mapping {
         mapping
     }
 
-    /// Finds an event's action.
-    pub fn find(&self, event: &Event) -> Mapped {
+    /// Returns the index of an event's action, or `None` if the target ignores the event.
+    pub fn find(&self, event: &Event) -> Result<Option<usize>, MappingError> {
         // A matching action takes precedence over the target's ignore list.
         if let Some(action) = self.by_name.get(event.name.as_ref()) {
-            return Mapped::Action(*action);
+            return Ok(Some(*action));
         }
 
         if event.name.starts_with(OBSERVATION)
             || self.ignored.iter().any(|name| *name == event.name)
         {
-            return Mapped::Ignored;
+            return Ok(None);
         }
 
-        Mapped::Unmapped(self.hint(&event.name))
+        let hint = self.hint(&event.name);
+        Err(MappingError::NoAction { hint })
     }
 
     /// Returns an action by the index that [`Mapping::find`] returned.

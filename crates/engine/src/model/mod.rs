@@ -42,7 +42,6 @@ use modelfuzz_tla::loader::Memory as Files;
 use modelfuzz_tla::{EvalError, LoadError, Requirement, Spec, State};
 
 use follower::Follower;
-use mapping::Mapped;
 use matching::LazyMatcher;
 use stable_phase::Definitions;
 use stepper::Stepper;
@@ -55,9 +54,9 @@ pub(crate) use matching::{Matcher, action_of};
 pub use matching::{outbox_variables, relevant_variables};
 pub use model_values::ModelValues;
 pub use properties::{Property, PropertyKind, PropertyStatus};
-pub use stable_phase::AFTER_HEALING;
+pub(crate) use stable_phase::AFTER_HEALING;
 pub use stepper::Violations;
-pub use view::MAX_SYMMETRIC_NODES;
+pub(crate) use view::MAX_SYMMETRIC_NODES;
 
 /// The memory size, in 8-byte words, at which [`Model::trim`] discards old states.
 const TRIM_THRESHOLD: usize = 1 << 20;
@@ -267,11 +266,11 @@ impl Model {
     }
 
     /// Stops computing views, which saves time. Observers then see 0 for each view.
-    pub fn skip_views(&mut self) {
+    pub(crate) fn skip_views(&mut self) {
         self.stepper.checker.skips_views = true;
     }
 
-    /// Computes views again after [`Model::skip_views`]. Call this between executions.
+    /// Computes views even if a search has turned them off. Call this between executions.
     pub fn compute_views(&mut self) {
         self.stepper.checker.skips_views = false;
     }
@@ -293,10 +292,9 @@ impl Model {
     /// Fails if the event can never be a step: no action has its name, its fields do not fit the
     /// parameters, or a constant has no value.
     pub fn takes(&mut self, event: &Event) -> Result<bool, MappingError> {
-        match self.stepper.mapping.find(event) {
-            Mapped::Ignored => Ok(false),
-            Mapped::Unmapped(hint) => Err(MappingError::NoAction { hint }),
-            Mapped::Action(action) => self.stepper.read_arguments(event, action).map(|()| true),
+        match self.stepper.mapping.find(event)? {
+            Some(action) => self.stepper.read_arguments(event, action).map(|()| true),
+            None => Ok(false),
         }
     }
 }

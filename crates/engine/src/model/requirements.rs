@@ -12,6 +12,7 @@ use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::{Condition, EvalError, ExprId, Fairness, Formula, Requirement};
 
 use super::frontier::CheckedState;
+use super::stepper::Stepper;
 use super::{Model, failures};
 use crate::failure::Failure;
 use modelfuzz_bridge::node_value;
@@ -194,16 +195,23 @@ impl Model {
         let requirements = self.requirements.clone();
         let requirement = &requirements[index];
 
-        self.with_internal_steps(|model| {
+        self.with_internal_steps(|Model { stepper, .. }| {
             // The current states are not appended to the path until the next step.
-            let last = model.stepper.path.len();
-            model.stepper.path.push(model.stepper.frontier.states());
-            let answer = question(&mut Behaviour { model, start, last }, &requirement.formula);
-            model.stepper.path.truncate(last);
+            let last = stepper.path.len();
+            stepper.path.push(stepper.frontier.states());
+            let answer = question(
+                &mut Behaviour {
+                    stepper,
+                    start,
+                    last,
+                },
+                &requirement.formula,
+            );
+            stepper.path.truncate(last);
 
             answer.map_err(|error| {
                 let event = format!("none: the check of {}", requirement.name);
-                failures::faulty(&event, &error, model.stepper.spec.sources())
+                failures::faulty(&event, &error, stepper.spec.sources())
             })
         })
     }
@@ -229,7 +237,7 @@ impl Model {
 
 /// A path whose positions from `start` to `last` repeat forever.
 struct Behaviour<'m> {
-    model: &'m mut Model,
+    stepper: &'m mut Stepper,
     start: usize,
     last: usize,
 }
@@ -324,7 +332,7 @@ impl Behaviour<'_> {
         value: bool,
     ) -> Result<bool, EvalError> {
         let key = (condition.code, position, value);
-        if let Some(known) = self.model.stepper.path.known.get(&key) {
+        if let Some(known) = self.stepper.path.known.get(&key) {
             return Ok(*known);
         }
 
@@ -336,7 +344,7 @@ impl Behaviour<'_> {
 
         // The real step from the last position is not known yet.
         if !condition.is_step || position < self.last {
-            self.model.stepper.path.known.insert(key, answer);
+            self.stepper.path.known.insert(key, answer);
         }
         Ok(answer)
     }
@@ -347,14 +355,9 @@ impl Behaviour<'_> {
         position: usize,
         value: bool,
     ) -> Result<bool, EvalError> {
-        let model = &mut *self.model;
-        for state in model.stepper.path.at(position) {
-            if model
-                .stepper
-                .evaluator
-                .holds(&model.stepper.spec, code, *state)?
-                == value
-            {
+        let stepper = &mut *self.stepper;
+        for state in stepper.path.at(position) {
+            if stepper.evaluator.holds(&stepper.spec, code, *state)? == value {
                 return Ok(true);
             }
         }
@@ -368,19 +371,19 @@ impl Behaviour<'_> {
         position: usize,
         value: bool,
     ) -> Result<bool, EvalError> {
-        let model = &mut *self.model;
-        for from in model.stepper.path.at(position) {
-            let before = model.stepper.evaluator.export(*from);
+        let stepper = &mut *self.stepper;
+        for from in stepper.path.at(position) {
+            let before = stepper.evaluator.export(*from);
             let successors = if position == self.last {
                 std::slice::from_ref(from)
             } else {
-                model.stepper.path.at(position + 1)
+                stepper.path.at(position + 1)
             };
 
             for to in successors {
-                let after = model.stepper.evaluator.export(*to);
-                let evaluator = model.stepper.evaluator.complete();
-                if evaluator.eval_step(&model.stepper.spec, code, &before, &after)? == value {
+                let after = stepper.evaluator.export(*to);
+                let evaluator = stepper.evaluator.complete();
+                if evaluator.eval_step(&stepper.spec, code, &before, &after)? == value {
                     return Ok(true);
                 }
             }

@@ -4,7 +4,6 @@ use modelfuzz_core::state::STATE_EVENT;
 use modelfuzz_core::trace::Event;
 use modelfuzz_tla::State;
 
-use super::failures;
 use super::frontier::CheckedState;
 use super::{INTERNAL_ACTION, Model};
 use crate::failure::Failure;
@@ -24,14 +23,8 @@ impl Model {
         if event.name == STATE_EVENT {
             self.log()?.infer_next_states(event)?;
         } else if let Some(action) = self.stepper.find_action(event)? {
-            self.stepper
-                .read_arguments(event, action)
-                .map_err(|error| failures::unmapped(event, &error))?;
-            self.stepper.find_next_states(
-                event,
-                self.stepper.mapping.action(action).id,
-                &mut (),
-            )?;
+            let id = self.stepper.bind(event, action)?;
+            self.stepper.find_next_states(event, id, &mut ())?;
             self.retain_logged_state(event)?;
         } else {
             return Ok(vec![state.clone()]);

@@ -91,7 +91,7 @@ impl Definitions {
 
 impl Model {
     /// Returns whether the spec defines [`AFTER_HEALING`].
-    pub fn has_after_healing(&self) -> bool {
+    pub(crate) fn has_after_healing(&self) -> bool {
         self.definitions.after_healing.is_some()
     }
 
@@ -155,16 +155,10 @@ impl Model {
     fn evaluate_sets(&mut self, name: &str, expr: ExprId) -> Result<Vec<Vec<Value>>, Failure> {
         let mut sets = Vec::new();
         for checked in self.stepper.frontier.states() {
-            let value = self
-                .stepper
-                .evaluator
-                .eval(
-                    &self.stepper.spec,
-                    expr,
-                    checked.state,
-                    FastEvaluator::value,
-                )
-                .map_err(|error| faulty(name, &error, &self.stepper.spec))?;
+            let (spec, evaluator) = (&self.stepper.spec, &mut self.stepper.evaluator);
+            let value = evaluator
+                .eval(spec, expr, checked.state, FastEvaluator::value)
+                .map_err(|error| faulty(name, &error, spec))?;
 
             let Ok(set) = value.as_set() else {
                 let message = format!("invalid value {value} of `{name}`: expected a set");
@@ -229,7 +223,8 @@ impl Model {
             Some(culprit) if !culprit.is_partial && conditions.len() == 1 => String::new(),
             _ => format!("{heading}\n{}", self.describe_reads(&[expr], *state)),
         };
-        failures::unhealed(closest, wait, &state, self.stepper.spec.sources())
+        let failure = failures::unhealed(closest, wait, &state, self.stepper.spec.sources());
+        self.confirm_liveness_failure(failure)
     }
 
     /// Returns the variables that some expressions read, with their values, one per line.

@@ -12,7 +12,7 @@ use super::event_fields::FieldRules;
 use super::frontier::{CheckedState, Frontier, InternalSteps};
 use super::invariant_checker::InvariantChecker;
 use super::literal_cache::LiteralCache;
-use super::mapping::{Converter, Mapped, Mapping};
+use super::mapping::{Converter, Mapping};
 use super::requirements::Path;
 use super::{MappingError, failures, load_error};
 use crate::failure::Failure;
@@ -146,13 +146,8 @@ impl Stepper {
             return Ok(action);
         }
 
-        let action = match self.mapping.find(event) {
-            Mapped::Ignored => None,
-            Mapped::Unmapped(hint) => {
-                return Err(failures::unmapped(event, &MappingError::NoAction { hint }));
-            }
-            Mapped::Action(action) => Some(action),
-        };
+        let action = self.mapping.find(event);
+        let action = action.map_err(|error| failures::unmapped(event, &error))?;
         self.found_actions.insert(&event.name, action);
         Ok(action)
     }
@@ -170,6 +165,13 @@ impl Stepper {
             self.args.push(word);
         }
         self.check_fields(event, &self.mapping.action(action).params)
+    }
+
+    /// Like [`Stepper::read_arguments`], for an event that must be a step. Returns the action's code.
+    pub fn bind(&mut self, event: &Event, action: usize) -> Result<ActionId, Failure> {
+        self.read_arguments(event, action)
+            .map_err(|error| failures::unmapped(event, &error))?;
+        Ok(self.mapping.action(action).id)
     }
 
     /// Fills `self.successors` for a state and an action with the current arguments.

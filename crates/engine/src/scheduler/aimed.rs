@@ -281,7 +281,7 @@ impl Scheduler for Aimed {
         }
     }
 
-    fn watches_messages(&self) -> bool {
+    fn watches_lines(&self) -> bool {
         true
     }
 }

@@ -40,7 +40,7 @@ impl Scheduler for Allowed {
         self.inner.observe(effect);
     }
 
-    fn watches_messages(&self) -> bool {
-        self.inner.watches_messages()
+    fn watches_lines(&self) -> bool {
+        self.inner.watches_lines()
     }
 }

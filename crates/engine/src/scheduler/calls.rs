@@ -264,8 +264,8 @@ impl Scheduler for WithCalls {
         self.inner.observe(effect);
     }
 
-    fn watches_messages(&self) -> bool {
-        self.inner.watches_messages()
+    fn watches_lines(&self) -> bool {
+        self.inner.watches_lines()
     }
 }
 

@@ -47,7 +47,7 @@ pub trait Scheduler {
     fn observe(&mut self, _: Effect<'_>) {}
 
     /// Returns whether the scheduler needs [`Effect::Line`], which takes time.
-    fn watches_messages(&self) -> bool {
+    fn watches_lines(&self) -> bool {
         false
     }
 }

@@ -186,8 +186,8 @@ impl Scheduler for Recovery {
         self.inner.observe(effect);
     }
 
-    fn watches_messages(&self) -> bool {
-        self.inner.watches_messages()
+    fn watches_lines(&self) -> bool {
+        self.inner.watches_lines()
     }
 }
 

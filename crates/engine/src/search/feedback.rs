@@ -174,7 +174,7 @@ impl Feedback {
         self.run_with_features(run, length..end, self.prefix_cost)?;
 
         // Describing messages takes time, and the rest of the tail has no features.
-        if end < run.choices.len() && !run.scheduler_watches_messages() {
+        if end < run.choices.len() && !run.scheduler_watches_lines() {
             run.execution.system_mut().watch_messages(false);
         }
         self.finish(run, end)
@@ -348,9 +348,9 @@ impl Run<'_> {
         }
     }
 
-    fn scheduler_watches_messages(&self) -> bool {
+    fn scheduler_watches_lines(&self) -> bool {
         let tail = self.tail.as_ref();
-        tail.is_some_and(|tail| tail.scheduler.watches_messages())
+        tail.is_some_and(|tail| tail.scheduler.watches_lines())
     }
 
     /// Applies and checks one choice. Returns its cost, which is 1 plus the number of its events.
@@ -400,7 +400,7 @@ struct SchedulerObserver<'a>(&'a mut dyn Scheduler);
 
 impl Observer for SchedulerObserver<'_> {
     fn watches_messages(&self) -> bool {
-        self.0.watches_messages()
+        self.0.watches_lines()
     }
 
     fn output(&mut self, node: NodeId, line: &str) {

@@ -6,7 +6,7 @@ use modelfuzz_core::trace::Value;
 use super::Totals;
 use crate::execution::Execution;
 use crate::failure::{Failure, FailureKind};
-use crate::model::{Matcher, failures};
+use crate::model::Matcher;
 use crate::observer::Observer;
 use crate::verdict::obligations::CONFORMANCE;
 

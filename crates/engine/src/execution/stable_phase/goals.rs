@@ -174,8 +174,7 @@ impl Goals {
             Unmet::Predicate => {
                 let model = phase.execution.checked_model_mut();
                 let model = model.expect("the model has the predicate");
-                let failure = model.explain_unhealed(wait);
-                Some(model.confirm_liveness_failure(failure))
+                Some(model.explain_unhealed(wait))
             }
             Unmet::Stream(call) => Some(explain_stream(&call, wait)),
             Unmet::Requirement => property,

@@ -9,6 +9,7 @@ use modelfuzz_tla::fast::Word;
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{Disjunct, DisjunctOptions, Spec};
 
+use super::fields::Reported;
 use super::{Context, Matcher};
 use crate::failure::{Failure, place};
 use crate::model::failures;
@@ -26,6 +27,11 @@ pub(super) struct Action {
 }
 
 impl Action {
+    /// Returns whether the action changes nothing but messages and outboxes.
+    pub fn only_sends(&self, reported: &Reported) -> bool {
+        self.writes & !reported.transport == 0
+    }
+
     /// Returns the file, line and column.
     pub fn place(&self, spec: &Spec) -> String {
         let definition = spec.action_place(self.disjunct.id).0;
@@ -38,7 +44,8 @@ pub(crate) fn action_of(step: &str) -> &str {
     step.split_once(':').map_or(step, |(action, _)| action)
 }
 
-/// The values with which an [`Action`] is evaluated.
+/// The values with which an [`Action`] is evaluated: the inbox, the guards to skip, a message pattern,
+/// the parameters, and a subset of each open set.
 #[derive(Clone)]
 pub(super) struct Arguments(pub Vec<Word>);
 
@@ -75,7 +82,7 @@ impl Arguments {
 impl Context<'_> {
     /// Compiles the actions. Those that receive a message come first, because they explain most steps.
     pub fn compile(&mut self, skips_guards: bool) -> Result<Vec<Action>, Failure> {
-        let flat_network = self.matcher.network.filter(|network| network.depth == 0);
+        let flat_network = self.matcher.flat_network();
         let disjuncts = self.spec.disjuncts(DisjunctOptions {
             messages: flat_network.map(|network| network.variable),
             skips_guards,

@@ -15,6 +15,15 @@ use super::goal::{Candidate, Sequel};
 use super::network::Packet;
 use super::search::Search;
 
+/// The messages that a step may handle.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Inbox {
+    /// Those that the node has just received, or sent to itself.
+    Current,
+    /// Also those that it may have buffered.
+    WithEarlier,
+}
+
 /// What has happened to the code's copies of a spec message.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Fate {
@@ -52,7 +61,7 @@ impl Search<'_, '_> {
     pub fn pin_sole_actor(&self, number: usize, arguments: &mut Arguments) -> bool {
         // If another node had sent something, it would have reported that.
         let reported = self.goal.reported;
-        let only_sends = self.context.matcher.actions[number].writes & !reported.transport == 0;
+        let only_sends = self.context.matcher.actions[number].only_sends(reported);
         let actor = if only_sends {
             self.sole_sender()
         } else {
@@ -110,8 +119,7 @@ impl Search<'_, '_> {
         let mut values = Vec::new();
         let mut replaced = Vec::new();
 
-        let fields = self.goal.fields.iter();
-        let own = fields.fold(0, |own, (part, _)| own | part.reads);
+        let own = self.goal.own_variables();
         let other_writes = action.writes & self.goal.reported.relevant & !own;
         let is_environment = (action.writes | action.disjunct.footprint.tested) & own == 0;
 
@@ -176,15 +184,9 @@ impl Search<'_, '_> {
         Ok(parts)
     }
 
-    /// Returns the set of messages that the next step may choose: those that the node has just
-    /// received or sent to itself and, `with_earlier`, those that it may have buffered.
-    pub fn inbox(&mut self, index: usize, with_earlier: bool) -> Word {
-        let Some(network) = self
-            .context
-            .matcher
-            .network
-            .filter(|network| network.depth == 0)
-        else {
+    /// Returns the set of messages that the next step may choose.
+    pub fn inbox(&mut self, index: usize, scope: Inbox) -> Word {
+        let Some(network) = self.context.matcher.flat_network() else {
             return self.context.matcher.words.any;
         };
 
@@ -204,7 +206,7 @@ impl Search<'_, '_> {
             }
         }
 
-        if with_earlier {
+        if scope == Inbox::WithEarlier {
             let packets = network.packets(self.context.comparer(), state);
             for copies in packets.chunk_by(|one, other| one.content == other.content) {
                 let fate = self.fate(copies[0]);

@@ -12,12 +12,12 @@ use modelfuzz_tla::{EvalError, ExprId, Spec, nearest};
 
 use super::actions::relevant_variables;
 use super::compare::{Comparer, is_collection};
-use super::goal::mix;
 use super::large_numbers::{is_opaque, quote_large_numbers};
 use super::locality::Locality;
 use super::outbox::Outbox;
 use super::{Context, Matcher};
 use crate::failure::Failure;
+use crate::features::mix;
 use crate::model::failures;
 
 /// The number of values of state functions that are kept.

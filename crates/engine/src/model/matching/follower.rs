@@ -42,6 +42,35 @@ impl Entry {
     }
 }
 
+/// What follows from a failed search.
+enum Setback {
+    /// An earlier guess within this focus may have been wrong.
+    Reconsider(Focus),
+    /// No alternative is left to try.
+    Mismatch(Failure),
+    /// The same, but this read of another node's state may be the cause.
+    RemoteRead(Failure, String),
+}
+
+impl Search<'_, '_> {
+    fn setback(&mut self, belief: &Belief) -> Result<Setback, EvalError> {
+        let causes = self.causes()?;
+        let focus = self.widened_focus(&causes);
+
+        if self.context.is_spent() {
+            self.gave_up = true;
+        } else if self.effort == Effort::Greedy || focus != *self.goal.focus {
+            return Ok(Setback::Reconsider(focus));
+        }
+
+        let failure = self.reject(belief, &causes)?;
+        Ok(match self.remote_read(&causes) {
+            Some(read) => Setback::RemoteRead(failure, read),
+            None => Setback::Mismatch(failure),
+        })
+    }
+}
+
 /// Extends a [`History`].
 pub(in crate::model) struct StateFollower<'m> {
     pub stepper: &'m mut Stepper,
@@ -108,30 +137,21 @@ impl StateFollower<'_> {
                 return Ok(());
             }
 
-            let mut focus = None;
-            let mut rejection = None;
-            let is_explained =
-                self.advance_or(history, seen, effort, observer, |search, belief| {
-                    let causes = search.causes()?;
-                    let widened = search.widened_focus(&causes);
+            let mut setback = None;
+            let examine = |search: &mut Search<'_, '_>, belief: &Belief| {
+                setback = Some(search.setback(belief)?);
+                Ok(())
+            };
+            if self.advance_or(history, seen, effort, observer, examine)? {
+                return Ok(());
+            }
 
-                    let is_spent = search.context.is_spent();
-                    if is_spent || (effort == Effort::Thorough && widened == *search.goal.focus) {
-                        search.gave_up |= is_spent;
-                        rejection =
-                            Some((search.reject(belief, &causes)?, search.remote_read(&causes)));
-                    }
-                    focus = Some(widened);
-                    Ok(())
-                })?;
-
-            match rejection {
-                _ if is_explained => return Ok(()),
-                Some((failure, Some(read))) => {
+            match setback.expect("the search has failed") {
+                Setback::Reconsider(focus) => self.reconsider(history, focus)?,
+                Setback::Mismatch(failure) => return Err(failure),
+                Setback::RemoteRead(failure, read) => {
                     return Err(self.qualify(history, seen, failure, &read));
                 }
-                Some((failure, None)) => return Err(failure),
-                None => self.reconsider(history, focus.expect("the search has failed"))?,
             }
             effort = Effort::Thorough;
         }
@@ -377,15 +397,15 @@ impl StateFollower<'_> {
         }
 
         // After a power failure, ordinary steps may repeat the writes that have survived.
-        let mut is_recovery = report.trigger == Trigger::Restart { unsynced: 0 }
+        let is_recovery = report.trigger == Trigger::Restart { unsynced: 0 }
             && history.reverts_a_field(report)
             && !self.matcher.models_crashes()
             && !path
                 .steps
                 .iter()
                 .any(|(name, _)| self.matcher.fault_like.contains(name));
-        for (name, _) in &path.steps {
-            if std::mem::take(&mut is_recovery) || self.matcher.fault_like.contains(name) {
+        for (position, (name, _)) in path.steps.iter().enumerate() {
+            if (is_recovery && position == 0) || self.matcher.fault_like.contains(name) {
                 history.undeclared_faults.insert(name.clone());
             }
         }

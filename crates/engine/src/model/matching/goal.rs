@@ -307,6 +307,13 @@ impl<'a> Goal<'a> {
         start.inputs = inputs.into();
     }
 
+    /// Returns the variables that the report's own fields show.
+    pub fn own_variables(&self) -> u64 {
+        self.fields
+            .iter()
+            .fold(0, |own, (part, _)| own | part.reads)
+    }
+
     /// Returns the variables that a step must change to get closer.
     pub fn wanted_variables(&self, context: &Context<'_>, candidate: &Candidate<'_>) -> u64 {
         let mut wanted = 0;
@@ -326,13 +333,6 @@ impl<'a> Goal<'a> {
     }
 }
 
-/// Adds a number to a hash.
-pub(super) fn mix(hash: u64, number: u64) -> u64 {
-    (hash.rotate_left(27) ^ number)
-        .wrapping_add(1)
-        .wrapping_mul(0x9e37_79b9_7f4a_7c15)
-}
-
 /// Clears the bits of the messages that a packet stands for, and returns whether there were any.
 pub(super) fn tick_off(
     context: &Context<'_>,
@@ -346,11 +346,7 @@ pub(super) fn tick_off(
             *unsent &= !(1 << index);
 
             // One element of a set stands for every message of a broadcast.
-            if context
-                .matcher
-                .network
-                .is_some_and(|network| network.counts_copies)
-            {
+            if context.matcher.counts_copies() {
                 break;
             }
         }

@@ -60,8 +60,7 @@ impl Stepper {
             self.check_fields(event, &parameters).map_err(wrong)?;
             HintedSteps::Actions(actions)
         } else if let Some(action) = self.find_action(event)? {
-            self.read_arguments(event, action).map_err(wrong)?;
-            HintedSteps::Operator(self.mapping.action(action).id, self.args.clone())
+            HintedSteps::Operator(self.bind(event, action)?, self.args.clone())
         } else {
             return Ok(None);
         };

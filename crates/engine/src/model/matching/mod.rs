@@ -62,6 +62,13 @@ pub(super) use limits::differing_variables;
 pub(super) use logs::{Log, LogFollower};
 pub use outbox::outbox_variables;
 
+/// Where the reported states come from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Origin {
+    System,
+    Log,
+}
+
 /// Creates the [`Matcher`] for the first report, so that systems that emit only events do not wait for it.
 pub(super) struct LazyMatcher {
     nodes: u8,
@@ -92,9 +99,9 @@ impl LazyMatcher {
         self.compiled.as_ref()
     }
 
-    pub fn compile(&mut self, stepper: &mut Stepper, is_log: bool) -> Result<&Matcher, Failure> {
+    pub fn compile(&mut self, stepper: &mut Stepper, origin: Origin) -> Result<&Matcher, Failure> {
         if self.compiled.is_none() {
-            self.compiled = Some(Matcher::new(self, stepper, is_log)?);
+            self.compiled = Some(Matcher::new(self, stepper, origin)?);
         }
         Ok(self.get().expect("the matcher was just compiled"))
     }
@@ -125,12 +132,8 @@ struct Words {
 }
 
 impl Words {
-    fn new(
-        Stepper {
-            spec, evaluator, ..
-        }: &mut Stepper,
-        nodes: u8,
-    ) -> Words {
+    fn new(stepper: &mut Stepper, nodes: u8) -> Words {
+        let (spec, evaluator) = (&stepper.spec, &mut stepper.evaluator);
         let any = evaluator.add(&Disjunct::any());
         let nodes = (0..usize::from(nodes)).map(|index| node_value(index, spec));
         Words {
@@ -175,7 +178,7 @@ pub(crate) struct Matcher {
 }
 
 impl Matcher {
-    fn new(setup: &LazyMatcher, stepper: &mut Stepper, is_log: bool) -> Result<Matcher, Failure> {
+    fn new(setup: &LazyMatcher, stepper: &mut Stepper, origin: Origin) -> Result<Matcher, Failure> {
         let Some(&initial) = stepper.initial.first() else {
             return Err(Failure::from_setup_error(
                 "no state satisfies the initial predicate\nhelp: fix the spec or its configuration"
@@ -185,7 +188,7 @@ impl Matcher {
 
         let words = Words::new(stepper, setup.nodes);
         let spec = &stepper.spec;
-        let names = Names::new(spec, setup.nodes, is_log);
+        let names = Names::new(spec, setup.nodes, origin == Origin::Log);
 
         let mut network = None;
         if let Some(name) = setup.settings.message_variable {
@@ -267,6 +270,15 @@ impl Matcher {
 
     fn message_bit(&self) -> u64 {
         self.network.map_or(0, Network::bit)
+    }
+
+    /// Returns the message variable if it is a single container, from which actions choose directly.
+    fn flat_network(&self) -> Option<Network> {
+        self.network.filter(|network| network.depth == 0)
+    }
+
+    fn counts_copies(&self) -> bool {
+        self.network.is_some_and(|network| network.counts_copies)
     }
 
     fn models(&self, fault: FaultAction) -> bool {

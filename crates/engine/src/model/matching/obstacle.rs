@@ -9,6 +9,7 @@ use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{EvalError, State};
 
 use super::actions::Arguments;
+use super::choices::Inbox;
 use super::goal::Candidate;
 use super::hints::HintedSteps;
 use super::mismatch::MAX_STEPS;
@@ -80,7 +81,7 @@ impl<'a> Search<'a, '_> {
         action: usize,
     ) -> Result<Vec<Forbidden>, EvalError> {
         let relaxed = &self.context.matcher.relaxed[action];
-        let inbox = self.inbox(candidate, false);
+        let inbox = self.inbox(candidate, Inbox::Current);
         let mut arguments = self.arguments(action, inbox)?;
         self.pin_actor(action, &mut arguments);
 
@@ -138,7 +139,7 @@ impl<'a> Search<'a, '_> {
             return None;
         }
         let action = &self.context.matcher.relaxed[number];
-        let kind = self.kind(action, false);
+        let kind = self.kind(action, Inbox::Current);
 
         // Without its guards, an action may fail to evaluate.
         let parent = &self.candidates[index];
@@ -256,23 +257,22 @@ impl<'a> Search<'a, '_> {
             // After a message, a spontaneous action is rarely what the code meant to do.
             let has_input = !self.goal.inputs.is_empty() && self.context.matcher.network.is_some();
 
-            let objection =
-                match self
-                    .goal
-                    .changed_lock(self.context, self.history, parent.state, state)?
-                {
-                    Some(part) if mismatches < parent.mismatches() => {
-                        format!(
-                            "also changes {}, which belongs to {}",
-                            part.label(),
-                            part.node
-                        )
-                    }
-                    None if changes_the_gap && !has_input && mismatches <= parent.mismatches() => {
-                        "computes a different value".to_owned()
-                    }
-                    _ => continue,
-                };
+            let lock = self
+                .goal
+                .changed_lock(self.context, self.history, parent.state, state)?;
+            let objection = match lock {
+                Some(part) if mismatches < parent.mismatches() => {
+                    format!(
+                        "also changes {}, which belongs to {}",
+                        part.label(),
+                        part.node
+                    )
+                }
+                None if changes_the_gap && !has_input && mismatches <= parent.mismatches() => {
+                    "computes a different value".to_owned()
+                }
+                _ => continue,
+            };
 
             let (name, location) = (&action.name, action.place(self.context.spec));
             let mut line =
@@ -306,7 +306,7 @@ impl<'a> Search<'a, '_> {
         index: usize,
         variables: u64,
     ) -> Result<Vec<(usize, StateRef)>, EvalError> {
-        let inbox = self.inbox(index, false);
+        let inbox = self.inbox(index, Inbox::Current);
         let before = self.candidates[index].state;
 
         let mut successors = Vec::new();
@@ -329,7 +329,7 @@ impl<'a> Search<'a, '_> {
         let hint = &self.goal.hints[self.goal.hints.len() - self.candidates[index].hints_left];
 
         let mut conditions = Vec::new();
-        for (action, arguments, _) in self.hinted_steps(index, hint, false)? {
+        for (action, arguments, _) in self.hinted_steps(index, hint, Inbox::Current)? {
             let mut arguments = Arguments(arguments);
             if let HintedSteps::Actions(_) = hint.steps {
                 arguments.set_pattern(self.context.matcher.words.any);

@@ -124,12 +124,7 @@ impl Goal<'_> {
         let is_ticked = tick_off(context, packet, self.sent, unsent);
 
         // In a set, another element may already have passed for the same message.
-        if !is_ticked
-            && context
-                .matcher
-                .network
-                .is_some_and(|network| network.counts_copies)
-        {
+        if !is_ticked && context.matcher.counts_copies() {
             return false;
         }
 

@@ -47,12 +47,9 @@ impl Search<'_, '_> {
     /// those that it stages for a later report.
     pub fn detour_patterns(&mut self, action: &Action) -> Vec<Word> {
         let (reported, words) = (self.goal.reported, &self.context.matcher.words);
-        let is_selective = self.takes_pattern(action) && action.writes & !reported.transport == 0;
-        let (true, Some(actor), Some(field)) = (
-            is_selective,
-            self.sole_actor(),
-            &reported.locality.destination,
-        ) else {
+        let is_selective = self.takes_pattern(action) && action.only_sends(reported);
+        let actor = self.sole_actor().filter(|_| is_selective);
+        let (Some(actor), Some(field)) = (actor, &reported.locality.destination) else {
             return vec![words.any_message];
         };
 

@@ -7,9 +7,10 @@ use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::{StateRef, Word};
 
 use super::Context;
-use super::goal::{Candidate, Goal, Sequel, mix, tick_off};
+use super::goal::{Candidate, Goal, Sequel, tick_off};
 use super::network::{Network, Packet, Route, Traffic};
 use super::omissions::{Addressee, Omission};
+use crate::features::mix;
 
 /// What is known about a step apart from its states.
 #[derive(Clone, Copy, Default)]

@@ -26,11 +26,7 @@ impl Search<'_, '_> {
     /// Describes the actions among the causes of a mismatch that use more than their node can know.
     pub fn remote_read(&self, causes: &Causes) -> Option<String> {
         let (matcher, reported) = (self.context.matcher, self.goal.reported);
-        let own = self
-            .goal
-            .fields
-            .iter()
-            .fold(0, |own, (part, _)| own | part.reads);
+        let own = self.goal.own_variables();
         let remote = self
             .goal
             .locked

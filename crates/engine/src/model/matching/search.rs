@@ -16,9 +16,10 @@ use modelfuzz_tla::source::Span;
 
 use super::Context;
 use super::choices::Fate;
-use super::goal::{Candidate, Goal, mix};
+use super::goal::{Candidate, Goal};
 use super::history::{Entry, Hypothesis};
 use super::stages::Stage;
+use crate::features::mix;
 
 /// The number of candidates at which a search gives up.
 const MAX_CANDIDATES: usize = 50_000;

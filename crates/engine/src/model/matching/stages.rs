@@ -7,11 +7,13 @@ use modelfuzz_tla::fast::Word;
 use modelfuzz_tla::{ActionId, EvalError};
 
 use super::actions::{Action, Arguments};
-use super::goal::{Candidate, Sequel, mix};
+use super::choices::Inbox;
+use super::goal::{Candidate, Sequel};
 use super::hints::{Hint, HintedSteps};
 use super::omissions::Omission;
 use super::rating::StepKind;
 use super::search::{Effort, Search};
+use crate::features::mix;
 
 /// The successors of a candidate are generated in stages, because the first few usually suffice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,6 +25,15 @@ pub(super) enum Stage {
     Detours,
     /// Steps that handle a message from an earlier report. They count as detours.
     EarlierMessages,
+}
+
+impl Stage {
+    fn inbox(self) -> Inbox {
+        match self {
+            Stage::EarlierMessages => Inbox::WithEarlier,
+            _ => Inbox::Current,
+        }
+    }
 }
 
 /// What evaluating an action has added to the search.
@@ -50,19 +61,9 @@ impl Search<'_, '_> {
         };
 
         let name = Rc::from(&*hint.event.name);
-        for (action, arguments, kind) in
-            self.hinted_steps(index, hint, stage == Stage::EarlierMessages)?
-        {
-            self.expand(
-                index,
-                stage,
-                (action, &name),
-                &arguments,
-                StepKind {
-                    is_hinted: true,
-                    ..kind
-                },
-            )?;
+        for (action, arguments, mut kind) in self.hinted_steps(index, hint, stage.inbox())? {
+            kind.is_hinted = true;
+            self.expand(index, stage, (action, &name), &arguments, kind)?;
         }
         Ok(())
     }
@@ -72,7 +73,7 @@ impl Search<'_, '_> {
         &mut self,
         index: usize,
         hint: &Hint,
-        with_earlier: bool,
+        scope: Inbox,
     ) -> Result<Vec<(ActionId, Vec<Word>, StepKind)>, EvalError> {
         let actions = match &hint.steps {
             HintedSteps::Actions(actions) => actions,
@@ -81,7 +82,7 @@ impl Search<'_, '_> {
             }
         };
 
-        let inbox = self.inbox(index, with_earlier);
+        let inbox = self.inbox(index, scope);
         let mut steps = Vec::new();
         for (number, pins) in actions {
             let mut arguments = self.arguments(*number, inbox)?;
@@ -90,11 +91,7 @@ impl Search<'_, '_> {
             }
 
             let action = &self.context.matcher.actions[*number];
-            steps.push((
-                action.disjunct.id,
-                arguments.0,
-                self.kind(action, with_earlier),
-            ));
+            steps.push((action.disjunct.id, arguments.0, self.kind(action, scope)));
         }
         Ok(steps)
     }
@@ -106,7 +103,7 @@ impl Search<'_, '_> {
         let wanted = self.goal.wanted_variables(self.context, candidate);
         let has_input = candidate.unhandled > 0;
         let may_release = candidate.staged.expected != 0 || candidate.sequel == Sequel::Release;
-        let inbox = self.inbox(index, false);
+        let inbox = self.inbox(index, Inbox::Current);
 
         // A node usually handles its input and updates its variables before it sends anything, and
         // state functions are slow to compare. It releases its outbox last.
@@ -117,7 +114,7 @@ impl Search<'_, '_> {
         for position in first..3 * count {
             let (pass, number) = (position / count, position % count);
             let action = &matcher.actions[number];
-            let only_sends = action.writes & !self.goal.reported.transport == 0;
+            let only_sends = action.only_sends(self.goal.reported);
             if (skips_handlers && action.disjunct.footprint.chooses_message)
                 || (has_sent && only_sends)
             {
@@ -184,7 +181,7 @@ impl Search<'_, '_> {
             self.take_hint(index, stage)?;
         }
 
-        let inbox = self.inbox(index, with_earlier);
+        let inbox = self.inbox(index, stage.inbox());
         for (number, action) in self.context.matcher.actions.iter().enumerate() {
             if !with_earlier || action.disjunct.footprint.chooses_message {
                 self.take_action(index, stage, number, inbox)?;
@@ -206,7 +203,7 @@ impl Search<'_, '_> {
         }
 
         let mut arguments = self.arguments(number, inbox)?;
-        let kind = self.kind(action, stage == Stage::EarlierMessages);
+        let kind = self.kind(action, stage.inbox());
 
         let mut step = (action.disjunct.id, &action.name);
         if self.ignored_guard.is_some() {
@@ -224,7 +221,7 @@ impl Search<'_, '_> {
         }
 
         // The only state that a sending action reads may even be its receiver's.
-        let only_sends = action.writes & !self.goal.reported.transport == 0;
+        let only_sends = action.only_sends(self.goal.reported);
         if only_sends && stage == Stage::Detours && self.candidates[index].unstaged() != 0 {
             self.expand_wanted(index, Stage::Progress(0), action, step, arguments.clone())?;
         }
@@ -247,7 +244,7 @@ impl Search<'_, '_> {
         step: (ActionId, &Rc<str>),
         mut arguments: Arguments,
     ) -> Result<Added, EvalError> {
-        let kind = self.kind(action, stage == Stage::EarlierMessages);
+        let kind = self.kind(action, stage.inbox());
         if !self.takes_pattern(action) {
             return self.expand(index, stage, step, &arguments.0, kind);
         }
@@ -291,12 +288,12 @@ impl Search<'_, '_> {
         action.disjunct.footprint.tested & self.context.matcher.message_bit() != 0
     }
 
-    pub fn kind(&self, action: &Action, with_earlier: bool) -> StepKind {
+    pub fn kind(&self, action: &Action, scope: Inbox) -> StepKind {
         StepKind {
             is_hinted: false,
             is_fault: action.fault.is_some() && action.fault == self.goal.fault,
             reads_input: action.disjunct.footprint.chooses_message
-                && !with_earlier
+                && scope == Inbox::Current
                 && self.goal.fault.is_none(),
         }
     }

@@ -14,8 +14,9 @@ use super::Context;
 use super::actions::Action;
 use super::compare::is_collection;
 use super::fields::Observable;
-use super::goal::{Candidate, Goal, mix};
+use super::goal::{Candidate, Goal};
 use super::search::{Effort, Search};
+use crate::features::mix;
 
 /// The differences between spec states that a thorough search preserves.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
