@@ -138,11 +138,7 @@ impl Driver {
 
         search.mutator_mut().mutate_bytes = Some(engine::mutate_bytes);
 
-        let file = settings.repro_file(
-            target,
-            runner.execution_mut().system_mut(),
-            &Schedule::default(),
-        );
+        let file = settings.repro_file(&mut runner, &Schedule::default());
         let runs_named_files = !line.artifacts.files().is_empty();
         let original_signature = OriginalSignature::find();
         let mut driver = Driver {

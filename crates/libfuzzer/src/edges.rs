@@ -10,6 +10,8 @@
 use std::ffi::CString;
 use std::ops::Range;
 
+use modelfuzz_core::Runtime;
+use modelfuzz_runner::warn;
 use modelfuzz_tla::hash::{Map, Set};
 use object::{Object, ObjectSymbol, SymbolKind};
 
@@ -134,96 +136,87 @@ fn replaces_libc_function(symbol: &str) -> bool {
     !unsafe { libc::dlsym(libc::RTLD_NEXT, name.as_ptr()) }.is_null()
 }
 
-pub(crate) use instrumented::HiddenEdges;
+// The linker defines the symbols below only if these sections exist. OSS-Fuzz's coverage builds
+// set `cfg(fuzzing)` without creating them.
+#[used]
+#[unsafe(link_section = "__sancov_cntrs")]
+static mut NO_COUNTERS: [u8; 0] = [];
+#[used]
+#[unsafe(link_section = "__sancov_pcs")]
+static mut NO_EDGES: [Edge; 0] = [];
 
-mod instrumented {
-    use modelfuzz_core::Runtime;
-    use modelfuzz_runner::warn;
+unsafe extern "C" {
+    static mut __start___sancov_cntrs: u8;
+    static __stop___sancov_cntrs: u8;
+    static __start___sancov_pcs: Edge;
+    static __stop___sancov_pcs: Edge;
+}
 
-    use super::{Edge, Map, Range, ranges_outside, read_functions};
+/// The counters that libFuzzer must not see.
+#[derive(Default)]
+pub(crate) struct HiddenEdges(Vec<Range<usize>>);
 
-    // The linker defines the symbols below only if these sections exist. OSS-Fuzz's coverage builds
-    // set `cfg(fuzzing)` without creating them.
-    #[used]
-    #[unsafe(link_section = "__sancov_cntrs")]
-    static mut NO_COUNTERS: [u8; 0] = [];
-    #[used]
-    #[unsafe(link_section = "__sancov_pcs")]
-    static mut NO_EDGES: [Edge; 0] = [];
+impl HiddenEdges {
+    /// Finds the counters outside the system under test. This demangles the name of every
+    /// instrumented function, which is slow under AddressSanitizer.
+    pub(crate) fn find(runtime: Runtime) -> HiddenEdges {
+        let (start, stop) = (
+            &raw const __start___sancov_pcs,
+            &raw const __stop___sancov_pcs,
+        );
+        let length = (stop.addr() - start.addr()) / size_of::<Edge>();
 
-    unsafe extern "C" {
-        static mut __start___sancov_cntrs: u8;
-        static __stop___sancov_cntrs: u8;
-        static __start___sancov_pcs: Edge;
-        static __stop___sancov_pcs: Edge;
-    }
+        // SAFETY: the section consists of the compiler's tables, which never change.
+        let edges = unsafe { std::slice::from_raw_parts(start, length) };
 
-    /// The counters that libFuzzer must not see.
-    #[derive(Default)]
-    pub(crate) struct HiddenEdges(Vec<Range<usize>>);
+        let counters =
+            (&raw const __stop___sancov_cntrs).addr() - (&raw const __start___sancov_cntrs).addr();
+        if counters != edges.len() {
+            // Without a PC table, the counters cannot be told apart.
+            return HiddenEdges(Vec::from_iter(std::iter::once(0..counters)));
+        }
 
-    impl HiddenEdges {
-        /// Finds the counters outside the system under test. This demangles the name of every
-        /// instrumented function, which is slow under AddressSanitizer.
-        pub(crate) fn find(runtime: Runtime) -> HiddenEdges {
-            let (start, stop) = (
-                &raw const __start___sancov_pcs,
-                &raw const __stop___sancov_pcs,
-            );
-            let length = (stop.addr() - start.addr()) / size_of::<Edge>();
-
-            // SAFETY: the section consists of the compiler's tables, which never change.
-            let edges = unsafe { std::slice::from_raw_parts(start, length) };
-
-            let counters = (&raw const __stop___sancov_cntrs).addr()
-                - (&raw const __start___sancov_cntrs).addr();
-            if counters != edges.len() {
-                // Without a PC table, the counters cannot be told apart.
-                return HiddenEdges(Vec::from_iter(std::iter::once(0..counters)));
-            }
-
-            // Servers and WebAssembly modules have no code in this executable.
-            let mut system = Map::default();
-            if runtime == Runtime::Native {
-                match read_functions(edges) {
-                    Ok(functions) => system = functions,
-                    Err(error) => warn(format_args!(
-                        "ignoring edge coverage, because the executable's \
+        // Servers and WebAssembly modules have no code in this executable.
+        let mut system = Map::default();
+        if runtime == Runtime::Native {
+            match read_functions(edges) {
+                Ok(functions) => system = functions,
+                Err(error) => warn(format_args!(
+                    "ignoring edge coverage, because the executable's \
                          symbols are unreadable: {error}"
-                    )),
-                }
+                )),
             }
-            HiddenEdges(ranges_outside(edges, &system))
         }
-
-        /// Clears the counters. Call this last before returning to libFuzzer, so that the remaining
-        /// code takes the same edges every time.
-        pub(crate) fn clear(&self) {
-            let counters = &raw mut __start___sancov_cntrs;
-            for range in &self.0 {
-                // SAFETY: `find` has checked that the ranges lie within the counter section, to which
-                // nothing holds a reference.
-                unsafe { counters.add(range.start).write_bytes(0, range.len()) };
-            }
-
-            hide_stack_depth();
-        }
+        HiddenEdges(ranges_outside(edges, &system))
     }
 
-    /// libFuzzer treats the deepest stack as a feature, and that stack is usually the evaluator's.
-    fn hide_stack_depth() {
-        // Stable Rust cannot refer to a C thread-local variable.
-        #[cfg(target_arch = "x86_64")]
-        // SAFETY: libFuzzer defines the variable as a pointer-sized integer, and resets it before
-        // each execution.
-        unsafe {
-            std::arch::asm!(
-                "mov {offset}, qword ptr [rip + __sancov_lowest_stack@GOTTPOFF]",
-                "mov qword ptr fs:[{offset}], 0",
-                offset = out(reg) _,
-                options(nostack, preserves_flags),
-            );
+    /// Clears the counters. Call this last before returning to libFuzzer, so that the remaining
+    /// code takes the same edges every time.
+    pub(crate) fn clear(&self) {
+        let counters = &raw mut __start___sancov_cntrs;
+        for range in &self.0 {
+            // SAFETY: `find` has checked that the ranges lie within the counter section, to which
+            // nothing holds a reference.
+            unsafe { counters.add(range.start).write_bytes(0, range.len()) };
         }
+
+        hide_stack_depth();
+    }
+}
+
+/// libFuzzer treats the deepest stack as a feature, and that stack is usually the evaluator's.
+fn hide_stack_depth() {
+    // Stable Rust cannot refer to a C thread-local variable.
+    #[cfg(target_arch = "x86_64")]
+    // SAFETY: libFuzzer defines the variable as a pointer-sized integer, and resets it before
+    // each execution.
+    unsafe {
+        std::arch::asm!(
+            "mov {offset}, qword ptr [rip + __sancov_lowest_stack@GOTTPOFF]",
+            "mov qword ptr fs:[{offset}], 0",
+            offset = out(reg) _,
+            options(nostack, preserves_flags),
+        );
     }
 }
 

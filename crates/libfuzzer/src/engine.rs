@@ -7,9 +7,10 @@
 //! schedule that actually ran. Only inputs fresh from the mutator are modified.
 
 use std::cell::Cell;
-use std::ffi::CString;
+use std::ffi::{CString, OsString};
 use std::fs::File;
 use std::os::fd::{AsFd, AsRawFd, OwnedFd};
+use std::os::unix::ffi::OsStrExt;
 use std::process::ExitCode;
 
 use modelfuzz_core::schedule::codec::CHOICE_BYTES;
@@ -31,7 +32,10 @@ unsafe extern "C" {
 }
 
 /// Runs libFuzzer, which usually exits instead of returning.
-pub(crate) fn run(arguments: &[CString]) -> ExitCode {
+pub(crate) fn run(arguments: &[OsString]) -> ExitCode {
+    let to_c = |it: &OsString| CString::new(it.as_bytes()).expect("arguments have no zero byte");
+    let arguments = Vec::from_iter(arguments.iter().map(to_c));
+
     let mut pointers: Vec<*mut libc::c_char> = arguments
         .iter()
         .map(|argument| argument.as_ptr().cast_mut())

@@ -1,6 +1,6 @@
 //! The `main` function of every fuzz target.
 
-use std::ffi::{CString, OsString};
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicPtr, Ordering};
@@ -162,8 +162,7 @@ fn choose_seed(line: &mut CommandLine) {
     let time = UNIX_EPOCH.elapsed().unwrap_or_default();
     let flag = format!("-seed={}", time.subsec_nanos() + std::process::id());
     print_message(format_args!("modelfuzz: running with -{flag}\n"));
-    line.arguments
-        .push(CString::new(flag).expect("the flag has no zero byte"));
+    line.arguments.push(flag.into());
 }
 
 /// Overrides `-use_value_profile`, which ClusterFuzz passes to some runs. libFuzzer cannot tell the
@@ -174,7 +173,7 @@ fn turn_off_value_profile(line: &mut CommandLine) {
             "ignoring '-use_value_profile', which would mostly measure \
              modelfuzz itself",
         );
-        line.arguments.push(c"-use_value_profile=0".to_owned());
+        line.arguments.push("-use_value_profile=0".into());
     }
 }
 

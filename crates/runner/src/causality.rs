@@ -12,8 +12,9 @@ use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::shorten;
 use serde::Serialize;
 
+use crate::input::Input;
+use crate::output;
 use crate::plot::{Curve, Plot};
-use crate::schedule_files::{self as files, Input};
 use crate::stored_failure::DOES_NOT_FAIL;
 use crate::{Activity, CausalityArgs, CommandError, Console, Exit, Outcome, ReportFormat, Runner};
 
@@ -67,7 +68,7 @@ pub(crate) fn default_branches(runtime: Runtime) -> u64 {
 /// Runs the command.
 pub(crate) fn run(target: &dyn Target, args: &CausalityArgs, console: &mut Console<'_>) -> Outcome {
     let input = Input::read(target, &args.file, &args.execution, console)?;
-    let out = files::check_out(args.out.as_deref())?;
+    let out = output::check_out(args.out.as_deref())?;
 
     let activity = Activity::start("reproducing the failure");
     let mut runner = input.runner(target, console)?;
@@ -81,11 +82,9 @@ pub(crate) fn run(target: &dyn Target, args: &CausalityArgs, console: &mut Conso
     let text = match args.format {
         ReportFormat::Text => analysis.text(),
         ReportFormat::Html => analysis.document().html(),
-        ReportFormat::Json => {
-            serde_json::to_string_pretty(&analysis).expect("all keys are strings") + "\n"
-        }
+        ReportFormat::Json => output::json(&analysis),
     };
-    files::print_or_write(out, &text, console)?;
+    output::print_or_write(out, &text, console)?;
     Ok(Exit::Success)
 }
 
@@ -110,13 +109,8 @@ fn analyze(
         (first..=choices.len()).map(|length| Prefix::new(length, input, explanation)),
     );
 
-    let branching = Branching {
-        choices,
-        signature: &failure.signature,
-        branches,
-        seed,
-    };
-    branching.count_failures(&mut prefixes, runner)?;
+    let signature = &failure.signature;
+    count_failures(&mut prefixes, choices, signature, branches, seed, runner)?;
 
     // Every branch fails after the failing choice, which says nothing about its cause.
     let is_last_failing = !failure.is_in_stable_phase && !choices.is_empty();
@@ -131,7 +125,7 @@ fn analyze(
     }
 
     Ok(Analysis {
-        signature: failure.signature.to_string(),
+        signature: signature.to_string(),
         branches,
         responsible_choices: indices.iter().map(|&index| open[index].length).collect(),
         failing_choice: is_last_failing.then_some(choices.len()),
@@ -139,43 +133,38 @@ fn analyze(
     })
 }
 
-struct Branching<'a> {
-    choices: &'a [Choice],
-    signature: &'a Signature,
+/// Runs the random branches from each prefix of a failure's choices.
+fn count_failures(
+    prefixes: &mut [Prefix],
+    choices: &[Choice],
+    signature: &Signature,
     branches: u64,
     seed: u64,
-}
+    runner: &mut Runner<'_>,
+) -> Result<(), CommandError> {
+    let total = prefixes.len() * branches as usize;
+    let activity = Activity::for_schedules("branching", total);
+    let mut search = runner.new_search(CoverageSource::None);
 
-impl Branching<'_> {
-    fn count_failures(
-        &self,
-        prefixes: &mut [Prefix],
-        runner: &mut Runner<'_>,
-    ) -> Result<(), CommandError> {
-        let total = prefixes.len() * self.branches as usize;
-        let activity = Activity::for_schedules("branching", total);
-        let mut search = runner.new_search(CoverageSource::None);
+    // With the same length for all prefixes, their rates can be compared.
+    let length = choices.len().max(MIN_BRANCH_LENGTH);
+    let mut done = 0_u64;
 
-        // With the same length for all prefixes, their rates can be compared.
-        let length = self.choices.len().max(MIN_BRANCH_LENGTH);
-        let mut done = 0_u64;
+    for prefix in prefixes {
+        for _ in 0..branches {
+            let seed = stable64(&[seed.to_le_bytes(), done.to_le_bytes()].concat());
+            let mut plan = search.branch(&choices[..prefix.length], length, seed);
 
-        for prefix in prefixes {
-            for _ in 0..self.branches {
-                let seed = stable64(&[self.seed.to_le_bytes(), done.to_le_bytes()].concat());
-                let mut plan = search.branch(&self.choices[..prefix.length], length, seed);
-
-                match runner.run_with(|it| search.run(it, &mut plan, &mut |_, _| {}))? {
-                    Some(found) if found.signature == *self.signature => prefix.same_failures += 1,
-                    Some(_) => prefix.other_failures += 1,
-                    None => {}
-                }
-                done += 1;
-                activity.set_count(done);
+            match runner.run_with(|it| search.run(it, &mut plan, &mut |_, _| {}))? {
+                Some(found) if found.signature == *signature => prefix.same_failures += 1,
+                Some(_) => prefix.other_failures += 1,
+                None => {}
             }
+            done += 1;
+            activity.set_count(done);
         }
-        Ok(())
     }
+    Ok(())
 }
 
 /// Returns the indices at which the counts rise, by binary segmentation. A bug often needs several

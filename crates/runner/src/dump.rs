@@ -5,8 +5,8 @@ use std::path::Path;
 
 use modelfuzz_report::{counted, quoted};
 
+use super::input::Input;
 use super::replay::exit;
-use super::schedule_files::Input;
 use crate::{CommandError, Console, Outcome, Runner};
 
 /// Runs the first `at` choices (all of them by default) and writes the dump.

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use clap::error::{ContextKind, ErrorKind};
+use modelfuzz_core::TargetError;
 use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_report::printable;
 use modelfuzz_tla::{LoadError, shorten};
@@ -79,7 +80,6 @@ impl CommandError {
     }
 
     /// Recreates the error that a child process has sent.
-    #[cfg_attr(not(target_os = "linux"), expect(dead_code))]
     pub(crate) fn of_child(exit: Exit, message: String) -> CommandError {
         match exit {
             Exit::Usage => CommandError::Usage(message),
@@ -144,6 +144,12 @@ impl From<clap::Error> for CommandError {
 impl From<LoadError> for CommandError {
     fn from(error: LoadError) -> CommandError {
         CommandError::Spec(Box::new(error))
+    }
+}
+
+impl From<TargetError> for CommandError {
+    fn from(error: TargetError) -> CommandError {
+        CommandError::usage(error.to_string())
     }
 }
 

@@ -66,6 +66,15 @@ pub fn writable(directory: &Path) -> io::Result<()> {
     fs::remove_file(&path).and(written)
 }
 
+/// Creates a directory with its parents unless it exists, and returns it.
+pub(crate) fn create_directory(path: PathBuf) -> Result<PathBuf, CommandError> {
+    fs::create_dir_all(&path).map_err(|error| {
+        let path = path.display();
+        CommandError::usage(format!("could not create the directory {path}: {error}"))
+    })?;
+    Ok(path)
+}
+
 /// Returns the directory that contains a file.
 pub fn directory(path: &Path) -> PathBuf {
     match path.parent() {
@@ -82,7 +91,6 @@ pub fn name(path: &Path) -> String {
 }
 
 /// Creates a file without a name.
-#[cfg_attr(not(target_os = "linux"), expect(dead_code))]
 pub(crate) fn temporary() -> Result<std::fs::File, CommandError> {
     tempfile::tempfile().map_err(no_temporary)
 }

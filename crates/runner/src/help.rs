@@ -8,9 +8,10 @@ use modelfuzz_core::{Description, Target};
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::minimize::default_limit;
 
+use crate::FuzzArgs;
 use crate::MinimizeLimits;
 use crate::causality::default_branches;
-use crate::{FuzzArgs, with_own_options};
+use crate::options::with_own_options;
 
 /// Returns the definition of `run`, without any target's options.
 pub fn run_command() -> Command {

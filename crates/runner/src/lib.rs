@@ -21,6 +21,11 @@
 //!
 //! The `fuzz` module implements the `run` command line.
 
+#![cfg_attr(
+    not(target_os = "linux"),
+    allow(unused, reason = "most commands need Linux")
+)]
+
 /// Appends a formatted line to a `String`. Unlike `writeln!`, the macro returns no `Result`.
 macro_rules! push_line {
     ($text:expr, $($format:tt)+) => {{
@@ -31,10 +36,6 @@ macro_rules! push_line {
 }
 
 mod arguments;
-#[cfg_attr(
-    not(target_os = "linux"),
-    allow(unused, reason = "a triage needs Linux")
-)]
 pub mod bugs;
 #[cfg(target_os = "linux")]
 mod campaign;
@@ -53,12 +54,14 @@ mod files;
 #[cfg(target_os = "linux")]
 pub mod fuzz;
 pub mod help;
+mod input;
 mod internal_panic;
 pub mod log;
 mod merge;
 #[cfg(target_os = "linux")]
 mod minimize;
 mod options;
+mod output;
 mod plot;
 mod printed_command;
 mod progress;
@@ -83,11 +86,11 @@ pub use error::{CommandError, Exit, Outcome};
 pub use executable::this_program;
 pub use files::{creatable, directory, is_descriptor, name, not_there, regular, writable};
 pub use internal_panic::{exit_on_panic, is_test_panic_requested, test_panic};
-pub use modelfuzz_report::{ExecutionLog, LoggedStep, ReproFile};
-pub use options::{add_own_options, parse_options, with_own_options};
+use modelfuzz_report::{ExecutionLog, LoggedStep, ReproFile};
+pub use options::parse_options;
 pub use printed_command::{detect_cli, next_commands};
 pub use progress::{Activity, Progress};
-pub use schedule_files::{write_schedule, write_text_beside};
+pub use schedule_files::write_text_beside;
 pub use settings::Settings;
 pub use terminal::{Stream, detect_colour, print_message, warn};
 
@@ -141,7 +144,7 @@ fn parse_and_execute(
 
     let mut command = TargetCommand::from_arg_matches(&matches)?;
     let (_, matches) = matches.subcommand().expect("a command was parsed");
-    add_own_options(target, matches, command.execution_mut());
+    options::add_own_options(target, matches, command.execution_mut());
 
     match command {
         TargetCommand::Replay(args) => replay::run(target, &args, console),

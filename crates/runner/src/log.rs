@@ -161,7 +161,7 @@ fn last_byte(path: &str) -> io::Result<u8> {
 }
 
 /// Returns the last complete sample of a log, if the log can be read and has a sample.
-pub fn last_sample(path: &Path) -> Option<Sample> {
+pub(crate) fn last_sample(path: &Path) -> Option<Sample> {
     // Logs can be large, so read only enough of the tail to cover several lines.
     const END_BYTES: u64 = 1024;
 

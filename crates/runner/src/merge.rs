@@ -14,7 +14,9 @@ use modelfuzz_engine::verdict::Scope;
 use modelfuzz_report::file_name;
 use modelfuzz_tla::hash::Map;
 
-use crate::schedule_files::{create_directory, files_in, read_schedule, write_schedule};
+use crate::input::read_schedule;
+use crate::output::prepare_directory;
+use crate::schedule_files::{files_in, write_schedule};
 use crate::{Activity, CommandError, Console, Exit, MergeArgs, Outcome, Runner, Settings};
 
 /// Copies schedules with new features into a corpus. Failing schedules are reported and skipped.
@@ -32,7 +34,7 @@ pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'
     let mut runner = Runner::new(target, &settings.options)?;
     drop(starting);
 
-    let directory = create_directory(&args.into)?;
+    let directory = prepare_directory(&args.into)?;
     let present = files_in(&args.into)?;
 
     let mut search = runner.new_search(settings.coverage);

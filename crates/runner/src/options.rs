@@ -7,7 +7,7 @@ use modelfuzz_report::quoted_or;
 use crate::{CommandError, ExecutionArgs, SearchArgs};
 
 /// Adds a target's own options to a subcommand, and lists its injectable bugs in the help.
-pub fn with_own_options(target: &dyn Target, mut command: Command) -> Command {
+pub(crate) fn with_own_options(target: &dyn Target, mut command: Command) -> Command {
     let description = target.description();
     let heading = format!("Options for the `{}` target", target.name());
 
@@ -70,7 +70,11 @@ fn own_option(declared: &TargetOption) -> Arg {
 }
 
 /// Reads the options that [`with_own_options`] has added.
-pub fn add_own_options(target: &dyn Target, matches: &ArgMatches, execution: &mut ExecutionArgs) {
+pub(crate) fn add_own_options(
+    target: &dyn Target,
+    matches: &ArgMatches,
+    execution: &mut ExecutionArgs,
+) {
     for name in target.defaults().extra.into_keys() {
         // Not every subcommand defines every option.
         if let Ok(Some(values)) = matches.try_get_many::<String>(&name) {

@@ -5,7 +5,7 @@ use modelfuzz_core::{Options, Target, TargetOption};
 use modelfuzz_engine::scheduler::Factory;
 use modelfuzz_tla::hash::stable64;
 
-use crate::{CommandError, schedule_files as files};
+use crate::CommandError;
 
 /// Random schedules. Each one depends only on its number, the seed and the options.
 pub(crate) struct RandomSchedules {
@@ -18,16 +18,12 @@ pub(crate) struct RandomSchedules {
 
 impl RandomSchedules {
     /// Prepares a target's schedules.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if the options are invalid for the target.
     pub(crate) fn new(
         target: &dyn Target,
         options: &Options,
         seed: u64,
     ) -> Result<Self, CommandError> {
-        let profile = files::profile(target, options)?;
+        let profile = target.profile(options)?;
         let description = target.description();
         Ok(RandomSchedules {
             seed,

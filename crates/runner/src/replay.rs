@@ -5,8 +5,9 @@ use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::model::Model;
 use modelfuzz_tla::shorten;
 
-use super::schedule_files::{self as files, Input};
 use super::{Runner, dictionary, dump, stored_failure};
+use crate::input::Input;
+use crate::output;
 use crate::{
     Activity, CommandError, Console, ExecutionLog, Exit, Outcome, ReplayArgs, ReplayFormat,
     Settings,
@@ -35,7 +36,7 @@ pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
 
     let out = match args.format {
         ReplayFormat::Tla | ReplayFormat::Dump => Some(out_directory(args)?),
-        _ => files::check_out(args.out.as_deref())?,
+        _ => output::check_out(args.out.as_deref())?,
     };
     let text = match args.format {
         ReplayFormat::Schedule if input.schedule.0.is_empty() => String::new(),
@@ -44,7 +45,7 @@ pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
         _ => return execute(target, &mut input, args, out, console),
     };
 
-    files::print_or_write(out, &text, console)?;
+    output::print_or_write(out, &text, console)?;
     Ok(Exit::Success)
 }
 
@@ -71,7 +72,7 @@ fn execute(
                 ReplayFormat::Itf => render(runner, input, itf, console)?,
                 _ => unreachable!("the other formats have been handled"),
             };
-            files::print_or_write(out, &text, console)?;
+            output::print_or_write(out, &text, console)?;
             exit
         }
     };
@@ -187,13 +188,8 @@ fn print_steps(
     let failure = runner.run(&input.schedule, &mut (&mut recording, &mut first))?;
     let second_failure = runner.run(&input.schedule, &mut second)?;
 
-    let mut explanation = Explanation::new(
-        subject(&input.settings, runner),
-        &input.schedule,
-        recording,
-        failure.clone(),
-    );
-    explanation.doubt = runner.doubt();
+    let (settings, schedule) = (&input.settings, &input.schedule);
+    let explanation = explain_recording(settings, schedule, runner, recording, failure.clone());
     let mut text = format(&explanation) + &notes(input, &failure);
 
     // The details of a hang can differ, because real time decides where the system stops.
@@ -207,13 +203,8 @@ fn print_steps(
     let Some(then) = &input.recorded else {
         return Ok((text, exit));
     };
-    let now = input
-        .settings
-        .repro_file(
-            runner.target(),
-            runner.execution_mut().system_mut(),
-            &input.schedule,
-        )
+    let now = settings
+        .repro_file(runner, schedule)
         .with_execution(&first, failure.as_ref());
     for change in then.changes(&now) {
         writeln!(console.err, "note: {change}")?;
@@ -288,16 +279,13 @@ fn write_trace_spec(
         .model()
         .map(Model::spec)
         .expect("this format rejects --no-model");
-    let spec_files = runner
-        .target()
-        .spec(&input.settings.options)
-        .map_err(|error| CommandError::usage(error.to_string()))?;
+    let spec_files = runner.target().spec(&input.settings.options)?;
     let trace_files = trace_spec(&explanation, &spec_files, spec)
         .map_err(|error| CommandError::usage(format!("--format=tla: {error}")))?;
 
-    let directory = files::create_directory(out)?;
+    let directory = output::prepare_directory(out)?;
     for (name, text) in &trace_files {
-        files::write_text(&directory.join(name), text)?;
+        output::write_text(&directory.join(name), text)?;
     }
 
     writeln!(

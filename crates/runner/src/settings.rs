@@ -14,6 +14,7 @@ use modelfuzz_engine::runner::Runner;
 use modelfuzz_report::{ExecutionLog, ReproFile};
 use modelfuzz_tla::nearest;
 
+use crate::printed_command::shell_command;
 use crate::{CommandError, ExecutionArgs, SearchArgs};
 
 /// A target's execution and coverage settings.
@@ -71,9 +72,14 @@ impl Settings {
         settings.file_args(target)
     }
 
+    /// Returns the shell command that applies a subcommand to a path with these settings.
+    pub(crate) fn command(&self, target: &dyn Target, name: &str, path: &str) -> String {
+        shell_command(name, target.name(), &[path], &self.replay_args(target))
+    }
+
     /// Returns the arguments to record in a text schedule. These include `--view` and `--symmetry`,
     /// which affect its state hashes.
-    pub fn file_args(&self, target: &dyn Target) -> Vec<String> {
+    pub(crate) fn file_args(&self, target: &dyn Target) -> Vec<String> {
         let mut settings = self.clone();
         settings.coverage = CoverageSource::default();
 
@@ -99,14 +105,12 @@ impl Settings {
         file
     }
 
-    /// Returns the text file for a schedule that runs in a system with these settings.
-    pub fn repro_file(
-        &self,
-        target: &dyn Target,
-        system: &mut dyn System,
-        schedule: &Schedule,
-    ) -> ReproFile {
-        let mut file = self.template(target).with_schedule(schedule.clone());
+    /// Returns the text file for a schedule that runs in this runner's system.
+    pub fn repro_file(&self, runner: &mut Runner<'_>, schedule: &Schedule) -> ReproFile {
+        let mut file = self
+            .template(runner.target())
+            .with_schedule(schedule.clone());
+        let system = runner.execution_mut().system_mut();
         file.nodes = Some(system.nodes().to_string());
         file.with_dependencies(&dependencies(system))
     }
@@ -116,7 +120,6 @@ impl Settings {
     /// # Errors
     ///
     /// Fails like [`Runner::run`].
-    #[cfg_attr(not(target_os = "linux"), expect(dead_code))]
     pub(crate) fn record(
         &self,
         runner: &mut Runner<'_>,
@@ -127,11 +130,7 @@ impl Settings {
         let mut recorder = Recorder::default();
         let failure = runner.run(schedule, &mut (&mut (&mut log, &mut recorder), observer))?;
 
-        let mut file = self.repro_file(
-            runner.target(),
-            runner.execution_mut().system_mut(),
-            schedule,
-        );
+        let mut file = self.repro_file(runner, schedule);
         file.script = Some(recorder.into_script(schedule));
         Ok((file.with_execution(&log, failure.as_ref()), failure))
     }

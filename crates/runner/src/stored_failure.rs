@@ -4,7 +4,8 @@ use modelfuzz_engine::regression::{self, Unrecorded, Verdict};
 use modelfuzz_engine::verdict::Scope;
 
 use crate::error::sanitize;
-use crate::schedule_files::{Input, is_unrecorded_artifact};
+use crate::input::Input;
+use crate::schedule_files::is_unrecorded_artifact;
 use crate::{CommandError, Console, Exit, Outcome, ReproFile, Runner};
 
 /// Follows the name of a schedule that should fail, but passes.
@@ -13,7 +14,6 @@ pub(crate) const DOES_NOT_FAIL: &str =
 
 /// Decides what `replay` would say about a schedule that passes as written. If its recorded failure
 /// occurs in a variation, that replaces the input's schedule.
-#[cfg_attr(not(target_os = "linux"), expect(dead_code))]
 pub(crate) fn revisit(
     input: &mut Input,
     runner: &mut Runner<'_>,
@@ -85,7 +85,9 @@ pub(crate) fn conclude(
     console: &mut Console<'_>,
 ) -> Outcome {
     let then = input.text_file().filter(|file| file.failure.is_some());
-    if exit == Exit::Success && then.is_some_and(|then| needs_other_processor(input, then, runner))
+    if exit == Exit::Success
+        && let Some(then) = then
+        && then.differs_only_in_processor(&input.settings.repro_file(runner, &input.schedule))
     {
         writeln!(
             console.err,
@@ -123,12 +125,6 @@ pub(crate) fn conclude(
     };
     writeln!(console.err, "{}", sanitize(&outcome.text))?;
     Ok(exit)
-}
-
-fn needs_other_processor(input: &Input, then: &ReproFile, runner: &mut Runner<'_>) -> bool {
-    let target = runner.target();
-    let system = runner.execution_mut().system_mut();
-    then.differs_only_in_processor(&input.settings.repro_file(target, system, &input.schedule))
 }
 
 /// Explains why a schedule that has passed as written proves nothing, if that is so. `then` is its

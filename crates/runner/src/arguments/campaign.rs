@@ -53,7 +53,6 @@ pub struct CampaignArgs {
     /// Project root; set by `modelfuzz campaign`
     #[arg(long, value_name = "DIR", hide = true)]
     pub project: Option<PathBuf>,
-    #[expect(missing_docs, reason = "clap would show the comment as help")]
     #[command(flatten)]
-    pub search: SearchArgs,
+    pub(crate) search: SearchArgs,
 }

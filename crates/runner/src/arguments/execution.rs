@@ -6,7 +6,7 @@ use std::fmt;
 use clap::Args;
 
 /// The largest number of choices that a schedule may have.
-pub const MAX_CHOICES: usize = 1 << 20;
+const MAX_CHOICES: usize = 1 << 20;
 
 /// Execution options. Unset options take the target's defaults.
 #[derive(Args, Clone, Debug, Default, PartialEq, Eq)]
@@ -47,7 +47,7 @@ pub struct ExecutionArgs {
 
 impl ExecutionArgs {
     /// Returns these options with the default coverage.
-    pub fn to_search_args(&self) -> SearchArgs {
+    pub(crate) fn to_search_args(&self) -> SearchArgs {
         SearchArgs {
             execution: self.clone(),
             ..SearchArgs::default()
@@ -89,9 +89,8 @@ pub struct SearchArgs {
     #[arg(long, hide_short_help = true)]
     pub symmetry: bool,
 
-    #[expect(missing_docs, reason = "clap would show the comment as help")]
     #[command(flatten)]
-    pub execution: ExecutionArgs,
+    pub(crate) execution: ExecutionArgs,
 }
 
 impl SearchArgs {

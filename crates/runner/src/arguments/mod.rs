@@ -10,7 +10,7 @@ use modelfuzz_core::Runtime;
 use serde::{Deserialize, Serialize};
 
 pub use campaign::{CampaignArgs, Engine};
-pub use execution::{ExecutionArgs, InvalidNumber, MAX_CHOICES, SearchArgs, positive};
+pub use execution::{ExecutionArgs, InvalidNumber, SearchArgs, positive};
 
 /// A subcommand that operates on a target.
 #[derive(Subcommand, Clone, Debug)]
@@ -81,9 +81,8 @@ pub struct FuzzArgs {
     /// Project root; set by `modelfuzz run`
     #[arg(long, value_name = "DIR", hide = true)]
     pub project: Option<PathBuf>,
-    #[expect(missing_docs, reason = "clap would show the comment as help")]
     #[command(flatten)]
-    pub search: SearchArgs,
+    pub(crate) search: SearchArgs,
 }
 
 /// An output format of `replay`.
@@ -124,9 +123,8 @@ pub struct ReplayArgs {
     /// Take the dump after this many choices instead of at the failure or the end
     #[arg(long, value_name = "N")]
     pub at: Option<usize>,
-    #[expect(missing_docs, reason = "clap would show the comment as help")]
     #[command(flatten)]
-    pub execution: ExecutionArgs,
+    pub(crate) execution: ExecutionArgs,
 }
 
 /// Limits for minimising one schedule.
@@ -169,12 +167,10 @@ pub struct MinimizeArgs {
     /// Run every schedule in a child process, because a candidate has crashed or hung
     #[arg(long, hide = true)]
     pub in_child: bool,
-    #[expect(missing_docs, reason = "clap would show the comment as help")]
     #[command(flatten)]
-    pub limits: MinimizeLimits,
-    #[expect(missing_docs, reason = "clap would show the comment as help")]
+    pub(crate) limits: MinimizeLimits,
     #[command(flatten)]
-    pub execution: ExecutionArgs,
+    pub(crate) execution: ExecutionArgs,
 }
 
 /// Arguments of `causality`.
@@ -194,9 +190,8 @@ pub struct CausalityArgs {
     /// Write to this new file instead of standard output
     #[arg(long, value_name = "FILE")]
     pub out: Option<String>,
-    #[expect(missing_docs, reason = "clap would show the comment as help")]
     #[command(flatten)]
-    pub execution: ExecutionArgs,
+    pub(crate) execution: ExecutionArgs,
 }
 
 /// An output format of `coverage` and `causality`.
@@ -235,9 +230,8 @@ pub struct CoverageArgs {
     /// Include the coverage statistics that `run --log` wrote to this file
     #[arg(long, value_name = "FILE")]
     pub log: Option<String>,
-    #[expect(missing_docs, reason = "clap would show the comment as help")]
     #[command(flatten)]
-    pub search: SearchArgs,
+    pub(crate) search: SearchArgs,
 }
 
 /// Arguments of `merge`.
@@ -251,9 +245,8 @@ pub struct MergeArgs {
     /// Copy at most this many schedules, preferring those with the most new features
     #[arg(long, value_name = "N", value_parser = positive)]
     pub max_schedules: Option<u64>,
-    #[expect(missing_docs, reason = "clap would show the comment as help")]
     #[command(flatten)]
-    pub search: SearchArgs,
+    pub(crate) search: SearchArgs,
 }
 
 /// Arguments of `check-target`.
@@ -268,9 +261,8 @@ pub struct CheckTargetArgs {
     /// Project root; set by `modelfuzz check-target`
     #[arg(long, value_name = "DIR", hide = true)]
     pub project: Option<PathBuf>,
-    #[expect(missing_docs, reason = "clap would show the comment as help")]
     #[command(flatten)]
-    pub execution: ExecutionArgs,
+    pub(crate) execution: ExecutionArgs,
 }
 
 /// Arguments of the hidden `task` command.
@@ -279,9 +271,8 @@ pub struct TaskArgs {
     /// Leave crashes and hangs to the parent process
     #[arg(long)]
     pub watched: bool,
-    #[expect(missing_docs, reason = "only a parent process uses the command")]
     #[command(flatten)]
-    pub execution: ExecutionArgs,
+    pub(crate) execution: ExecutionArgs,
 }
 
 impl TargetCommand {

@@ -71,32 +71,36 @@ pub struct Sighting {
 }
 
 impl Sighting {
+    /// Describes one failure that has neither a file nor a report.
+    pub(crate) fn new(signature: String, failing: Failing) -> Sighting {
+        Sighting {
+            signature,
+            count: 1,
+            failing: Some(failing),
+            ..Sighting::default()
+        }
+    }
+
     /// Describes a failure whose schedule, `file`, has been saved at `path`.
     pub fn first(failure: &Failure, file: &ReproFile, path: String) -> Sighting {
         let executed = failure.choices_of(&file.schedule);
+        let failing = Failing::new(&file.schedule, executed, &file.text_format);
         Sighting {
-            signature: failure.signature.to_string(),
-            count: 1,
-            failing: Some(Failing::new(&file.schedule, executed, &file.text_format)),
             file: Some(path),
             report: Some(failure.to_string()),
-            applied: None,
+            ..Sighting::new(failure.signature.to_string(), failing)
         }
     }
 
     /// Describes a failure that has ended its process, and whose `file` has been saved at `path`.
     pub fn fatal(file: &ReproFile, path: String) -> Sighting {
         let signature = signature_in(file).to_owned();
+        let mut failing = Failing::of(file);
+        failing.is_fatal = true;
         Sighting {
-            report: Some(format!("failure: {signature}\n")),
-            applied: None,
-            signature,
-            count: 1,
-            failing: Some(Failing {
-                is_fatal: true,
-                ..Failing::of(file)
-            }),
             file: Some(path),
+            report: Some(format!("failure: {signature}\n")),
+            ..Sighting::new(signature, failing)
         }
     }
 

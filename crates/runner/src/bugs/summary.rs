@@ -167,6 +167,7 @@ mod tests {
     use super::*;
     use crate::bugs::Cause;
     use crate::bugs::store::tests::failing;
+    use crate::toy::Toy;
 
     #[test]
     fn the_symptoms_of_one_bug_are_listed_once_with_the_shortest_schedule() {
@@ -184,6 +185,17 @@ mod tests {
         assert_eq!(
             texts,
             ["stale\n  needs write; 1 choice; 6 files with 2 signatures\n  also: lost\n"]
+        );
+    }
+
+    #[test]
+    fn a_failure_without_a_file_says_how_to_get_one() {
+        let mut store = BugStore::default();
+        let failure = store.insert("lost", failing("heal"));
+        assert!(
+            failure
+                .next_steps(&Toy, &Settings::defaults(&Toy))
+                .contains("--out")
         );
     }
 }

@@ -10,12 +10,13 @@ use modelfuzz_core::Target;
 use modelfuzz_engine::minimize::default_limit;
 use modelfuzz_report::ReproFile;
 
+use super::Sighting;
 use super::store::signature_in;
 use super::{BugStore, Cause, Failing, KnownBugs, Storage};
 use crate::child::{Finished, Message, Task, TaskRunner, executions};
 use crate::error::sanitize;
 use crate::fuzz::shutdown;
-use crate::minimize::Turn;
+use crate::minimize::{Isolation, Turn};
 use crate::{Activity, CommandError, MinimizeLimits, Settings, warn};
 
 /// In a run, a first turn gets the usual number of executions divided by this.
@@ -113,6 +114,21 @@ impl<'a> Triage<'a> {
         }
     }
 
+    /// Stores some failures, and [runs](Triage::run) on them.
+    pub(crate) fn examine(
+        &mut self,
+        sightings: Vec<Sighting>,
+        storage: &mut dyn Storage,
+    ) -> Result<BugStore, CommandError> {
+        let mut store = BugStore::default();
+        for sighting in sightings {
+            store.add(sighting, &self.template, storage)?;
+        }
+
+        self.run(&mut store, storage)?;
+        Ok(store)
+    }
+
     /// Takes all turns that the budget allows.
     pub(crate) fn run(
         &mut self,
@@ -155,12 +171,10 @@ impl<'a> Triage<'a> {
             }
         };
 
-        for failure in store
-            .failures
-            .iter()
-            .filter(|it| it.reproduces && !it.is_minimized)
-        {
-            add(Some(failure.id), &failure.signature, &failure.failing);
+        for failure in &store.failures {
+            if failure.reproduces && !failure.is_minimized {
+                add(Some(failure.id), &failure.signature, &failure.failing);
+            }
         }
 
         // A waiting schedule can only be compared with minimised ones.
@@ -212,8 +226,14 @@ impl<'a> Triage<'a> {
         }
     }
 
-    fn needs_isolation(&self, failing: &Failing) -> bool {
-        failing.is_fatal || self.dangerous.contains(&failing.bytes)
+    fn isolation(&self, failing: &Failing) -> Isolation {
+        if failing.is_fatal {
+            Isolation::All
+        } else if self.dangerous.contains(&failing.bytes) {
+            Isolation::Candidates
+        } else {
+            Isolation::None
+        }
     }
 
     fn task(&self, candidate: &Candidate) -> Task {
@@ -229,8 +249,7 @@ impl<'a> Triage<'a> {
                 ..self.budget.limits
             },
             is_last: runs == self.limit(),
-            in_child: self.needs_isolation(failing),
-            is_fatal: failing.is_fatal,
+            isolation: self.isolation(failing),
             normalizes: self.budget.normalizes,
             writes_page: self.budget.writes_pages,
         })
@@ -267,7 +286,7 @@ impl<'a> Triage<'a> {
                 store.add_other_symptom(&other.file, failing.is_fatal, storage)?;
             }
             None if has_passed => candidate.withdraw(store),
-            None if error.is_none() && !self.needs_isolation(failing) => {
+            None if error.is_none() && self.isolation(failing) == Isolation::None => {
                 self.dangerous.insert(failing.bytes.clone());
             }
             None => {
@@ -287,39 +306,30 @@ impl<'a> Triage<'a> {
         let mut may_continue = false;
 
         for message in messages {
-            match (message, &mut result) {
-                (
-                    Message::Minimized {
-                        file,
-                        report,
-                        executions,
-                        is_final,
-                    },
-                    _,
-                ) => {
+            match message {
+                Message::Minimized {
+                    file,
+                    report,
+                    executions,
+                    is_final,
+                } => {
                     self.used += executions;
                     may_continue = !is_final && executions >= self.executions(failing.turns);
 
-                    // The child reads the setup again, which the user may have edited meanwhile.
-                    let file =
-                        ReproFile::parse(&file, &self.template.text_format).inspect_err(|error| {
-                            warn(sanitize(&format!(
-                                "could not read a minimised schedule: {error}"
-                            )));
-                        });
                     result = Some(Minimized {
-                        file: file.ok()?,
+                        file: self.parse(&file)?,
                         report,
                         is_final: is_final && !self.budget.normalizes,
                         cause: None,
                         page: None,
                     });
                 }
-                (Message::Normalized(cause, executions), Some(result)) => {
+                Message::Normalized(cause, executions) => {
+                    let result = result.as_mut()?;
                     self.used += executions;
                     (result.cause, result.is_final) = (Some(cause), true);
                 }
-                (Message::Page(html), Some(result)) => result.page = Some(html),
+                Message::Page(html) => result.as_mut()?.page = Some(html),
                 _ => {}
             }
         }
@@ -329,6 +339,16 @@ impl<'a> Triage<'a> {
             self.abandoned.insert(result.file.schedule.to_bytes());
         }
         Some(result)
+    }
+
+    /// The child reads the setup again, which the user may have edited meanwhile.
+    fn parse(&self, text: &str) -> Option<ReproFile> {
+        let file = ReproFile::parse(text, &self.template.text_format);
+        if let Err(error) = &file {
+            let text = format!("could not read a minimised schedule: {error}");
+            warn(sanitize(&text));
+        }
+        file.ok()
     }
 }
 

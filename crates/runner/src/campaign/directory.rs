@@ -9,6 +9,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::CommandError;
+use crate::files;
 use crate::fuzz::signals::check;
 
 /// The file that marks a directory as ours.
@@ -79,6 +80,17 @@ impl Directory {
 
     pub(super) fn path(&self, name: impl AsRef<Path>) -> PathBuf {
         self.root.join(name)
+    }
+
+    /// Creates a subdirectory unless it exists, and returns its path.
+    pub(super) fn create(&self, name: &str) -> Result<PathBuf, CommandError> {
+        files::create_directory(self.path(name))
+    }
+
+    /// Like [`try_lock`], for a file in this directory.
+    pub(super) fn lock(&self, name: &str) -> Result<Option<File>, CommandError> {
+        let path = self.path(name);
+        try_lock(&path).map_err(|error| CommandError::unwritable(&path, error))
     }
 
     /// Returns a path as an argument for a command.

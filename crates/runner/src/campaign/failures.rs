@@ -8,7 +8,7 @@ use modelfuzz_report::ReproFile;
 use super::Campaign;
 use super::directory::{DRAFTS, REPORT};
 use super::state::{History, State, failure_file, replay_page};
-use super::worker_directory::WorkerDirectory;
+use super::worker_directory::WorkerResults;
 use crate::bugs::triage::{Budget, Triage};
 use crate::bugs::{BugStore, Failing, Sighting, Storage, StoredFailure};
 use crate::child::executions::ChildRunner;
@@ -23,17 +23,16 @@ const NOT_RECHECKED: &str = "the next `--merge` will check whether it is fixed";
 pub(super) fn add(
     campaign: &Campaign<'_>,
     state: &mut State,
-    workers: &[WorkerDirectory],
+    workers: Vec<WorkerResults>,
 ) -> Result<(), CommandError> {
     let round = state.next_round();
     let mut all = Vec::new();
 
     for worker in workers {
         let is_current = worker.version().is_none_or(|it| it == state.version);
-        let (sightings, lost) = worker.failures(&campaign.format);
-        state.unrecorded_failures += lost;
+        state.unrecorded_failures += worker.unrecorded_failures;
 
-        for sighting in sightings {
+        for sighting in worker.sightings {
             let recent = state.recent.entry(sighting.stored_signature()).or_default();
             recent.last_round = round;
             if is_current {
@@ -59,16 +58,13 @@ pub(super) fn add(
 
     let template = campaign.settings.template(campaign.target);
     let mut store = state.bugs.clone();
+    let mut files = Files {
+        campaign,
+        state,
+        round,
+    };
     for sighting in all {
-        store.add(
-            sighting,
-            &template,
-            &mut Files {
-                campaign,
-                state,
-                round,
-            },
-        )?;
+        store.add(sighting, &template, &mut files)?;
     }
     state.bugs = store;
     Ok(())
@@ -234,12 +230,7 @@ impl Files<'_> {
 
     /// Decides, as `replay` would, whether the failures that no longer reproduce are fixed.
     fn recheck_all(&mut self, store: &mut BugStore, budget: Budget) -> Result<(), CommandError> {
-        let Campaign {
-            target,
-            settings,
-            directory,
-            ..
-        } = self.campaign;
+        let campaign = self.campaign;
         let (mut tasks, mut subjects) = (Vec::new(), Vec::new());
 
         for failure in store.failures.iter().filter(|it| !it.reproduces) {
@@ -248,10 +239,10 @@ impl Files<'_> {
             {
                 let draft = format!("{DRAFTS}/{}", failure.id);
                 let recorded_options = std::mem::take(&mut file.options);
-                directory.write(&draft, file.text().as_bytes())?;
+                campaign.directory.write(&draft, file.text().as_bytes())?;
 
                 tasks.push(Task::Recheck {
-                    path: directory.argument(&draft),
+                    path: campaign.directory.argument(&draft),
                     choices: file.schedule.0.len(),
                     recorded_options,
                 });
@@ -260,7 +251,7 @@ impl Files<'_> {
         }
 
         // This search cannot be resumed, so with a deadline it might never finish on a slow server.
-        let mut runner = TaskRunner::new(*target, settings);
+        let mut runner = TaskRunner::new(campaign.target, &campaign.settings);
         (runner.processes, runner.must_stop) = (budget.processes(), &shutdown::is_requested);
 
         runner.run_all(&tasks, |index, child| {

@@ -10,10 +10,11 @@ use modelfuzz_core::Runtime;
 use modelfuzz_report::{counted, join_options};
 
 use super::corpus::CorpusMerge;
-use super::directory::{CORPUS, DRAFTS, WORKERS, try_lock};
+use super::directory::{CORPUS, DRAFTS, WORKERS};
 use super::state::{LostWorker, Round, State};
-use super::worker_directory::{Setup, WorkerDirectory, hash_binary};
+use super::worker_directory::{Setup, WorkerDirectory, WorkerResults, hash_binary};
 use super::{Campaign, failures, report};
+use crate::Runner;
 use crate::fuzz::shutdown;
 use crate::fuzz::verdict::{Evidence, hash_setup};
 use crate::{Activity, CommandError, Console, log};
@@ -28,9 +29,7 @@ pub(super) fn run(
     let directory = &campaign.directory;
     shutdown::defer_once();
 
-    let path = directory.path("merge.lock");
-    let lock = try_lock(&path).map_err(|error| CommandError::unwritable(&path, error))?;
-    let Some(_lock) = lock else {
+    let Some(_lock) = directory.lock("merge.lock")? else {
         return Err(CommandError::usage(format!(
             "another merge is running in {}; wait for it to finish",
             directory.root().display()
@@ -53,7 +52,6 @@ pub(super) fn run(
     state.running_workers = alive.len();
     if !dead.is_empty() {
         let _activity = Activity::start("merging");
-        check_options(campaign, &dead)?;
         add_lost_workers(&mut state, &dead, &alive, expected.unwrap_or(0));
         add_round(campaign, &mut state, &dead)?;
     }
@@ -81,9 +79,8 @@ fn is_outdated(campaign: &Campaign<'_>, state: &State) -> Result<bool, CommandEr
     // Only a running server shows which programs it uses.
     let mut file = settings.template(*target);
     if target.description().runtime == Runtime::Processes {
-        let system = target.system(&settings.options);
-        let mut system = system.map_err(|error| CommandError::usage(error.to_string()))?;
-        file = settings.repro_file(*target, &mut *system, &file.schedule);
+        let mut runner = Runner::new(*target, &settings.options)?;
+        file = settings.repro_file(&mut runner, &file.schedule);
     }
 
     let binary = hash_binary().map_err(|error| CommandError::Internal(error.to_string()))?;
@@ -100,18 +97,17 @@ fn clean_up(campaign: &Campaign<'_>, state: &State) -> Result<(), CommandError> 
     }
 
     directory.remove(DRAFTS)?;
-    let drafts = directory.path(DRAFTS);
-    std::fs::create_dir_all(&drafts).map_err(|error| CommandError::unwritable(&drafts, error))
+    directory.create(DRAFTS).map(drop)
 }
 
 /// Checks that the merge would replay the failures as the workers have run them. Some workers may be
 /// left over from an earlier start with other options.
-fn check_options(campaign: &Campaign<'_>, workers: &[WorkerDirectory]) -> Result<(), CommandError> {
-    let own = campaign.settings.replay_args(campaign.target);
-    let setups = Vec::from_iter(workers.iter().filter_map(WorkerDirectory::setup));
+fn check_options(campaign: &Campaign<'_>, workers: &[WorkerResults]) -> Result<(), CommandError> {
+    let own = &campaign.replay_options;
+    let setups = Vec::from_iter(workers.iter().flat_map(|worker| &worker.setup));
 
     match setups.last() {
-        Some(other) if setups.iter().all(|it| it.replay_options != own) => {
+        Some(other) if setups.iter().all(|it| it.replay_options != *own) => {
             Err(CommandError::usage(format!(
                 "the workers ran with other options than this merge\n\
                  help: pass the same options: `{}`",
@@ -156,42 +152,30 @@ fn add_round(
     workers: &[WorkerDirectory],
 ) -> Result<(), CommandError> {
     let directory = &campaign.directory;
+    let results = Vec::from_iter(workers.iter().map(|it| it.results(&campaign.format)));
+    check_options(campaign, &results)?;
+
     let mut round = count_executions(workers);
     let mut corpus = CorpusMerge::new(directory)?;
 
-    if let Some((version, setup)) = newest_version(campaign, workers)
-        && (version != state.version
-            || state
-                .evidence
-                .as_ref()
-                .is_some_and(Evidence::has_changed_file))
+    let evidence = state.evidence.as_ref();
+    if let Some((version, setup)) = newest_version(campaign, &results)
+        && (version != state.version || evidence.is_some_and(Evidence::has_changed_file))
     {
         start_version(state, version, setup);
         corpus.forget_features();
     }
 
-    if let Some(evidence) = &mut state.evidence {
-        evidence.skipped_inputs.clear();
-    }
-
-    let mut is_uniform = true;
     for worker in workers {
         corpus.add_worker(worker)?;
-        is_uniform &= worker.setup().as_ref() == Some(&state.setup);
         round.errors += usize::from(worker.has_error());
-
-        if let Some(evidence) = worker.evidence()
-            && worker.version().as_ref() == Some(&state.version)
-            && !evidence.has_changed_file()
-        {
-            round.has_evidence = true;
-            match &mut state.evidence {
-                Some(all) => all.merge(evidence),
-                None => state.evidence = Some(evidence),
-            }
-        }
     }
-    failures::add(campaign, state, workers)?;
+
+    let is_uniform = results
+        .iter()
+        .all(|it| it.setup.as_ref() == Some(&state.setup));
+    round.has_evidence = add_evidence(state, &results);
+    failures::add(campaign, state, results)?;
 
     let start = state.rounds.iter().map(|round| round.millis).sum::<u64>();
     for [millis, features] in corpus.growth(round.millis) {
@@ -224,15 +208,36 @@ fn add_round(
     clean_up(campaign, state)
 }
 
+/// Adds what the workers have checked with the current version, and returns whether there is any.
+fn add_evidence(state: &mut State, workers: &[WorkerResults]) -> bool {
+    if let Some(evidence) = &mut state.evidence {
+        evidence.skipped_inputs.clear();
+    }
+
+    let mut new = Vec::new();
+    for worker in workers {
+        if worker.version().as_ref() == Some(&state.version) {
+            new.extend(worker.evidence.clone().filter(|it| !it.has_changed_file()));
+        }
+    }
+
+    let has_new = !new.is_empty();
+    state.evidence = Evidence::combine(state.evidence.take().into_iter().chain(new));
+    has_new
+}
+
 /// Returns what the newest worker with the merge's options has tested. Older workers may be left over
 /// from a campaign that was killed before the code changed.
-fn newest_version(campaign: &Campaign<'_>, workers: &[WorkerDirectory]) -> Option<(String, Setup)> {
-    let own = campaign.settings.replay_args(campaign.target);
+fn newest_version(campaign: &Campaign<'_>, workers: &[WorkerResults]) -> Option<(String, Setup)> {
+    let own = &campaign.replay_options;
     let mut workers = Vec::from_iter(workers);
-    workers.sort_by_cached_key(|worker| worker.start_time());
+    workers.sort_by_key(|worker| worker.start);
 
     workers.iter().rev().find_map(|worker| {
-        let setup = worker.setup().filter(|it| it.replay_options == own)?;
+        let setup = worker
+            .setup
+            .clone()
+            .filter(|it| it.replay_options == *own)?;
         Some((worker.version()?, setup))
     })
 }

@@ -18,6 +18,7 @@ use std::time::Duration;
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::{Profile, Target};
 
+use crate::KnownBugs;
 use crate::{CampaignArgs, CommandError, Console, Outcome, Settings};
 use directory::Directory;
 
@@ -26,7 +27,10 @@ struct Campaign<'a> {
     target: &'a dyn Target,
     args: &'a CampaignArgs,
     settings: Settings,
+    /// The options that affect executions and their checks.
+    replay_options: Vec<String>,
     profile: Profile,
+    known_bugs: KnownBugs,
     format: TextFormat,
     directory: Directory,
 }
@@ -34,7 +38,7 @@ struct Campaign<'a> {
 /// Runs the command.
 pub(crate) fn run(target: &dyn Target, args: &CampaignArgs, console: &mut Console<'_>) -> Outcome {
     let settings = Settings::from_args(target, &args.search)?;
-    let profile = crate::schedule_files::profile(target, &settings.options)?;
+    let profile = target.profile(&settings.options)?;
 
     if args.merge && !args.directory.exists() {
         return Err(CommandError::usage(format!(
@@ -46,7 +50,9 @@ pub(crate) fn run(target: &dyn Target, args: &CampaignArgs, console: &mut Consol
     let campaign = Campaign {
         target,
         args,
+        replay_options: settings.replay_args(target),
         settings,
+        known_bugs: KnownBugs::read(target, &profile),
         format: TextFormat::new(target, &profile),
         profile,
         directory: Directory::open(&args.directory)?,

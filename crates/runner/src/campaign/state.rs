@@ -27,7 +27,6 @@ pub(super) struct State {
     /// A hash of the code and the options in the last round.
     pub version: String,
     /// Whether the last merge has found other code than the last round has tested.
-    #[serde(default)]
     pub is_outdated: bool,
     /// The setup of the workers with this version.
     pub setup: Setup,

@@ -48,6 +48,25 @@ pub(super) fn hash_binary() -> std::io::Result<String> {
     Ok(format!("{:032x}", stable128(&fs::read("/proc/self/exe")?)))
 }
 
+pub(super) struct WorkerResults {
+    pub start: Option<SystemTime>,
+    /// `None` if the file is damaged.
+    pub setup: Option<Setup>,
+    /// What the worker has checked, if it got far enough to report that.
+    pub evidence: Option<Evidence>,
+    pub sightings: Vec<Sighting>,
+    pub unrecorded_failures: usize,
+}
+
+impl WorkerResults {
+    /// Returns a hash of the binary, the options, the cluster file, the specs and the programs under
+    /// test, if the worker has reported them.
+    pub(super) fn version(&self) -> Option<String> {
+        let parts = (self.setup.as_ref()?, &self.evidence.as_ref()?.setup);
+        Some(file_name(&serde_json::to_vec(&parts).ok()?))
+    }
+}
+
 #[derive(Debug)]
 pub(super) struct WorkerDirectory {
     pub name: String,
@@ -74,7 +93,7 @@ impl WorkerDirectory {
             let setup = Setup {
                 binary: hash_binary()?,
                 options: campaign.settings.to_args(campaign.target),
-                replay_options: campaign.settings.replay_args(campaign.target),
+                replay_options: campaign.replay_options.clone(),
             };
             let lock = draft.path().join(LOCK);
             fs::write(&lock, serde_json::to_vec(&setup)?)?;
@@ -124,40 +143,30 @@ impl WorkerDirectory {
         matches!(try_lock(&self.path.join(LOCK)), Ok(None))
     }
 
-    pub(super) fn start_time(&self) -> Option<SystemTime> {
-        self.path.join(LOCK).metadata().ok()?.modified().ok()
-    }
+    /// Reads what a dead worker has left.
+    pub(super) fn results(&self, format: &TextFormat) -> WorkerResults {
+        let (mut evidence, mut sightings) = (Vec::new(), Vec::new());
+        for number in 1..=MAX_STARTS {
+            let mut latest = None;
+            let messages = Mailbox::read(&job_file(&self.path, number, "messages"));
+            for message in messages.unwrap_or_default() {
+                match message {
+                    Message::Evidence(evidence) => latest = Some(*evidence),
+                    Message::Failures(sighting) => sightings.push(sighting),
+                    _ => {}
+                }
+            }
+            evidence.extend(latest);
+        }
 
-    /// Returns `None` if the file is damaged.
-    pub(super) fn setup(&self) -> Option<Setup> {
-        serde_json::from_slice(&fs::read(self.path.join(LOCK)).ok()?).ok()
-    }
-
-    /// Returns what the worker has checked, if it got far enough to report that.
-    pub(super) fn evidence(&self) -> Option<Evidence> {
-        let latest = |messages: Vec<Message>| {
-            messages
-                .into_iter()
-                .rev()
-                .find_map(|message| match message {
-                    Message::Evidence(evidence) => Some(*evidence),
-                    _ => None,
-                })
-        };
-        Evidence::combine(self.messages().filter_map(latest))
-    }
-
-    /// Returns the messages of each of the worker's jobs.
-    fn messages(&self) -> impl Iterator<Item = Vec<Message>> {
-        let files = (1..=MAX_STARTS).map(|number| job_file(&self.path, number, "messages"));
-        files.filter_map(|path| Mailbox::read(&path).ok())
-    }
-
-    /// Returns a hash of the binary, the options, the cluster file, the specs and the programs under
-    /// test, if the worker has reported them.
-    pub(super) fn version(&self) -> Option<String> {
-        let parts = (self.setup()?, self.evidence()?.setup);
-        Some(file_name(&serde_json::to_vec(&parts).ok()?))
+        let lock = self.path.join(LOCK);
+        WorkerResults {
+            start: lock.metadata().and_then(|it| it.modified()).ok(),
+            setup: serde_json::from_slice(&fs::read(lock).unwrap_or_default()).ok(),
+            evidence: Evidence::combine(evidence.into_iter()),
+            unrecorded_failures: self.add_unsent(&mut sightings, format),
+            sightings,
+        }
     }
 
     /// Records the end of the worker. `early` says why it stopped before its time was up.
@@ -210,36 +219,22 @@ impl WorkerDirectory {
         artifacts
     }
 
-    /// Returns the worker's failures, and the number of signatures that it found but could not record.
-    pub(super) fn failures(&self, format: &TextFormat) -> (Vec<Sighting>, usize) {
-        let mut sightings = Vec::new();
+    /// Adds the stored failures whose messages a kill or a full disk has prevented. Returns the number of
+    /// those that lack even a signature.
+    fn add_unsent(&self, sightings: &mut Vec<Sighting>, format: &TextFormat) -> usize {
         let mut unsent = self.artifacts();
-        for message in self.messages().flatten() {
-            if let Message::Failures(sighting) = message {
-                let name = sighting
-                    .file
-                    .as_ref()
-                    .map(|file| crate::name(file.as_ref()));
-                unsent.retain(|artifact| Some(crate::name(artifact)) != name);
-                sightings.push(sighting);
-            }
+        for file in sightings.iter().flat_map(|sighting| &sighting.file) {
+            unsent.retain(|artifact| crate::name(artifact) != crate::name(file.as_ref()));
         }
 
-        // A job stores a failure before it sends the message, which a kill or a full disk can prevent.
         let mut lost = 0;
         for artifact in unsent {
             let file = read_repro_file(&text_path(&artifact), format).unwrap_or_default();
-            let Some(signature) = file.failure.clone() else {
-                lost += 1;
-                continue;
-            };
-            sightings.push(Sighting {
-                signature,
-                count: 1,
-                failing: Some(Failing::of(&file)),
-                ..Sighting::default()
-            });
+            match file.failure.clone() {
+                Some(signature) => sightings.push(Sighting::new(signature, Failing::of(&file))),
+                None => lost += 1,
+            }
         }
-        (sightings, lost)
+        lost
     }
 }

@@ -7,7 +7,7 @@ use modelfuzz_core::system::{Control, StableCheck};
 use modelfuzz_engine::failure::KnownFailures;
 use modelfuzz_report::counted;
 
-use super::{CheckResult, UNKNOWN};
+use super::{CheckResult, Severity};
 use crate::{Activity, CommandError, Runner, Settings};
 
 /// The number of schedules after which a control counts as missed.
@@ -45,7 +45,7 @@ pub(super) fn check_control(
         control.name(),
         format!("did not notice in {count} that {control}"),
     );
-    result.problem = UNKNOWN;
+    result.severity = Severity::Unknown;
 
     let waivers = &runner.execution().profile().waivers;
     if let Some(waiver) = waivers.iter().find(|it| it.covers(control.name())) {

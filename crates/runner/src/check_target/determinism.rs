@@ -7,7 +7,7 @@ use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::totals::Totals;
 
-use super::{CheckResult, run_logged};
+use super::{CheckResult, Severity, run_logged};
 use crate::child::{Message, Task, TaskRunner, executions, send};
 use crate::coverage::Counts;
 use crate::printed_command::shell_command;
@@ -168,17 +168,10 @@ pub(super) fn check_repetition(
         ));
     }
 
-    let results = [
-        Some(executions),
-        check_totals(&totals),
-        Some(same),
-        Some(new),
-    ];
-    Ok((
-        results.into_iter().flatten().collect(),
-        observations,
-        totals,
-    ))
+    let mut results = vec![executions];
+    results.extend(check_totals(&totals));
+    results.extend([same, new]);
+    Ok((results, observations, totals))
 }
 
 /// Shows the calls and any known failures. What `run` would warn about is only a note here, because
@@ -211,7 +204,7 @@ fn check_failures(
         return result;
     };
 
-    result.problem = "FAILURE";
+    result.severity = Severity::Failure;
     result.checked = format!("{} of {count} schedules ended in a failure", failures.len());
 
     let command = shell_command("run", target.name(), &[], &settings.to_args(target));

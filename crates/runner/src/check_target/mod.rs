@@ -28,8 +28,15 @@ use crate::{
     Activity, CheckTargetArgs, CommandError, Console, ExecutionLog, Exit, Outcome, Runner, Settings,
 };
 
-/// The [`CheckResult::problem`] of a setup that cannot meet an obligation.
-const UNKNOWN: &str = "UNKNOWN";
+/// What a check's problems mean, in ascending order of urgency.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Severity {
+    /// The setup cannot meet an obligation.
+    Unknown,
+    Problem,
+    Failure,
+    Nondeterminism,
+}
 
 /// The number of schedules for the other checks if the system differs from its spec.
 const RUNS_AFTER_DIFFERENCES: u64 = 10;
@@ -37,9 +44,8 @@ const RUNS_AFTER_DIFFERENCES: u64 = 10;
 /// The result of one check.
 struct CheckResult {
     name: &'static str,
-    /// The first word of the result if there are problems.
-    problem: &'static str,
-    /// The first word if there are none.
+    severity: Severity,
+    /// The first word of the result if there are no problems.
     otherwise: &'static str,
     /// A description of what was checked.
     checked: String,
@@ -49,32 +55,28 @@ struct CheckResult {
     problems: Vec<String>,
     /// Remarks on behaviour that may be intentional.
     notes: Vec<String>,
-    /// Whether the check found nondeterminism.
-    differs: bool,
 }
 
 impl CheckResult {
     fn new(name: &'static str, checked: String) -> CheckResult {
         CheckResult {
             name,
-            problem: "PROBLEM",
+            severity: Severity::Problem,
             otherwise: "ok",
             checked,
             table: String::new(),
             problems: Vec::new(),
             notes: Vec::new(),
-            differs: false,
         }
     }
 
     /// Compares two executions of the same schedule. Only the first difference of a check is
     /// reported.
     fn compare(&mut self, run: usize, one: &Observations, other: &Observations) {
-        if self.differs {
-            return;
-        }
-        if let Some(difference) = one.difference(other) {
-            self.differs = true;
+        if self.problems.is_empty()
+            && let Some(difference) = one.difference(other)
+        {
+            self.severity = Severity::Nondeterminism;
             self.problems.push(format!(
                 "two executions of the same schedule differ (run {run})\n{difference}"
             ));
@@ -82,10 +84,11 @@ impl CheckResult {
     }
 
     fn print(&self, console: &mut Console<'_>) -> Result<(), CommandError> {
-        let word = if self.problems.is_empty() {
-            self.otherwise
-        } else {
-            self.problem
+        let word = match self.severity {
+            _ if self.problems.is_empty() => self.otherwise,
+            Severity::Unknown => "UNKNOWN",
+            Severity::Problem | Severity::Nondeterminism => "PROBLEM",
+            Severity::Failure => "FAILURE",
         };
         writeln!(console.out, "{word:<8}{}: {}", self.name, self.checked)?;
         for line in self.table.lines() {
@@ -114,11 +117,13 @@ pub(super) fn run(
     let settings = Settings::from_args(target, &args.execution.to_search_args())?;
 
     // The later checks can take minutes, so each result is printed when it is known.
-    let mut results = Vec::new();
+    let mut worst = None;
     let mut report = |new: Vec<CheckResult>| {
         for result in new {
             result.print(console)?;
-            results.push(result);
+            if !result.problems.is_empty() {
+                worst = worst.max(Some(result.severity));
+            }
         }
         Ok::<(), CommandError>(())
     };
@@ -140,12 +145,8 @@ pub(super) fn run(
 
     report(repetition)?;
     report(vec![check_obligations(totals.ledger())])?;
-    report(vec![check_other_process(
-        target,
-        &settings,
-        &schedules,
-        &observations,
-    )?])?;
+    let other = check_other_process(target, &settings, &schedules, &observations)?;
+    report(vec![other])?;
     report(vec![check_restarts(target, &settings, &schedules)?])?;
 
     let activity = Activity::start("checking the spec and settings");
@@ -159,15 +160,11 @@ pub(super) fn run(
         report(vec![check_control(target, &settings, control, &schedules)?])?;
     }
 
-    results.retain(|result| !result.problems.is_empty());
-    Ok(if results.iter().any(|result| result.differs) {
-        Exit::Differs
-    } else if results.iter().any(|result| result.problem != UNKNOWN) {
-        Exit::Failure
-    } else if !results.is_empty() {
-        Exit::Unknown
-    } else {
-        Exit::Success
+    Ok(match worst {
+        None => Exit::Success,
+        Some(Severity::Unknown) => Exit::Unknown,
+        Some(Severity::Problem | Severity::Failure) => Exit::Failure,
+        Some(Severity::Nondeterminism) => Exit::Differs,
     })
 }
 
@@ -177,14 +174,9 @@ fn check_obligations(ledger: &Ledger) -> CheckResult {
 
     let checked = format!("{passed} of {} have evidence", ledger.tallies.len());
     let mut result = CheckResult::new("obligations", checked);
-    result.problem = UNKNOWN;
-    for line in ledger
-        .unknown(Scope::Sample)
-        .iter()
-        .flat_map(|it| it.lines())
-    {
-        result.problems.push(line.to_owned());
-    }
+    result.severity = Severity::Unknown;
+    let unknown = ledger.unknown(Scope::Sample).unwrap_or_default();
+    result.problems.extend(unknown.lines().map(str::to_owned));
 
     result.notes = ledger.notes();
     if result.problems.is_empty() {
@@ -197,12 +189,8 @@ fn check_obligations(ledger: &Ledger) -> CheckResult {
 fn propose_settings(runner: &mut Runner<'_>) -> Option<CheckResult> {
     let mut result = CheckResult::new("settings", "settings suggested by experiments".to_owned());
 
-    for proposal in runner
-        .execution_mut()
-        .system_mut()
-        .processes()?
-        .propose_settings()
-    {
+    let processes = runner.execution_mut().system_mut().processes()?;
+    for proposal in processes.propose_settings() {
         push_line!(result.table, "{}", proposal.replace('\n', "\n  "));
     }
     (!result.table.is_empty()).then_some(result)

@@ -1,5 +1,6 @@
 //! Checks that a node restarts in the same state if it loses no writes.
 
+use modelfuzz_core::Runtime;
 use modelfuzz_core::Target;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, NodeRef, Schedule, Unsynced};
@@ -28,7 +29,7 @@ pub(super) fn check_restarts(
     let mut restarted = 0;
 
     // A server sees different random numbers after every restart, so any of its events may differ.
-    let is_server = target.description().runtime.ticks_deliver_messages();
+    let is_server = target.description().runtime == Runtime::Processes;
     let is_compared = |name: &str| !is_server && !profile.ignored_events.contains(&name);
 
     for (run, schedule) in schedules.iter().enumerate() {

@@ -1,6 +1,7 @@
 //! Checks that a system matches its target description and its spec.
 
 use modelfuzz_bridge::node_value;
+use modelfuzz_core::Runtime;
 use modelfuzz_core::schedule::ChoiceKind;
 use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::trace::SIMULATOR_EVENTS;
@@ -28,7 +29,7 @@ pub(super) fn check_spec(
     let options = &settings.options;
     let profile = runner.execution().profile().clone();
     let description = target.description();
-    let is_server = description.runtime.ticks_deliver_messages();
+    let is_server = description.runtime == Runtime::Processes;
     let mut choices = check_choices(description.faults, &profile.not_drawn(), counts, is_server);
 
     let disabled = &profile.disabled;

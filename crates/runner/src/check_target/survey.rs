@@ -12,12 +12,11 @@ use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_report::counted;
 
-use super::{CheckResult, UNKNOWN};
+use super::{CheckResult, Severity};
 use crate::bugs::triage::{Budget, Triage};
-use crate::bugs::{BugStore, Failing, Sighting};
+use crate::bugs::{Failing, Sighting};
 use crate::fuzz::artifacts::Artifacts;
 use crate::fuzz::flags::artifact_flag;
-use crate::printed_command::shell_command;
 use crate::{Activity, CheckTargetArgs, CommandError, Runner, Settings};
 
 /// The rounds use an eighth, a quarter and half of the longest schedule, but at least this many choices.
@@ -90,9 +89,9 @@ pub(super) fn survey(
         .into_values()
         .partition(|group| group.failure.is_undecided());
 
-    result.problem = UNKNOWN;
+    result.severity = Severity::Unknown;
     if !failed.is_empty() {
-        result.problem = "FAILURE";
+        result.severity = Severity::Failure;
         result.problems = describe_failures(target, settings, &failed, &mut artifacts)?;
         result.notes.push(HELP.to_owned());
     }
@@ -109,12 +108,7 @@ pub(super) fn survey(
             failure.signature.detail,
             counted(count as usize, "execution"),
             failure.reason,
-            shell_command(
-                "replay",
-                target.name(),
-                &[&path],
-                &settings.replay_args(target)
-            )
+            settings.command(target, "replay", &path)
         ));
     }
     Ok(Some(result))
@@ -214,26 +208,17 @@ fn describe_failures(
     budget.limits.runs = Some(MINIMIZE_RUNS);
 
     let mut triage = Triage::new(target, settings, budget);
-    let mut store = BugStore::default();
-    for Group {
-        count,
-        failure,
-        schedule,
-    } in groups
-    {
-        let sighting = Sighting {
-            signature: failure.signature.to_string(),
-            count: *count,
-            failing: Some(Failing::new(
-                schedule,
-                &schedule.0,
-                &triage.template.text_format,
-            )),
-            ..Sighting::default()
-        };
-        store.add(sighting, &triage.template, artifacts)?;
+    let format = &triage.template.text_format;
+
+    let mut sightings = Vec::new();
+    for group in groups {
+        let failing = Failing::new(&group.schedule, &group.schedule.0, format);
+        sightings.push(Sighting {
+            count: group.count,
+            ..Sighting::new(group.failure.signature.to_string(), failing)
+        });
     }
-    triage.run(&mut store, artifacts)?;
+    let store = triage.examine(sightings, artifacts)?;
 
     let mut texts = Vec::new();
     for bug in store.bugs(&triage.known_bugs) {

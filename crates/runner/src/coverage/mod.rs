@@ -21,10 +21,13 @@ use report::Report;
 pub(super) use statistics::Counts;
 use statistics::SpecCoverage;
 
+use super::Runner;
 use super::random::RandomSchedules;
-use super::{Runner, schedule_files as files};
 use crate::error::sanitize;
+use crate::input;
 use crate::log;
+use crate::output;
+use crate::schedule_files::files_in;
 use crate::{Activity, CommandError, Console, CoverageArgs, Exit, Outcome, ReportFormat, Settings};
 
 /// Runs the command.
@@ -34,8 +37,8 @@ pub(super) fn run(target: &dyn Target, args: &CoverageArgs, console: &mut Consol
         None => Vec::new(),
     };
     let mut inputs = Inputs::new(target, args)?;
-    let out = files::check_out(args.out.as_deref())?;
-    let lcov = files::check_out(args.lcov.as_deref())?;
+    let out = output::check_out(args.out.as_deref())?;
+    let lcov = output::check_out(args.lcov.as_deref())?;
     if lcov.is_some() && target.description().runtime != Runtime::Processes {
         return Err(CommandError::usage(
             "the argument '--lcov' is only for servers\n\
@@ -49,14 +52,12 @@ pub(super) fn run(target: &dyn Target, args: &CoverageArgs, console: &mut Consol
     let text = match args.format {
         ReportFormat::Text => report.document().markdown(),
         ReportFormat::Html => report.document().html(),
-        ReportFormat::Json => {
-            serde_json::to_string_pretty(&report).expect("all keys are strings") + "\n"
-        }
+        ReportFormat::Json => output::json(&report),
     };
-    files::print_or_write(out, &text, console)?;
+    output::print_or_write(out, &text, console)?;
 
     if lcov.is_some() {
-        files::print_or_write(lcov, report.functions.lcov()?, console)?;
+        output::print_or_write(lcov, report.functions.lcov()?, console)?;
     }
 
     let known = KnownFailures::of(&inputs.profile);
@@ -86,7 +87,7 @@ struct Inputs {
 impl Inputs {
     fn new(target: &dyn Target, args: &CoverageArgs) -> Result<Inputs, CommandError> {
         let settings = Settings::from_args(target, &args.search)?;
-        let profile = files::profile(target, &settings.options)?;
+        let profile = target.profile(&settings.options)?;
 
         if !target.defaults().model && profile.api.is_none() {
             return Err(CommandError::usage(format!(
@@ -111,7 +112,7 @@ impl Inputs {
                 continue;
             }
 
-            let schedules = files::files_in(path)?;
+            let schedules = files_in(path)?;
             if schedules.is_empty() {
                 return Err(CommandError::usage(format!(
                     "the directory {path} contains no schedules"
@@ -145,7 +146,7 @@ impl Inputs {
         }
 
         let file = &self.files[number as usize];
-        files::read_schedule(target, file, &self.settings.options, console)
+        input::read_schedule(target, file, &self.settings.options, console)
     }
 }
 
@@ -194,9 +195,7 @@ fn measure(
     let activity = Activity::for_schedules("measuring coverage", inputs.count as usize);
     let mut runner = Runner::new(target, &inputs.settings.options)?;
     if let Some(processes) = runner.execution_mut().system_mut().processes() {
-        processes
-            .trace_functions()
-            .map_err(|error| CommandError::usage(error.to_string()))?;
+        processes.trace_functions()?;
     }
     let mut search = runner.new_search(inputs.settings.coverage);
 

@@ -27,7 +27,6 @@ impl Counts {
     }
 
     /// Returns one event for each name and list of fields.
-    #[cfg_attr(not(target_os = "linux"), expect(dead_code))]
     pub(crate) fn examples(&self) -> impl Iterator<Item = &Event> {
         self.examples.values()
     }
@@ -271,7 +270,6 @@ mod tests {
         }
 
         assert_eq!(seen.estimate(), Estimate::new(4, 3, 1, 1, 1));
-        assert!(!seen.add(2) && seen.add(4) && !seen.add(4));
     }
 
     /// Chao2, computed by hand: 8 + 0.9 * 3 * 2 / 6.

@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 use crate::bugs::{Storage, StoredFailure};
 use crate::fuzz::flags::{flag_value, is_flag_on};
 use crate::fuzz::recorded_input::input_name;
-use crate::schedule_files::{self as files, has_other_recording};
+use crate::output;
+use crate::schedule_files::{has_other_recording, text_path, write_schedule, write_text_beside};
 use crate::{CommandError, ReproFile, warn, writable};
 
 /// The location of artifacts: the files to which libFuzzer writes failing inputs.
@@ -21,7 +22,7 @@ pub struct Artifacts {
 
 impl Artifacts {
     /// Reads the location from libFuzzer's arguments, excluding the program name.
-    pub fn from_arguments(arguments: &[OsString]) -> Artifacts {
+    pub(crate) fn from_arguments(arguments: &[OsString]) -> Artifacts {
         let mut files: Vec<PathBuf> = inputs(arguments).map(Path::to_owned).collect();
         if !files.iter().all(|input| input.is_file()) {
             files.clear();
@@ -104,9 +105,9 @@ impl Artifacts {
 
     fn add_as(&self, kind: &str, file: &ReproFile) -> Result<String, CommandError> {
         let path = self.free_path(kind, &file.schedule.to_bytes(), file);
-        files::write_schedule(Path::new(&path), &file.schedule)?;
+        write_schedule(Path::new(&path), &file.schedule)?;
 
-        if let Err(error) = files::write_text_beside(Path::new(&path), file) {
+        if let Err(error) = write_text_beside(Path::new(&path), file) {
             warn(error);
         }
         Ok(path)
@@ -155,7 +156,7 @@ impl Storage for Artifacts {
             Some((original, _)) => unused_path(&format!("{original}.short"), "txt"),
             None => unused_path(&format!("{}.short", text_stem(previous)), "txt"),
         };
-        files::write_text(Path::new(&path), &file.text())?;
+        output::write_text(Path::new(&path), &file.text())?;
         failure.file = Some(path);
         Ok(())
     }
@@ -164,7 +165,7 @@ impl Storage for Artifacts {
         let file = failure.file.as_ref().expect("the schedule was saved first");
         let path = unused_path(file.strip_suffix(".txt").unwrap_or(file), "html");
 
-        files::write_text(Path::new(&path), html)?;
+        output::write_text(Path::new(&path), html)?;
         failure.page = Some(path);
         Ok(())
     }
@@ -172,7 +173,7 @@ impl Storage for Artifacts {
 
 /// Returns the path of an input's text file, without its extension.
 fn text_stem(input: &str) -> String {
-    files::text_path(Path::new(input))
+    text_path(Path::new(input))
         .with_extension("")
         .display()
         .to_string()
@@ -213,7 +214,7 @@ const OTHER_MODES: [&str; 8] = [
 
 /// Returns the first path in libFuzzer's arguments that does not exist and that libFuzzer will not
 /// create.
-pub fn missing_path(arguments: &[OsString], artifacts: &Artifacts) -> Option<PathBuf> {
+pub(crate) fn missing_path(arguments: &[OsString], artifacts: &Artifacts) -> Option<PathBuf> {
     let mut required: Vec<PathBuf> = inputs(arguments).map(Path::to_owned).collect();
 
     // With this flag, libFuzzer creates the first corpus and the artifact directory.
@@ -245,7 +246,10 @@ pub struct Directories {
 impl Directories {
     /// Reads the directories from libFuzzer's arguments, excluding the program name. Returns `None`
     /// if nothing will be fuzzed.
-    pub fn from_arguments(arguments: &[OsString], artifacts: &Artifacts) -> Option<Directories> {
+    pub(crate) fn from_arguments(
+        arguments: &[OsString],
+        artifacts: &Artifacts,
+    ) -> Option<Directories> {
         let has_other_mode = OTHER_MODES.iter().any(|mode| is_flag_on(arguments, mode));
         let only_replays =
             !artifacts.files.is_empty() || flag_value(arguments, "runs") == Some("0");

@@ -15,7 +15,7 @@ use modelfuzz_engine::failure::Signature;
 use modelfuzz_report::{counted, printable};
 
 use crate::bugs::triage::{Budget, Triage};
-use crate::bugs::{BugStore, Failing, Sighting};
+use crate::bugs::{Failing, Sighting};
 use crate::fuzz::artifacts::Artifacts;
 use crate::fuzz::shutdown;
 use crate::schedule_files::read_bytes;
@@ -110,20 +110,13 @@ fn minimize(
     budget.limits.seconds = Some(MINIMIZE_SECONDS);
     let mut triage = Triage::new(target, &settings, budget);
 
+    let failing = Failing::new(&schedule, &schedule.0, &triage.template.text_format);
     let sighting = Sighting {
-        signature: signature.to_owned(),
-        failing: Some(Failing::new(
-            &schedule,
-            &schedule.0,
-            &triage.template.text_format,
-        )),
         file: Some(path.to_owned()),
-        ..Sighting::default()
+        ..Sighting::new(signature.to_owned(), failing)
     };
     let mut artifacts = Artifacts::from_arguments(&[format!("-artifact_prefix={path}-").into()]);
-    let mut store = BugStore::default();
-    store.add(sighting, &triage.template, &mut artifacts)?;
-    triage.run(&mut store, &mut artifacts)?;
+    let store = triage.examine(vec![sighting], &mut artifacts)?;
 
     let failure = &store.failures[0];
     if !failure.reproduces {

@@ -63,33 +63,33 @@ pub fn is_requested() -> bool {
 }
 
 /// Defers signals in the parent process, so that it can stop the jobs and report their results.
-pub fn defer() {
+pub(crate) fn defer() {
     extern "C" fn remember(signal: libc::c_int) {
         RECEIVED.store(signal, Ordering::Relaxed);
     }
 
-    for signal in [libc::SIGINT, libc::SIGTERM] {
-        set(signal, remember as *const () as libc::sighandler_t)
-            .expect("these signals can be handled");
-    }
+    handle_stop_signals(remember);
 }
 
 /// Like [`defer`], but a repeated signal terminates the process.
-pub fn defer_once() {
+pub(crate) fn defer_once() {
     extern "C" fn remember(signal: libc::c_int) {
         RECEIVED.store(signal, Ordering::Relaxed);
         // If this call fails, SIGKILL still works.
         let _ = set(signal, libc::SIG_DFL);
     }
 
+    handle_stop_signals(remember);
+}
+
+fn handle_stop_signals(handler: extern "C" fn(libc::c_int)) {
     for signal in [libc::SIGINT, libc::SIGTERM] {
-        set(signal, remember as *const () as libc::sighandler_t)
-            .expect("these signals can be handled");
+        set(signal, handler as libc::sighandler_t).expect("these signals can be handled");
     }
 }
 
 /// Asks a job to stop after its current execution.
-pub fn stop_job(process: u32) {
+pub(crate) fn stop_job(process: u32) {
     // The job may have received the same signal as this process, and a repeat would kill it
     // immediately.
     let signal = match RECEIVED.load(Ordering::Relaxed) {
@@ -169,7 +169,7 @@ fn pass_on(signal: libc::c_int) {
 
 /// Asks the kernel to send SIGTERM when the parent exits. Returns whether the parent is still
 /// running.
-pub fn follow_parent(parent: u32) -> bool {
+pub(crate) fn follow_parent(parent: u32) -> bool {
     // SAFETY: these calls have no preconditions.
     unsafe {
         libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGTERM);

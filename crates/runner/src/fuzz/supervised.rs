@@ -24,8 +24,8 @@ use super::verdict::{self, Evidence};
 use crate::bugs::triage::{Budget, Triage};
 use crate::bugs::{BugStore, Sighting, sanitizer};
 use crate::child::Message;
+use crate::files;
 use crate::log::Sample;
-use crate::printed_command::shell_command;
 use crate::{CommandError, Exit, print_message, warn};
 
 /// The time by which minimising may exceed `--seconds`.
@@ -225,8 +225,7 @@ impl<'a> Run<'a> {
     }
 
     fn command(&self, name: &str, path: &str) -> String {
-        let options = self.line.settings.replay_args(self.target);
-        shell_command(name, self.target.name(), &[path], &options)
+        self.line.settings.command(self.target, name, path)
     }
 
     /// Takes the turns that the search has earned. With one job, they follow from its messages alone, so
@@ -284,9 +283,8 @@ impl<'a> Run<'a> {
 
         let evidence =
             Evidence::combine(self.jobs.values_mut().filter_map(|job| job.evidence.take()));
-        if let Some(evidence) = evidence
-            .as_ref()
-            .filter(|_| self.line.directories.is_some())
+        if let Some(evidence) = &evidence
+            && self.line.directories.is_some()
         {
             print_message(verdict::missing_text(
                 &evidence.reached,
@@ -314,11 +312,15 @@ impl<'a> Run<'a> {
     }
 
     fn exit_without_failure(&self, evidence: Option<Evidence>) -> ExitCode {
-        let reason = match (self.lost.map(|status| status.code()), evidence) {
-            (Some(None), _) => return Exit::Internal.into(),
-            (Some(Some(code @ 1..)), _) => return ExitCode::from(code as u8),
-            _ if shutdown::is_requested() => return Exit::Interrupted.into(),
-            (None, Some(evidence)) => self.line.scope.and_then(|scope| {
+        if let Some(status) = self.lost.filter(|status| !status.success()) {
+            return ExitCode::from(status.code().unwrap_or(Exit::Internal as i32) as u8);
+        }
+        if shutdown::is_requested() {
+            return Exit::Interrupted.into();
+        }
+
+        let reason = match evidence {
+            Some(evidence) if self.lost.is_none() => self.line.scope.and_then(|scope| {
                 evidence
                     .ledger
                     .unknown(scope)
@@ -379,9 +381,7 @@ fn create_directory(line: &CommandLine) -> Result<PathBuf, CommandError> {
         ));
     }
 
-    let jobs = line.artifacts.directory().join("jobs");
-    fs::create_dir_all(&jobs).map_err(|error| CommandError::unwritable(&jobs, error))?;
-
+    let jobs = files::create_directory(line.artifacts.directory().join("jobs"))?;
     let directory = create_numbered(&jobs)?;
     let output = job_file(&directory, 1, "txt");
     print_message(format_args!(

@@ -1,7 +1,7 @@
 //! Converts the text schedules in a corpus, which libFuzzer would decode as unrelated choices.
 
 use std::collections::BTreeSet;
-use std::ffi::{CString, OsString};
+use std::ffi::OsString;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -17,7 +17,7 @@ use super::flags::{CommandLine, flag_value};
 use crate::CommandError;
 use crate::error::sanitize;
 use crate::files::no_temporary;
-use crate::schedule_files::{has_text_name, parse_text, profile, read_bytes, seeds_in};
+use crate::schedule_files::{has_text_name, parse_text, read_bytes, seeds_in};
 
 /// Binary copies of a run's text schedules. Dropping this value removes them.
 #[derive(Debug, Default)]
@@ -52,7 +52,7 @@ impl TextSeeds {
     ///
     /// Fails if a directory cannot be read or a copy cannot be written.
     pub fn convert(target: &dyn Target, line: &mut CommandLine) -> Result<TextSeeds, CommandError> {
-        let format = TextFormat::new(target, &profile(target, &line.settings.options)?);
+        let format = TextFormat::new(target, &target.profile(&line.settings.options)?);
         let mut seeds = TextSeeds::default();
         let (mut listed, mut schedules) = (Vec::new(), Vec::new());
 
@@ -130,7 +130,7 @@ impl TextSeeds {
     }
 
     /// Writes the copies, and returns the flag that adds them to the `listed` seeds.
-    fn write(&mut self, schedules: &[Schedule], mut listed: Vec<String>) -> io::Result<CString> {
+    fn write(&mut self, schedules: &[Schedule], mut listed: Vec<String>) -> io::Result<OsString> {
         let directory = self.copies.insert(tempfile::tempdir()?).path();
         for (number, schedule) in schedules.iter().enumerate() {
             let path = directory.join(number.to_string());
@@ -140,6 +140,6 @@ impl TextSeeds {
 
         let list = directory.join("list");
         fs::write(&list, listed.join(","))?;
-        Ok(CString::new(format!("-seed_inputs=@{}", list.display()))?)
+        Ok(format!("-seed_inputs=@{}", list.display()).into())
     }
 }

@@ -24,10 +24,9 @@ pub struct Evidence {
     #[serde(with = "ReachedFields")]
     pub(crate) reached: Reached,
     pub(crate) operations: BTreeMap<String, Calls>,
-    #[serde(with = "LedgerFields", default)]
+    #[serde(with = "LedgerFields")]
     pub(crate) ledger: Ledger,
     /// The warnings about inputs that did not run.
-    #[serde(default)]
     pub skipped_inputs: BTreeSet<String>,
 }
 
@@ -46,11 +45,8 @@ pub(crate) struct Calls {
 struct ReachedFields {
     actions: Vec<(String, Vec<String>)>,
     inferable: BTreeSet<String>,
-    #[serde(default)]
     fault_actions: BTreeSet<String>,
-    #[serde(default)]
     uncompared: Option<Vec<String>>,
-    #[serde(default)]
     has_unchecked_results: bool,
     hides_actions: bool,
     taken: BTreeSet<String>,
@@ -203,7 +199,7 @@ impl Evidence {
     }
 
     /// Adds the evidence of other jobs with the same setup.
-    pub(crate) fn merge(&mut self, other: Evidence) {
+    fn merge(&mut self, other: Evidence) {
         self.later_files.extend(other.later_files);
         self.reached.merge(other.reached);
         self.ledger.merge(other.ledger);

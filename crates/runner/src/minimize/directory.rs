@@ -8,25 +8,23 @@ use modelfuzz_engine::failure::{KnownFailures, Signature};
 use modelfuzz_report::{ReproFile, counted};
 
 use crate::bugs::triage::{Budget, Triage};
-use crate::bugs::{BugStore, Failing, Sighting, Storage, StoredFailure};
+use crate::bugs::{Failing, Sighting, Storage, StoredFailure};
 use crate::child::executions::ChildRunner;
 use crate::fuzz::shutdown;
-use crate::schedule_files::{self as files, Input};
+use crate::input::Input;
+use crate::output;
+use crate::schedule_files::{files_in, subdirectories, write_failure};
 use crate::stored_failure::revisit;
 use crate::{Activity, CommandError, Console, Exit, MinimizeArgs, Outcome, Runner, Settings};
 
 pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Console<'_>) -> Outcome {
     let settings = Settings::from_args(target, &args.execution.to_search_args())?;
+    let out = args.out.as_deref().map(output::prepare_directory);
     let mut command = Command {
         target,
         args,
-        known: KnownFailures::of(&files::profile(target, &settings.options)?),
-        out: OutDirectory(
-            args.out
-                .as_deref()
-                .map(files::create_directory)
-                .transpose()?,
-        ),
+        known: KnownFailures::of(&target.profile(&settings.options)?),
+        out: OutDirectory(out.transpose()?),
         exits: Vec::new(),
         bugs: 0,
         passing: 0,
@@ -34,7 +32,7 @@ pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Consol
 
     // Each file runs with the options that it records. Only their choice limits may differ in a batch.
     let mut batches: BTreeMap<Vec<String>, Vec<Input>> = BTreeMap::new();
-    for path in files::files_in(&args.path)? {
+    for path in files_in(&args.path)? {
         let input = Input::read(target, &path, &args.execution, console)?;
         let mut shared = input.settings.clone();
         shared.options.max_choices = settings.options.max_choices;
@@ -44,7 +42,7 @@ pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Consol
             .push(input);
     }
 
-    let mut subdirectories = files::subdirectories(&args.path);
+    let mut subdirectories = subdirectories(&args.path);
     subdirectories.retain(|path| !path.ends_with("/jobs"));
     if let Some(path) = subdirectories.first().filter(|_| batches.is_empty()) {
         return Err(CommandError::usage(format!(
@@ -134,11 +132,8 @@ impl Command<'_> {
             let mut failing = Failing::new(&input.schedule, &failure.done, &input.text_format);
             failing.is_fatal = outcome.died;
             sightings.push(Sighting {
-                signature: failure.signature.to_string(),
-                count: 1,
-                failing: Some(failing),
                 file: Some(input.path),
-                ..Sighting::default()
+                ..Sighting::new(failure.signature.to_string(), failing)
             });
         }
         Ok(sightings)
@@ -158,14 +153,10 @@ impl Command<'_> {
         };
         let mut triage = Triage::new(self.target, settings, budget);
 
-        let mut store = BugStore::default();
-        for sighting in sightings {
-            store.add(sighting, &triage.template, &mut self.out)?;
-        }
-        if !store.failures.is_empty() {
+        if !sightings.is_empty() {
             shutdown::defer_once();
         }
-        triage.run(&mut store, &mut self.out)?;
+        let store = triage.examine(sightings, &mut self.out)?;
 
         for bug in store.bugs(&triage.known_bugs) {
             let first = bug.failures[0];
@@ -256,7 +247,7 @@ struct OutDirectory(Option<PathBuf>);
 impl Storage for OutDirectory {
     fn save(&mut self, failure: &mut StoredFailure, file: &ReproFile) -> Result<(), CommandError> {
         if let Some(directory) = &self.0 {
-            failure.file = Some(files::write_failure(directory, file)?.display().to_string());
+            failure.file = Some(write_failure(directory, file)?.display().to_string());
         }
         Ok(())
     }

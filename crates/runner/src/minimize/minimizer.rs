@@ -10,22 +10,28 @@ use modelfuzz_core::{Runtime, Target};
 use modelfuzz_engine::failure::{Failure, Signature};
 use modelfuzz_engine::minimize::{self, Minimized};
 use modelfuzz_report::Recording;
+use serde::{Deserialize, Serialize};
 
 use super::search::{Progress, Search, Shortcut};
 use crate::bugs::Cause;
-use crate::child::executions::ChildRunner;
 use crate::{Activity, CommandError, MinimizeLimits, ReproFile, Runner, Settings, replay};
+
+/// The executions that need a process of their own, because they may crash or hang.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Isolation {
+    None,
+    /// The smaller schedules, although the failure itself is harmless.
+    Candidates,
+    /// Also the result, which therefore cannot be recorded.
+    All,
+}
 
 /// The settings and runners of the command.
 pub(super) struct Minimizer<'a> {
-    pub target: &'a dyn Target,
     pub settings: &'a Settings,
     pub limits: MinimizeLimits,
     pub runner: Runner<'a>,
-    /// Runs the candidates if each needs a process of its own.
-    pub child: Option<ChildRunner>,
-    /// Whether the result would end this process too, so that it cannot be recorded.
-    pub is_fatal: bool,
+    pub isolation: Isolation,
     pub writes_page: bool,
 }
 
@@ -59,8 +65,8 @@ impl Minimizer<'_> {
         crate::fuzz::shutdown::defer_once();
 
         if let Some(expected) = expected
-            && self.target.description().runtime == Runtime::Processes
-            && self.child.is_none()
+            && self.runner.target().description().runtime == Runtime::Processes
+            && self.isolation == Isolation::None
         {
             for shortcut in Shortcut::all_for(expected) {
                 if let Some(result) = self.attempt(schedule, Some(shortcut), &mut progress)?
@@ -77,7 +83,7 @@ impl Minimizer<'_> {
     }
 
     fn max_executions(&self) -> u64 {
-        let default = minimize::default_limit(self.target.description().runtime);
+        let default = minimize::default_limit(self.runner.target().description().runtime);
         self.limits.runs.unwrap_or(default)
     }
 
@@ -111,9 +117,8 @@ impl Minimizer<'_> {
         let schedule = &minimized.schedule;
         let mut page = None;
 
-        let (file, failure) = if self.is_fatal {
-            let system = runner.execution_mut().system_mut();
-            let file = settings.repro_file(self.target, system, schedule);
+        let (file, failure) = if self.isolation == Isolation::All {
+            let file = settings.repro_file(runner, schedule);
             (file.with_signature(&minimized.signature), None)
         } else if self.writes_page {
             let mut recording = Recording::new(schedule.0.len(), runner.execution().text_format());

@@ -10,13 +10,16 @@ use std::path::Path;
 use modelfuzz_core::{Runtime, Target};
 use modelfuzz_report::counted;
 
-use super::schedule_files::{self as files, Input};
 use crate::child::executions::ChildRunner;
-use crate::printed_command::shell_command;
+use crate::input::Input;
+use crate::schedule_files::{
+    check_schedule_path, has_text_name, write_repro_file, write_schedule, write_text_beside,
+};
 use crate::stored_failure::DOES_NOT_FAIL;
 use crate::{
     Activity, CommandError, Console, Exit, MinimizeArgs, Outcome, is_descriptor, stored_failure,
 };
+pub(crate) use minimizer::Isolation;
 use minimizer::{Minimizer, Reproduction};
 pub(crate) use turn::Turn;
 
@@ -36,21 +39,12 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
     let mut input = Input::read(target, &args.path, &args.execution, console)?;
     let path = &args.path;
     let out = output_path(args)?;
-    files::check_schedule_path(out.as_ref())?;
+    check_schedule_path(out.as_ref())?;
 
     let activity = Activity::start("reproducing the failure");
 
-    // The first execution shows whether this process would survive the schedule. A server cannot harm
-    // it, and a unit test has no program to start.
-    let child = ChildRunner::new(target, &input.settings, args.limits.timeout);
-    let is_safe = target.description().runtime == Runtime::Processes || cfg!(test);
-    let died = !is_safe
-        && child
-            .run(&input.schedule)
-            .map_err(|error| input.with_options(error))?
-            .died;
-    let in_child = died || args.in_child;
-    if died {
+    let isolation = probe(target, &input, args)?;
+    if isolation == Isolation::All {
         writeln!(
             console.err,
             "note: {path} crashes or hangs, so each execution runs in a child process"
@@ -58,25 +52,22 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
     }
 
     let mut runner = input.runner(target, console)?;
-    let failed = if died {
-        None
-    } else {
-        runner.failed_run(&input.schedule)?
-    };
-    if !died && failed.is_none() {
-        match stored_failure::revisit(&mut input, &mut runner, console)? {
-            Exit::Success | Exit::Failure => {}
-            exit => return Ok(exit),
+    let mut failed = None;
+    if isolation != Isolation::All {
+        failed = runner.failed_run(&input.schedule)?;
+        if failed.is_none() {
+            match stored_failure::revisit(&mut input, &mut runner, console)? {
+                Exit::Success | Exit::Failure => {}
+                exit => return Ok(exit),
+            }
         }
     }
 
     let mut minimizer = Minimizer {
-        target,
         settings: &input.settings,
         limits: args.limits,
         runner,
-        child: in_child.then_some(child),
-        is_fatal: died,
+        isolation,
         writes_page: false,
     };
     drop(activity);
@@ -108,11 +99,11 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
         writeln!(console.err, "{INCOMPLETE_NOTE}")?;
     }
 
-    if files::has_text_name(&out) {
-        files::write_repro_file(out.as_ref(), &file)?;
+    if has_text_name(&out) {
+        write_repro_file(out.as_ref(), &file)?;
     } else {
-        files::write_schedule(out.as_ref(), &minimized.schedule)?;
-        files::write_text_beside(out.as_ref(), &file)?;
+        write_schedule(out.as_ref(), &minimized.schedule)?;
+        write_text_beside(out.as_ref(), &file)?;
     }
 
     writeln!(
@@ -122,14 +113,31 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
         counted(minimized.schedule.0.len(), "choice"),
         counted(minimized.executions as usize, "execution"),
         time.as_millis(),
-        shell_command(
-            "replay",
-            target.name(),
-            &[&out],
-            &input.settings.replay_args(target)
-        )
+        input.settings.command(target, "replay", &out)
     )?;
     Ok(Exit::Success)
+}
+
+/// Runs the schedule in a child process, to see whether this one would survive it.
+fn probe(
+    target: &dyn Target,
+    input: &Input,
+    args: &MinimizeArgs,
+) -> Result<Isolation, CommandError> {
+    // A server cannot harm this process, and a unit test has no program to start.
+    if target.description().runtime != Runtime::Processes && !cfg!(test) {
+        let child = ChildRunner::new(target, &input.settings, args.limits.timeout);
+        let outcome = child.run(&input.schedule);
+        if outcome.map_err(|error| input.with_options(error))?.died {
+            return Ok(Isolation::All);
+        }
+    }
+
+    Ok(if args.in_child {
+        Isolation::Candidates
+    } else {
+        Isolation::None
+    })
 }
 
 fn output_path(args: &MinimizeArgs) -> Result<String, CommandError> {

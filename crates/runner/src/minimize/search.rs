@@ -7,7 +7,8 @@ use modelfuzz_engine::execution::{SetUpError, ShortPhase};
 use modelfuzz_engine::failure::Signature;
 use modelfuzz_engine::minimize::{self, Checkpoints, FailedRun};
 
-use super::Minimizer;
+use super::{Isolation, Minimizer};
+use crate::child::executions::ChildRunner;
 use crate::fuzz::shutdown;
 use crate::{Activity, CommandError, Runner};
 
@@ -178,7 +179,9 @@ impl<'a, 'b> Search<'a, 'b> {
         self.progress.executions += 1;
 
         let runner = &mut self.minimizer.runner;
-        Ok(if let Some(child) = &self.minimizer.child {
+        Ok(if self.minimizer.isolation != Isolation::None {
+            let (settings, timeout) = (self.minimizer.settings, self.minimizer.limits.timeout);
+            let child = ChildRunner::new(runner.target(), settings, timeout);
             child.run(schedule)?.failure
         } else if let Some(shortcut) = &mut self.shortcut {
             shortcut.run(runner, schedule, has_stable_phase)?

@@ -7,8 +7,7 @@ use modelfuzz_core::{Runtime, Target};
 use modelfuzz_engine::failure::{SPEC, Signature};
 use serde::{Deserialize, Serialize};
 
-use super::Minimizer;
-use crate::child::executions::ChildRunner;
+use super::{Isolation, Minimizer};
 use crate::child::{Message, send};
 use crate::{CommandError, MinimizeLimits, Runner, Settings};
 
@@ -24,10 +23,7 @@ pub(crate) struct Turn {
     pub deadline: Option<Duration>,
     /// Whether the result is final even if the executions run out.
     pub is_last: bool,
-    /// Whether each candidate needs a process of its own.
-    pub in_child: bool,
-    /// Whether the result does too.
-    pub is_fatal: bool,
+    pub isolation: Isolation,
     pub normalizes: bool,
     pub writes_page: bool,
 }
@@ -57,14 +53,10 @@ impl Turn {
         }
 
         let mut minimizer = Minimizer {
-            target,
             settings,
             limits,
             runner,
-            child: self
-                .in_child
-                .then(|| ChildRunner::new(target, settings, limits.timeout)),
-            is_fatal: self.is_fatal,
+            isolation: self.isolation,
             writes_page: self.writes_page,
         };
 

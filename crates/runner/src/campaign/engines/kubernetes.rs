@@ -1,7 +1,6 @@
 //! Writes the manifests for a campaign on Kubernetes: an Indexed Job for the workers, and a Job for
 //! the merge. Kubernetes has no dependencies between Jobs, so a script alternates them.
 
-use std::fs;
 use std::io::Write;
 
 use serde_json::json;
@@ -19,8 +18,7 @@ const CLAIM: &str = "modelfuzz";
 /// Writes the files, and says how to use them.
 pub(super) fn write(campaign: &Campaign<'_>, plan: &Plan, console: &mut Console<'_>) -> Outcome {
     let directory = &campaign.directory;
-    let path = directory.path(DIRECTORY);
-    fs::create_dir_all(&path).map_err(|error| CommandError::unwritable(&path, error))?;
+    let path = directory.create(DIRECTORY)?;
 
     let current = current_directory()?;
     let mount = current.to_string_lossy();

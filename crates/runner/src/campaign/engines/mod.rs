@@ -17,7 +17,6 @@ use modelfuzz_report::{counted, join_options, quoted};
 use serde::{Deserialize, Serialize};
 
 use super::Campaign;
-use super::directory::try_lock;
 use super::merge::count_executions;
 use super::state::State;
 use super::worker_directory::WorkerDirectory;
@@ -58,9 +57,7 @@ pub(super) fn run(campaign: &Campaign<'_>, console: &mut Console<'_>) -> Outcome
         args, directory, ..
     } = campaign;
 
-    let path = directory.path("plan.lock");
-    let lock = try_lock(&path).map_err(|error| CommandError::unwritable(&path, error))?;
-    let Some(_lock) = lock else {
+    let Some(_lock) = directory.lock("plan.lock")? else {
         return Err(CommandError::usage(format!(
             "another command is running the campaign in {}; wait for it, or stop it",
             directory.root().display()

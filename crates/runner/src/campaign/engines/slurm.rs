@@ -2,7 +2,6 @@
 //!
 //! All rounds are submitted at once, so the campaign does not depend on this process.
 
-use std::fs;
 use std::process::Command;
 use std::time::Duration;
 
@@ -25,8 +24,7 @@ const SLEEP_INTERVAL: Duration = Duration::from_millis(100);
 /// Submits the remaining rounds and waits for them.
 pub(super) fn run(campaign: &Campaign<'_>, mut plan: Plan, console: &mut Console<'_>) -> Outcome {
     let directory = &campaign.directory;
-    let output = directory.path(OUTPUT);
-    fs::create_dir_all(&output).map_err(|error| CommandError::unwritable(&output, error))?;
+    directory.create(OUTPUT)?;
 
     let rounds = plan.last_round - State::read(directory)?.rounds.len();
     if let Err(error) = submit(campaign, &mut plan, rounds) {

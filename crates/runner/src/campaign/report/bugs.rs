@@ -6,12 +6,10 @@ use modelfuzz_engine::failure::{KnownFailures, Signature};
 use modelfuzz_report::ReproFile;
 use serde::Serialize;
 
-use crate::KnownBugs;
 use crate::bugs::{StoredFailure, summary};
 use crate::campaign::Campaign;
 use crate::campaign::directory::REPORT;
 use crate::campaign::state::{State, failure_file, replay_page};
-use crate::printed_command::shell_command;
 use crate::schedule_files::read_repro_file;
 
 /// What the user should do about a bug, in order of urgency.
@@ -92,28 +90,24 @@ pub(super) struct Failure {
 
 /// Returns the bugs, with the most urgent first.
 pub(super) fn group(campaign: &Campaign<'_>, state: &State) -> Vec<Bug> {
-    let options = &campaign.settings.options;
-    let reader = Reader {
-        campaign,
-        state,
-        known_bugs: KnownBugs::of(campaign.target, options),
-    };
-
-    let groups = state.bugs.bugs(&reader.known_bugs);
-    let mut bugs = Vec::from_iter(groups.iter().map(|group| reader.bug(group)));
+    let groups = state.bugs.bugs(&campaign.known_bugs);
+    let mut bugs = Vec::from_iter(
+        groups
+            .iter()
+            .map(|group| campaign.describe_bug(state, group)),
+    );
     bugs.sort_by_key(|bug| (bug.status, bug.needs.is_none()));
     bugs
 }
 
-struct Reader<'a> {
-    campaign: &'a Campaign<'a>,
-    state: &'a State,
-    known_bugs: KnownBugs,
-}
-
-impl Reader<'_> {
-    fn bug(&self, group: &summary::Bug<'_>) -> Bug {
-        let mut failures = Vec::from_iter(group.failures.iter().map(|stored| self.failure(stored)));
+impl Campaign<'_> {
+    fn describe_bug(&self, state: &State, group: &summary::Bug<'_>) -> Bug {
+        let mut failures = Vec::from_iter(
+            group
+                .failures
+                .iter()
+                .map(|stored| self.describe_failure(state, stored)),
+        );
         failures.sort_by_key(|failure| failure.status);
 
         let oldest = group
@@ -121,11 +115,11 @@ impl Reader<'_> {
             .iter()
             .min_by_key(|it| it.id)
             .expect("a bug has a failure");
-        let first_round = self.state.histories[&oldest.id].first_round;
+        let first_round = state.histories[&oldest.id].first_round;
         let recent = group
             .signatures
             .iter()
-            .filter_map(|it| self.state.recent.get(*it));
+            .filter_map(|it| state.recent.get(*it));
 
         Bug {
             title: failures[0].signature.clone(),
@@ -142,28 +136,20 @@ impl Reader<'_> {
         }
     }
 
-    fn failure(&self, stored: &StoredFailure) -> Failure {
-        let Campaign {
-            target,
-            settings,
-            directory,
-            format,
-            ..
-        } = self.campaign;
+    fn describe_failure(&self, state: &State, stored: &StoredFailure) -> Failure {
+        let file = self.directory.argument(&failure_file(stored));
+        let recorded = read_repro_file(file.as_ref(), &self.format);
+        let reason = self.reason_to_ignore(state, stored, recorded.as_ref());
 
-        let file = directory.argument(&failure_file(stored));
-        let recorded = read_repro_file(file.as_ref(), format);
-        let reason = self.reason_to_ignore(stored, recorded.as_ref());
-
-        let doubt = self.state.histories[&stored.id]
+        let doubt = state.histories[&stored.id]
             .doubt
             .clone()
-            .filter(|_| !self.state.is_present(stored));
+            .filter(|_| !state.is_present(stored));
         let status = if reason.is_some() {
             Status::Ignored
         } else if doubt.is_some() {
             Status::Unverified
-        } else if !self.state.is_present(stored) {
+        } else if !state.is_present(stored) {
             Status::NoLongerSeen
         } else if stored.is_known(&self.known_bugs) {
             Status::Known
@@ -178,8 +164,8 @@ impl Reader<'_> {
                 .notes(&stored.signature, &stored.failing.needs),
         };
         let schedule = recorded.unwrap_or_default().schedule;
-        let settings = settings.allowing(&schedule);
-        let choices = schedule.0.iter().map(|it| format.show(*it)).collect();
+        let settings = self.settings.allowing(&schedule);
+        let choices = schedule.0.iter().map(|it| self.format.show(*it)).collect();
         let page = replay_page(stored);
 
         Failure {
@@ -190,47 +176,43 @@ impl Reader<'_> {
             reproduces: stored.reproduces,
             report: stored.report.clone(),
             schedule: stored.applied.clone().unwrap_or(choices),
-            replay: shell_command(
-                "replay",
-                target.name(),
-                &[&file],
-                &settings.replay_args(*target),
-            ),
+            replay: settings.command(self.target, "replay", &file),
             file,
-            replay_page: directory.path(REPORT).join(&page).exists().then_some(page),
+            replay_page: self
+                .directory
+                .path(REPORT)
+                .join(&page)
+                .exists()
+                .then_some(page),
         }
     }
 
     /// Says why a failure does not count, although it may not be fixed.
     fn reason_to_ignore(
         &self,
+        state: &State,
         stored: &StoredFailure,
         recorded: Option<&ReproFile>,
     ) -> Option<String> {
-        let Campaign {
-            directory,
-            profile,
-            format,
-            ..
-        } = self.campaign;
-
-        let known = KnownFailures::of(profile);
+        let known = KnownFailures::of(&self.profile);
         if let Some(entry) = Signature::parse(&stored.signature).and_then(|it| known.entry(&it)) {
             return Some(format!("suppressed as a known failure: {}", entry.reason));
         }
-        if self.state.is_present(stored) {
+        if state.is_present(stored) {
             return None;
         }
 
-        if !directory.path(failure_file(stored)).exists() {
+        if !self.directory.path(failure_file(stored)).exists() {
             return Some("its file was removed".to_owned());
         }
 
         let choices = &recorded?.schedule.0;
-        let disabled = choices.iter().find(|it| profile.disabled.contains(**it))?;
+        let disabled = choices
+            .iter()
+            .find(|it| self.profile.disabled.contains(**it))?;
         Some(format!(
             "its schedule has the disabled choice `{}`",
-            format.show(*disabled)
+            self.format.show(*disabled)
         ))
     }
 }

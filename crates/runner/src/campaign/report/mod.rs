@@ -16,6 +16,7 @@ use super::Campaign;
 use super::directory::REPORT;
 use super::state::{LostWorker, Round, State};
 use crate::fuzz::shutdown;
+use crate::output;
 use crate::property_table::{self, Row};
 use crate::{CommandError, Console, Exit, Outcome};
 use bugs::{Bug, Status};
@@ -204,7 +205,7 @@ fn doubts(campaign: &Campaign<'_>, state: &State, bugs: &[Bug]) -> Vec<String> {
 
     if evidence.is_none() {
         reasons.push("no worker of the last round reported what it had checked".to_owned());
-    } else if state.setup.replay_options != campaign.settings.replay_args(campaign.target) {
+    } else if state.setup.replay_options != campaign.replay_options {
         let options = join_options(&state.setup.options);
         reasons.push(format!("the workers ran with other options: `{options}`"));
     } else if state.is_outdated {
@@ -223,14 +224,13 @@ fn doubts(campaign: &Campaign<'_>, state: &State, bugs: &[Bug]) -> Vec<String> {
 /// Writes all files of the report.
 pub(super) fn write(campaign: &Campaign<'_>, state: &State) -> Result<(), CommandError> {
     let report = Report::new(campaign, state);
-    let json = serde_json::to_string_pretty(&report).expect("all keys are strings") + "\n";
 
     let mut files = Vec::new();
     for bug in &report.bugs {
         files.push((bug.page.clone(), pages::bug(bug).html()));
     }
     files.extend([
-        ("report.json".to_owned(), json),
+        ("report.json".to_owned(), output::json(&report)),
         ("junit.xml".to_owned(), junit::xml(&report)),
         ("index.html".to_owned(), pages::index(&report).html()),
     ]);

@@ -67,11 +67,7 @@ impl RecorderFile {
         let input = bytes.get(HEAD..HEAD + length.min(capacity) as usize)?;
         let description = String::from_utf8_lossy(description).into_owned();
         Some(RecorderFile {
-            input: if is_running {
-                Some(input.to_vec())
-            } else {
-                None
-            },
+            input: is_running.then(|| input.to_vec()),
             description,
         })
     }
@@ -129,11 +125,7 @@ fn create_locked(directory: &Path, path: &Path, bytes: &[u8]) -> io::Result<Opti
         return Err(error);
     }
 
-    if is_at(&file, path) {
-        Ok(Some(file))
-    } else {
-        Ok(None)
-    }
+    Ok(is_at(&file, path).then_some(file))
 }
 
 /// Returns whether a path still names an open file.
