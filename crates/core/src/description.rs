@@ -66,6 +66,9 @@ pub struct TargetOption {
     /// Whether the values are only random seeds, so that a run need not try all of them.
     #[doc(hidden)]
     pub is_seed: bool,
+    /// Whether the value is the path of a file.
+    #[doc(hidden)]
+    pub is_file: bool,
     /// The values that a schedule chooses from. Empty unless the option varies.
     pub values: &'static [&'static str],
 }
@@ -82,6 +85,7 @@ impl TargetOption {
             is_filter: false,
             weakens_checks: false,
             is_seed: false,
+            is_file: false,
             values: &[],
         }
     }
@@ -115,6 +119,14 @@ impl TargetOption {
             values,
             ..TargetOption::new(name, Options::ANY, help).allow_in_schedules()
         }
+    }
+
+    /// Sets [`TargetOption::is_file`].
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn file(mut self) -> Self {
+        self.is_file = true;
+        self
     }
 
     /// Sets [`TargetOption::is_seed`].

@@ -64,6 +64,7 @@ fn own_option(declared: &TargetOption) -> Arg {
             .num_args(0..=1)
             .require_equals(true)
             .default_missing_value("on"),
+        _ if declared.is_file => option.value_name("FILE"),
         _ if declared.is_list => option.value_name("LIST").action(ArgAction::Append),
         _ => option.value_name("VALUE"),
     }

@@ -88,7 +88,7 @@ impl Target for Server {
         // No schedule may set these options. The cluster file and its variables name programs, and
         // the other options hide failures.
         let help = "cluster file that describes the servers, such as redis.toml";
-        let mut options = vec![TargetOption::new(CLUSTER, "", help)];
+        let mut options = vec![TargetOption::new(CLUSTER, "", help).file()];
         options.extend(changes::OPTIONS);
 
         Description {

@@ -45,10 +45,11 @@ const LIBRARY: TargetOption = TargetOption::new(
     "library",
     "",
     "shared library to test, such as ./libprotocol.so",
-);
+)
+.file();
 
 const SPEC: TargetOption =
-    TargetOption::new("spec", "", "root module of the spec, such as Protocol.tla");
+    TargetOption::new("spec", "", "root module of the spec, such as Protocol.tla").file();
 
 const OPTIONS: [TargetOption; 12] = [
     LIBRARY,
@@ -57,7 +58,8 @@ const OPTIONS: [TargetOption; 12] = [
         "config",
         "",
         "TLC configuration, if it is not the .cfg file next to the spec",
-    ),
+    )
+    .file(),
     TargetOption::new(
         "message-variable",
         "",
