@@ -345,7 +345,12 @@ fn compose_services_become_servers_jobs_and_clients() {
     assert_contains(&text, "[roles.setup]\nkind = \"job\"");
     assert_contains(&text, "[roles.client]\nkind = \"client\"");
 
-    let output = project.run("run server --cluster=s.toml --runs=3 --seed=1", 0);
+    let output = project.run("run server --cluster=s.toml --runs=10 --seed=1", 5);
+    assert_contains(&output, "the program did not exit");
+
+    let waiver = "extends = 's.toml'\nwaivers.client = 'It only sleeps.'";
+    project.write("waived.toml", waiver);
+    let output = project.run("run server --cluster=waived.toml --runs=10 --seed=1", 0);
     assert_contains(&output, "checks only for crashes");
 }
 
@@ -434,13 +439,19 @@ fn test_commands_run_in_their_image_after_its_setup() {
 #[test]
 fn a_client_is_still_checked_after_the_drivers_have_been_killed() {
     let project = Project::new();
-    project.write("root/t/parallel_driver_a", "#!/bin/sh\nsleep 9999");
-    project.write("root/t/eventually_b", "#!/bin/sh\necho >/tmp/end; sleep 3");
+    project.write(
+        "root/t/parallel_driver_a",
+        "#!/bin/sh\n(until [ -e /tmp/final ]; do sleep 1; done; echo >/tmp/survivor); exit",
+    );
+    project.write(
+        "root/t/eventually_b",
+        "#!/bin/sh\necho >/tmp/final; sleep 2; [ ! -e /tmp/survivor ] && echo >/tmp/end && sleep 3",
+    );
     project.write("schedule", "call n1 parallel_driver_a");
 
     for (program, code, expected) in [
         (
-            "until [ -e /tmp/end ]; do sleep 2; done; exit 3",
+            "trap \"exit 1\" TERM; until [ -e /tmp/end ]; do sleep 2; done; exit 3",
             1,
             "the client c exited with code 3",
         ),

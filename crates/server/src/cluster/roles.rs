@@ -41,7 +41,7 @@ impl Cluster {
     }
 
     /// Lists the clients that have programs of their own, each with whether that is still running.
-    fn workloads(&self) -> impl Iterator<Item = (&Machine, bool)> {
+    pub(crate) fn workloads(&self) -> impl Iterator<Item = (&Machine, bool)> {
         let clients = self
             .machines
             .iter()

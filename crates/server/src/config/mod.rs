@@ -206,7 +206,9 @@ impl ClusterFile {
         }
 
         Liveness {
-            has_conditions: self.compares() || self.tests.is_some(),
+            has_conditions: self.compares()
+                || self.tests.is_some()
+                || !self.clients_with_programs().is_empty(),
             rounds: self.check.stable_rounds.map(NonZeroUsize::get),
             tolerates_minority: self.check.tolerates_minority,
             calls,

@@ -141,6 +141,12 @@ impl ClusterFile {
         roles
     }
 
+    pub(crate) fn clients_with_programs(&self) -> Vec<&Role> {
+        let mut roles = self.roles_of(RoleKind::Client);
+        roles.retain(|role| role.has_program);
+        roles
+    }
+
     /// Lists all roles, including that of the nodes that only `[server]` describes.
     pub(super) fn all_roles(&self) -> Vec<Role> {
         let first = self.possible_servers().swap_remove(0);

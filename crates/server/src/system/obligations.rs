@@ -9,7 +9,7 @@ use modelfuzz_core::obligation::Obligation;
 use modelfuzz_core::oracle::OracleKind;
 use modelfuzz_core::system::StableCheck;
 
-use crate::config::ClusterFile;
+use crate::config::{ClusterFile, Role};
 use crate::workload::test_directory::TestCommand;
 
 pub(super) fn read(check: StableCheck, read: &str) -> String {
@@ -40,11 +40,21 @@ pub(crate) fn test_command(command: &TestCommand) -> String {
     format!("test/{}", command.path())
 }
 
+pub(super) fn client_program(role: &Role) -> String {
+    format!("client/{}", role.name)
+}
+
 /// Lists what a cluster file claims to check, apart from its specs.
 pub(crate) fn of(file: &ClusterFile, options: &Options) -> Result<Vec<Obligation>, String> {
     let nodes = file.nodes_with_port(file.node_count(options.nodes)?);
 
     let mut all = of_tests(file);
+    for role in file.clients_with_programs() {
+        let claim = "the client's program exits with 0";
+        let help =
+            "increase `check.stable_rounds`, or waive a program that is meant to run for ever";
+        all.push(Obligation::new(client_program(role), Soon, claim, help));
+    }
     if file.check.replicas {
         all.extend(of_comparison(file, StableCheck::Replicas, &nodes));
     }

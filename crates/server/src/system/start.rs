@@ -25,7 +25,7 @@ use crate::process::host;
 use crate::process::launch::{self, Stage};
 use crate::process::restart::Restarts;
 use crate::system::bootstrap;
-use crate::system::start_order::{Program, start_in_order};
+use crate::system::start_order::{Program, start_in_order, start_together};
 use crate::workload::client::{Clients, Statuses};
 
 /// The maximum time that `bootstrap.init_command` may take.
@@ -117,7 +117,7 @@ pub(crate) fn start(
     let run_bootstrap = || {
         start_in_order(&mut formed, programs, &loader, setup_errors, &mut events)?;
         bootstrap::form(&mut formed, file, setup_errors, &mut events)?;
-        start_in_order(&mut formed, workloads, &loader, setup_errors, &mut events)?;
+        start_together(&mut formed, workloads, &loader, &mut events)?;
         bootstrap::finish(&mut formed, setup_errors, &mut events)
     };
     run_bootstrap().map_err(|error| error + &formed.advise_on_start())?;
@@ -192,22 +192,13 @@ fn jobs_and_clients(
         };
 
         if machine.runs_requests {
-            let mut shell = program(Stage::Client)?;
-            shell.machine.role.start_delay.0 = 0;
-            early.push(shell);
+            early.push(program(Stage::Client)?);
         }
         if machine.role.kind == RoleKind::Job {
             early.push(program(Stage::Normal)?);
         } else if machine.role.has_program {
             late.push(program(Stage::Normal)?);
         }
-    }
-
-    // If one client had a head start, it might finish before the first fault.
-    let delay = late.iter().map(|it| it.machine.role.start_delay.0).max();
-    for Program { machine, .. } in &mut late {
-        machine.role.start_delay.0 = delay.expect("there is a client");
-        machine.role.after.clear();
     }
     Ok((early, late))
 }

@@ -79,6 +79,29 @@ pub(super) fn start_in_order(
     }
 }
 
+/// Starts the clients' own programs after the longest of their start delays. If one had a head start,
+/// it might finish before the first fault.
+pub(super) fn start_together(
+    cluster: &mut Cluster,
+    programs: Vec<Program>,
+    loader: &Loader,
+    trace: &mut Trace,
+) -> Result<(), String> {
+    let delays = programs
+        .iter()
+        .map(|it| it.machine.role.start_delay.nanoseconds());
+    if let Some(delay @ 1..) = delays.max() {
+        cluster.operate(delay, trace);
+        cluster.check_running()?;
+    }
+
+    let now = cluster.now();
+    for program in programs {
+        program.start(cluster, now, loader, trace)?;
+    }
+    Ok(())
+}
+
 impl Starts {
     /// Schedules the programs whose dependencies are ready, and removes those that are due.
     fn take_due(&mut self, now: i64) -> Vec<Program> {
@@ -90,7 +113,12 @@ impl Starts {
         for (program, mut time) in std::mem::take(&mut self.waiting) {
             let role = &program.machine.role;
             if !role.after.iter().any(|name| unready.contains(name)) {
-                time.get_or_insert(now + role.start_delay.nanoseconds());
+                let delay = match role.kind {
+                    // This is the shell for requests. The delay is that of the client's own program.
+                    RoleKind::Client => 0,
+                    RoleKind::Server | RoleKind::Job => role.start_delay.nanoseconds(),
+                };
+                time.get_or_insert(now + delay);
             }
 
             if time.is_some_and(|time| time <= now) {

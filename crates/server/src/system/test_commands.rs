@@ -1,4 +1,5 @@
-//! Runs the commands of a test directory that come before and after the schedule.
+//! Runs the commands of a test directory that come before and after the schedule, and waits for the
+//! clients' own programs.
 
 use modelfuzz_core::obligation::Checked;
 use modelfuzz_core::system::{Patience, Progress, StableCheck};
@@ -61,8 +62,22 @@ fn await_setup(cluster: &mut Cluster, trace: &mut Trace) -> Result<(), String> {
 }
 
 impl Servers {
-    /// Says which of the selected commands have run. The whole check holds if no final command was
-    /// left out.
+    /// Lists the obligations of the clients whose programs may still have checks to make.
+    fn unfinished_clients(&self) -> Vec<String> {
+        // In an Antithesis setup, this program only keeps the container of the test commands alive.
+        let has_set_up_tests = self.file.tests.is_some() && self.cluster.is_setup_complete();
+
+        let mut names = Vec::new();
+        for (client, is_running) in self.cluster.workloads() {
+            if is_running && !(client.runs_requests && has_set_up_tests) {
+                names.push(obligations::client_program(&client.role));
+            }
+        }
+        names
+    }
+
+    /// Says which of the selected commands and of the clients' programs have run. The whole check holds
+    /// if no final command was left out.
     fn test_evidence(&self) -> Vec<(String, Checked)> {
         let progress = &self.cluster.clients.tests;
         let mut results = Vec::new();
@@ -87,12 +102,24 @@ impl Servers {
         }
 
         results.push((StableCheck::Test.name().to_owned(), whole));
+
+        let unfinished = self.unfinished_clients();
+        for role in self.file.clients_with_programs() {
+            let name = obligations::client_program(role);
+            let checked = Checked::held_if(!unfinished.contains(&name), "the program did not exit");
+            results.push((name, checked));
+        }
         results
     }
 
-    /// Waits for the drivers, and then runs the `finally_` and `eventually_` commands one by one.
+    /// Waits for the clients and drivers, and then runs the `finally_` and `eventually_` commands one by one.
     /// Drivers that take longer than a recovery should are killed, and `finally_` is skipped.
     pub(super) fn continue_tests(&mut self, patience: Patience, trace: &mut Trace) -> Progress {
+        let is_waived = |name: &String| self.file.waivers().any(|waiver| waiver.covers(name));
+        if patience.round < patience.expected && !self.unfinished_clients().iter().all(is_waived) {
+            return Progress::Waiting(Vec::new());
+        }
+
         let clients = &mut self.cluster.clients;
         let finally = clients.test_commands(Role::Finally);
         let commands = [finally.clone(), clients.test_commands(Role::Eventually)].concat();

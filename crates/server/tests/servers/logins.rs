@@ -21,6 +21,7 @@ fn sealed(lines: &str) -> Setup {
             {{ send = 'n1 GET /init', save = {{ secret = '.keys[0]', cluster = '.cluster' }} }},
             {{ send = 'all GET /unseal/{{secret}}', retry_until = 'open', after_restart = true }},
             {{ send = 'all GET /login', save.token = '.', after_restart = true }},
+            {{ send = 'all GET /host', save.word = '{{n1: \"index\", n2: \"document\"}}[.]' }},
         ]
         check.stable_calls = []
         check.stable_rounds = 2
@@ -172,8 +173,12 @@ fn a_redirected_write_may_take_effect_only_if_a_pattern_says_so() {
 }
 
 #[test]
-fn replicas_must_agree_on_the_status_of_an_error_but_not_on_its_wording() {
-    for (error, agree) in [("404/{token|base64}", true), ("42{number}/same", false)] {
+fn replicas_must_agree_on_the_status_and_the_words_of_an_error() {
+    for (error, agree) in [
+        ("404/request-{number}-{word}", true),
+        ("404/no-{word}", false),
+        ("42{number}/same", false),
+    ] {
         let lines = format!(
             "operations.host = 'GET /host'
             operations.read = {{ request = 'GET /error/{error}', compare = true }}

@@ -3,6 +3,7 @@
 use modelfuzz_core::Target;
 use modelfuzz_server::Server;
 
+use crate::comparisons::verdict;
 use crate::{Setup, assert_contains, events, output};
 
 /// A server that takes two seconds to listen, and prints each request.
@@ -118,6 +119,17 @@ fn a_client_runs_during_the_schedule_and_must_not_fail() {
 
         let notes = system.processes().unwrap().notes().concat();
         assert_contains(&notes, "the nodes are n1 (store1), n2 (store2)");
+    }
+}
+
+#[test]
+fn the_stable_phase_waits_for_a_check_at_the_end_of_a_client() {
+    for lines in ["", "bootstrap.requests = ['n1 $ true']"] {
+        let setup = cluster(&[("load", "kind = 'client'", "sleep 5; exit 3")], lines);
+        assert_contains(
+            &verdict(&setup, "heal"),
+            "the client load exited with code 3",
+        );
     }
 }
 

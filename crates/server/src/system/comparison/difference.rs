@@ -12,7 +12,6 @@ use std::collections::BTreeSet;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::system::StableCheck;
 use modelfuzz_core::trace::{Fields, Value};
-use modelfuzz_core::without_numbers;
 
 use crate::workload::client::{Answer, Read};
 use crate::workload::values;
@@ -125,17 +124,25 @@ impl Disagreement {
     }
 }
 
-/// Returns whether two errors differ only in their wording.
+/// Returns whether two errors have the same status, and one has all the words of the other. A follower
+/// may add to the leader's error.
 fn is_same_error(read: &Read, one: &str, other: &str) -> bool {
-    if read.has_status {
-        return one.split(' ').next() == other.split(' ').next();
+    if read.has_status && one.split(' ').next() != other.split(' ').next() {
+        return false;
     }
 
-    // An error may quote an address or an ID, and a follower may add to the leader's error.
-    let mut texts = [one, other].map(without_numbers);
-    texts.sort_by_key(|text| text.len());
-    let [mut shorter, mut longer] = texts.each_ref().map(|text| text.split_whitespace());
+    let mut errors = [one, other].map(constant_words);
+    errors.sort_by_key(Vec::len);
+    let [mut shorter, mut longer] = errors.map(Vec::into_iter);
     shorter.all(|word| longer.any(|own| own == word))
+}
+
+/// Splits an error into words, leaving out those with digits, such as addresses and request IDs.
+fn constant_words(error: &str) -> Vec<&str> {
+    error
+        .split(|c: char| !c.is_alphanumeric() && c != '-')
+        .filter(|word| !word.is_empty() && !word.contains(char::is_numeric))
+        .collect()
 }
 
 fn show_answer(answer: &Answer) -> String {

@@ -25,8 +25,15 @@ const MAX_RUNNING: usize = 8;
 /// The task number under which the shell reports the end of the client role's own program.
 const OWN_PROGRAM: TaskId = TaskId::MAX;
 
-/// The exit code with which a shell reports SIGTERM.
-const TERMINATED: u64 = 143;
+/// Defines a shell function that prints a process ID and those of its descendants. Without a terminal,
+/// the jobs share their process group with the client's own program, and an image may lack `ps`.
+const PROCESS_TREE: &str = r#"process_tree() {
+    echo $1
+    for file in /proc/[0-9]*/stat; do
+        read -r stat <$file || continue
+        case ${stat##*) } in ?" $1 "*) process_tree ${stat%% *} ;; esac
+    done
+}"#;
 
 /// The state of the conversation with the shell.
 #[derive(Clone, Debug, Default)]
@@ -36,8 +43,6 @@ pub(super) struct Shell {
     running: BTreeSet<TaskId>,
     /// The name of the client, while its own program runs beside the commands.
     own_program: Option<String>,
-    /// Whether the shell has sent SIGTERM. The own program ignores that, unless it has a handler.
-    has_killed: bool,
 }
 
 impl Shell {
@@ -64,7 +69,7 @@ impl Clients {
         self.send_to_shell(format!(
             "(output=$(exec 2>{errors} </dev/null{redirection}; eval {command}); code=$?\n\
              [ $code = 0 ] || output=\"$(cat {errors})\n$output\"\n\
-             printf '%s %s %s\\0' {task} $code \"$output\") &\n"
+             printf '%s %s %s\\0' {task} $code \"$output\") & job{task}=$!\n"
         ));
     }
 
@@ -74,7 +79,7 @@ impl Clients {
 
         let command = Vec::from_iter(arguments.iter().map(|word| quoted(word))).join(" ");
         self.send_to_shell(format!(
-            "(trap '' TERM; (exec {command}) </dev/null >&2; printf '%s %s \\0' {OWN_PROGRAM} $?) &\n"
+            "( (exec {command}) </dev/null >&2; printf '%s %s \\0' {OWN_PROGRAM} $?) &\n"
         ));
     }
 
@@ -86,8 +91,11 @@ impl Clients {
     pub(crate) fn kill_commands(&mut self, trace: &mut Trace) {
         let running = std::mem::take(&mut self.shell.running);
         if !running.is_empty() {
-            self.shell.has_killed = true;
-            self.send_to_shell("trap '' TERM; kill 0; trap - TERM\n".to_owned());
+            let trees = running
+                .iter()
+                .map(|task| format!(" $(process_tree $job{task})"));
+            let trees = String::from_iter(trees);
+            self.send_to_shell(format!("({PROCESS_TREE}; kill{trees}) 2>/dev/null\n"));
         }
         for task in running {
             self.fail(task, "the command was killed".to_owned(), false, trace);
@@ -130,14 +138,11 @@ impl Clients {
         let Some(client) = self.shell.own_program.take() else {
             return;
         };
-        if code == 0 || self.shell.has_killed && code == TERMINATED {
+        if code == 0 {
             return;
         }
 
-        let mut failure = format!("the client {client} exited with code {code}");
-        if self.shell.has_killed {
-            failure += "\nnote: it has received the SIGTERM that ended the remaining drivers";
-        }
+        let failure = format!("the client {client} exited with code {code}");
         self.tests.failure.get_or_insert(failure);
         self.tests.has_failed_program = true;
     }
