@@ -215,11 +215,7 @@ fn generated_files(module: &Path, project: &Path) -> SpecFiles {
         let text = String::from_utf8_lossy(&fs::read(&path).unwrap()).into_owned();
         files.push((file_name(&path).to_owned(), text));
     }
-    SpecFiles {
-        files,
-        root,
-        config: "Fuzz.cfg".to_owned(),
-    }
+    SpecFiles::from_files(files, root, "Fuzz.cfg")
 }
 
 /// Returns the names in a line such as `Lock has 2 actions: Grant(i, j), Free`.

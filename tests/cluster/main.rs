@@ -5,6 +5,7 @@
 mod toy;
 
 use std::fmt::Write;
+use std::rc::Rc;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::{Operation, Operations};
@@ -34,9 +35,15 @@ fn operations() -> Operations {
     Operations::new([Operation::write(), Operation::read()]).unwrap()
 }
 
+fn ticking(nodes: u8) -> Result<Ticking, modelfuzz_core::TargetError> {
+    let mut cluster = Cluster::new(nodes, Rc::new(Toy::start), Default::default())?;
+    cluster.reset(&mut Trace::new());
+    Ok(cluster)
+}
+
 fn start(cluster: &mut Option<Ticking>, nodes: u8) -> String {
     let mut trace = Trace::new();
-    match Cluster::new(nodes, ()) {
+    match ticking(nodes) {
         Ok(new) => cluster
             .insert(new.with_operations(operations()))
             .reset(&mut trace),
@@ -91,11 +98,11 @@ proptest! {
     ) {
         let [first, second] = [first, second].map(|bytes| Schedule::from_bytes(&bytes, usize::MAX).0);
 
-        let mut used = Ticking::new(nodes, ()).unwrap().with_operations(operations());
+        let mut used = ticking(nodes).unwrap().with_operations(operations());
         let first_run = run(&mut used, &first);
         let second_run = run(&mut used, &second);
 
-        let mut new = Ticking::new(nodes, ()).unwrap().with_operations(operations());
+        let mut new = ticking(nodes).unwrap().with_operations(operations());
         prop_assert_eq!(run(&mut new, &second), second_run);
         prop_assert_eq!(run(&mut used, &first), first_run);
     }
@@ -105,7 +112,7 @@ proptest! {
         nodes in 1u8..=16,
         bytes in proptest::collection::vec(any::<u8>(), 0..1200),
     ) {
-        let mut cluster = Ticking::new(nodes, ()).unwrap().with_operations(operations());
+        let mut cluster = ticking(nodes).unwrap().with_operations(operations());
         let (trace, done) = run(&mut cluster, &Schedule::from_bytes(&bytes, usize::MAX).0);
 
         prop_assert_eq!(run(&mut cluster, &done), (trace, done.clone()));
@@ -115,7 +122,7 @@ proptest! {
 
 #[test]
 fn most_random_choices_have_an_effect() {
-    let mut cluster = Ticking::new(3, ()).unwrap().with_operations(operations());
+    let mut cluster = ticking(3).unwrap().with_operations(operations());
     let schedule = Random::choices().schedule(&mut Rng::new(1), 30_000);
     let (trace, done) = run(&mut cluster, &schedule.0);
 
@@ -142,8 +149,10 @@ fn most_random_choices_have_an_effect() {
 
 #[test]
 fn systems_without_ticks_skip_them() {
-    let mut cluster: Cluster<Toy<false>> =
-        Cluster::new(3, ()).unwrap().with_operations(operations());
+    let mut cluster: Cluster<Toy<false>> = Cluster::new(3, Rc::new(Toy::start), Default::default())
+        .unwrap()
+        .with_operations(operations());
+    cluster.reset(&mut Trace::new());
     let mut trace = Trace::new();
 
     assert_eq!(
@@ -155,7 +164,7 @@ fn systems_without_ticks_skip_them() {
 
 #[test]
 fn invalid_counts_are_replaced_by_valid_ones() {
-    let mut cluster = Ticking::new(2, ()).unwrap();
+    let mut cluster = ticking(2).unwrap();
     let node = modelfuzz_core::schedule::NodeRef(0);
 
     for (count, expected) in [(0, 1), (200, 8)] {
@@ -172,7 +181,7 @@ fn invalid_counts_are_replaced_by_valid_ones() {
 
 #[test]
 fn nodes_that_are_down_do_not_exist() {
-    let mut cluster = Ticking::new(2, ()).unwrap();
+    let mut cluster = ticking(2).unwrap();
     assert!(cluster.node(NodeId(1)).is_some() && cluster.node(NodeId(2)).is_none());
 
     cluster.apply("crash n2 lose".parse().unwrap(), &mut Trace::new());
@@ -182,12 +191,12 @@ fn nodes_that_are_down_do_not_exist() {
 #[test]
 fn clusters_have_one_to_sixteen_nodes() {
     for nodes in [0, 17, 255] {
-        let error = Ticking::new(nodes, ()).err().unwrap();
+        let error = ticking(nodes).err().unwrap();
         assert_eq!(
             error.to_string(),
             format!("invalid number of nodes {nodes}: expected 1 to 16")
         );
     }
 
-    assert!((1..=16).all(|nodes| Ticking::new(nodes, ()).unwrap().nodes() == nodes));
+    assert!((1..=16).all(|nodes| ticking(nodes).unwrap().nodes() == nodes));
 }

@@ -4,7 +4,7 @@
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::{AdapterError, Request};
 use modelfuzz_core::trace::{Event, Value};
-use modelfuzz_simulator::{Boot, Context, Durable, Node};
+use modelfuzz_simulator::{Context, Durable, Node, Persistent};
 
 /// The contents of a disk: all written values, in order.
 #[derive(Debug, Default)]
@@ -39,6 +39,26 @@ pub struct Toy<const TICKS: bool> {
 }
 
 impl<const TICKS: bool> Toy<TICKS> {
+    pub(crate) fn start(cx: &mut Context<'_, Self>) -> Self {
+        let node = Toy {
+            id: cx.id(),
+            nodes: cx.nodes(),
+            primary: false,
+            follows: false,
+        };
+
+        let Values(values) = cx.disk().contents();
+        let disk = Value::Seq(values.iter().copied().map(Value::uint).collect());
+        let name = if !cx.is_restarting() {
+            "Start"
+        } else {
+            "Restart"
+        };
+        cx.emit(node.event(name).with("disk", disk));
+
+        node
+    }
+
     fn others(&self) -> impl Iterator<Item = NodeId> + use<TICKS> {
         let id = self.id;
         (0..self.nodes)
@@ -47,17 +67,20 @@ impl<const TICKS: bool> Toy<TICKS> {
     }
 
     fn write(&mut self, value: u64, cx: &mut Context<'_, Self>) {
-        assert!(!cx.disk.is_dirty(), "a node waits until its disk is synced");
+        assert!(
+            !cx.disk().is_dirty(),
+            "a node waits until its disk is synced"
+        );
         cx.emit(self.event("Write").with("value", Value::uint(value)));
 
-        cx.disk.write(value);
+        cx.disk().write(value);
         for other in self.others() {
             cx.send_after_sync(other, Message::Copy(value));
         }
     }
 
     fn read(&mut self, read: u64, cx: &mut Context<'_, Self>) {
-        let Values(values) = cx.disk.contents();
+        let Values(values) = cx.disk().contents();
         let last = match values.last() {
             Some(value) => Value::uint(*value),
             None => Value::constant("Nil"),
@@ -75,35 +98,20 @@ impl<const TICKS: bool> Toy<TICKS> {
     }
 }
 
+impl<const TICKS: bool> Persistent for Toy<TICKS> {
+    type Durable = Values;
+}
+
 impl<const TICKS: bool> Node for Toy<TICKS> {
     type Message = Message;
-    type Durable = Values;
-    type Options = ();
 
     const HAS_TICKS: bool = TICKS;
 
-    fn start(id: NodeId, nodes: u8, _options: &(), boot: Boot, cx: &mut Context<'_, Self>) -> Self {
-        let node = Toy {
-            id,
-            nodes,
-            primary: false,
-            follows: false,
-        };
-
-        let Values(values) = cx.disk.contents();
-        let disk = Value::Seq(values.iter().copied().map(Value::uint).collect());
-        let name = if boot == Boot::First {
-            "Start"
-        } else {
-            "Restart"
-        };
-        cx.emit(node.event(name).with("disk", disk));
-
-        node
-    }
-
     fn receive(&mut self, from: NodeId, message: Message, cx: &mut Context<'_, Self>) {
-        assert!(!cx.disk.is_dirty(), "a node waits until its disk is synced");
+        assert!(
+            !cx.disk().is_dirty(),
+            "a node waits until its disk is synced"
+        );
         cx.emit(
             self.event("Receive")
                 .with("j", Value::Node(from))
@@ -113,7 +121,7 @@ impl<const TICKS: bool> Node for Toy<TICKS> {
         match message {
             Message::Hello => self.follows = true,
             Message::Copy(value) => {
-                cx.disk.write(value);
+                cx.disk().write(value);
                 cx.send_after_sync(from, Message::Safe(value));
             }
             Message::Safe(_) | Message::Synced => {}
@@ -145,7 +153,7 @@ impl<const TICKS: bool> Node for Toy<TICKS> {
     }
 
     fn synced(&mut self, cx: &mut Context<'_, Self>) {
-        assert!(!cx.disk.is_dirty());
+        assert!(!cx.disk().is_dirty());
         cx.emit(self.event("Synced"));
 
         if self.primary

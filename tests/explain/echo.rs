@@ -1,12 +1,14 @@
 //! A target whose executions contain everything that a diagram can show. Nodes call each other, and
 //! the spec allows each node to hear two calls.
 
+use std::rc::Rc;
+
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::{AdapterError, Operation, Operations, Request};
 use modelfuzz_core::system::System;
 use modelfuzz_core::trace::{Event, Value};
 use modelfuzz_core::{Description, Liveness, Options, Profile, SpecFiles, Target, TargetError};
-use modelfuzz_simulator::{Boot, Cluster, Context, Durable, Node};
+use modelfuzz_simulator::{Cluster, Context, Durable, Node, Persistent};
 
 const SPEC: &str = "---- MODULE Echo ----
 EXTENDS Naturals
@@ -34,11 +36,11 @@ impl Target for Echo {
     }
 
     fn description(&self) -> Description {
+        let mut defaults = Options::default();
+        defaults.max_choices = 1000;
+
         Description {
-            defaults: Options {
-                max_choices: 1000,
-                ..Options::default()
-            },
+            defaults,
             ..Description::default()
         }
     }
@@ -66,15 +68,11 @@ impl Target for Echo {
             ("Echo.tla".to_owned(), SPEC.to_owned()),
             ("Echo.cfg".to_owned(), config),
         ];
-        Ok(SpecFiles {
-            files,
-            root: "Echo.tla".to_owned(),
-            config: "Echo.cfg".to_owned(),
-        })
+        Ok(SpecFiles::from_files(files, "Echo.tla", "Echo.cfg"))
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
-        let cluster = Cluster::<Caller>::new(options.nodes, ())?;
+        let cluster = Cluster::new(options.nodes, Rc::new(Caller::start), Default::default())?;
         Ok(Box::new(
             cluster.with_operations(self.profile(options)?.operations),
         ))
@@ -96,6 +94,15 @@ impl Durable for Nothing {
 }
 
 impl Caller {
+    fn start(cx: &mut Context<'_, Self>) -> Caller {
+        let caller = Caller {
+            id: cx.id(),
+            nodes: cx.nodes(),
+        };
+        cx.emit(caller.event("Start"));
+        caller
+    }
+
     fn event(&self, name: &'static str) -> Event {
         Event::new(name).with("i", Value::Node(self.id))
     }
@@ -108,16 +115,12 @@ impl Caller {
     }
 }
 
+impl Persistent for Caller {
+    type Durable = Nothing;
+}
+
 impl Node for Caller {
     type Message = ();
-    type Durable = Nothing;
-    type Options = ();
-
-    fn start(id: NodeId, nodes: u8, (): &(), _: Boot, cx: &mut Context<'_, Self>) -> Caller {
-        let caller = Caller { id, nodes };
-        cx.emit(caller.event("Start"));
-        caller
-    }
 
     fn receive(&mut self, from: NodeId, (): (), cx: &mut Context<'_, Self>) {
         cx.emit(
@@ -140,7 +143,7 @@ impl Node for Caller {
 
     fn call(&mut self, _: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
         cx.emit(self.event("Call"));
-        cx.disk.write(());
+        cx.disk().write(());
         for other in self.others() {
             cx.send_after_sync(other, ());
         }

@@ -41,13 +41,9 @@ const EVERYTHING: &str = "
     deliver n2->n1 2        # m8, m10: the spec forbids m10";
 
 fn explain_with(schedule: &Schedule, model: bool) -> Explanation {
-    explain_under(
-        schedule,
-        Options {
-            model,
-            ..Echo.defaults()
-        },
-    )
+    let mut options = Echo.defaults();
+    options.model = model;
+    explain_under(schedule, options)
 }
 
 fn explain_under(schedule: &Schedule, options: Options) -> Explanation {

@@ -6,8 +6,8 @@ mod toy;
 
 use std::collections::BTreeMap;
 
+use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Rng;
-use modelfuzz_core::{Options, Target};
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::scheduler::Random;
 
@@ -18,10 +18,8 @@ const EXECUTIONS: u64 = 2_000;
 
 /// Runs random schedules with all oracles. Returns the number of failures that each oracle finds.
 fn failures(bug: Option<&str>) -> BTreeMap<&'static str, u64> {
-    let options = Options {
-        injected_bug: bug.map(str::to_owned),
-        ..Toy.defaults()
-    };
+    let mut options = Toy.defaults();
+    options.injected_bug = bug.map(str::to_owned);
     let mut runner = Runner::new(&Toy, &options).unwrap();
 
     let mut failures = BTreeMap::new();

@@ -3,10 +3,11 @@
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::observation::{Entry, Observation};
+use modelfuzz_core::operation::AdapterError;
 use modelfuzz_core::operation::{FIRST_READ, Operation, Operations};
 use modelfuzz_core::schedule::{Choice, LinkRef, NodeRef};
 use modelfuzz_core::system::{Applied, Status, System};
-use modelfuzz_core::trace::{Event, Trace, Value};
+use modelfuzz_core::trace::{Event, Fields, Trace, Value};
 use modelfuzz_core::{ApiSpec, Description, Options, Profile, SpecFiles, Target, TargetError};
 
 /// The injected bugs, each named after the only oracle that finds it.
@@ -40,14 +41,14 @@ impl Target for Toy {
     }
 
     fn description(&self) -> Description {
+        let mut defaults = Options::default();
+        defaults.nodes = NODES;
+        defaults.max_choices = 40;
+        defaults.oracles = "all".parse().unwrap();
+        defaults.frontier = 4;
+
         Description {
-            defaults: Options {
-                nodes: NODES,
-                max_choices: 40,
-                oracles: "all".parse().unwrap(),
-                frontier: 4,
-                ..Options::default()
-            },
+            defaults,
             injected_bugs: &BUGS,
             ..Description::default()
         }
@@ -68,11 +69,7 @@ impl Target for Toy {
             ("Toy.tla".to_owned(), include_str!("Toy.tla").to_owned()),
             ("Toy.cfg".to_owned(), include_str!("Toy.cfg").to_owned()),
         ];
-        Ok(SpecFiles {
-            files,
-            root: "Toy.tla".to_owned(),
-            config: "Toy.cfg".to_owned(),
-        })
+        Ok(SpecFiles::from_files(files, "Toy.tla", "Toy.cfg"))
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
@@ -84,51 +81,40 @@ impl Target for Toy {
 }
 
 /// Converts an event into observations for the oracles.
-fn observe(event: &Event, observations: &mut Vec<Observation>) {
-    let number = |name| unsigned(event.field(name).unwrap());
-    let entry = || Entry {
-        term: 0,
-        value: number("v"),
-    };
-    let node = || match event.field("i") {
-        Some(Value::Node(node)) => *node,
-        _ => panic!("{event} names no node"),
-    };
+fn observe(event: &Event, observations: &mut Vec<Observation>) -> Result<(), AdapterError> {
+    let fields = Fields(&event.fields);
+    let entry = || fields.read("v").map(|value| Entry { term: 0, value });
 
     observations.push(match event.name.as_ref() {
         "Lead" => Observation::Leader {
-            node: node(),
-            term: number("t"),
+            node: fields.read("i")?,
+            term: fields.read("t")?,
         },
         "Store" => Observation::Stored {
-            node: node(),
-            index: number("index"),
-            entry: entry(),
+            node: fields.read("i")?,
+            index: fields.read("index")?,
+            entry: entry()?,
         },
-        "Restart" => Observation::Restarted { node: node() },
+        "Restart" => Observation::Restarted {
+            node: fields.read("i")?,
+        },
         "Decide" => Observation::Decided {
-            node: node(),
-            index: number("index"),
+            node: fields.read("i")?,
+            index: fields.read("index")?,
             voters: (0..NODES).map(NodeId).collect(),
         },
         "Commit" => Observation::Committed {
-            node: node(),
-            index: number("index"),
+            node: fields.read("i")?,
+            index: fields.read("index")?,
         },
         "Apply" => Observation::Applied {
-            node: node(),
-            index: number("index"),
-            entry: entry(),
+            node: fields.read("i")?,
+            index: fields.read("index")?,
+            entry: entry()?,
         },
-        _ => return,
+        _ => return Ok(()),
     });
-}
-
-fn unsigned(value: &Value) -> u64 {
-    match value {
-        Value::Int(number) => *number as u64,
-        _ => panic!("{value} is not a number"),
-    }
+    Ok(())
 }
 
 #[derive(Debug, Default)]

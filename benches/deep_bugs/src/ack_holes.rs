@@ -9,7 +9,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use modelfuzz::{Boot, Context, Node, NodeId, Simulation, SpecFiles, Value};
+use modelfuzz::{Context, Node, NodeId, Persistent, Simulation, SpecFiles, Value};
 use serde::Serialize;
 
 use crate::{Settings, family};
@@ -54,7 +54,7 @@ impl Broker {
     /// Appends an entry, and sends it to the consumer whose turn it is.
     fn publish(&mut self, cx: &mut Context<'_, Role>) {
         self.published += 1;
-        cx.disk.write(self.checkpoint());
+        cx.disk().write(self.checkpoint());
 
         let entry = self.published;
         cx.send_after_sync(self.consumer, Message::Deliver { entry });
@@ -69,7 +69,7 @@ impl Broker {
         while self.acked.remove(&(self.mark + 1)) {
             self.mark += 1;
         }
-        cx.disk.write(self.checkpoint());
+        cx.disk().write(self.checkpoint());
     }
 
     fn checkpoint(&self) -> Checkpoint {
@@ -93,17 +93,13 @@ impl Broker {
     }
 }
 
-impl Node for Role {
-    type Message = Message;
-    type Durable = Option<Checkpoint>;
-    type Options = Settings;
-
-    fn start(id: NodeId, _: u8, settings: &Settings, _: Boot, cx: &mut Context<'_, Self>) -> Self {
-        if id != BROKER {
+impl Role {
+    fn start(settings: &Settings, cx: &mut Context<'_, Self>) -> Self {
+        if cx.id() != BROKER {
             return Role::Consumer { latest: 0 };
         }
 
-        let checkpoint = cx.disk.contents().clone().unwrap_or_default();
+        let checkpoint = cx.disk().contents().clone().unwrap_or_default();
         Role::Broker(Broker {
             published: checkpoint.published,
             mark: checkpoint.mark,
@@ -112,6 +108,14 @@ impl Node for Role {
             settings: *settings,
         })
     }
+}
+
+impl Persistent for Role {
+    type Durable = Option<Checkpoint>;
+}
+
+impl Node for Role {
+    type Message = Message;
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
         match self {
@@ -148,7 +152,11 @@ pub fn simulation() -> Simulation<Role> {
     let config = "CONSTANTS Node = {n1, n2, n3} Broker = n1\nINIT Init\nNEXT Next";
     let module = ("Cursor.tla", include_str!("../specs/Cursor.tla"));
 
-    family("ack_holes", "the number of ranges that overflows")
-        .injected_bugs(&[("dropped_ranges", "a full checkpoint omits its last ranges")])
-        .spec(move |_| Ok(SpecFiles::new([module], module.0, ("Cursor.cfg", config))))
+    family(
+        "ack_holes",
+        "the number of ranges that overflows",
+        Role::start,
+    )
+    .injected_bugs(&[("dropped_ranges", "a full checkpoint omits its last ranges")])
+    .spec(SpecFiles::new([module], module.0, ("Cursor.cfg", config)))
 }

@@ -1,7 +1,7 @@
 //! Lease handover. A grant has room for fewer than `--depth` unfenced epochs, and drops the oldest.
 //! The spec does not know this limit.
 
-use modelfuzz::{Boot, ChoiceKind, Context, Node, NodeId, Simulation, SpecFiles, Value};
+use modelfuzz::{ChoiceKind, Context, Node, NodeId, Simulation, SpecFiles, Value};
 use serde::Serialize;
 
 use crate::{Settings, family};
@@ -25,13 +25,9 @@ pub struct Holder {
     settings: Settings,
 }
 
-impl Node for Holder {
-    type Message = Message;
-    type Durable = ();
-    type Options = Settings;
-
-    fn start(id: NodeId, _: u8, settings: &Settings, _: Boot, _: &mut Context<'_, Self>) -> Self {
-        let holds = id.0 == 0;
+impl Holder {
+    fn start(settings: &Settings, cx: &mut Context<'_, Self>) -> Self {
+        let holds = cx.id().0 == 0;
         Holder {
             holds,
             epoch: holds.into(),
@@ -39,6 +35,10 @@ impl Node for Holder {
             ..Holder::default()
         }
     }
+}
+
+impl Node for Holder {
+    type Message = Message;
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
         if std::mem::take(&mut self.holds) {
@@ -92,8 +92,12 @@ pub fn simulation() -> Simulation<Holder> {
     let config = "CONSTANTS Node = {n1, n2, n3} First = n1\nINIT Init\nNEXT Next";
     let module = ("Handover.tla", include_str!("../specs/Handover.tla"));
 
-    family("early_handover", "the list length that overflows")
-        .injected_bugs(&[("dropped_epoch", "a full grant drops its oldest epoch")])
-        .spec(move |_| Ok(SpecFiles::new([module], module.0, ("Handover.cfg", config))))
-        .disable(&[ChoiceKind::Crash])
+    family(
+        "early_handover",
+        "the list length that overflows",
+        Holder::start,
+    )
+    .injected_bugs(&[("dropped_epoch", "a full grant drops its oldest epoch")])
+    .spec(SpecFiles::new([module], module.0, ("Handover.cfg", config)))
+    .disable(&[ChoiceKind::Crash])
 }

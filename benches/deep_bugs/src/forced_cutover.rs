@@ -1,7 +1,7 @@
 //! Live shard migration. The forced cutover after `--depth` dirty passes loses the last writes.
 
 use modelfuzz::{
-    AdapterError, Boot, ChoiceKind, Context, Node, NodeId, Operation, Options, Request, Simulation,
+    AdapterError, ChoiceKind, Context, Node, NodeId, Operation, Options, Request, Simulation,
     SpecFiles, TargetError, Value,
 };
 use serde::Serialize;
@@ -35,6 +35,14 @@ fn send_on(message: Message, cx: &mut Context<'_, Server>) {
 }
 
 impl Server {
+    fn start(settings: &Settings, cx: &mut Context<'_, Self>) -> Self {
+        Server {
+            owns: cx.id().0 == 0,
+            settings: *settings,
+            ..Server::default()
+        }
+    }
+
     fn set_pass(&mut self, pass: u64, cx: &mut Context<'_, Self>) {
         (self.pass, self.dirty) = (pass, false);
         self.ticket += 1;
@@ -52,16 +60,6 @@ impl Server {
 
 impl Node for Server {
     type Message = Message;
-    type Durable = ();
-    type Options = Settings;
-
-    fn start(id: NodeId, _: u8, settings: &Settings, _: Boot, _: &mut Context<'_, Self>) -> Self {
-        Server {
-            owns: id.0 == 0,
-            settings: *settings,
-            ..Server::default()
-        }
-    }
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
         // An owner begins or abandons a migration, and a former owner repeats its handover.
@@ -132,9 +130,9 @@ fn spec(options: &Options) -> Result<SpecFiles, TargetError> {
 }
 
 pub fn simulation() -> Simulation<Server> {
-    family("forced_cutover", "the number of passes")
+    family("forced_cutover", "the number of passes", Server::start)
         .injected_bugs(&[("lost_writes", "a forced cutover omits the last writes")])
         .operation(Operation::write())
-        .spec(spec)
+        .spec_from_options(spec)
         .disable(&[ChoiceKind::Crash])
 }

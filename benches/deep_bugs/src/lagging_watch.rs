@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 
 use modelfuzz::{
-    AdapterError, Boot, ChoiceKind, Context, Event, Node, NodeId, Operation, Options, Request,
+    AdapterError, ChoiceKind, Context, Event, Node, NodeId, Operation, Options, Request,
     Simulation, SpecFiles, TargetError, Value,
 };
 use serde::Serialize;
@@ -52,6 +52,14 @@ pub struct Replica {
 }
 
 impl Replica {
+    fn start(settings: &Settings, cx: &mut Context<'_, Self>) -> Self {
+        Replica {
+            compacted: (cx.id() == STORE).then_some(0),
+            settings: *settings,
+            ..Replica::default()
+        }
+    }
+
     fn compact(&mut self) {
         if self.revision < self.settings.depth {
             return;
@@ -93,16 +101,6 @@ impl Replica {
 
 impl Node for Replica {
     type Message = Message;
-    type Durable = ();
-    type Options = Settings;
-
-    fn start(id: NodeId, _: u8, settings: &Settings, _: Boot, _: &mut Context<'_, Self>) -> Self {
-        Replica {
-            compacted: (id == STORE).then_some(0),
-            settings: *settings,
-            ..Replica::default()
-        }
-    }
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
         if cx.id() == STORE {
@@ -173,10 +171,14 @@ fn spec(options: &Options) -> Result<SpecFiles, TargetError> {
 }
 
 pub fn simulation() -> Simulation<Replica> {
-    family("lagging_watch", "the number of retained revisions")
-        .injected_bugs(&[("lost_tombstone", "compaction drops a retained deletion")])
-        .operation(Operation::new("put"))
-        .operation(Operation::new("delete"))
-        .spec(spec)
-        .disable(&[ChoiceKind::Crash])
+    family(
+        "lagging_watch",
+        "the number of retained revisions",
+        Replica::start,
+    )
+    .injected_bugs(&[("lost_tombstone", "compaction drops a retained deletion")])
+    .operation(Operation::new("put"))
+    .operation(Operation::new("delete"))
+    .spec_from_options(spec)
+    .disable(&[ChoiceKind::Crash])
 }

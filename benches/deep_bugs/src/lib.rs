@@ -14,16 +14,17 @@ pub mod lagging_watch;
 
 pub use last_task_target as last_task;
 use last_task_target::Settings;
-use modelfuzz::{Node, Options, Simulation, TargetError, TargetOption};
+use modelfuzz::{Context, Node, Options, Simulation, TargetError, TargetOption};
 
 const DEFAULT_DEPTH: &str = "3";
 
 /// Starts a family's simulation. `meaning` says what its depth counts.
-fn family<N: Node<Options = Settings> + 'static>(
+fn family<N: Node + 'static>(
     name: &'static str,
     meaning: &'static str,
+    start: fn(&Settings, &mut Context<'_, N>) -> N,
 ) -> Simulation<N> {
-    Simulation::from_options(name, settings)
+    Simulation::from_options(name, settings, start)
         .reuse_thread()
         .nodes(3)
         .options([TargetOption::new("depth", DEFAULT_DEPTH, meaning).allow_in_schedules()])

@@ -1,6 +1,6 @@
 //! Safra's termination detection on a ring, for EWD998.tla.
 
-use modelfuzz::{Boot, ChoiceKind, Context, Node, NodeId, Simulation, Value};
+use modelfuzz::{ChoiceKind, Context, Node, NodeId, Simulation, Value};
 use serde::Serialize;
 
 use crate::Bug;
@@ -10,21 +10,21 @@ pub const BUGS: &[Bug] = &["stays_white", "passes_while_active", "omits_counter"
 /// The number of jobs that each node hands out.
 const JOBS: u8 = 8;
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")] // glue
 enum Color {
     White,
     Black,
 }
 
-#[derive(Clone, Copy, Serialize)]
+#[derive(Clone, Copy, Debug, Serialize)]
 pub struct Token {
     pos: u8,
     q: i64,
     color: Color,
 }
 
-#[derive(Clone, Copy, Serialize)]
+#[derive(Clone, Copy, Debug, Serialize)]
 pub enum Message {
     Job,
     Token(Token),
@@ -44,6 +44,22 @@ pub struct Worker {
 }
 
 impl Worker {
+    fn start(bug: &Bug, cx: &mut Context<'_, Self>) -> Self {
+        let token = Token {
+            pos: 0,
+            q: 0,
+            color: Color::Black,
+        };
+        Worker {
+            active: true,
+            color: Color::White,
+            counter: 0,
+            token: (cx.id().0 == 0).then_some(token),
+            jobs: JOBS,
+            bug,
+        }
+    }
+
     fn pass_token(&mut self, cx: &mut Context<'_, Self>) {
         // The spec lets the first node start a probe while it is active, so that would be no bug.
         let is_idle = !self.active || (self.bug == "passes_while_active" && cx.id().0 > 0);
@@ -77,24 +93,6 @@ impl Worker {
 
 impl Node for Worker {
     type Message = Message;
-    type Durable = ();
-    type Options = Bug;
-
-    fn start(id: NodeId, _: u8, bug: &Bug, _: Boot, _: &mut Context<'_, Self>) -> Self {
-        let token = Token {
-            pos: 0,
-            q: 0,
-            color: Color::Black,
-        };
-        Worker {
-            active: true,
-            color: Color::White,
-            counter: 0,
-            token: (id.0 == 0).then_some(token),
-            jobs: JOBS,
-            bug,
-        }
-    }
 
     /// Does some work, which may create a job for another node.
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
@@ -144,7 +142,7 @@ impl Node for Worker {
 
 pub fn simulation(bug: Bug) -> Simulation<Worker> {
     // The algorithm assumes reliable nodes and channels.
-    Simulation::with_options("ewd998", bug)
+    Simulation::new("ewd998", move |cx| Worker::start(&bug, cx))
         .disable(&[ChoiceKind::Crash, ChoiceKind::Drop, ChoiceKind::Duplicate])
         .message_variable("token") // glue
 }

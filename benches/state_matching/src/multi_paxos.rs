@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use modelfuzz::{Boot, ChoiceKind, Context, Node, NodeId, Simulation, Value};
+use modelfuzz::{ChoiceKind, Context, Node, NodeId, Simulation, Value};
 use serde::Serialize;
 
 use crate::Bug;
@@ -92,6 +92,27 @@ pub struct Replica {
 }
 
 impl Replica {
+    fn start(bug: &Bug, _: &mut Context<'_, Self>) -> Self {
+        PENDING.set(COMMANDS.to_vec());
+
+        let empty = Instance {
+            status: Status::Empty,
+            cmd: NIL,
+            voted: Vote { bal: 0, cmd: NIL },
+        };
+        Replica {
+            bug,
+            leader: None,
+            value: NIL,
+            committed: 0,
+            prepared: 0,
+            promised: 0,
+            instances: [empty; 3],
+            promises: BTreeMap::new(),
+            accepted: Default::default(),
+        }
+    }
+
     fn broadcast(&mut self, message: Message, cx: &mut Context<'_, Self>) {
         for peer in cx.peers() {
             cx.send(peer, message.clone());
@@ -190,29 +211,6 @@ impl Replica {
 
 impl Node for Replica {
     type Message = Message;
-    type Durable = ();
-    type Options = Bug;
-
-    fn start(_: NodeId, _: u8, bug: &Bug, _: Boot, _: &mut Context<'_, Self>) -> Self {
-        PENDING.set(COMMANDS.to_vec());
-
-        let empty = Instance {
-            status: Status::Empty,
-            cmd: NIL,
-            voted: Vote { bal: 0, cmd: NIL },
-        };
-        Replica {
-            bug,
-            leader: None,
-            value: NIL,
-            committed: 0,
-            prepared: 0,
-            promised: 0,
-            instances: [empty; 3],
-            promises: BTreeMap::new(),
-            accepted: Default::default(),
-        }
-    }
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
         let src = cx.id();
@@ -311,7 +309,7 @@ impl Node for Replica {
 }
 
 pub fn simulation(bug: Bug) -> Simulation<Replica> {
-    Simulation::with_options("multi_paxos", bug)
+    Simulation::new("multi_paxos", move |cx| Replica::start(&bug, cx))
         .max_choices(60)
         .disable(&[ChoiceKind::Crash])
         .message_variable("msgs") // glue

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use modelfuzz::{Boot, Context, Node, NodeId, Simulation, Value};
+use modelfuzz::{Context, Node, NodeId, Persistent, Simulation, Value};
 use serde::Serialize;
 
 use crate::Bug;
@@ -11,7 +11,7 @@ pub const BUGS: &[Bug] = &["ignores_votes", "breaks_promise", "forgets_vote"];
 
 const MAX_BALLOT: i64 = 11;
 
-#[derive(Clone, Copy, Serialize)]
+#[derive(Clone, Copy, Debug, Serialize)]
 #[serde(tag = "type")] // glue
 pub enum Message {
     #[serde(rename = "1a")] // glue
@@ -49,6 +49,25 @@ pub struct Paxos {
 }
 
 impl Paxos {
+    fn start(bug: &Bug, cx: &mut Context<'_, Self>) -> Self {
+        let mut acceptor = cx.disk().contents().unwrap_or(Acceptor {
+            promised: -1,
+            voted_in: -1,
+            vote: None,
+        });
+        if *bug == "forgets_vote" {
+            (acceptor.voted_in, acceptor.vote) = (-1, None);
+        }
+
+        Paxos {
+            nodes: cx.nodes(),
+            acceptor,
+            ballot: None,
+            promises: BTreeMap::new(),
+            bug,
+        }
+    }
+
     fn send(&mut self, to: NodeId, message: Message, cx: &mut Context<'_, Self>) {
         if to == cx.id() {
             self.receive(to, message, cx);
@@ -65,29 +84,12 @@ impl Paxos {
     }
 }
 
+impl Persistent for Paxos {
+    type Durable = Option<Acceptor>;
+}
+
 impl Node for Paxos {
     type Message = Message;
-    type Durable = Option<Acceptor>;
-    type Options = Bug;
-
-    fn start(_: NodeId, nodes: u8, bug: &Bug, _: Boot, cx: &mut Context<'_, Self>) -> Self {
-        let mut acceptor = cx.disk.contents().unwrap_or(Acceptor {
-            promised: -1,
-            voted_in: -1,
-            vote: None,
-        });
-        if *bug == "forgets_vote" {
-            (acceptor.voted_in, acceptor.vote) = (-1, None);
-        }
-
-        Paxos {
-            nodes,
-            acceptor,
-            ballot: None,
-            promises: BTreeMap::new(),
-            bug,
-        }
-    }
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
         let mut own = (cx.id().0.into()..=MAX_BALLOT).step_by(self.nodes.into());
@@ -103,7 +105,7 @@ impl Node for Paxos {
         match message {
             Message::Prepare { bal } if bal > self.acceptor.promised => {
                 self.acceptor.promised = bal;
-                cx.disk.write(self.acceptor);
+                cx.disk().write(self.acceptor);
 
                 let (mbal, mval) = (self.acceptor.voted_in, self.acceptor.vote);
                 self.send(
@@ -138,7 +140,7 @@ impl Node for Paxos {
                     voted_in: bal,
                     vote: Some(val),
                 };
-                cx.disk.write(self.acceptor);
+                cx.disk().write(self.acceptor);
                 self.send(from, Message::Accepted { acc, bal, val }, cx);
             }
             _ => {}
@@ -156,5 +158,5 @@ impl Node for Paxos {
 }
 
 pub fn simulation(bug: Bug) -> Simulation<Paxos> {
-    Simulation::with_options("paxos", bug).message_variable("msgs") // glue
+    Simulation::new("paxos", move |cx| Paxos::start(&bug, cx)).message_variable("msgs") // glue
 }

@@ -2,14 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use modelfuzz::{AdapterError, Boot, Context, Node, NodeId, Operation, Request, Simulation, Value};
+use modelfuzz::{
+    AdapterError, Context, Node, NodeId, Operation, Persistent, Request, Simulation, Value,
+};
 use serde::Serialize;
 
 use crate::Bug;
 
 pub const BUGS: &[Bug] = &["commits_old_term", "votes_twice", "keeps_conflict"];
 
-#[derive(Clone, Copy, PartialEq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub struct Entry {
     term: u64,
     value: u64,
@@ -22,13 +24,13 @@ enum Role {
     Leader,
 }
 
-#[derive(Clone, Serialize)]
+#[derive(Clone, Debug, Serialize)]
 pub struct Message {
     term: u64,
     body: Body,
 }
 
-#[derive(Clone, Serialize)]
+#[derive(Clone, Debug, Serialize)]
 enum Body {
     RequestVote {
         last_term: u64,
@@ -67,6 +69,26 @@ pub struct Raft<const BATCH: usize> {
 }
 
 impl<const BATCH: usize> Raft<BATCH> {
+    fn start(bug: &Bug, cx: &mut Context<'_, Self>) -> Self {
+        let nodes = cx.nodes();
+        let (current_term, voted_for, log) =
+            cx.disk()
+                .contents()
+                .clone()
+                .unwrap_or((1, None, Vec::new()));
+        Raft {
+            current_term,
+            voted_for,
+            log,
+            role: Role::Follower,
+            commit_index: 0,
+            votes_granted: BTreeSet::new(),
+            next_index: vec![1; nodes.into()],
+            match_index: vec![0; nodes.into()],
+            bug,
+        }
+    }
+
     fn term_at(&self, index: usize) -> u64 {
         index.checked_sub(1).map_or(0, |at| self.log[at].term)
     }
@@ -76,7 +98,7 @@ impl<const BATCH: usize> Raft<BATCH> {
     }
 
     fn save(&self, cx: &mut Context<'_, Self>) {
-        cx.disk
+        cx.disk()
             .write((self.current_term, self.voted_for, self.log.clone()));
     }
 
@@ -140,26 +162,12 @@ impl<const BATCH: usize> Raft<BATCH> {
     }
 }
 
+impl<const BATCH: usize> Persistent for Raft<BATCH> {
+    type Durable = Option<(u64, Option<NodeId>, Vec<Entry>)>;
+}
+
 impl<const BATCH: usize> Node for Raft<BATCH> {
     type Message = Message;
-    type Durable = Option<(u64, Option<NodeId>, Vec<Entry>)>;
-    type Options = Bug;
-
-    fn start(_: NodeId, nodes: u8, bug: &Bug, _: Boot, cx: &mut Context<'_, Self>) -> Self {
-        let (current_term, voted_for, log) =
-            cx.disk.contents().clone().unwrap_or((1, None, Vec::new()));
-        Raft {
-            current_term,
-            voted_for,
-            log,
-            role: Role::Follower,
-            commit_index: 0,
-            votes_granted: BTreeSet::new(),
-            next_index: vec![1; nodes.into()],
-            match_index: vec![0; nodes.into()],
-            bug,
-        }
-    }
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
         if self.role == Role::Leader {
@@ -326,7 +334,7 @@ impl<const BATCH: usize> Node for Raft<BATCH> {
 }
 
 pub fn simulation<const BATCH: usize>(bug: Bug) -> Simulation<Raft<BATCH>> {
-    let simulation = Simulation::with_options("raft", bug)
+    let simulation = Simulation::new("raft", move |cx| Raft::start(&bug, cx))
         .operation(Operation::write())
         .message_variable("messages"); // glue
     if BATCH == 1 {

@@ -1,7 +1,8 @@
 //! The raft-rs library, checked against etcd's `etcdraft.tla`. The book's guide follows this adapter.
 
 use modelfuzz::{
-    AdapterError, Boot, ChoiceKind, Context, Node, NodeId, Operation, Request, Simulation, Value,
+    AdapterError, ChoiceKind, Context, Node, NodeId, Operation, Persistent, Request, Simulation,
+    Value,
 };
 use raft::StateRole;
 use raft::prelude::{Config, Entry, HardState, Message, MessageType, RawNode};
@@ -45,6 +46,23 @@ fn node(id: u64) -> NodeId {
 }
 
 impl Server {
+    fn start(cx: &mut Context<'_, Self>) -> Self {
+        let store = MemStorage::new_with_conf_state((1..=u64::from(cx.nodes()), []));
+        for (hard_state, entries) in cx.disk().contents() {
+            store.wl().append(entries).expect("the log has no gap");
+            store.wl().set_hardstate(hard_state.clone());
+        }
+
+        let config = Config {
+            id: u64::from(cx.id().0) + 1,
+            max_size_per_msg: 1 << 20,
+            ..Config::default()
+        };
+        let logger = slog::Logger::root(slog::Discard, slog::o!());
+        let raw = RawNode::new(&config, store, &logger).expect("the configuration is valid");
+        Server { raw }
+    }
+
     /// The usual synchronous `Ready` loop.
     fn drain(&mut self, cx: &mut Context<'_, Self>) {
         while self.raw.has_ready() {
@@ -62,7 +80,7 @@ impl Server {
             messages.extend(rest.take_messages());
             committed.extend(rest.take_committed_entries());
 
-            cx.disk.write((self.raw.raft.hard_state(), entries));
+            cx.disk().write((self.raw.raft.hard_state(), entries));
             for message in messages {
                 cx.send_after_sync(node(message.to), message);
             }
@@ -75,27 +93,12 @@ impl Server {
     }
 }
 
+impl Persistent for Server {
+    type Durable = Vec<(HardState, Vec<Entry>)>;
+}
+
 impl Node for Server {
     type Message = Message;
-    type Durable = Vec<(HardState, Vec<Entry>)>;
-    type Options = ();
-
-    fn start(id: NodeId, nodes: u8, (): &(), _: Boot, cx: &mut Context<'_, Self>) -> Self {
-        let store = MemStorage::new_with_conf_state((1..=u64::from(nodes), []));
-        for (hard_state, entries) in cx.disk.contents() {
-            store.wl().append(entries).expect("the log has no gap");
-            store.wl().set_hardstate(hard_state.clone());
-        }
-
-        let config = Config {
-            id: u64::from(id.0) + 1,
-            max_size_per_msg: 1 << 20,
-            ..Config::default()
-        };
-        let logger = slog::Logger::root(slog::Discard, slog::o!());
-        let raw = RawNode::new(&config, store, &logger).expect("the configuration is valid");
-        Server { raw }
-    }
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
         if self.raw.raft.state == StateRole::Leader {
@@ -199,7 +202,7 @@ impl Node for Server {
 }
 
 pub fn simulation() -> Simulation<Server> {
-    Simulation::new("etcd")
+    Simulation::new("etcd", Server::start)
         .operation(Operation::write())
         .message_variable("messages")
         .disable(&[ChoiceKind::Duplicate])

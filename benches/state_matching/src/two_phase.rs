@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use modelfuzz::{Boot, Context, Node, NodeId, Simulation, Value};
+use modelfuzz::{Context, Node, NodeId, Persistent, Simulation, Value};
 use serde::Serialize;
 
 use crate::Bug;
@@ -11,7 +11,7 @@ pub const BUGS: &[Bug] = &["commits_early", "aborts_after_prepare", "forgets_dec
 
 const COORDINATOR: NodeId = NodeId(0);
 
-#[derive(Clone, Copy, Serialize)]
+#[derive(Clone, Copy, Debug, Serialize)]
 pub enum Message {
     Prepared { rm: NodeId },
     Commit,
@@ -36,9 +36,38 @@ pub struct Member {
 }
 
 impl Member {
+    fn start(bug: &Bug, cx: &mut Context<'_, Self>) -> Self {
+        let id = cx.id();
+        let first = if id == COORDINATOR {
+            Phase::Init
+        } else {
+            Phase::Working
+        };
+        let (phase, prepared) = cx
+            .disk()
+            .contents()
+            .clone()
+            .unwrap_or((first, BTreeSet::new()));
+        let mut member = Member {
+            id,
+            phase,
+            prepared,
+            bug,
+        };
+
+        // A participant loses unprepared work in a crash.
+        if cx.is_restarting() && phase == Phase::Working {
+            member.enter(Phase::Aborted, cx);
+        }
+        if id == COORDINATOR && *bug == "forgets_decision" {
+            member.phase = Phase::Init;
+        }
+        member
+    }
+
     fn enter(&mut self, phase: Phase, cx: &mut Context<'_, Self>) {
         self.phase = phase;
-        cx.disk.write((phase, self.prepared.clone()));
+        cx.disk().write((phase, self.prepared.clone()));
     }
 
     fn announce(&self, cx: &mut Context<'_, Self>) {
@@ -59,38 +88,12 @@ impl Member {
     }
 }
 
+impl Persistent for Member {
+    type Durable = Option<(Phase, BTreeSet<NodeId>)>;
+}
+
 impl Node for Member {
     type Message = Message;
-    type Durable = Option<(Phase, BTreeSet<NodeId>)>;
-    type Options = Bug;
-
-    fn start(id: NodeId, _: u8, bug: &Bug, boot: Boot, cx: &mut Context<'_, Self>) -> Self {
-        let first = if id == COORDINATOR {
-            Phase::Init
-        } else {
-            Phase::Working
-        };
-        let (phase, prepared) = cx
-            .disk
-            .contents()
-            .clone()
-            .unwrap_or((first, BTreeSet::new()));
-        let mut member = Member {
-            id,
-            phase,
-            prepared,
-            bug,
-        };
-
-        // A participant loses unprepared work in a crash.
-        if boot == Boot::Restart && phase == Phase::Working {
-            member.enter(Phase::Aborted, cx);
-        }
-        if id == COORDINATOR && *bug == "forgets_decision" {
-            member.phase = Phase::Init;
-        }
-        member
-    }
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
         match self.phase {
@@ -141,7 +144,7 @@ impl Node for Member {
 }
 
 pub fn simulation(bug: Bug) -> Simulation<Member> {
-    Simulation::with_options("two_phase", bug)
+    Simulation::new("two_phase", move |cx| Member::start(&bug, cx))
         .nodes(4)
         .max_choices(60)
         .message_variable("msgs") // glue

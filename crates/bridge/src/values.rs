@@ -57,6 +57,7 @@ pub fn convert_or<E>(
             }
             Tla::record(converted)
         }
+        other => unreachable!("unknown type of value: {other:?}"),
     })
 }
 

@@ -22,6 +22,7 @@ const DEFAULT_CONFIG: &str = "INIT Init\n";
 /// api.unchecked.insert("failover".to_owned());
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Api {
     /// The spec. An operation named `compare_and_set` maps to the `CompareAndSet` action.
     pub spec: ApiSpec,
@@ -79,6 +80,7 @@ impl From<ApiSpec> for Api {
 
 /// A TLA+ spec that describes each client operation as an action.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum ApiSpec {
     /// The name of a built-in spec, such as `KeyValue`.
     BuiltIn(String),

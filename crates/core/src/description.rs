@@ -41,6 +41,7 @@ impl Description {
 /// Stored failures record their options, and may come from untrusted sources. Never allow a
 /// schedule to set an option that refers to code or a file, or that weakens a sandbox.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct TargetOption {
     /// The name, without leading dashes.
     pub name: &'static str,

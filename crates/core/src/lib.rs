@@ -13,6 +13,7 @@ mod description;
 mod disabled;
 pub mod environment;
 mod error;
+mod fields;
 mod injected_bug;
 pub mod interned;
 mod liveness;

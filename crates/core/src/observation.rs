@@ -2,25 +2,29 @@
 //! oracles check without a spec.
 
 use crate::node::NodeId;
+use crate::operation::AdapterError;
 use crate::trace::{Event, Fields, OBSERVATION, Text, Value};
 
-/// A function that appends an event's observations to a list. Most events produce none.
+/// A function that appends an event's observations to a list. Most events produce none. An error,
+/// such as a misspelt field, stops the run without a verdict.
 ///
 /// ```
 /// # mod modelfuzz {
 /// #     pub use modelfuzz_core::node::NodeId;
 /// #     pub use modelfuzz_core::observation;
+/// #     pub use modelfuzz_core::operation::AdapterError;
 /// #     pub use modelfuzz_core::trace::{Event, Fields, Value};
 /// # }
 /// use modelfuzz::observation::Observation;
-/// use modelfuzz::{Event, Fields, NodeId, Value};
+/// use modelfuzz::{AdapterError, Event, Fields, NodeId, Value};
 ///
-/// fn observe(event: &Event, observations: &mut Vec<Observation>) {
+/// fn observe(event: &Event, observations: &mut Vec<Observation>) -> Result<(), AdapterError> {
 ///     let fields = Fields(&event.fields);
 ///     if event.name == "BecomeLeader" {
-///         let node = fields.node("i");
-///         observations.push(Observation::Leader { node, term: fields.number("term") });
+///         let node = fields.read("i")?;
+///         observations.push(Observation::Leader { node, term: fields.read("term")? });
 ///     }
+///     Ok(())
 /// }
 ///
 /// let event = Event::new("BecomeLeader")
@@ -28,10 +32,10 @@ use crate::trace::{Event, Fields, OBSERVATION, Text, Value};
 ///     .with("term", Value::Int(2));
 ///
 /// let mut observations = Vec::new();
-/// observe(&event, &mut observations);
+/// observe(&event, &mut observations).unwrap();
 /// assert_eq!(observations, [Observation::Leader { node: NodeId(0), term: 2 }]);
 /// ```
-pub type Observe = fn(&Event, &mut Vec<Observation>);
+pub type Observe = fn(&Event, &mut Vec<Observation>) -> Result<(), AdapterError>;
 
 /// An entry in a replicated log. Entries are equal if both their fields are.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -155,62 +159,83 @@ pub enum Observation {
 /// Extracts the observations that a system reports directly as events.
 ///
 /// Such an event is named [`OBSERVATION`] followed by an [`Observation`] variant, as in
-/// `observe Applied`, and has the same fields as that variant. Missing fields default to zero or
-/// empty. Any extra fields of `observe Called` are the call's arguments.
-pub fn declared(event: &Event, observations: &mut Vec<Observation>) {
+/// `observe Applied`, and has the same fields as that variant. An entry's `term` or `value` may be left
+/// out. Any extra fields of `observe Called` are the call's arguments.
+#[doc(hidden)]
+pub fn declared(event: &Event, observations: &mut Vec<Observation>) -> Result<(), AdapterError> {
     if let Some(name) = event.name.strip_prefix(OBSERVATION) {
-        observations.extend(parse_observation(name, &Fields(&event.fields)));
+        observations.extend(parse_observation(name, &Fields(&event.fields))?);
     }
+    Ok(())
 }
 
 /// Returns whether [`Observation`] has a variant with this name.
+#[doc(hidden)]
 pub fn exists(name: &str) -> bool {
-    parse_observation(name, &Fields(&[])).is_some()
+    parse_observation(name, &Fields(&[])) != Ok(None)
 }
 
 /// Creates the variant with this name, or returns `None` if there is no such variant.
-fn parse_observation(name: &str, fields: &Fields<'_>) -> Option<Observation> {
-    // Missing fields have defaults, so the common fields can be read for every variant.
-    let node: NodeId = fields.node("node");
-    let index = fields.number("index");
-    let entry = Entry {
-        term: fields.number("term"),
-        value: fields.number("value"),
-    };
+fn parse_observation(name: &str, fields: &Fields<'_>) -> Result<Option<Observation>, AdapterError> {
+    let node = || fields.read("node");
+    let index = || fields.read("index");
 
-    Some(match name {
-        "Stored" => Observation::Stored { node, index, entry },
+    Ok(Some(match name {
+        "Stored" => Observation::Stored {
+            node: node()?,
+            index: index()?,
+            entry: parse_entry(fields)?,
+        },
         "Ends" => Observation::Ends {
-            node,
-            last: fields.number("last"),
+            node: node()?,
+            last: fields.read("last")?,
         },
-        "Installed" => Observation::Installed { node, index },
-        "Decided" => {
-            let voters = fields
-                .items("voters")
-                .iter()
-                .filter_map(Value::to_node)
-                .collect();
-            Observation::Decided {
-                node,
-                index,
-                voters,
-            }
-        }
-        "Committed" => Observation::Committed { node, index },
-        "Applied" => Observation::Applied { node, index, entry },
+        "Installed" => Observation::Installed {
+            node: node()?,
+            index: index()?,
+        },
+        "Decided" => Observation::Decided {
+            node: node()?,
+            index: index()?,
+            voters: fields.read("voters")?,
+        },
+        "Committed" => Observation::Committed {
+            node: node()?,
+            index: index()?,
+        },
+        "Applied" => Observation::Applied {
+            node: node()?,
+            index: index()?,
+            entry: parse_entry(fields)?,
+        },
         "Leader" => Observation::Leader {
-            node,
-            term: entry.term,
+            node: node()?,
+            term: fields.read("term")?,
         },
-        "Restarted" => Observation::Restarted { node },
+        "Restarted" => Observation::Restarted { node: node()? },
         _ => return parse_call(name, fields),
+    }))
+}
+
+fn parse_entry(fields: &Fields<'_>) -> Result<Entry, AdapterError> {
+    // A misspelt name would make all entries equal.
+    for (name, _) in fields.0 {
+        if !matches!(&**name, "node" | "index" | "term" | "value") {
+            return Err(AdapterError(format!(
+                "unknown field `{name}`: expected `term` or `value`"
+            )));
+        }
+    }
+
+    Ok(Entry {
+        term: fields.read_or("term", 0)?,
+        value: fields.read_or("value", 0)?,
     })
 }
 
 /// Creates a variant that describes a call, or returns `None` if there is no such variant.
-fn parse_call(name: &str, fields: &Fields<'_>) -> Option<Observation> {
-    let call = fields.number("call");
+fn parse_call(name: &str, fields: &Fields<'_>) -> Result<Option<Observation>, AdapterError> {
+    let call = || fields.read("call");
     let client = fields.get("client").cloned();
     let value = |name| fields.get(name).cloned().unwrap_or(Value::NIL);
     let text = |name| match fields.get(name) {
@@ -219,7 +244,7 @@ fn parse_call(name: &str, fields: &Fields<'_>) -> Option<Observation> {
         None => Text::Borrowed(""),
     };
 
-    Some(match name {
+    Ok(Some(match name {
         "Called" => {
             let mut arguments = fields.0.to_vec();
             arguments.retain(|(name, _)| !matches!(&**name, "call" | "operation" | "client"));
@@ -231,7 +256,7 @@ fn parse_call(name: &str, fields: &Fields<'_>) -> Option<Observation> {
             }
 
             Observation::Called {
-                call,
+                call: call()?,
                 operation: text("operation"),
                 node,
                 client,
@@ -239,24 +264,24 @@ fn parse_call(name: &str, fields: &Fields<'_>) -> Option<Observation> {
             }
         }
         "Returned" => Observation::Returned {
-            call,
+            call: call()?,
             result: value("result"),
             client,
         },
         "Failed" => Observation::Failed {
-            call,
+            call: call()?,
             error: text("error").into_owned(),
         },
         "Unknown" => Observation::Unknown {
-            call,
+            call: call()?,
             error: text("error").into_owned(),
         },
         "Streamed" => Observation::Streamed {
-            call,
+            call: call()?,
             item: value("item"),
         },
-        _ => return None,
-    })
+        _ => return Ok(None),
+    }))
 }
 
 #[cfg(test)]
@@ -265,7 +290,7 @@ mod tests {
 
     fn observations(event: Event) -> Vec<Observation> {
         let mut observations = Vec::new();
-        declared(&event, &mut observations);
+        declared(&event, &mut observations).unwrap();
         observations
     }
 

@@ -9,6 +9,7 @@ use crate::node::NodeId;
 
 /// The source files of a spec, held in memory so that they can be embedded in a target's binary.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct SpecFiles {
     /// The modules (`Protocol.tla`) and configurations (`Protocol.cfg`), as `(file name, contents)`
     /// pairs.
@@ -43,10 +44,20 @@ impl SpecFiles {
             .map(|(name, text)| (name.to_owned(), text.to_owned()))
             .collect();
 
+        SpecFiles::from_files(files, root, config.0)
+    }
+
+    /// Creates a spec from files that include its configuration.
+    #[doc(hidden)]
+    pub fn from_files(
+        files: Vec<(String, String)>,
+        root: impl Into<String>,
+        config: impl Into<String>,
+    ) -> SpecFiles {
         SpecFiles {
             files,
-            root: root.to_owned(),
-            config: config.0.to_owned(),
+            root: root.into(),
+            config: config.into(),
         }
     }
 

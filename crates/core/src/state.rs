@@ -143,6 +143,7 @@ impl Matching {
 
 /// A fault that a spec models with an action of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum FaultAction {
     /// A node crashes.
     Crash,

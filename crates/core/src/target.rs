@@ -11,6 +11,7 @@ const DEFAULT_CHOICES: usize = 240;
 
 /// The options of an execution. Any release may add fields, so start from [`Options::default`].
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Options {
     /// The number of nodes.
     pub nodes: u8,

@@ -7,6 +7,7 @@ use std::hash::{Hash, Hasher};
 use std::panic::Location;
 use std::sync::Arc;
 
+pub use crate::fields::{Fields, FromValue};
 use crate::interned::intern;
 use crate::node::NodeId;
 use crate::state::{STATE_EVENT, StateReport};
@@ -43,6 +44,7 @@ pub type Trace = Vec<Event>;
 /// assert_eq!(event.field("term"), Some(&Value::Int(2)));
 /// ```
 #[derive(Clone, Debug, Eq)]
+#[non_exhaustive]
 pub struct Event {
     /// The name shared by the event and its action.
     pub name: Text,
@@ -146,6 +148,7 @@ pub type Text = Cow<'static, str>;
 #[derive(Clone, Debug, Eq, PartialOrd, Ord)]
 // With a smaller tag, the compiler emits slow unaligned copies.
 #[repr(u64)]
+#[non_exhaustive]
 pub enum Value {
     /// `TRUE` or `FALSE`.
     Bool(bool),
@@ -192,14 +195,6 @@ impl Value {
     /// Creates an integer, saturating at `i64::MAX`.
     pub fn uint(number: u64) -> Value {
         Value::Int(i64::try_from(number).unwrap_or(i64::MAX))
-    }
-
-    /// Returns the integer, or 0 if the value is negative or not an integer.
-    pub fn to_uint(&self) -> u64 {
-        match self {
-            Value::Int(number) => u64::try_from(*number).unwrap_or(0),
-            _ => 0,
-        }
     }
 
     /// Returns the node, or `None` if the value is not a node.
@@ -383,54 +378,12 @@ fn write_record(f: &mut fmt::Formatter<'_>, fields: &[(Text, Value)]) -> fmt::Re
     f.write_str("]")
 }
 
-/// Typed access to the fields of an event or record.
+/// Returns the number of the call that an event such as `observe Returned` refers to.
 ///
-/// A field that is missing or has a different type reads as zero or empty.
-#[derive(Clone, Copy, Debug)]
-pub struct Fields<'a>(pub &'a [(Text, Value)]);
-
-impl<'a> Fields<'a> {
-    /// Returns the fields of a record. Any other value has no fields.
-    pub fn from_record(value: &'a Value) -> Fields<'a> {
-        match value {
-            Value::Record(fields) => Fields(fields),
-            _ => Fields(&[]),
-        }
-    }
-
-    /// Returns the value of a field.
-    pub fn get(&self, name: &str) -> Option<&'a Value> {
-        self.0
-            .iter()
-            .find(|(field, _)| field == name)
-            .map(|(_, value)| value)
-    }
-
-    /// Returns the number in a field.
-    pub fn number(&self, name: &str) -> u64 {
-        self.get(name).map_or(0, Value::to_uint)
-    }
-
-    /// Returns the node in a field. If there is none, returns `n256`, which is not part of any
-    /// cluster.
-    pub fn node(&self, name: &str) -> NodeId {
-        self.get(name)
-            .and_then(Value::to_node)
-            .unwrap_or(NodeId(u8::MAX))
-    }
-
-    /// Returns the elements of the sequence or set in a field.
-    pub fn items(&self, name: &str) -> &'a [Value] {
-        match self.get(name) {
-            Some(Value::Seq(items) | Value::Set(items)) => items,
-            _ => &[],
-        }
-    }
-
-    /// Returns the fields of the record in a field.
-    pub fn record(&self, name: &str) -> Fields<'a> {
-        self.get(name).map_or(Fields(&[]), Fields::from_record)
-    }
+/// Calls start at 1. The result is 0 only for a malformed event, which the execution rejects as a
+/// setup error.
+pub fn call_number(event: &Event) -> u64 {
+    Fields(&event.fields).read("call").unwrap_or(0)
 }
 
 #[cfg(test)]
@@ -449,47 +402,6 @@ mod tests {
         assert_eq!(
             event.to_string(),
             r#"k(k = "k", r = [k |-> "k"], s = <<"k", k>>)"#
-        );
-    }
-
-    #[test]
-    fn missing_fields_read_as_zero_or_empty() {
-        let inner = Value::Record(vec![
-            ("term".into(), Value::Int(3)),
-            ("who".into(), Value::Node(NodeId(1))),
-        ]);
-        let fields = [
-            ("m".into(), inner),
-            (
-                "all".into(),
-                Value::Seq(vec![Value::Int(-1), Value::Int(5)]),
-            ),
-        ];
-        let fields = Fields(&fields);
-
-        assert_eq!(
-            (
-                fields.record("m").number("term"),
-                fields.record("m").node("who")
-            ),
-            (3, NodeId(1))
-        );
-        assert_eq!(
-            fields
-                .items("all")
-                .iter()
-                .map(Value::to_uint)
-                .collect::<Vec<_>>(),
-            [0, 5]
-        );
-
-        assert_eq!(
-            (fields.number("m"), fields.record("x").number("term")),
-            (0, 0)
-        );
-        assert_eq!(
-            (fields.node("m"), fields.items("m").len()),
-            (NodeId(u8::MAX), 0)
         );
     }
 }

@@ -15,14 +15,8 @@
 //! Add(value) == value = count + 1 /\ count' = value
 //! Next == Add(count + 1)
 //! ====";
-//! let spec = SpecFiles {
-//!     files: vec![
-//!         ("Counter.tla".into(), module.into()),
-//!         ("Counter.cfg".into(), "INIT Init NEXT Next".into()),
-//!     ],
-//!     root: "Counter.tla".into(),
-//!     config: "Counter.cfg".into(),
-//! };
+//! let config = ("Counter.cfg", "INIT Init NEXT Next");
+//! let spec = SpecFiles::new([("Counter.tla", module)], "Counter.tla", config);
 //! let mut model = Model::load(&spec, &[], &Options::default())?;
 //!
 //! let add = |value| Event::new("Add").with("value", Value::Int(value));

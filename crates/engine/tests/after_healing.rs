@@ -263,14 +263,10 @@ fn every_form_of_false_predicate_has_a_signature() {
 
 #[test]
 fn the_cluster_does_not_heal_without_the_model_or_without_conformance() {
-    let no_model = Options {
-        model: false,
-        ..Options::default()
-    };
-    let no_conformance = Options {
-        oracles: "liveness".parse().unwrap(),
-        ..Options::default()
-    };
+    let mut no_model = Options::default();
+    no_model.model = false;
+    let mut no_conformance = Options::default();
+    no_conformance.oracles = "liveness".parse().unwrap();
 
     for options in [no_model, no_conformance] {
         let (failure, kinds) = run_with(&server(CAUGHT_UP), &options, STUCK);
@@ -299,10 +295,8 @@ fn mistakes_in_the_predicate_are_spec_errors() {
 #[test]
 fn the_search_stops_extending_a_prefix_that_has_an_ignored_failure() {
     let target = server(CAUGHT_UP);
-    let options = Options {
-        max_choices: 40,
-        ..Options::default()
-    };
+    let mut options = Options::default();
+    options.max_choices = 40;
     let mut execution = Execution::new(&target, &options).unwrap();
     let mut alone = Execution::new(&target, &options).unwrap();
     let mut search = Search::new(&target, &options, CoverageSource::View, &mut execution);
@@ -340,10 +334,8 @@ fn a_run_says_that_it_did_not_check_the_predicate() {
         ("conformance,liveness", 0),
     ] {
         let target = server(CAUGHT_UP);
-        let options = Options {
-            oracles: oracles.parse().unwrap(),
-            ..Options::default()
-        };
+        let mut options = Options::default();
+        options.oracles = oracles.parse().unwrap();
         let execution = Execution::new(&target, &options).unwrap();
         let totals = Totals::new(&options, &execution);
         assert_eq!(totals.warnings().len(), warnings);

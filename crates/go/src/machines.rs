@@ -156,7 +156,7 @@ fn check(machine: &mut Machine) -> Result<(), String> {
 }
 
 // A failure to manage a machine is not the program's fault. These methods therefore panic rather
-// than terminate the node, and the command exits with an internal error: see `GoNode::OWNER`.
+// than terminate the node, and the command exits with an internal error: see `GoNode::hooks`.
 impl Machines {
     /// Resets a node to its initial state.
     pub(crate) fn first(&self, id: NodeId) -> Started {

@@ -9,7 +9,7 @@ use modelfuzz_core::operation::{AdapterError, Request};
 use modelfuzz_core::schedule::Unsynced;
 use modelfuzz_core::state::STATE_EVENT;
 use modelfuzz_core::trace::{Event, OBSERVATION, Value};
-use modelfuzz_simulator::{Boot, Context, Durable, Links, Node, Restorable};
+use modelfuzz_simulator::{Context, Durable, Hooks, Links, Node, Persistent, Restorable};
 
 use crate::machine::Call;
 use crate::machines::{Machines, Running, SavedMachine};
@@ -63,26 +63,49 @@ pub(crate) fn find_mistake(ended: &str) -> Option<String> {
 }
 
 impl GoNode {
+    pub(crate) fn hooks() -> Hooks<Self> {
+        Hooks {
+            owner: Owner::Modelfuzz,
+            state: |node| node.state.clone(),
+            ..Hooks::default()
+        }
+    }
+
+    pub(crate) fn start(machines: &Rc<Machines>, cx: &mut Context<'_, Self>) -> GoNode {
+        let mut node = GoNode {
+            id: cx.id(),
+            machines: Rc::clone(machines),
+            running: Running::Nothing,
+            accepts: 0,
+            calls: 0,
+            unsynced_events: Vec::new(),
+            state: None,
+            ended: None,
+        };
+
+        if let Err(error) = node.boot(cx.nodes(), cx) {
+            node.ended = Some(error);
+        }
+        node
+    }
+
     /// Returns the adapter error that terminated the program, if any.
     pub(crate) fn mistake(&self) -> Option<String> {
         find_mistake(self.ended.as_deref()?)
     }
 
     /// Takes a machine and starts the program on it.
-    fn boot(&mut self, boot: Boot, nodes: u8, cx: &mut Context<'_, GoNode>) -> Result<(), String> {
-        match boot {
-            Boot::First => {
-                let started = self.machines.first(self.id);
-                self.process(Ok(started.accepts), started.records.clone(), cx);
-                self.running = Running::First(started);
-            }
-            Boot::Restart => {
-                let disk = cx.disk.contents();
-                let (mut machine, result) = self.machines.restart(self.id, nodes, disk)?;
+    fn boot(&mut self, nodes: u8, cx: &mut Context<'_, GoNode>) -> Result<(), String> {
+        if cx.is_restarting() {
+            let disk = cx.disk().contents();
+            let (mut machine, result) = self.machines.restart(self.id, nodes, disk)?;
 
-                self.process(result, machine.take_records(), cx);
-                self.running = Running::Restarted(machine);
-            }
+            self.process(result, machine.take_records(), cx);
+            self.running = Running::Restarted(machine);
+        } else {
+            let started = self.machines.first(self.id);
+            self.process(Ok(started.accepts), started.records.clone(), cx);
+            self.running = Running::First(started);
         }
         Ok(())
     }
@@ -103,7 +126,7 @@ impl GoNode {
     fn emit(&mut self, event: Event, cx: &mut Context<'_, GoNode>) {
         // A hint must accompany its state. If a crash loses the write, the model undoes both.
         let is_hint = self.state.is_some() && !event.name.starts_with(OBSERVATION);
-        if cx.disk.is_dirty() && !is_hint {
+        if cx.disk().is_dirty() && !is_hint {
             self.unsynced_events.push(event);
         } else {
             cx.emit(event);
@@ -163,10 +186,10 @@ impl GoNode {
                     );
                 }
                 Record::Write(record) => {
-                    cx.disk.write(record.into());
+                    cx.disk().write(record.into());
                     if to_sync > 0 {
                         to_sync -= 1;
-                        cx.disk.sync();
+                        cx.disk().sync();
                     }
                 }
             }
@@ -174,39 +197,15 @@ impl GoNode {
     }
 }
 
+impl Persistent for GoNode {
+    type Durable = Disk;
+}
+
 impl Node for GoNode {
     type Message = Message;
-    type Durable = Disk;
-    type Options = Rc<Machines>;
-
-    const OWNER: Owner = Owner::Modelfuzz;
 
     const HAS_TICKS: bool = true;
     const LINKS: Links = Links::Ordered;
-
-    fn start(
-        id: NodeId,
-        nodes: u8,
-        machines: &Rc<Machines>,
-        boot: Boot,
-        cx: &mut Context<'_, GoNode>,
-    ) -> GoNode {
-        let mut node = GoNode {
-            id,
-            machines: Rc::clone(machines),
-            running: Running::Nothing,
-            accepts: 0,
-            calls: 0,
-            unsynced_events: Vec::new(),
-            state: None,
-            ended: None,
-        };
-
-        if let Err(error) = node.boot(boot, nodes, cx) {
-            node.ended = Some(error);
-        }
-        node
-    }
 
     fn receive(&mut self, from: NodeId, message: Message, cx: &mut Context<'_, GoNode>) {
         self.run(
@@ -257,10 +256,6 @@ impl Node for GoNode {
         }
     }
 
-    fn state_value(&mut self) -> Option<Value> {
-        self.state.clone()
-    }
-
     fn describe(message: &Message) -> Value {
         values::value(&message.content)
             .unwrap_or_else(|| Value::Str(format!("{} bytes", message.body.len()).into()))
@@ -270,6 +265,7 @@ impl Node for GoNode {
 /// The state of a [`GoNode`] at a snapshot.
 pub(crate) struct SavedNode {
     id: NodeId,
+    machines: Rc<Machines>,
     machine: SavedMachine,
     accepts: u32,
     calls: usize,
@@ -284,6 +280,7 @@ impl Restorable for GoNode {
     fn save(&mut self) -> SavedNode {
         SavedNode {
             id: self.id,
+            machines: Rc::clone(&self.machines),
             machine: self.running.save(),
             accepts: self.accepts,
             calls: self.calls,
@@ -293,7 +290,8 @@ impl Restorable for GoNode {
         }
     }
 
-    fn restore(saved: &SavedNode, machines: &Rc<Machines>) -> GoNode {
+    fn restore(saved: &SavedNode) -> GoNode {
+        let machines = &saved.machines;
         GoNode {
             id: saved.id,
             machines: Rc::clone(machines),

@@ -41,8 +41,16 @@ impl GoSystem {
         operations: Operations,
     ) -> Result<GoSystem, TargetError> {
         let machines = Rc::new(machines);
+        let shared = Rc::clone(&machines);
+        let mut cluster = Cluster::new(
+            nodes,
+            Rc::new(move |cx| GoNode::start(&shared, cx)),
+            GoNode::hooks(),
+        )?;
+        cluster.reset(&mut Trace::new());
+
         Ok(GoSystem {
-            cluster: Cluster::new(nodes, Rc::clone(&machines))?.with_operations(operations),
+            cluster: cluster.with_operations(operations),
             machines,
             choices: 0,
             saved: None,

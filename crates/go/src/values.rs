@@ -39,10 +39,9 @@ pub(crate) fn event(bytes: &[u8]) -> Option<Event> {
         return None;
     }
 
-    Some(Event {
-        fields,
-        ..Event::new(name)
-    })
+    let mut event = Event::new(name);
+    event.fields = fields;
+    Some(event)
 }
 
 /// Decodes a value. Returns `None` if it is invalid.

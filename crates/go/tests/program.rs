@@ -51,11 +51,10 @@ fn cluster(test: &str) -> Option<Result<Box<dyn System>, TargetError>> {
     let program = unsafe { Program::load(wasm, directory) }.unwrap();
     OPERATIONS.get_or_init(|| program.declaration().unwrap().operations());
 
-    Some(program.start(&Options {
-        nodes: 2,
-        extra: [("test".to_owned(), test.to_owned())].into(),
-        ..Options::default()
-    }))
+    let mut options = Options::default();
+    options.nodes = 2;
+    options.extra = [("test".to_owned(), test.to_owned())].into();
+    Some(program.start(&options))
 }
 
 /// Applies choices that must have an effect, and returns their events.

@@ -79,7 +79,10 @@ impl History {
         let mut observations = Vec::new();
 
         for (time, event) in (0..).zip(events) {
-            declared(event, &mut observations);
+            // A malformed event has ended its execution with a setup error.
+            if declared(event, &mut observations).is_err() {
+                break;
+            }
             for observation in observations.drain(..) {
                 history.observe(time, &observation);
             }

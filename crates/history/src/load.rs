@@ -63,6 +63,7 @@ pub(crate) fn load(spec: &ApiSpec) -> Result<Spec, ApiError> {
                 names.join(", ")
             )));
         }
+        other => unreachable!("unknown kind of API spec: {other:?}"),
     };
 
     // `Nil` becomes a model value unless the user gives it a value.

@@ -5,7 +5,7 @@
 //! and saves it in `target/stale_read`.
 
 use modelfuzz::{
-    AdapterError, ApiSpec, Boot, Context, Node, NodeId, Operation, Request, Simulation, Value,
+    AdapterError, ApiSpec, Context, Node, NodeId, Operation, Persistent, Request, Simulation,
 };
 
 const PRIMARY: NodeId = NodeId(0);
@@ -21,14 +21,21 @@ struct Replica {
     read_from: ReadFrom,
 }
 
+impl Replica {
+    fn start(&read_from: &ReadFrom, cx: &mut Context<'_, Self>) -> Self {
+        Replica {
+            id: cx.id(),
+            read_from,
+        }
+    }
+}
+
+impl Persistent for Replica {
+    type Durable = Option<u64>;
+}
+
 impl Node for Replica {
     type Message = u64;
-    type Durable = Option<u64>;
-    type Options = ReadFrom;
-
-    fn start(id: NodeId, _: u8, &read_from: &ReadFrom, _: Boot, _: &mut Context<'_, Self>) -> Self {
-        Replica { id, read_from }
-    }
 
     fn accepts_call(&self, operation: &str) -> bool {
         self.id == PRIMARY || (operation == "read" && self.read_from == ReadFrom::AnyReplica)
@@ -36,11 +43,14 @@ impl Node for Replica {
 
     fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
         match request.name() {
-            "read" => cx.succeed(request.number(), *cx.disk.contents()),
+            "read" => {
+                let value = *cx.disk().contents();
+                cx.succeed(request.number(), value);
+            }
             "write" => {
                 let value = request.argument("value")?;
-                cx.disk.write(value);
-                cx.disk.sync();
+                cx.disk().write(value);
+                cx.disk().sync();
 
                 // The primary acknowledges the write without waiting for its backups.
                 for backup in cx.peers() {
@@ -54,16 +64,12 @@ impl Node for Replica {
     }
 
     fn receive(&mut self, _: NodeId, value: u64, cx: &mut Context<'_, Self>) {
-        cx.disk.write(value);
-    }
-
-    fn describe(value: &u64) -> Value {
-        Value::from_serde(value)
+        cx.disk().write(value);
     }
 }
 
 fn simulation(read_from: ReadFrom) -> Simulation<Replica> {
-    Simulation::with_options("stale_read", read_from)
+    Simulation::new("stale_read", move |cx| Replica::start(&read_from, cx))
         .operation(Operation::write())
         .operation(Operation::read())
         .api(ApiSpec::built_in("Register"))

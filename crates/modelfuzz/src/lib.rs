@@ -4,51 +4,37 @@
 //! and which nodes crash, and checks the system after every step. Each such decision is a *choice*.
 //! A sequence of choices is a *schedule*, and replaying a schedule reproduces the same *execution*.
 //!
-//! In this example, each node gossips the highest value it has seen, and the test checks that the
-//! nodes converge once the faults stop:
+//! In this example, three nodes gossip the highest node index they have seen, and the test checks
+//! that they converge once the faults stop:
 //!
 //! ```
-//! use modelfuzz::{AdapterError, Boot, Context, Node, NodeId, Operation, Request, Simulation, Value};
+//! use modelfuzz::{Context, Node, NodeId, Simulation};
 //!
 //! struct Replica {
-//!     highest: u64,
+//!     highest: usize,
 //! }
 //!
 //! impl Node for Replica {
-//!     type Message = u64;
-//!     type Durable = (); // The nodes store nothing on disk.
-//!     type Options = ();
+//!     type Message = usize;
 //!
-//!     fn start(_: NodeId, _: u8, _: &(), _: Boot, _: &mut Context<'_, Self>) -> Self {
-//!         Replica { highest: 0 }
-//!     }
-//!
-//!     fn call(&mut self, write: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
-//!         self.highest = self.highest.max(write.argument("value")?);
-//!         cx.succeed(write.number(), ());
-//!         Ok(())
-//!     }
-//!
-//!     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
+//!     fn timeout(&mut self, cx: &mut Context<Self>) {
 //!         for peer in cx.peers() {
 //!             cx.send(peer, self.highest);
 //!         }
 //!     }
 //!
-//!     fn receive(&mut self, _: NodeId, value: u64, _: &mut Context<'_, Self>) {
-//!         self.highest = self.highest.max(value);
-//!     }
-//!
-//!     fn describe(message: &u64) -> Value {
-//!         Value::from_serde(message)
+//!     fn receive(&mut self, from: NodeId, value: usize, cx: &mut Context<Self>) {
+//!         if value < self.highest {
+//!             cx.send(from, self.highest);
+//!         } else {
+//!             self.highest = value;
+//!         }
 //!     }
 //! }
 //!
-//! let simulation = Simulation::<Replica>::new("gossip")
-//!     .operation(Operation::write())
+//! let simulation = Simulation::new("gossip", |cx| Replica { highest: cx.id().index() })
 //!     .after_healing("all nodes agree", |cluster| {
-//!         let values: Vec<u64> = cluster.running().map(|node| node.highest).collect();
-//!         values.iter().all(|value| *value == values[0])
+//!         cluster.running().all(|replica| replica.highest == 2)
 //!     });
 //!
 //! // Call this in a `#[test]`.
@@ -104,8 +90,7 @@
 //!
 //! Everything documented here and in `modelfuzz-assert` follows semantic versioning. The other
 //! `modelfuzz-*` libraries are internal, as are items marked `#[doc(hidden)]`, and may change in any
-//! release. In particular, do not override the hidden members of [`Node`], which exist for our own
-//! tokio, C and Go nodes.
+//! release.
 
 #[cfg(all(feature = "tokio", not(all(target_os = "linux", target_env = "gnu"))))]
 compile_error!("modelfuzz's `tokio` feature requires Linux with glibc");
@@ -130,13 +115,11 @@ mod traced;
 pub use macros::execute;
 pub use modelfuzz_assert::{assert_always, assert_sometimes, assert_unreachable};
 pub use modelfuzz_core::node::{NodeId, ParseNodeError};
-pub use modelfuzz_core::operation::{
-    AdapterError, Argument, Domain, FIRST_READ, Operation, Request,
-};
+pub use modelfuzz_core::operation::{AdapterError, Domain, FIRST_READ, Operation, Request};
 pub use modelfuzz_core::schedule::text::TextError;
 pub use modelfuzz_core::schedule::{ChoiceKind, Schedule, Unsynced};
 pub use modelfuzz_core::state::FaultAction;
-pub use modelfuzz_core::trace::{Event, Fields, Text, Value};
+pub use modelfuzz_core::trace::{Event, Fields, FromValue, Text, Value};
 pub use modelfuzz_core::{
     Api, ApiSpec, CheckError, Consistency, Options, SpecFiles, TargetError, TargetOption, as_set,
     injected_bugs, observation,
@@ -146,9 +129,11 @@ pub use modelfuzz_core::{
 pub use modelfuzz_go as go;
 pub use modelfuzz_simulator::foreign::{ForeignCode, Library, LibraryError};
 pub use modelfuzz_simulator::linked_library;
-pub use modelfuzz_simulator::{Boot, Cluster, Context, Disk, Durable, Links, Node, Timer, Verdict};
+pub use modelfuzz_simulator::{
+    Cluster, ConditionResult, Context, Disk, Durable, Links, Node, Persistent, Timer,
+};
 pub use simulation::Simulation;
-pub use test::{Summary, Test, TestError, test};
+pub use test::{Calls, Summary, Test, TestError, test};
 
 /// Implementation details of this crate's macros.
 #[doc(hidden)]

@@ -36,7 +36,7 @@ fn file_name(path: &str) -> &str {
 ///
 /// ```ignore
 /// libfuzzer_sys::fuzz_target!(|schedule: Schedule| {
-///     modelfuzz::execute(&schedule, || Simulation::<Replica>::new("gossip"));
+///     modelfuzz::execute(&schedule, || Simulation::new("gossip", Replica::start));
 /// });
 /// ```
 ///
@@ -57,7 +57,7 @@ pub fn execute<N: 'static>(
 /// Defines the `main` function of a fuzz target for `cargo fuzz` and `modelfuzz run`.
 ///
 /// ```ignore
-/// modelfuzz::fuzz_target!(Simulation::<Replica>::new("gossip"));
+/// modelfuzz::fuzz_target!(Simulation::new("gossip", Replica::start));
 /// ```
 ///
 /// The argument is a [`Simulation`](crate::Simulation). The macro does nothing under `cargo test`,

@@ -3,7 +3,7 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use modelfuzz::{
-    Boot, Context, Event, Node, NodeId, Schedule, Simulation, SpecFiles, TestError, Unsynced, Value,
+    Context, Event, Node, NodeId, Schedule, Simulation, SpecFiles, TestError, Unsynced,
 };
 use modelfuzz_core::Target;
 use modelfuzz_core::system::System;
@@ -27,15 +27,15 @@ type Script = fn(&mut Context<'_, Logger>);
 
 struct Logger(Script);
 
-impl Node for Logger {
-    type Message = ();
-    type Durable = ();
-    type Options = Script;
-
-    fn start(_: NodeId, _: u8, script: &Script, _: Boot, _: &mut Context<'_, Self>) -> Self {
+impl Logger {
+    fn start(script: &Script, _: &mut Context<'_, Self>) -> Self {
         info!(target: "spec", "Start");
         Logger(*script)
     }
+}
+
+impl Node for Logger {
+    type Message = ();
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
         self.0(cx);
@@ -44,10 +44,6 @@ impl Node for Logger {
     fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
 
     fn crash(self, _: Unsynced, _: &mut Context<'_, Self>) {}
-
-    fn describe((): &()) -> Value {
-        Value::NIL
-    }
 }
 
 impl Drop for Logger {
@@ -57,7 +53,7 @@ impl Drop for Logger {
 }
 
 fn simulation(script: Script) -> Simulation<Logger> {
-    Simulation::with_options("logger", script)
+    Simulation::new("logger", move |cx| Logger::start(&script, cx))
         .nodes(1)
         .events_from_tracing("spec")
 }
@@ -65,7 +61,7 @@ fn simulation(script: Script) -> Simulation<Logger> {
 fn with_spec(script: Script) -> Simulation<Logger> {
     let files = SpecFiles::new([("Roles.tla", SPEC)], "Roles.tla", ("Roles.cfg", CONFIG));
     simulation(script)
-        .spec(move |_| Ok(files.clone()))
+        .spec(files)
         .ignore_events(&["Start", "Stop", "Crash"])
 }
 

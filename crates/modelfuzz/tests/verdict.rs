@@ -4,8 +4,8 @@
 #![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 
 use modelfuzz::{
-    AdapterError, Boot, Context, Event, Node, NodeId, Operation, Request, Simulation, SpecFiles,
-    Summary, TestError, Value, assert_always, assert_sometimes, assert_unreachable,
+    AdapterError, Context, Event, Node, NodeId, Operation, Request, Simulation, SpecFiles, Summary,
+    TestError, assert_always, assert_sometimes, assert_unreachable,
 };
 use modelfuzz_core::Target;
 use modelfuzz_engine::features::CoverageSource;
@@ -44,6 +44,15 @@ struct Counter {
 
 /// The system under test, which has no access to a `Context`.
 impl Counter {
+    fn start(bug: &Bug, _: &mut Context<'_, Self>) -> Self {
+        assert_always!(*bug != Bug::FailsAtStart, "the counter starts");
+        Counter {
+            bug: *bug,
+            count: 0,
+            waiting: Vec::new(),
+        }
+    }
+
     fn add(&mut self) {
         self.count += 1;
 
@@ -73,17 +82,6 @@ impl Drop for Counter {
 
 impl Node for Counter {
     type Message = ();
-    type Durable = ();
-    type Options = Bug;
-
-    fn start(_: NodeId, _: u8, bug: &Bug, _: Boot, _: &mut Context<'_, Self>) -> Self {
-        assert_always!(*bug != Bug::FailsAtStart, "the counter starts");
-        Counter {
-            bug: *bug,
-            count: 0,
-            waiting: Vec::new(),
-        }
-    }
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
         if self.bug == Bug::NeverCounts {
@@ -113,14 +111,10 @@ impl Node for Counter {
     }
 
     fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
-
-    fn describe((): &()) -> Value {
-        Value::NIL
-    }
 }
 
 fn without_spec(bug: Bug) -> Simulation<Counter> {
-    Simulation::with_options("counter", bug)
+    Simulation::new("counter", move |cx| Counter::start(&bug, cx))
         .nodes(1)
         .max_choices(20)
         .operation(Operation::write())
@@ -130,9 +124,7 @@ fn simulation(bug: Bug) -> Simulation<Counter> {
     let config = ("Count.cfg", "INIT Init NEXT Next");
     let spec = SpecFiles::new([("Count.tla", SPEC)], "Count.tla", config);
 
-    without_spec(bug)
-        .spec(move |_| Ok(spec.clone()))
-        .ignore_events(&["Crash"])
+    without_spec(bug).spec(spec).ignore_events(&["Crash"])
 }
 
 fn run(simulation: Simulation<Counter>) -> Result<Summary, TestError> {
@@ -167,7 +159,8 @@ fn the_summary_lists_what_never_happened() {
         "actions that never occurred: Reset",
         r#"assertions that never held: "the count is full", "the count overflows""#,
     ];
-    assert_eq!(run(simulation(Bug::None)).unwrap().missing, expected);
+    let summary = run(simulation(Bug::None)).unwrap().to_string();
+    assert!(summary.ends_with(&expected.join("\n")), "{summary}");
 }
 
 #[test]

@@ -125,11 +125,7 @@ impl QuintSpec {
 
     fn into_files(self) -> SpecFiles {
         let files = self.files.into_iter().map(|(name, _, text)| (name, text));
-        SpecFiles {
-            files: files.collect(),
-            root: self.root,
-            config: self.config,
-        }
+        SpecFiles::from_files(files.collect(), self.root, self.config)
     }
 }
 

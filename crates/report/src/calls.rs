@@ -37,7 +37,7 @@ impl Calls {
     /// Returns `None` unless the event begins a call or concerns a known call.
     pub fn describe(&self, event: &Event) -> Option<CallEvent> {
         let mut observations = Vec::new();
-        declared(event, &mut observations);
+        declared(event, &mut observations).ok()?;
 
         let (number, news, is_reply) = match observations.pop()? {
             Observation::Called { call, .. } => (call, "begins".to_owned(), false),

@@ -672,10 +672,8 @@ mod tests {
 
     fn file(events: &[&'static str]) -> ReproFile {
         let choice = Choice::calls(NodeRef(0), 1);
-        let options = Options {
-            nodes: 4,
-            ..Options::default()
-        };
+        let mut options = Options::default();
+        options.nodes = 4;
 
         let mut log = ExecutionLog::default();
         log.event(&Event::new("Start"));

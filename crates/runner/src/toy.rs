@@ -34,11 +34,11 @@ impl Target for Toy {
     }
 
     fn description(&self) -> Description {
+        let mut defaults = Options::default();
+        defaults.max_choices = 8;
+
         Description {
-            defaults: Options {
-                max_choices: 8,
-                ..Options::default()
-            },
+            defaults,
             options: vec![
                 TargetOption::new("speed", "slow", "Option of this target").allow_in_schedules(),
             ],
@@ -55,11 +55,7 @@ impl Target for Toy {
             ("Toy.tla".to_owned(), SPEC.to_owned()),
             ("Toy.cfg".to_owned(), CONFIG.to_owned()),
         ];
-        Ok(SpecFiles {
-            files,
-            root: "Toy.tla".to_owned(),
-            config: "Toy.cfg".to_owned(),
-        })
+        Ok(SpecFiles::from_files(files, "Toy.tla", "Toy.cfg"))
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {

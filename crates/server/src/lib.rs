@@ -91,11 +91,11 @@ impl Target for Server {
         let mut options = vec![TargetOption::new(CLUSTER, "", help)];
         options.extend(changes::OPTIONS);
 
+        let mut defaults = Options::default();
+        defaults.max_choices = 60;
+
         Description {
-            defaults: Options {
-                max_choices: 60,
-                ..Options::default()
-            },
+            defaults,
             options,
             injected_bugs: &[],
             faults: system::fault_table(),

@@ -7,7 +7,7 @@ use super::node::{Context, Node};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::{Operations, Request, Workload};
 use modelfuzz_core::schedule::{Call, Choice, NodeRef};
-use modelfuzz_core::trace::{Event, Fields, Trace, Value};
+use modelfuzz_core::trace::{Event, Trace, Value, call_number};
 
 const RETURNED: &str = "observe Returned";
 const FAILED: &str = "observe Failed";
@@ -113,7 +113,7 @@ impl<N: Node> Cluster<N> {
             }
 
             // The checks would ignore this outcome, and the real call would stay unchecked.
-            let number = Fields(&event.fields).number("call");
+            let number = call_number(event);
             if !self.workload.has_begun(number) {
                 self.mistake.get_or_insert(format!(
                     "the adapter reports {event}, but no client has made call {number}\n\

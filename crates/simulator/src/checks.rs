@@ -8,24 +8,24 @@ use modelfuzz_core::CheckError;
 
 /// The result of a condition: a `bool`, or a `Result` whose error explains why the condition is
 /// false.
-pub trait Verdict {
+pub trait ConditionResult {
     /// Returns `None` if the condition holds, or else a possibly empty explanation.
     fn violation(self) -> Option<String>;
 }
 
-impl Verdict for bool {
+impl ConditionResult for bool {
     fn violation(self) -> Option<String> {
         (!self).then(String::new)
     }
 }
 
-impl<E: Display> Verdict for Result<(), E> {
+impl<E: Display> ConditionResult for Result<(), E> {
     fn violation(self) -> Option<String> {
         self.err().map(|error| error.to_string())
     }
 }
 
-/// A function that returns the [`Verdict::violation`] of a condition.
+/// A function that returns the [`ConditionResult::violation`] of a condition.
 type Condition<N> = Rc<dyn Fn(&Cluster<N>) -> Option<String>>;
 
 /// The invariants of a [`Cluster`], and the conditions that must hold after the cluster has healed.
@@ -55,7 +55,7 @@ impl<N: Node> Clone for Checks<N> {
 
 impl<N: Node> Checks<N> {
     /// Adds a condition that must hold after every choice.
-    pub fn add_invariant<V: Verdict>(
+    pub fn add_invariant<V: ConditionResult>(
         &mut self,
         name: &'static str,
         condition: impl Fn(&Cluster<N>) -> V + 'static,
@@ -65,7 +65,7 @@ impl<N: Node> Checks<N> {
     }
 
     /// Adds a condition that must become true after the cluster has healed.
-    pub fn add_after_healing<V: Verdict>(
+    pub fn add_after_healing<V: ConditionResult>(
         &mut self,
         name: &'static str,
         condition: impl Fn(&Cluster<N>) -> V + 'static,
@@ -108,7 +108,7 @@ fn first_violation<N: Node>(
     cluster: &Cluster<N>,
 ) -> Option<(&'static str, String)> {
     for (name, condition) in conditions {
-        if let Some(why) = N::OWNER.run(|| condition(cluster)) {
+        if let Some(why) = cluster.hooks.owner.run(|| condition(cluster)) {
             return Some((name, why));
         }
     }

@@ -1,14 +1,17 @@
 //! The simulated cluster, which applies choices to nodes, their disks and the network.
 
 use std::ops::RangeInclusive;
+use std::rc::Rc;
 use std::time::Duration;
 
 use super::callback::Callback;
 use super::checks::Checks;
 use super::clock::Clock;
+use super::disk::{DiskSlot, Persistent};
 use super::faults::{Faults, LastingFaults};
+use super::hooks::Hooks;
 use super::network::{Network, Route};
-use super::node::{Boot, Context, Disk, Links, Node, SendWhen};
+use super::node::{Context, Links, Node, SendWhen};
 use super::state::Reported;
 use modelfuzz_core::environment;
 use modelfuzz_core::node::{NodeId, NodeSet};
@@ -46,11 +49,14 @@ pub fn check_nodes(nodes: u8, supported: RangeInclusive<u8>) -> Result<(), Targe
     Ok(())
 }
 
+/// Starts or restarts a node.
+pub type Start<N> = Rc<dyn Fn(&mut Context<'_, N>) -> N>;
+
 /// A machine with a disk.
 pub(crate) struct Host<N: Node> {
     /// The node that runs on the machine, or `None` after a crash.
     pub(crate) node: Option<N>,
-    pub(crate) disk: Disk<N::Durable>,
+    pub(crate) disk: DiskSlot,
     pub(crate) faults: LastingFaults,
     pub(crate) reported: Reported,
 }
@@ -59,7 +65,7 @@ impl<N: Node> Default for Host<N> {
     fn default() -> Host<N> {
         Host {
             node: None,
-            disk: Disk::default(),
+            disk: DiskSlot::default(),
             faults: LastingFaults::default(),
             reported: Reported::default(),
         }
@@ -71,7 +77,8 @@ impl<N: Node> Default for Host<N> {
 /// Invariants and other conditions receive a reference to it, through which they can inspect nodes
 /// and disks. The engine drives it through [`System`].
 pub struct Cluster<N: Node> {
-    pub(crate) options: N::Options,
+    start: Start<N>,
+    pub(crate) hooks: Hooks<N>,
     pub(crate) hosts: Vec<Host<N>>,
     pub(crate) network: Network<N::Message>,
     pub(crate) clock: Clock<N>,
@@ -88,30 +95,18 @@ pub struct Cluster<N: Node> {
 }
 
 impl<N: Node> Cluster<N> {
-    /// Creates a cluster of `nodes` running nodes. Call [`System::reset`] to see their start-up
-    /// events.
-    ///
-    /// # Errors
-    ///
-    /// Fails if `nodes` is not within [`NODES`].
-    #[doc(hidden)]
-    pub fn new(nodes: u8, options: N::Options) -> Result<Cluster<N>, TargetError> {
-        let mut cluster = Cluster::stopped(nodes, options)?;
-        cluster.start_all(&mut Trace::new());
-        Ok(cluster)
-    }
-
     /// Creates a cluster whose nodes start with the first [`System::reset`].
     ///
     /// # Errors
     ///
     /// Fails if `nodes` is not within [`NODES`].
     #[doc(hidden)]
-    pub fn stopped(nodes: u8, options: N::Options) -> Result<Cluster<N>, TargetError> {
+    pub fn new(nodes: u8, start: Start<N>, hooks: Hooks<N>) -> Result<Cluster<N>, TargetError> {
         check_nodes(nodes, NODES)?;
 
         Ok(Cluster {
-            options,
+            start,
+            hooks,
             hosts: (0..nodes).map(|_| Host::default()).collect(),
             network: Network::new(nodes),
             clock: Clock::new(),
@@ -137,8 +132,11 @@ impl<N: Node> Cluster<N> {
     }
 
     /// Iterates over the synced contents of all disks, including those of nodes that are down.
-    pub fn disks(&self) -> impl ExactSizeIterator<Item = &N::Durable> + Clone {
-        self.hosts.iter().map(|host| host.disk.contents())
+    pub fn disks(&self) -> impl ExactSizeIterator<Item = &N::Durable> + Clone
+    where
+        N: Persistent,
+    {
+        self.hosts.iter().map(|host| host.disk.get().contents())
     }
 
     /// Returns a node, or `None` if it is down or does not exist.
@@ -161,7 +159,7 @@ impl<N: Node> Cluster<N> {
     /// environment.
     fn enter_environment(&self) -> environment::Scope {
         let clock = environment::Clock::Cluster(self.clock.elapsed());
-        environment::enter((N::OWNER == Owner::System).then_some(clock))
+        environment::enter((self.hooks.owner == Owner::System).then_some(clock))
     }
 
     /// Empties all disks and the network, and starts every node for the first time.
@@ -182,19 +180,26 @@ impl<N: Node> Cluster<N> {
 
         let _environment = self.enter_environment();
         for id in (0..self.size()).map(NodeId) {
-            self.start(id, Boot::First, trace);
+            self.start(id, Trigger::Local, trace);
         }
         if N::LINKS == Links::Connections {
             self.connect_all(trace);
         }
     }
 
-    /// Starts a node from its disk.
-    pub(crate) fn start(&mut self, id: NodeId, boot: Boot, trace: &mut Trace) {
+    /// Runs a machine's code with its context.
+    fn with_context(
+        &mut self,
+        id: NodeId,
+        trace: &mut Trace,
+        act: impl FnOnce(&mut Option<N>, &mut Context<'_, N>),
+    ) {
         let nodes = self.size();
         let host = &mut self.hosts[id.index()];
         let mut cx = Context {
             disk: &mut host.disk,
+            owner: self.hooks.owner,
+            is_restarting: false,
             id,
             nodes,
             clock: &mut self.clock,
@@ -207,14 +212,23 @@ impl<N: Node> Cluster<N> {
         };
 
         let callback = Callback::begin(id);
-        host.node = Some(N::OWNER.run(|| N::start(id, nodes, &self.options, boot, &mut cx)));
+        act(&mut host.node, &mut cx);
         callback.end(trace);
+    }
 
-        let unsynced = host.reported.unsynced;
-        let trigger = match boot {
-            Boot::First => Trigger::Local,
-            Boot::Restart => Trigger::Restart { unsynced },
-        };
+    /// Restarts a node from its disk.
+    pub(crate) fn start_again(&mut self, id: NodeId, trace: &mut Trace) {
+        let unsynced = self.hosts[id.index()].reported.unsynced;
+        self.start(id, Trigger::Restart { unsynced }, trace);
+    }
+
+    fn start(&mut self, id: NodeId, trigger: Trigger, trace: &mut Trace) {
+        let start = Rc::clone(&self.start);
+        self.with_context(id, trace, |node, cx| {
+            cx.is_restarting = matches!(trigger, Trigger::Restart { .. });
+            *node = Some(cx.owner.run(|| start(cx)));
+        });
+
         self.report_state(id, trigger, true, trace);
         self.send_messages(id);
     }
@@ -222,42 +236,30 @@ impl<N: Node> Cluster<N> {
     /// Crashes a node. Messages waiting for its disk are discarded, while those already sent stay
     /// in flight.
     fn crash(&mut self, id: NodeId, unsynced: Unsynced, trace: &mut Trace) {
-        let nodes = self.size();
         let host = &mut self.hosts[id.index()];
         match unsynced {
             Unsynced::Lost => host.disk.lose_unsynced(),
             Unsynced::Kept => {
-                N::OWNER.run(|| host.disk.sync());
+                self.hooks.owner.run(|| host.disk.sync());
                 host.reported.unsynced = 0;
             }
         }
 
-        let node = host.node.take().expect("only running nodes crash");
-        let mut cx = Context {
-            disk: &mut host.disk,
-            id,
-            nodes,
-            clock: &mut self.clock,
-            lacks_method: false,
-            sent: &mut self.sent,
-            trace,
-            declared_faults: &self.faults,
-            faults: &mut host.faults,
-            mistake: &mut self.mistake,
-        };
-        let callback = Callback::begin(id);
-        N::OWNER.run(|| node.crash(unsynced, &mut cx));
-        callback.end(trace);
+        self.with_context(id, trace, |node, cx| {
+            let node = node.take().expect("only running nodes crash");
+            cx.owner.run(|| node.crash(unsynced, cx));
+        });
         environment::record_crash(id);
 
         // A crashing node may still emit events, but it cannot write, and only its kernel can send.
+        let host = &mut self.hosts[id.index()];
         host.disk.lose_unsynced();
         host.faults.end();
-        if N::HAS_KERNEL {
+        if self.hooks.has_kernel {
             self.send_messages(id);
         }
         self.sent.clear();
-        N::OWNER.run(|| self.clock.cancel_all(id));
+        self.hooks.owner.run(|| self.clock.cancel_all(id));
 
         if self.movements.is_some() {
             for (to, message) in self.network.waiting(id) {
@@ -307,7 +309,7 @@ impl<N: Node> Cluster<N> {
             return false;
         }
 
-        N::OWNER.run(|| disk.sync());
+        self.hooks.owner.run(|| disk.sync());
         self.hosts[id.index()].reported.unsynced = 0;
         self.network.release(id);
 
@@ -344,25 +346,10 @@ impl<N: Node> Cluster<N> {
         act: impl FnOnce(&mut N, &mut Context<'_, N>),
     ) {
         let first_event = trace.len();
-        let nodes = self.size();
-        let host = &mut self.hosts[id.index()];
-        let node = host.node.as_mut().expect("only running nodes are called");
-        let mut cx = Context {
-            disk: &mut host.disk,
-            id,
-            nodes,
-            clock: &mut self.clock,
-            lacks_method: false,
-            sent: &mut self.sent,
-            trace,
-            declared_faults: &self.faults,
-            faults: &mut host.faults,
-            mistake: &mut self.mistake,
-        };
-
-        let callback = Callback::begin(id);
-        N::OWNER.run(|| act(node, &mut cx));
-        callback.end(trace);
+        self.with_context(id, trace, |node, cx| {
+            let node = node.as_mut().expect("only running nodes are called");
+            cx.owner.run(|| act(node, cx));
+        });
 
         self.report_state(id, trigger, trace.len() > first_event, trace);
         self.send_messages(id);
@@ -383,7 +370,7 @@ impl<N: Node> Cluster<N> {
                 continue;
             };
 
-            let content = N::OWNER.run(|| N::describe(&message));
+            let content = self.hooks.owner.run(|| N::describe(&message));
             if let Some(message) = self.network.send(route, message, waits) {
                 movements.push(Movement {
                     message,
@@ -426,13 +413,13 @@ impl<N: Node> System for Cluster<N> {
         let _environment = self.enter_environment();
 
         // Dropping a message or timer can also run the system's code.
-        N::OWNER.run(|| {
+        self.hooks.owner.run(|| {
             self.network.reset();
             self.clock = Clock::new();
 
             for host in &mut self.hosts {
                 host.node = None;
-                host.disk.wipe();
+                host.disk = DiskSlot::default();
                 host.reported = Reported::default();
                 host.faults.end();
             }
@@ -469,7 +456,7 @@ impl<N: Node> System for Cluster<N> {
 
         for host in &mut self.hosts {
             if let Some(node) = &mut host.node {
-                N::OWNER.run(|| node.check())?;
+                self.hooks.owner.run(|| node.check())?;
             }
         }
         self.checks.check_invariants(self)
@@ -563,13 +550,14 @@ impl<N: Node> Cluster<N> {
     fn restart(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
         let id = node.resolve(self.size(), |id| !self.is_up(id))?;
         for peer in self.running_ids() {
-            self.call(peer, trace, |node, cx| node.peer_restarts(id, cx));
+            let peer_restarts = self.hooks.peer_restarts;
+            self.call(peer, trace, |node, cx| peer_restarts(node, id, cx));
         }
 
         if N::LINKS == Links::Connections {
             self.restart_connected(id, trace);
         } else {
-            self.start(id, Boot::Restart, trace);
+            self.start_again(id, trace);
         }
 
         Some(Choice::Restart {
@@ -587,7 +575,9 @@ impl<N: Node> Cluster<N> {
     /// Returns whether a node is running and satisfies the condition.
     pub(crate) fn fulfils(&self, id: NodeId, condition: impl Fn(&N) -> bool) -> bool {
         let _environment = self.enter_environment();
-        N::OWNER.run(|| self.node(id).is_some_and(condition))
+        self.hooks
+            .owner
+            .run(|| self.node(id).is_some_and(condition))
     }
 
     /// Resolves an operand to a running node that satisfies the condition.

@@ -6,7 +6,7 @@
 
 use super::cluster::Cluster;
 use super::network::Route;
-use super::node::{Boot, Node};
+use super::node::Node;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::trace::Trace;
@@ -39,7 +39,7 @@ impl<N: Node> Cluster<N> {
         }
 
         let peers = self.running_ids();
-        self.start(id, Boot::Restart, trace);
+        self.start_again(id, trace);
         for peer in peers {
             self.open(id, peer, trace);
         }
@@ -66,20 +66,21 @@ impl<N: Node> Cluster<N> {
         self.call(other, trace, |node, cx| node.connected(one, cx));
     }
 
-    /// Calls [`Node::network_changed`] if a choice may have changed which machines are reachable.
+    /// Notifies the nodes if a choice may have changed which machines are reachable.
     pub(crate) fn announce_network_change(&mut self, choice: Choice, trace: &mut Trace) {
         let is_change = matches!(
             choice,
             Choice::Crash { .. } | Choice::Restart { .. } | Choice::Partition { .. } | Choice::Heal
         );
-        if !N::HAS_KERNEL || !is_change {
+        if !self.hooks.has_kernel || !is_change {
             return;
         }
 
         for from in self.running_ids() {
             let all = (0..self.size()).map(NodeId);
             let cut_off = Vec::from_iter(all.filter(|&to| self.network.is_cut(Route { from, to })));
-            self.call(from, trace, |node, cx| node.network_changed(&cut_off, cx));
+            let network_changed = self.hooks.network_changed;
+            self.call(from, trace, |node, cx| network_changed(node, &cut_off, cx));
         }
     }
 

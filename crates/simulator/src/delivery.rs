@@ -6,6 +6,7 @@ use modelfuzz_core::system::Moved;
 use modelfuzz_core::trace::{Event, Trace, Value};
 
 use super::cluster::Cluster;
+use super::hooks::Hooks;
 use super::network::Route;
 use super::node::{Links, Node};
 
@@ -105,13 +106,14 @@ impl<N: Node> Cluster<N> {
 
         self.record(route, number, Moved::Lost);
 
-        let event = message_event::<N>("DropMessage", route, &message);
+        let event = message_event(&self.hooks, "DropMessage", route, &message);
         let trigger = Trigger::Lost(self.spec_messages(route, &message));
         trace.push(self.with_report(event, trigger, None));
 
         for id in [route.from, route.to] {
             if self.is_up(id) {
-                self.call(id, trace, |node, cx| node.lost(&message, cx));
+                let lost = self.hooks.lost;
+                self.call(id, trace, |node, cx| lost(node, &message, cx));
             }
         }
     }
@@ -121,13 +123,15 @@ impl<N: Node> Cluster<N> {
             return None;
         }
         let route = self.pick_link(link, |route| {
-            self.network.head(route).is_some_and(N::can_duplicate)
+            self.network
+                .head(route)
+                .is_some_and(self.hooks.can_duplicate)
         })?;
 
         self.release_message(route, 0, trace);
         // Cloning the message runs the system's code.
-        let (original, message) = N::OWNER.run(|| self.network.duplicate(route));
-        let event = message_event::<N>("DuplicateMessage", route, message);
+        let (original, message) = self.hooks.owner.run(|| self.network.duplicate(route));
+        let event = message_event(&self.hooks, "DuplicateMessage", route, message);
         let message = self
             .network
             .head(route)
@@ -158,9 +162,14 @@ impl<N: Node> Cluster<N> {
     }
 }
 
-fn message_event<N: Node>(name: &'static str, route: Route, message: &N::Message) -> Event {
+fn message_event<N: Node>(
+    hooks: &Hooks<N>,
+    name: &'static str,
+    route: Route,
+    message: &N::Message,
+) -> Event {
     Event::new(name)
         .with("i", Value::Node(route.from))
         .with("j", Value::Node(route.to))
-        .with("m", N::OWNER.run(|| N::describe(message)))
+        .with("m", hooks.owner.run(|| N::describe(message)))
 }

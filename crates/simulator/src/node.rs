@@ -1,5 +1,6 @@
-//! The node interface and the simulated disk.
+//! The node interface, and a node's access to the simulation.
 
+use std::fmt::Debug;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -7,6 +8,7 @@ use serde_core::Serialize;
 
 use super::callback;
 use super::clock::{Clock, Timer};
+use super::disk::{Disk, DiskSlot, Persistent};
 use super::faults::{Faults, LastingFaults};
 use modelfuzz_core::CheckError;
 use modelfuzz_core::Owner;
@@ -15,121 +17,12 @@ use modelfuzz_core::operation::{AdapterError, Request};
 use modelfuzz_core::schedule::Unsynced;
 use modelfuzz_core::trace::{Event, Value};
 
-/// The contents of a node's disk.
-///
-/// Three implementations are provided: `()` stores nothing, `Option<T>` keeps the last write, and
-/// `Vec<T>` appends every write.
-pub trait Durable: Default {
-    /// One write to the disk.
-    type Write;
-
-    /// Applies a write to the contents.
-    fn apply(&mut self, write: &Self::Write);
-}
-
-impl Durable for () {
-    type Write = ();
-
-    fn apply(&mut self, (): &()) {}
-}
-
-impl<T: Clone> Durable for Option<T> {
-    type Write = T;
-
-    fn apply(&mut self, write: &T) {
-        *self = Some(write.clone());
-    }
-}
-
-impl<T: Clone> Durable for Vec<T> {
-    type Write = T;
-
-    fn apply(&mut self, write: &T) {
-        self.push(write.clone());
-    }
-}
-
-/// A simulated disk. A crash may lose all writes since the last sync.
-///
-/// ```
-/// # mod modelfuzz {
-/// #     pub use modelfuzz_simulator::{Disk, Durable};
-/// # }
-/// use modelfuzz::{Disk, Durable};
-///
-/// #[derive(Default)]
-/// struct Term(u64);
-///
-/// impl Durable for Term {
-///     type Write = u64;
-///
-///     fn apply(&mut self, term: &u64) {
-///         self.0 = *term;
-///     }
-/// }
-///
-/// let mut disk: Disk<Term> = Disk::default();
-/// disk.write(7);
-/// assert_eq!(disk.contents().0, 0);
-/// disk.sync();
-/// assert_eq!(disk.contents().0, 7);
-/// ```
-#[derive(Clone, Debug)]
-pub struct Disk<D: Durable> {
-    synced: D,
-    unsynced: Vec<D::Write>,
-}
-
-// Deriving this would require the write type to implement `Default`.
-impl<D: Durable> Default for Disk<D> {
-    fn default() -> Disk<D> {
-        Disk {
-            synced: D::default(),
-            unsynced: Vec::new(),
-        }
-    }
-}
-
-impl<D: Durable> Disk<D> {
-    /// Buffers a write, which becomes durable at the next sync.
-    pub fn write(&mut self, write: D::Write) {
-        self.unsynced.push(write);
-    }
-
-    /// Makes all writes durable.
-    pub fn sync(&mut self) {
-        for write in self.unsynced.drain(..) {
-            self.synced.apply(&write);
-        }
-    }
-
-    /// Returns whether there are unsynced writes.
-    pub fn is_dirty(&self) -> bool {
-        !self.unsynced.is_empty()
-    }
-
-    /// Discards all writes since the last sync.
-    pub fn lose_unsynced(&mut self) {
-        self.unsynced.clear();
-    }
-
-    /// Empties the disk.
-    pub(crate) fn wipe(&mut self) {
-        self.synced = D::default();
-        self.unsynced.clear();
-    }
-
-    /// Returns the durable contents, which exclude unsynced writes.
-    pub fn contents(&self) -> &D {
-        &self.synced
-    }
-}
-
 /// A node's access to the simulation while it handles an input. Use it to send messages, write to
 /// disk, set timers, emit events and respond to clients.
 pub struct Context<'a, N: Node> {
-    /// The node's disk.
-    pub disk: &'a mut Disk<N::Durable>,
+    pub(crate) disk: &'a mut DiskSlot,
+    pub(crate) owner: Owner,
+    pub(crate) is_restarting: bool,
     pub(crate) id: NodeId,
     pub(crate) nodes: u8,
     pub(crate) clock: &'a mut Clock<N>,
@@ -154,6 +47,25 @@ impl<N: Node> Context<'_, N> {
     /// Returns this node's ID.
     pub fn id(&self) -> NodeId {
         self.id
+    }
+
+    /// Returns the number of nodes, including those that are down.
+    pub fn nodes(&self) -> u8 {
+        self.nodes
+    }
+
+    /// Returns whether this is the start function's call after a crash, rather than the node's first
+    /// start. It is false in every method of [`Node`].
+    pub fn is_restarting(&self) -> bool {
+        self.is_restarting
+    }
+
+    /// Returns the node's disk, which is empty at the start of an execution.
+    pub fn disk(&mut self) -> &mut Disk<N::Durable>
+    where
+        N: Persistent,
+    {
+        self.disk.get_mut()
     }
 
     /// Lists all other nodes, including those that are down.
@@ -231,7 +143,7 @@ impl<N: Node> Context<'_, N> {
     /// builds one from a struct or enum.
     #[track_caller]
     pub fn emit(&mut self, mut event: Event) {
-        if N::OWNER == Owner::System {
+        if self.owner == Owner::System {
             event.location.get_or_insert(std::panic::Location::caller());
         }
 
@@ -244,15 +156,6 @@ impl<N: Node> Context<'_, N> {
     pub fn report_setup_error(&mut self, error: impl std::fmt::Display) {
         self.mistake.get_or_insert_with(|| error.to_string());
     }
-}
-
-/// Why a node is starting.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Boot {
-    /// The node is starting for the first time in this execution, with an empty disk.
-    First,
-    /// The node is restarting after a crash, and should recover from its disk.
-    Restart,
 }
 
 /// The network's delivery guarantees. In every mode, messages may be delayed arbitrarily.
@@ -281,14 +184,12 @@ pub enum Links {
 /// with a synced disk, unless you enable `Simulation::slow_disks`. If [`Node::synced`] writes
 /// again, the cluster syncs again, up to 16 times in a row.
 ///
+/// A node that stores anything on disk also implements [`Persistent`].
+///
 /// See the `modelfuzz` crate documentation for a complete example.
 pub trait Node: Sized {
     /// The messages that nodes send to each other.
-    type Message: Clone;
-    /// The state that survives a crash. Use `()` if the node stores nothing on disk.
-    type Durable: Durable;
-    /// Settings shared by all nodes, which are passed to [`Node::start`].
-    type Options;
+    type Message: Clone + Debug;
 
     /// Whether the system has a clock that advances in ticks. If not, [`Node::tick`] is never
     /// called.
@@ -301,29 +202,6 @@ pub trait Node: Sized {
     /// The network's delivery guarantees. Defaults to [`Links::Unordered`].
     const LINKS: Links = Links::Unordered;
 
-    /// Who is blamed for a panic in the node. Only C and Go nodes override this.
-    #[doc(hidden)]
-    const OWNER: Owner = Owner::System;
-
-    /// Whether a `timeout` choice keeps firing timers until one has a visible effect. Only async
-    /// nodes override this, because tokio has many internal timers.
-    #[doc(hidden)]
-    const SKIPS_SILENT_TIMERS: bool = false;
-
-    /// Whether the node simulates TCP, in which case it receives [`Node::network_changed`] and can
-    /// close its connections in [`Node::crash`]. Only async nodes override this.
-    #[doc(hidden)]
-    const HAS_KERNEL: bool = false;
-
-    /// Starts or restarts a node. Recover any durable state from `cx.disk.contents()`.
-    fn start(
-        id: NodeId,
-        nodes: u8,
-        options: &Self::Options,
-        boot: Boot,
-        cx: &mut Context<'_, Self>,
-    ) -> Self;
-
     /// Handles a new connection to a peer. Only used with [`Links::Connections`].
     ///
     /// It is called on both ends when the cluster first starts, when either node restarts, and
@@ -335,33 +213,6 @@ pub trait Node: Sized {
 
     /// Handles a message from another node.
     fn receive(&mut self, from: NodeId, message: Self::Message, cx: &mut Context<'_, Self>);
-
-    /// Notifies the sender and receiver of a lost message. Only async nodes use this, to break the
-    /// affected connection.
-    #[doc(hidden)]
-    fn lost(&mut self, message: &Self::Message, cx: &mut Context<'_, Self>) {
-        let _ = (message, cx);
-    }
-
-    /// Tells the node that a peer is about to restart. Only async nodes use this method.
-    #[doc(hidden)]
-    fn peer_restarts(&mut self, peer: NodeId, cx: &mut Context<'_, Self>) {
-        let _ = (peer, cx);
-    }
-
-    /// Tells the node that a partition has changed, or that a node has crashed or restarted.
-    /// `cut_off` lists the nodes behind the partition. Only async nodes use this method.
-    #[doc(hidden)]
-    fn network_changed(&mut self, cut_off: &[NodeId], cx: &mut Context<'_, Self>) {
-        let _ = (cut_off, cx);
-    }
-
-    /// Returns whether the network may clone a message. Only async nodes use this method.
-    #[doc(hidden)]
-    fn can_duplicate(message: &Self::Message) -> bool {
-        let _ = message;
-        true
-    }
 
     /// Handles a timeout, for example by starting an election or resending a message.
     ///
@@ -432,11 +283,15 @@ pub trait Node: Sized {
         let _ = (unsynced, cx);
     }
 
-    /// Converts a message to the value shown in reports and events, usually the record that the
-    /// spec uses. [`Value::from_serde`] works for most message types.
+    /// Converts a message to the value shown in reports and events. Its kinds and numbers guide the
+    /// search, even without a spec.
     ///
-    /// The message kinds and numbers in this value guide the search, even without a spec.
-    fn describe(message: &Self::Message) -> Value;
+    /// The default reads the message's `Debug` output, so `Vote { term: 2 }` becomes
+    /// `[type |-> "Vote", term |-> 2]`. [`Value::from_serde`] is faster, and can rename the fields
+    /// to those of the spec.
+    fn describe(message: &Self::Message) -> Value {
+        super::from_debug(message)
+    }
 
     /// Returns the node's state as a struct or map whose fields are named after spec variables:
     ///
@@ -461,13 +316,6 @@ pub trait Node: Sized {
     /// must, and none may stop. A node that owns no variables returns a struct without fields, such as
     /// `struct Client {}`.
     fn state(&self) -> impl Serialize {}
-
-    /// Returns [`Node::state`] as a value, or `None` if it cannot be observed right now. Only async, C
-    /// and Go nodes override this.
-    #[doc(hidden)]
-    fn state_value(&mut self) -> Option<Value> {
-        Some(Value::from_serde(&self.state()))
-    }
 
     /// Translates a message to the spec's messages, for `Simulation::message_variable`. The default
     /// is the single value from [`Node::describe`].

@@ -2,9 +2,9 @@
 
 use super::clock::Clock;
 use super::cluster::Cluster;
+use super::disk::{Disk, Durable, Persistent};
 use super::faults::LastingFaults;
 use super::network::Network;
-use super::node::{Disk, Durable, Node};
 use super::state::Reported;
 use modelfuzz_core::operation::Workload;
 use modelfuzz_core::system::Movement;
@@ -14,7 +14,7 @@ use modelfuzz_core::system::Movement;
 /// Rust and C nodes replay a prefix quickly enough to do without this. Go programs are slow, so
 /// their system wraps a [`Cluster`] and calls [`Cluster::save`] from
 /// [`System::save_snapshot`](modelfuzz_core::system::System::save_snapshot).
-pub trait Restorable: Node<Durable: Clone + Durable<Write: Clone>> {
+pub trait Restorable: Persistent<Durable: Clone + Durable<Write: Clone>> {
     /// The state of a running node, without its disk.
     type Saved;
 
@@ -22,7 +22,7 @@ pub trait Restorable: Node<Durable: Clone + Durable<Write: Clone>> {
     fn save(&mut self) -> Self::Saved;
 
     /// Recreates a node from a saved state. The cluster has already dropped all previous nodes.
-    fn restore(saved: &Self::Saved, options: &Self::Options) -> Self;
+    fn restore(saved: &Self::Saved) -> Self;
 }
 
 /// The state of a cluster between two choices.
@@ -44,13 +44,13 @@ impl<N: Restorable> Cluster<N> {
     /// Takes a snapshot of the nodes, their disks and the network.
     pub fn save(&mut self) -> Snapshot<N> {
         // Cloning disks and messages also runs the system's code.
-        let _scope = N::OWNER.enter();
+        let _scope = self.hooks.owner.enter();
 
         let mut nodes = Vec::new();
         let mut disks = Vec::new();
         for host in &mut self.hosts {
             nodes.push(host.node.as_mut().map(N::save));
-            disks.push(host.disk.clone());
+            disks.push(host.disk.get().clone());
         }
 
         Snapshot {
@@ -72,7 +72,7 @@ impl<N: Restorable> Cluster<N> {
 
     /// Restores a snapshot of this cluster.
     pub fn restore(&mut self, snapshot: &Snapshot<N>) {
-        let _scope = N::OWNER.enter();
+        let _scope = self.hooks.owner.enter();
 
         // Dropping a node may release resources that a new node needs.
         for host in &mut self.hosts {
@@ -80,11 +80,11 @@ impl<N: Restorable> Cluster<N> {
         }
 
         for (index, host) in self.hosts.iter_mut().enumerate() {
-            host.disk = snapshot.disks[index].clone();
+            *host.disk.get_mut() = snapshot.disks[index].clone();
             host.faults = snapshot.faults[index].clone();
             host.reported = snapshot.reported[index].clone();
             if let Some(saved) = &snapshot.nodes[index] {
-                host.node = Some(N::restore(saved, &self.options));
+                host.node = Some(N::restore(saved));
             }
         }
 

@@ -7,6 +7,7 @@ use modelfuzz_core::state::{Message, NodeState, StateReport, Trigger, Waiting};
 use modelfuzz_core::trace::{Event, Trace, Value};
 
 use super::cluster::Cluster;
+use super::hooks::Hooks;
 use super::network::Route;
 use super::node::{Node, SendWhen};
 
@@ -56,9 +57,9 @@ impl<N: Node> Cluster<N> {
         has_events: bool,
         trace: &mut Trace,
     ) {
-        let node = self.hosts[id.index()].node.as_mut();
+        let node = self.hosts[id.index()].node.as_ref();
         let node = node.expect("only running nodes report their state");
-        let state = N::OWNER.run(|| node.state_value());
+        let state = self.hooks.owner.run(|| (self.hooks.state)(node));
         let is_observable = state.is_some();
         let state = state.unwrap_or(Value::NIL);
         let is_stateless = matches!(&state, Value::Record(fields) if fields.is_empty());
@@ -102,7 +103,7 @@ impl<N: Node> Cluster<N> {
         let mut sent = Vec::new();
         let mut is_visible = !host.disk.is_dirty();
         for (to, message, when) in &self.sent {
-            sent.extend(translate::<N>(Route { from: id, to: *to }, message));
+            sent.extend(translate(&self.hooks, Route { from: id, to: *to }, message));
             is_visible |= *when == SendWhen::Now;
         }
 
@@ -142,7 +143,7 @@ impl<N: Node> Cluster<N> {
         if !self.reports_state() {
             return Vec::new();
         }
-        translate::<N>(route, message)
+        translate(&self.hooks, route, message)
     }
 
     /// Tells the model which fault an event stands for, so that it can apply the spec's own action.
@@ -169,8 +170,12 @@ fn is_unit(value: &Value) -> bool {
     matches!(value, Value::Seq(items) if items.is_empty()) || *value == Value::NIL
 }
 
-fn translate<N: Node>(Route { from, to }: Route, message: &N::Message) -> Vec<Message> {
-    let contents = N::OWNER.run(|| N::spec_messages(from, to, message));
+fn translate<N: Node>(
+    hooks: &Hooks<N>,
+    Route { from, to }: Route,
+    message: &N::Message,
+) -> Vec<Message> {
+    let contents = hooks.owner.run(|| N::spec_messages(from, to, message));
     contents
         .into_iter()
         .map(|content| Message { from, to, content })

@@ -21,7 +21,7 @@ impl<N: Node> Cluster<N> {
         if has_effect && self.clock.has_timer(id) {
             // It must be possible to sync without jumping ahead to a distant timer.
             self.sync_until_clean(id, trace);
-        } else if N::SKIPS_SILENT_TIMERS && self.clock.has_timer(id) {
+        } else if self.hooks.skips_silent_timers && self.clock.has_timer(id) {
             self.fire_until_effect(id, trace);
             has_effect = true;
         } else {

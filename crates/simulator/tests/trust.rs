@@ -1,12 +1,14 @@
 //! Tests for the boundary between modelfuzz and an adapter.
 
+use std::rc::Rc;
+
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::{AdapterError, Operation, Operations, Request};
 use modelfuzz_core::schedule::Unsynced;
 use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::{Trace, Value};
 use modelfuzz_core::{CheckError, Owner};
-use modelfuzz_simulator::{Boot, Cluster, Context, Durable, Node};
+use modelfuzz_simulator::{Cluster, Context, Durable, Node, Persistent};
 
 /// Checks that a panic here would be blamed on the system, and returns the value.
 #[track_caller]
@@ -16,7 +18,7 @@ fn in_system<T>(value: T) -> T {
 }
 
 /// A node, message and disk that checks the owner in each call.
-#[derive(Default)]
+#[derive(Debug, Default)]
 struct Probe;
 
 impl Clone for Probe {
@@ -33,21 +35,25 @@ impl Durable for Probe {
     }
 }
 
-impl Node for Probe {
-    type Message = Probe;
-    type Durable = Probe;
-    type Options = ();
-
-    fn start(_: NodeId, _: u8, _: &(), _: Boot, _: &mut Context<'_, Self>) -> Probe {
+impl Probe {
+    fn start(_: &mut Context<'_, Self>) -> Probe {
         in_system(Probe)
     }
+}
+
+impl Persistent for Probe {
+    type Durable = Probe;
+}
+
+impl Node for Probe {
+    type Message = Probe;
 
     fn accepts_call(&self, _: &str) -> bool {
         in_system(true)
     }
 
     fn call(&mut self, _: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
-        cx.disk.write(());
+        cx.disk().write(());
         cx.send(NodeId(1), in_system(Probe));
         Ok(())
     }
@@ -76,9 +82,10 @@ impl Node for Probe {
 #[test]
 fn the_cluster_calls_an_adapter_as_the_system() {
     let _scope = Owner::Modelfuzz.enter();
-    let mut cluster = Cluster::<Probe>::new(2, ())
+    let mut cluster = Cluster::new(2, Rc::new(Probe::start), Default::default())
         .unwrap()
         .with_operations(Operations::new([Operation::write()]).unwrap());
+    cluster.reset(&mut Vec::new());
     cluster.watch_messages(true);
 
     for choice in [

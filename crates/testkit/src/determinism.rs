@@ -20,10 +20,8 @@ const SCHEDULES: u64 = 60;
 /// The `check-target` subcommand also compares executions across processes.
 pub fn check_determinism(target: &dyn Target, options: &Options) {
     for nodes in [3, 5] {
-        let options = Options {
-            nodes,
-            ..options.clone()
-        };
+        let mut options = options.clone();
+        options.nodes = nodes;
         let mut used = target.system(&options).unwrap();
 
         for seed in 0..SCHEDULES {

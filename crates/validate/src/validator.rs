@@ -85,10 +85,8 @@ impl Validator {
         let actions = spec.action_names();
         let variables = spec.variables().to_vec();
 
-        let options = Options {
-            frontier: settings.max_matching_states,
-            ..Options::default()
-        };
+        let mut options = Options::default();
+        options.frontier = settings.max_matching_states;
         let mut model = Model::from_spec(spec, &[], &options)?;
         // A log may leave several states possible. One state that satisfies the invariants is
         // enough.

@@ -49,10 +49,8 @@ mod tests {
 
     fn allowing(value: &str) -> Result<String, TargetError> {
         let extra = [(OPTION.name.to_owned(), value.to_owned())].into();
-        let options = Options {
-            extra,
-            ..Options::default()
-        };
+        let mut options = Options::default();
+        options.extra = extra;
         configure(
             "KnownBugs = {}",
             &options,

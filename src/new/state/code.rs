@@ -12,7 +12,7 @@ const ORDERED_LINKS: &str = "    // The spec keeps messages in queues.
 
 const SPEC_MESSAGES: &str = "
     /// Translates a message to the spec's messages, whose fields are listed in `spec/state.rs`.
-    fn spec_messages(_from: NodeId, _to: NodeId, message: &Message) -> Vec<Value> {
+    fn spec_messages(_from: NodeId, _to: NodeId, message: &Message) -> Vec<modelfuzz::Value> {
         vec![Self::describe(message)]
     }
 ";

@@ -28,7 +28,7 @@ use std::sync::Arc;
 
 pub use declaration::Declaration;
 pub use grammar::{Grammar, Habits, OptionalPart, REQUEST};
-pub use request::{AdapterError, Argument, Request};
+pub use request::{AdapterError, Request};
 pub use workload::{EarlierResult, FIRST_READ, Workload};
 
 use crate::TargetError;

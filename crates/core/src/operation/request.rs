@@ -3,7 +3,7 @@
 use std::fmt;
 
 use crate::node::NodeId;
-use crate::trace::{Event, Fields, Text, Value};
+use crate::trace::{Event, Fields, FromValue, Text, Value};
 
 /// A client's call to an operation, with concrete argument values.
 ///
@@ -48,7 +48,7 @@ impl Request {
     /// # Errors
     ///
     /// Fails if the operation has no such argument, or if its value cannot be converted to `T`.
-    pub fn argument<T: Argument>(&self, name: &str) -> Result<T, AdapterError> {
+    pub fn argument<T: FromValue>(&self, name: &str) -> Result<T, AdapterError> {
         let operation = &self.operation;
         let Some(value) = Fields(&self.arguments).get(name) else {
             let names = Vec::from_iter(self.arguments.iter().map(|(name, _)| name.as_ref()));
@@ -104,82 +104,6 @@ impl fmt::Display for AdapterError {
 }
 
 impl std::error::Error for AdapterError {}
-
-/// A type that [`Request::argument`] can return.
-pub trait Argument: Sized {
-    /// How error messages describe the type, such as `a string`.
-    const DESCRIPTION: &'static str;
-
-    /// Converts a value, or returns `None` if it has a different type or is out of range.
-    fn from_value(value: &Value) -> Option<Self>;
-}
-
-impl Argument for Value {
-    const DESCRIPTION: &'static str = "a value";
-
-    fn from_value(value: &Value) -> Option<Value> {
-        Some(value.clone())
-    }
-}
-
-impl Argument for bool {
-    const DESCRIPTION: &'static str = "a Boolean";
-
-    fn from_value(value: &Value) -> Option<bool> {
-        match value {
-            Value::Bool(truth) => Some(*truth),
-            _ => None,
-        }
-    }
-}
-
-impl Argument for String {
-    const DESCRIPTION: &'static str = "a string";
-
-    fn from_value(value: &Value) -> Option<String> {
-        match value {
-            Value::Str(text) => Some(text.to_string()),
-            _ => None,
-        }
-    }
-}
-
-impl Argument for NodeId {
-    const DESCRIPTION: &'static str = "a node";
-
-    fn from_value(value: &Value) -> Option<NodeId> {
-        value.to_node()
-    }
-}
-
-/// Converts `Nil`, such as the result of reading a missing key, to `None`.
-impl<T: Argument> Argument for Option<T> {
-    const DESCRIPTION: &'static str = T::DESCRIPTION;
-
-    fn from_value(value: &Value) -> Option<Option<T>> {
-        if *value == Value::NIL {
-            return Some(None);
-        }
-        T::from_value(value).map(Some)
-    }
-}
-
-macro_rules! integer_arguments {
-    ($($type:ty),*) => {$(
-        impl Argument for $type {
-            const DESCRIPTION: &'static str = concat!("an integer (", stringify!($type), ")");
-
-            fn from_value(value: &Value) -> Option<$type> {
-                match value {
-                    Value::Int(number) => TryInto::<$type>::try_into(*number).ok(),
-                    _ => None,
-                }
-            }
-        }
-    )*};
-}
-
-integer_arguments!(i32, i64, u8, u16, u32, u64, usize);
 
 #[cfg(test)]
 mod tests {

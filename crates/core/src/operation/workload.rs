@@ -3,7 +3,7 @@
 use super::{Domain, Operation, Operations, Request};
 use crate::node::NodeId;
 use crate::schedule::Call;
-use crate::trace::{Event, Fields, Text, Value};
+use crate::trace::{Event, Fields, Text, Value, call_number};
 
 /// The spacing between one call's fresh arguments. It exceeds any call number that a schedule can
 /// assign.
@@ -222,7 +222,7 @@ impl Workload {
         if event.name == "observe Returned"
             && let Some(result) = event.field("result")
         {
-            self.succeed(Fields(&event.fields).number("call"), result);
+            self.succeed(call_number(event), result);
         }
     }
 

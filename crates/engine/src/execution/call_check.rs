@@ -251,7 +251,7 @@ mod tests {
     fn observe(check: &mut CallCheck, events: &[Event]) -> Result<(), Failure> {
         for event in events {
             let mut observations = Vec::new();
-            declared(event, &mut observations);
+            declared(event, &mut observations).unwrap();
             check.observe(&observations[0], event, &mut ())?;
         }
         Ok(())

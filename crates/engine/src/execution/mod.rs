@@ -108,7 +108,7 @@ impl From<TargetError> for SetUpError {
 ///             ("Counter.tla".into(), SPEC.into()),
 ///             ("Counter.cfg".into(), config.into()),
 ///         ];
-///         Ok(SpecFiles { files, root: "Counter.tla".into(), config: "Counter.cfg".into() })
+///         Ok(SpecFiles::from_files(files, "Counter.tla", "Counter.cfg"))
 ///     }
 ///     fn system(&self, _: &Options) -> Result<Box<dyn System>, TargetError> {
 ///         Ok(Box::new(Counter))
@@ -163,10 +163,9 @@ impl Execution {
         let mut system = target.system(options)?;
 
         // A system may override the node count in the options, as a cluster file does.
-        let options = &Options {
-            nodes: system.nodes(),
-            ..options.clone()
-        };
+        let mut options = options.clone();
+        options.nodes = system.nodes();
+        let options = &options;
         if options.symmetry && options.nodes > MAX_SYMMETRIC_NODES {
             return Err(SetUpError::Options(format!(
                 "'--symmetry' supports at most {MAX_SYMMETRIC_NODES} nodes, but the cluster has {}",
@@ -610,14 +609,17 @@ impl Execution {
             calls.close_streams(*node);
         }
 
+        let invalid = |error| Failure::from_setup_error(format!("cannot observe {event}: {error}"));
         self.observations.clear();
         if let Some(observe) = self.profile.observe {
-            Owner::System.run(|| observe(event, &mut self.observations));
+            Owner::System
+                .run(|| observe(event, &mut self.observations))
+                .map_err(invalid)?;
         }
 
         // The target's own function may not handle call events.
         if self.observations.is_empty() {
-            declared(event, &mut self.observations);
+            declared(event, &mut self.observations).map_err(invalid)?;
         }
 
         for observation in &self.observations {

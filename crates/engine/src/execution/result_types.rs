@@ -40,6 +40,7 @@ impl ResultTypes {
                 }
                 "a record"
             }
+            other => unreachable!("unknown type of value: {other:?}"),
         };
         self.0.entry(path).or_default().insert(name);
     }

@@ -1,9 +1,11 @@
 //! Tests history checking during executions.
 
+use modelfuzz_core::node::NodeId;
 use modelfuzz_core::observation::Observe;
 use modelfuzz_core::oracle::Selection;
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::system::{Applied, System};
+use modelfuzz_core::trace::Fields;
 use modelfuzz_core::trace::{Event, Trace};
 use modelfuzz_core::{Api, ApiSpec, Consistency, Options, Profile, SpecFiles, Target, TargetError};
 
@@ -64,11 +66,9 @@ impl Recorded {
 
     /// Runs two executions, because the second must not depend on the first.
     fn run(&self, oracles: Selection) -> (Execution, Result<(), Failure>) {
-        let options = Options {
-            model: false,
-            oracles,
-            ..Options::default()
-        };
+        let mut options = Options::default();
+        options.model = false;
+        options.oracles = oracles;
         let mut execution = Execution::new(self, &options).unwrap();
         let schedule = "call n1 0".parse().unwrap();
 
@@ -123,8 +123,51 @@ fn an_api_is_checked_unless_all_oracles_are_off() {
 
     assert_eq!(target.run(Selection::NONE).1, Ok(()));
 
-    target.observe = Some(|_, _| {});
+    target.observe = Some(|_, _| Ok(()));
     assert_eq!(target.failure().signature, signature);
+}
+
+#[test]
+fn a_missing_or_mistyped_field_is_a_setup_error() {
+    let applied = || Event::new("observe Applied").with("node", NodeId(0));
+
+    for (event, expected) in [
+        (applied(), "the field `index` is missing"),
+        (
+            applied().with("index", -1),
+            "`index` is -1: expected an integer",
+        ),
+        (
+            applied().with("index", 1).with("value", "a"),
+            "`value` is \"a\"",
+        ),
+        (
+            applied().with("index", 1).with("valeu", 1),
+            "unknown field `valeu`",
+        ),
+        (
+            Event::new("observe Returned"),
+            "the field `call` is missing",
+        ),
+        (
+            Event::new("Own").with("m", 1),
+            "`m` is 1: expected a record",
+        ),
+    ] {
+        let mut target = Recorded::new(Api::new(ApiSpec::built_in("Register")), [event]);
+        target.observe = Some(|event, _| {
+            if event.name == "Own" {
+                Fields(&event.fields).record("m")?;
+            }
+            Ok(())
+        });
+
+        let failure = target.failure();
+        assert!(
+            failure.is_setup_error() && failure.reason.contains(expected),
+            "{failure:?}"
+        );
+    }
 }
 
 #[test]
@@ -197,11 +240,9 @@ fn linearizability_needs_an_api_spec() {
     };
     let start = |oracles: &str| {
         let oracles = oracles.parse().unwrap();
-        let options = Options {
-            model: false,
-            oracles,
-            ..Options::default()
-        };
+        let mut options = Options::default();
+        options.model = false;
+        options.oracles = oracles;
         Execution::new(&target, &options).map(drop)
     };
 

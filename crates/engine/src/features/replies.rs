@@ -9,7 +9,7 @@
 //! Each of these is a step in a chain of calls. The search keeps the prefix that first reaches one,
 //! and tries the next step from there.
 
-use modelfuzz_core::trace::{Event, Fields, OBSERVATION, Value};
+use modelfuzz_core::trace::{Event, OBSERVATION, Value, call_number};
 use modelfuzz_tla::hash::{Map, stable64};
 
 use super::Vocabulary;
@@ -49,7 +49,7 @@ impl Replies {
         let Some(name) = event.name.strip_prefix(OBSERVATION) else {
             return;
         };
-        let call = Fields(&event.fields).number("call");
+        let call = call_number(event);
         if let ("Called", Some(Value::Str(operation))) = (name, event.field("operation")) {
             self.operations.insert(call, stable64(operation.as_bytes()));
         }
@@ -81,6 +81,7 @@ fn add_shape(value: &Value, path: u64, depth: usize, kinds: &mut Vec<u64>) {
         Value::Seq(items) | Value::Set(items) => 30 + items.len().min(2) as u64,
         Value::Record(_) => 40,
         Value::Constant(_) | Value::Node(_) => 50,
+        other => unreachable!("unknown type of value: {other:?}"),
     };
     kinds.push(mix(path, class));
     if depth == 0 {

@@ -73,14 +73,14 @@ fn report(
         spec = spec.replace(name, value);
     }
     let config = "INIT Init NEXT Next CONSTANTS n1 = n1 n2 = n2";
-    let files = SpecFiles {
-        files: vec![
+    let files = SpecFiles::from_files(
+        vec![
             ("Logs.tla".into(), spec),
             ("Logs.cfg".into(), config.into()),
         ],
-        root: "Logs.tla".into(),
-        config: "Logs.cfg".into(),
-    };
+        "Logs.tla",
+        "Logs.cfg",
+    );
     let model = Model::load(&files, &[], &Options::default()).unwrap();
 
     let mut extractor = Extractor::new(source, Some(&model), 2, FAULTS);

@@ -210,5 +210,6 @@ fn read(value: &Value, place: Place, units: &mut Units, scalars: &mut Vec<Scalar
                 read(value, units.field(place, name), units, scalars);
             }
         }
+        other => unreachable!("unknown type of value: {other:?}"),
     }
 }

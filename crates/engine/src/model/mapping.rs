@@ -247,6 +247,7 @@ impl Converter {
                 self.items.truncate(first);
                 word
             }
+            other => unreachable!("unknown type of value: {other:?}"),
         }
     }
 

@@ -253,7 +253,10 @@ impl Oracle for Durability {
                 arguments,
                 ..
             } if operation == "write" => {
-                self.open.insert(*call, Fields(arguments).number("value"));
+                // A log entry holds only numbers. Without such writes, the oracle has no verdict.
+                if let Ok(value) = Fields(arguments).read("value") {
+                    self.open.insert(*call, value);
+                }
                 Ok(())
             }
             Observation::Returned { call, .. } => {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use modelfuzz_core::trace::{Event, Fields, Value};
+use modelfuzz_core::trace::{Event, Value, call_number};
 
 use crate::observer::Observer;
 
@@ -32,7 +32,7 @@ impl Observer for Observed {
     fn event(&mut self, event: &Event) {
         self.fields.extend(reported_fields(event));
 
-        let number = || Fields(&event.fields).number("call");
+        let number = || call_number(event);
 
         match (&*event.name, event.field("operation")) {
             ("observe Called", Some(Value::Str(name) | Value::Constant(name))) => {

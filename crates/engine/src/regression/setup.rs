@@ -35,6 +35,7 @@ pub fn check_hashes(profile: &Profile) -> BTreeMap<String, String> {
             ApiSpec::BuiltIn(name) => name.as_str(),
             // The directory differs between machines.
             ApiSpec::Files(files) => files.root.rsplit_once('/').map_or(&*files.root, |it| it.1),
+            other => unreachable!("unknown kind of API spec: {other:?}"),
         };
         definitions.insert("api".to_owned(), format!("{spec} {:?}", api.consistency));
 
@@ -155,11 +156,8 @@ mod tests {
     #[test]
     fn an_api_spec_is_identified_by_its_module() {
         let hashes = |root: &str, text: &str| {
-            let files = SpecFiles {
-                files: vec![(root.into(), text.into())],
-                root: root.into(),
-                config: String::new(),
-            };
+            let files =
+                SpecFiles::from_files(vec![(root.into(), text.into())], root, String::new());
             check_hashes(&Profile {
                 api: Some(Api::new(ApiSpec::Files(files))),
                 ..Profile::default()

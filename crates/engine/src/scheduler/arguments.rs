@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 
 use modelfuzz_core::operation::{Domain, EarlierResult, Habits, Operation, SESSION};
 use modelfuzz_core::schedule::{Call, Rng};
-use modelfuzz_core::trace::{Event, Fields, OBSERVATION, Text, Value};
+use modelfuzz_core::trace::{Event, OBSERVATION, Text, Value, call_number};
 
 use super::one_of;
 
@@ -48,7 +48,7 @@ impl Arguments {
 
     /// Records a call's invocation or success.
     pub fn observe(&mut self, event: &Event) {
-        let number = || Fields(&event.fields).number("call");
+        let number = || call_number(event);
         match event.name.strip_prefix(OBSERVATION) {
             Some("Called") => {
                 if let Some(Value::Str(operation)) = event.field("operation") {

@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 
 use modelfuzz_core::schedule::{Choice, NodeRef, Rng};
 use modelfuzz_core::system::System;
-use modelfuzz_core::trace::{Event, Fields, OBSERVATION};
+use modelfuzz_core::trace::{Event, OBSERVATION, call_number};
 
 use super::{Effect, Scheduler, one_of};
 use crate::features::Place;
@@ -70,7 +70,7 @@ impl Recovery {
 
     /// Tracks call invocations and outcomes.
     fn count_call(&mut self, event: &Event) {
-        let call = || Fields(&event.fields).number("call");
+        let call = || call_number(event);
         match event.name.strip_prefix(OBSERVATION) {
             Some("Called") => {
                 self.open.insert(call());

@@ -11,7 +11,7 @@ use std::rc::Rc;
 
 use modelfuzz_core::operation::{Operations, OptionalPart};
 use modelfuzz_core::schedule::Call;
-use modelfuzz_core::trace::{Event, Fields, OBSERVATION};
+use modelfuzz_core::trace::{Event, OBSERVATION, call_number};
 
 /// The number of failures without a success after which a decision is avoided.
 const MIN_FAILURES: usize = 4;
@@ -43,7 +43,7 @@ impl Refusals {
 
     /// Records a call's invocation or outcome.
     pub fn observe(&mut self, event: &Event, operations: &Operations) {
-        let number = || Fields(&event.fields).number("call");
+        let number = || call_number(event);
         match event.name.strip_prefix(OBSERVATION) {
             Some("Called") => {
                 if let Some(call) = self.next_call.take() {

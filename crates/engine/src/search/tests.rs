@@ -95,17 +95,17 @@ impl Target for Sum {
     }
 
     fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
-        Ok(SpecFiles {
-            files: vec![
+        Ok(SpecFiles::from_files(
+            vec![
                 (
                     "Sum.tla".into(),
                     self.spec.as_deref().unwrap_or(SPEC).into(),
                 ),
                 ("Sum.cfg".into(), "INIT Init NEXT Next".into()),
             ],
-            root: "Sum.tla".into(),
-            config: "Sum.cfg".into(),
-        })
+            "Sum.tla",
+            "Sum.cfg",
+        ))
     }
 
     fn system(&self, _: &Options) -> Result<Box<dyn System>, TargetError> {
@@ -466,10 +466,8 @@ fn the_selected_input_with_the_rarest_features_is_continued_where_it_reaches_the
 fn a_view_has_features_and_prefixes_without_libfuzzer() {
     let prefixes = |view: Option<&str>| {
         let target = Sum::default();
-        let options = Options {
-            view: view.map(str::to_owned),
-            ..target.defaults()
-        };
+        let mut options = target.defaults();
+        options.view = view.map(str::to_owned);
         let mut execution = Execution::new(&target, &options).unwrap();
         let mut search = Search::new(&target, &options, CoverageSource::Model, &mut execution);
 
@@ -493,10 +491,8 @@ fn search_with_view(view: &str, coverage: CoverageSource) -> (usize, Vec<String>
         drift: 1,
         ..Sum::default()
     };
-    let options = Options {
-        view: Some(view.to_owned()),
-        ..target.defaults()
-    };
+    let mut options = target.defaults();
+    options.view = Some(view.to_owned());
     let mut execution = Execution::new(&target, &options).unwrap();
     let mut search = Search::new(&target, &options, coverage, &mut execution);
     let schedule = "call n1 0\ncall n1 1\n".repeat(45).parse().unwrap();

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use modelfuzz_core::oracle::OracleKind;
-use modelfuzz_core::trace::{Event, Fields, Value};
+use modelfuzz_core::trace::{Event, Fields, Value, call_number};
 use modelfuzz_core::{Options, Runtime};
 use modelfuzz_tla::hash::Map;
 
@@ -68,6 +68,8 @@ pub struct OperationTotals {
     pub called: u64,
     /// The number of these calls that returned a result.
     pub succeeded: u64,
+    /// The number of these calls that definitely had no effect. The rest have an unknown outcome.
+    pub failed: u64,
     /// The most frequent error, followed by its count in parentheses.
     pub error: Option<String>,
 }
@@ -107,6 +109,7 @@ impl CallCounts {
             name: counts.name.clone(),
             called: counts.called,
             succeeded: counts.succeeded,
+            failed: counts.failed,
             error: counts.most_frequent_error(),
         })
         .collect()
@@ -133,7 +136,7 @@ impl CallCounts {
         });
 
         self.operations[position].called += 1;
-        self.open.insert(number(event), position);
+        self.open.insert(call_number(event), position);
     }
 
     /// Counts a call's first outcome. `name` is the observation's name.
@@ -141,7 +144,7 @@ impl CallCounts {
         if !matches!(name, "Returned" | "Failed" | "Unknown") {
             return;
         }
-        let Some(position) = self.open.remove(&number(event)) else {
+        let Some(position) = self.open.remove(&call_number(event)) else {
             return;
         };
 
@@ -165,10 +168,10 @@ impl CallCounts {
         };
         let check = check.to_string();
 
-        for name in Fields(&event.fields).items("operations") {
+        let names = Fields(&event.fields).read::<Vec<String>>("operations");
+        for name in names.expect("a check lists its operations") {
             let mut operations = self.operations.iter_mut();
-            if let Value::Str(name) = name
-                && let Some(counts) = operations.find(|known| known.name == *name)
+            if let Some(counts) = operations.find(|known| known.name == name)
                 && !counts.checks.contains(&check)
             {
                 counts.checks.push(check.clone());
@@ -337,10 +340,6 @@ impl Counts {
         );
         format!("{}\n", row.trim_end())
     }
-}
-
-fn number(event: &Event) -> u64 {
-    Fields(&event.fields).number("call")
 }
 
 /// Truncates a string from the system and strips terminal control characters.

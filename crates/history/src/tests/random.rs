@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use modelfuzz_core::observation::Observation;
 use modelfuzz_core::schedule::Rng;
+use modelfuzz_core::trace::FromValue;
 
 use super::*;
 use crate::monitor::Monitor;
@@ -37,7 +38,7 @@ struct Data {
 
 /// Returns the possible states after a call or an item. A missing result means any result.
 fn apply(data: &Data, call: &Call, is_item: bool) -> Vec<(Data, Option<Value>)> {
-    let number = |name| call.argument(name).unwrap().to_uint() as i64;
+    let number = |name| i64::from_value(call.argument(name).unwrap()).unwrap();
     let (key, value, id) = (number("key"), number("value"), call.number as i64);
     let or_nil = |value: Option<i64>| value.map_or(Value::constant("Nil"), Value::Int);
 

@@ -3,52 +3,46 @@
 //! Run it with `cargo test -p modelfuzz --example token_ring`. To see a failure, change `>` to `>=`
 //! in `receive`: a duplicated message then creates a second token.
 
-use modelfuzz::{Boot, ChoiceKind, Context, Node, NodeId, Simulation, Value, include_spec};
+use modelfuzz::{ChoiceKind, Context, Node, NodeId, Simulation, Value, include_spec};
 
 #[derive(Default)]
 struct Peer {
     epoch: u64,
-    has_token: bool,
+    /// The neighbour that gets the token next, while this node holds it.
+    successor: Option<NodeId>,
 }
 
 impl Node for Peer {
     type Message = u64; // The token's epoch, which grows with every handover.
-    type Durable = ();
-    type Options = ();
 
-    fn start(id: NodeId, _: u8, _: &(), _: Boot, cx: &mut Context<'_, Self>) -> Self {
-        if id == NodeId(0) {
-            cx.send(NodeId(1), 1);
-        }
-        Peer::default()
-    }
-
-    fn receive(&mut self, _: NodeId, epoch: u64, _: &mut Context<'_, Self>) {
+    fn receive(&mut self, from: NodeId, epoch: u64, cx: &mut Context<Self>) {
         if epoch > self.epoch {
             self.epoch = epoch;
-            self.has_token = true;
+            self.successor = cx.peers().find(|peer| *peer != from);
+        }
+    }
+
+    fn timeout(&mut self, cx: &mut Context<Self>) {
+        if let Some(successor) = self.successor.take() {
+            cx.send(successor, self.epoch + 1);
         }
     }
 
     fn state(&self) -> impl serde::Serialize {
-        Value::record([("holds", self.has_token.into())])
-    }
-
-    fn timeout(&mut self, cx: &mut Context<'_, Self>) {
-        if self.has_token {
-            self.has_token = false;
-            cx.send(NodeId((cx.id().0 + 1) % 3), self.epoch + 1);
-        }
-    }
-
-    fn describe(epoch: &u64) -> Value {
-        Value::from_serde(epoch)
+        Value::record([("holds", self.successor.is_some().into())])
     }
 }
 
+fn start(cx: &mut Context<Peer>) -> Peer {
+    if cx.id() == NodeId(0) {
+        cx.send(NodeId(1), 1);
+    }
+    Peer::default()
+}
+
 fn simulation() -> Simulation<Peer> {
-    Simulation::new("token_ring")
-        .spec(|_| Ok(include_spec!("Lock.cfg", "Lock.tla")))
+    Simulation::new("token_ring", start)
+        .spec(include_spec!("Lock.cfg", "Lock.tla"))
         .disable(&[ChoiceKind::Crash])
         .require(&["Acquire", "Release"])
 }

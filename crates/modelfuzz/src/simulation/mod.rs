@@ -152,7 +152,7 @@ impl<N> Simulation<N> {
     /// Adds command-line options to the fuzz target. Tests use their default values.
     ///
     /// Read them with [`Options::is_on`] and [`Options::extra_or`] in the closures passed to
-    /// [`Simulation::from_options`] and [`Simulation::spec`].
+    /// [`Simulation::from_options`] and [`Simulation::spec_from_options`].
     ///
     /// # Panics
     ///
@@ -204,13 +204,10 @@ impl<N> Simulation<N> {
         self
     }
 
-    /// Checks every step against a TLA+ spec, whose states also guide the search. `files` receives
-    /// the run's options and returns the spec:
+    /// Checks every step against a TLA+ spec, whose states also guide the search:
     ///
     /// ```ignore
-    /// simulation.spec(|options| {
-    ///     include_spec!("Lock.cfg", "Lock.tla").with_nodes("Node", options.nodes)
-    /// })
+    /// simulation.spec(include_spec!("Lock.cfg", "Lock.tla"))
     /// ```
     ///
     /// If the nodes [report their state](crate::Node::state), the spec must be able to reach it.
@@ -219,7 +216,18 @@ impl<N> Simulation<N> {
     /// `Crash(i, kept)` when a node crashes. If the nodes report only events and your spec has no
     /// such action, either turn crashes off with [`Simulation::disable`] or skip the event with
     /// [`Simulation::ignore_events`].
-    pub fn spec(
+    pub fn spec(self, files: SpecFiles) -> Self {
+        self.spec_from_options(move |_| Ok(files.clone()))
+    }
+
+    /// Like [`Simulation::spec`], for a spec whose constants depend on the run's options:
+    ///
+    /// ```ignore
+    /// simulation.spec_from_options(|options| {
+    ///     include_spec!("Lock.cfg", "Lock.tla").with_nodes("Node", options.nodes)
+    /// })
+    /// ```
+    pub fn spec_from_options(
         mut self,
         files: impl Fn(&Options) -> Result<SpecFiles, TargetError> + 'static,
     ) -> Self {

@@ -7,13 +7,16 @@ use modelfuzz_core::operation::{Operation, Operations};
 use modelfuzz_core::schedule::ChoiceKind;
 use modelfuzz_core::system::System;
 use modelfuzz_core::{Liveness, Options, Profile, TargetError};
-use modelfuzz_simulator::{Checks, Cluster, Faults, Links, Node, Verdict};
+use modelfuzz_simulator::{
+    Checks, Cluster, ConditionResult, Context, Faults, Hooks, Links, Node, Start,
+};
 
 use super::{FromOptions, Nodes, Simulation};
 
 /// Nodes of type `N`, with their operations and checks.
 pub(crate) struct RustNodes<N: Node> {
-    node_options: FromOptions<N::Options>,
+    start: FromOptions<Start<N>>,
+    pub hooks: fn() -> Hooks<N>,
     pub operations: Vec<Operation>,
     pub checks: Checks<N>,
     pub faults: Faults,
@@ -21,9 +24,17 @@ pub(crate) struct RustNodes<N: Node> {
 }
 
 impl<N: Node> RustNodes<N> {
-    pub fn new(node_options: FromOptions<N::Options>) -> RustNodes<N> {
+    pub fn new<S: 'static>(
+        settings: impl Fn(&Options) -> Result<S, TargetError> + 'static,
+        start: impl Fn(&S, &mut Context<'_, N>) -> N + 'static,
+    ) -> RustNodes<N> {
+        let start = Rc::new(start);
         RustNodes {
-            node_options,
+            start: Box::new(move |options| {
+                let (settings, start) = (settings(options)?, Rc::clone(&start));
+                Ok(Rc::new(move |cx| start(&settings, cx)))
+            }),
+            hooks: Hooks::default,
             operations: Vec::new(),
             checks: Checks::default(),
             faults: Faults::default(),
@@ -36,36 +47,30 @@ impl<N: Node + 'static> Simulation<N> {
     /// Creates a three-node simulation. Until you add checks, only panics and errors from
     /// [`Node::check`] count as failures.
     ///
-    /// `name` determines the directory where failures are stored. In a fuzz target, it must match
-    /// the target's name.
-    pub fn new(name: &'static str) -> Simulation<N>
-    where
-        N::Options: Default,
-    {
-        Simulation::from_options(name, |_| Ok(N::Options::default()))
+    /// ```ignore
+    /// Simulation::new("gossip", |_| Replica::default())
+    /// Simulation::new("store", |cx| Store::recover(cx.id(), cx.disk().contents()))
+    /// ```
+    ///
+    /// `start` creates a node, at the start of an execution and after each crash. `name` determines the
+    /// directory where failures are stored. In a fuzz target, it must match the target's name.
+    pub fn new(name: &'static str, start: impl Fn(&mut Context<'_, N>) -> N + 'static) -> Self {
+        Simulation::from_options(name, |_| Ok(()), move |(), cx| start(cx))
     }
 
-    /// Creates a simulation that passes `options` to [`Node::start`].
-    pub fn with_options(name: &'static str, options: N::Options) -> Simulation<N>
-    where
-        N::Options: Clone,
-    {
-        Simulation::from_options(name, move |_| Ok(options.clone()))
-    }
-
-    /// Creates a simulation whose nodes are configured from the command line. `node_options`
-    /// computes the value that is passed to [`Node::start`]:
+    /// Creates a simulation whose nodes are configured from the command line. `settings` computes
+    /// the first argument of `start`:
     ///
     /// ```ignore
-    /// Simulation::from_options("raft", |options| options.is_on("pre-vote"))
+    /// Simulation::from_options("raft", |options| options.is_on("pre-vote"), Server::start)
     ///     .options([TargetOption::switch("pre-vote", "ask for pre-votes before an election")])
     /// ```
-    pub fn from_options(
+    pub fn from_options<S: 'static>(
         name: &'static str,
-        node_options: impl Fn(&Options) -> Result<N::Options, TargetError> + 'static,
-    ) -> Simulation<N> {
-        let nodes = RustNodes::<N>::new(Box::new(node_options));
-        Simulation::of(name, Rc::new(nodes))
+        settings: impl Fn(&Options) -> Result<S, TargetError> + 'static,
+        start: impl Fn(&S, &mut Context<'_, N>) -> N + 'static,
+    ) -> Self {
+        Simulation::of(name, Rc::new(RustNodes::new(settings, start)))
     }
 
     /// Adds an operation that clients can call. Handle it in [`Node::call`].
@@ -84,7 +89,7 @@ impl<N: Node + 'static> Simulation<N> {
     /// The condition can inspect nodes and disks with [`Cluster::running`], [`Cluster::node`] and
     /// [`Cluster::disks`]. It returns either a `bool` or a `Result`, whose error is shown in the
     /// report.
-    pub fn invariant<V: Verdict>(
+    pub fn invariant<V: ConditionResult>(
         mut self,
         name: &'static str,
         condition: impl Fn(&Cluster<N>) -> V + 'static,
@@ -99,7 +104,7 @@ impl<N: Node + 'static> Simulation<N> {
     /// heals the network, and then delivers messages and fires timers in order until all of these
     /// conditions hold at once. A condition may well be false at first, so return the result
     /// instead of asserting it.
-    pub fn after_healing<V: Verdict>(
+    pub fn after_healing<V: ConditionResult>(
         mut self,
         name: &'static str,
         condition: impl Fn(&Cluster<N>) -> V + 'static,
@@ -170,7 +175,7 @@ impl<N: Node + 'static> Nodes for RustNodes<N> {
     }
 
     fn start(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
-        let cluster = Cluster::<N>::stopped(options.nodes, (self.node_options)(options)?)?
+        let cluster = Cluster::new(options.nodes, (self.start)(options)?, (self.hooks)())?
             .with_operations(Operations::new(self.operations.clone())?)
             .with_faults(self.faults)
             .with_checks(self.checks.clone());

@@ -4,6 +4,7 @@ mod determinism;
 mod exit_guard;
 mod failure;
 mod stored;
+mod summary;
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -17,9 +18,9 @@ use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::search::Search;
 use modelfuzz_engine::verdict::Scope;
-use modelfuzz_report::print_message;
 
 use crate::Simulation;
+pub use summary::{Calls, Summary};
 
 const DEFAULT_RUNS: u64 = 1000;
 
@@ -78,28 +79,6 @@ enum Budget {
     Time(Duration),
 }
 
-/// Statistics from a test that found no failure.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Summary {
-    /// The number of stored schedules that passed.
-    pub replayed: usize,
-    /// The stored failures that are fixed: their recorded scenarios pass, as do variations of them.
-    pub fixed: Vec<PathBuf>,
-    /// The number of new schedules that passed.
-    pub executions: u64,
-    /// The number of distinct features that the new schedules reached.
-    pub features: usize,
-    /// A table of call outcomes by operation. Empty if the target has neither calls nor known
-    /// failures.
-    pub totals: String,
-    /// Signs that the test checked less than it appears to, such as an operation that almost never
-    /// succeeds.
-    pub warnings: Vec<String>,
-    /// Lines that list the actions that never occurred, the assertions that never held, and the waivers.
-    pub missing: Vec<String>,
-}
-
 /// Why a test did not pass.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -123,14 +102,6 @@ pub enum TestError {
 impl TestError {
     fn setup(message: impl fmt::Display) -> TestError {
         TestError::Setup(message.to_string())
-    }
-
-    fn unknown(reason: &str, summary: &Summary) -> TestError {
-        let mut text = format!("{reason}{}", summary.totals);
-        for warning in &summary.warnings {
-            text += &format!("warning: {warning}\n");
-        }
-        TestError::Unknown(text + &summary.missing.join("\n"))
     }
 }
 
@@ -196,22 +167,7 @@ impl Test<'_> {
             Err(error) => panic!("{error}"),
         };
 
-        // `cargo test` would hide `eprintln!` output from a passing test.
-        for warning in &summary.warnings {
-            print_message(format_args!("modelfuzz: warning: {name}: {warning}\n"));
-        }
-        for line in &summary.missing {
-            print_message(format_args!("modelfuzz: {name}: {line}\n"));
-        }
-        for path in &summary.fixed {
-            println!("modelfuzz: {name}: fixed: {}", path.display());
-        }
-        print!("{}", summary.totals);
-        println!(
-            "modelfuzz: {name} passed {} stored and {} new schedules, with {} features \
-             (distinct situations)",
-            summary.replayed, summary.executions, summary.features
-        );
+        summary.print(name);
     }
 
     /// Asserts that the search finds a failure whose [signature](TestError::Failure) contains
@@ -266,30 +222,19 @@ impl Test<'_> {
             ));
         }
 
-        let totals = search.totals();
-        let mut summary = Summary {
-            replayed: replayed.count,
-            fixed: replayed.fixed,
-            executions: statistics.executions,
-            features: statistics.features,
-            totals: totals.text(),
-            warnings: totals.warnings(),
-            missing: Vec::new(),
-        };
+        let summary = Summary::new(replayed, &search);
 
         // Stored schedules only check that their failures are gone.
         if statistics.executions == 0 {
             return Ok(summary);
         }
 
-        summary.missing.extend(totals.reached().missing_lines());
-        summary.missing.extend(totals.ledger().notes());
-        match totals.ledger().unknown(Scope::Search) {
+        match search.totals().ledger().unknown(Scope::Search) {
             Some(mut reason) => {
                 if let Some(found) = undecided {
                     reason += &failure::report_undecided(&runner, &found);
                 }
-                Err(TestError::unknown(&reason, &summary))
+                Err(TestError::Unknown(format!("{reason}{summary}")))
             }
             None => Ok(summary),
         }

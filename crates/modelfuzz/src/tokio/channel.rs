@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use tokio::sync::{Notify, oneshot};
 
-use super::{Host, describe};
+use super::Host;
 use crate::{NodeId, Value};
 
 trait Content: Any + Debug + Send {}
@@ -44,7 +44,7 @@ impl Envelope {
     }
 
     pub fn describe(&self) -> Value {
-        describe::from_debug(&self.content)
+        modelfuzz_simulator::from_debug(&self.content)
     }
 
     /// Returns whether the system sent this message, rather than the simulation.

@@ -3,13 +3,14 @@
 use std::any::Any;
 use std::cell::{Cell, OnceCell, RefCell, RefMut};
 use std::collections::BTreeMap;
+use std::fmt;
 use std::pin::{Pin, pin};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
 use modelfuzz_core::environment;
-use modelfuzz_simulator::callback;
+use modelfuzz_simulator::{Hooks, callback};
 
 use super::channel::Envelope;
 use super::disk::{Cache, Contents};
@@ -18,7 +19,7 @@ use super::runtime::Stop;
 use super::sockets::{self, Machine, Packet, Sockets};
 use super::{Error, Host, Runtime, decisions};
 use crate::{
-    AdapterError, Boot, CheckError, Context, Node, NodeId, Options, Request, TargetError,
+    AdapterError, CheckError, Context, Node, NodeId, Options, Persistent, Request, TargetError,
     TargetOption, Timer, Unsynced, Value,
 };
 
@@ -116,6 +117,43 @@ pub(super) struct AsyncNode {
 }
 
 impl AsyncNode {
+    pub(crate) fn start(settings: &Settings, cx: &mut Context<'_, Self>) -> AsyncNode {
+        let id = cx.id();
+        let restarts = if cx.is_restarting() {
+            settings.restarts[id.index()].get() + 1
+        } else {
+            0
+        };
+        settings.restarts[id.index()].set(restarts);
+
+        environment::set_seed(settings.seed);
+        let runtime = Runtime::starting_at(cx.now());
+        if let Err(error) = &runtime {
+            cx.report_setup_error(format!("could not create the runtime for {id}: {error}"));
+        }
+
+        let options = Arc::clone(&settings.options);
+        let sockets = Sockets::new(id, cx.nodes(), restarts, Rc::clone(&settings.machines));
+        let mut node = AsyncNode {
+            host: Host::new(id, restarts, options, Cache::new(cx.disk())),
+            functions: Rc::clone(&settings.functions),
+            runtime: runtime.ok(),
+            sockets: Rc::new(RefCell::new(sockets)),
+            started: Rc::default(),
+            outcomes: Rc::default(),
+            timer: None,
+            tcp_timer: None,
+            until_yield: Cell::new(0),
+            is_interrupted: false,
+            stuck_conditions: Cell::new(0),
+        };
+
+        let start = (node.functions.start)(node.host.clone());
+        let started = Rc::clone(&node.started);
+        node.spawn(async move { drop(started.set(start.await)) }, cx);
+        node
+    }
+
     /// Returns the start function's value, once it has returned.
     pub fn handle(&self) -> Option<&Handle> {
         self.started.get()?.as_ref().ok()
@@ -177,7 +215,7 @@ impl AsyncNode {
     }
 
     fn pass_on_effects(&mut self, cx: &mut Context<'_, Self>) {
-        self.host.state().disk.flush(cx.disk);
+        self.host.state().disk.flush(cx.disk());
 
         for (to, envelope) in self.host.state().mailboxes.outbox.drain(..) {
             cx.send(to, Message::Typed(envelope));
@@ -234,63 +272,19 @@ impl AsyncNode {
         }
         self.step(cx);
     }
-}
 
-impl Node for AsyncNode {
-    type Message = Message;
-    type Durable = Contents;
-    type Options = Settings;
-
-    const SKIPS_SILENT_TIMERS: bool = true;
-    const HAS_KERNEL: bool = true;
-
-    fn start(
-        id: NodeId,
-        nodes: u8,
-        settings: &Settings,
-        boot: Boot,
-        cx: &mut Context<'_, Self>,
-    ) -> AsyncNode {
-        let restarts = match boot {
-            Boot::First => 0,
-            Boot::Restart => settings.restarts[id.index()].get() + 1,
-        };
-        settings.restarts[id.index()].set(restarts);
-
-        environment::set_seed(settings.seed);
-        let runtime = Runtime::starting_at(cx.now());
-        if let Err(error) = &runtime {
-            cx.report_setup_error(format!("could not create the runtime for {id}: {error}"));
+    pub(super) fn hooks() -> Hooks<Self> {
+        Hooks {
+            // tokio has many internal timers.
+            skips_silent_timers: true,
+            has_kernel: true,
+            state: Self::observable_state,
+            can_duplicate: Self::can_duplicate,
+            lost: Self::lost,
+            peer_restarts: Self::peer_restarts,
+            network_changed: Self::network_changed,
+            ..Hooks::default()
         }
-
-        let options = Arc::clone(&settings.options);
-        let sockets = Sockets::new(id, nodes, restarts, Rc::clone(&settings.machines));
-        let mut node = AsyncNode {
-            host: Host::new(id, restarts, options, Cache::new(cx.disk)),
-            functions: Rc::clone(&settings.functions),
-            runtime: runtime.ok(),
-            sockets: Rc::new(RefCell::new(sockets)),
-            started: Rc::default(),
-            outcomes: Rc::default(),
-            timer: None,
-            tcp_timer: None,
-            until_yield: Cell::new(0),
-            is_interrupted: false,
-            stuck_conditions: Cell::new(0),
-        };
-
-        let start = (node.functions.start)(node.host.clone());
-        let started = Rc::clone(&node.started);
-        node.spawn(async move { drop(started.set(start.await)) }, cx);
-        node
-    }
-
-    fn receive(&mut self, from: NodeId, message: Message, cx: &mut Context<'_, Self>) {
-        match message {
-            Message::Typed(envelope) => self.host.state().mailboxes.receive(from, envelope),
-            Message::Packet(packet) => self.sockets_at(cx.now()).receive(from, packet),
-        }
-        self.step(cx);
     }
 
     fn lost(&mut self, message: &Message, cx: &mut Context<'_, Self>) {
@@ -314,6 +308,43 @@ impl Node for AsyncNode {
 
     fn network_changed(&mut self, cut_off: &[NodeId], cx: &mut Context<'_, Self>) {
         self.notify_sockets(cx, |sockets| sockets.update_network(cut_off));
+    }
+
+    fn can_duplicate(message: &Message) -> bool {
+        match message {
+            Message::Typed(envelope) => envelope.can_duplicate(),
+            Message::Packet(packet) => matches!(packet, Packet::Udp(_)),
+        }
+    }
+
+    fn observable_state(&self) -> Option<Value> {
+        // An interrupted task may have sent a message without having set its new state yet.
+        if self.is_interrupted {
+            return None;
+        }
+        Some(self.host.state().reported.clone())
+    }
+}
+
+impl fmt::Debug for Message {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", AsyncNode::describe(self))
+    }
+}
+
+impl Persistent for AsyncNode {
+    type Durable = Contents;
+}
+
+impl Node for AsyncNode {
+    type Message = Message;
+
+    fn receive(&mut self, from: NodeId, message: Message, cx: &mut Context<'_, Self>) {
+        match message {
+            Message::Typed(envelope) => self.host.state().mailboxes.receive(from, envelope),
+            Message::Packet(packet) => self.sockets_at(cx.now()).receive(from, packet),
+        }
+        self.step(cx);
     }
 
     fn accepts_call(&self, _: &str) -> bool {
@@ -362,26 +393,11 @@ impl Node for AsyncNode {
         callback::discard();
     }
 
-    fn can_duplicate(message: &Message) -> bool {
-        match message {
-            Message::Typed(envelope) => envelope.can_duplicate(),
-            Message::Packet(packet) => matches!(packet, Packet::Udp(_)),
-        }
-    }
-
     fn describe(message: &Message) -> Value {
         match message {
             Message::Typed(envelope) => envelope.describe(),
             Message::Packet(packet) => packet.describe(),
         }
-    }
-
-    fn state_value(&mut self) -> Option<Value> {
-        // An interrupted task may have sent a message without having set its new state yet.
-        if self.is_interrupted {
-            return None;
-        }
-        Some(self.host.state().reported.clone())
     }
 
     fn spec_messages(_: NodeId, _: NodeId, message: &Message) -> Vec<Value> {

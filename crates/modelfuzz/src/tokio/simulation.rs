@@ -14,7 +14,7 @@ use super::node::{AsyncNode, Functions, Handle, Handler, RANDOM, STUCK_CONDITION
 use super::{Error, Host, decisions};
 use crate::simulation::Nodes;
 use crate::simulation::rust::RustNodes;
-use crate::{Cluster, Operation, Request, Simulation, Value, Verdict};
+use crate::{Cluster, ConditionResult, Operation, Request, Simulation, Value};
 
 /// How many times a condition may wait for the nodes' tasks.
 const MAX_QUERIES: usize = 256;
@@ -34,7 +34,11 @@ impl AsyncNodes {
         let functions = Rc::new(functions);
         let shared = Rc::clone(&functions);
 
-        let mut nodes = RustNodes::new(Box::new(move |options| Settings::new(&shared, options)));
+        let mut nodes = RustNodes::new(
+            move |options| Settings::new(&shared, options),
+            AsyncNode::start,
+        );
+        nodes.hooks = AsyncNode::hooks;
         nodes.faults.decisions = decisions::DECISIONS;
 
         // Other checks cannot see a node until it has started, so they could pass vacuously.
@@ -107,7 +111,7 @@ pub trait AsyncSimulation<T> {
     /// Adds a condition that must hold after every choice. It receives the handles of all running
     /// nodes that have finished starting.
     #[must_use]
-    fn invariant<V: Verdict>(
+    fn invariant<V: ConditionResult>(
         self,
         name: &'static str,
         condition: impl Fn(&[&T]) -> V + 'static,
@@ -119,7 +123,7 @@ pub trait AsyncSimulation<T> {
     /// The condition may await locks and replies from tasks, but not timers or the network. It must
     /// not modify the nodes.
     #[must_use]
-    fn after_healing<V: Verdict>(
+    fn after_healing<V: ConditionResult>(
         self,
         name: &'static str,
         condition: impl AsyncFn(&[&T]) -> V + 'static,
@@ -145,7 +149,7 @@ impl<T: 'static> AsyncSimulation<T> for Simulation<Tokio<T>> {
         self
     }
 
-    fn invariant<V: Verdict>(
+    fn invariant<V: ConditionResult>(
         mut self,
         name: &'static str,
         condition: impl Fn(&[&T]) -> V + 'static,
@@ -155,7 +159,7 @@ impl<T: 'static> AsyncSimulation<T> for Simulation<Tokio<T>> {
         self
     }
 
-    fn after_healing<V: Verdict>(
+    fn after_healing<V: ConditionResult>(
         mut self,
         name: &'static str,
         condition: impl AsyncFn(&[&T]) -> V + 'static,

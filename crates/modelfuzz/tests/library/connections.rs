@@ -1,7 +1,7 @@
 //! Tests for connections in the simulated cluster.
 
 use modelfuzz::{
-    AdapterError, Boot, Context, Links, Node, NodeId, Operation, Request, Simulation, Value,
+    AdapterError, Context, Links, Node, NodeId, Operation, Persistent, Request, Simulation,
 };
 
 /// A node that numbers the messages on each connection, and panics if it sees a gap.
@@ -12,6 +12,13 @@ struct Counter<const CONNECTIONS: bool> {
 }
 
 impl<const CONNECTIONS: bool> Counter<CONNECTIONS> {
+    fn start(_: &mut Context<'_, Self>) -> Self {
+        let session = (!CONNECTIONS).then_some((0, 0));
+        Counter {
+            sessions: [session; 3],
+        }
+    }
+
     fn send_all(&mut self, after_sync: bool, cx: &mut Context<'_, Self>) {
         for peer in cx.peers() {
             let Some((sent, _)) = &mut self.sessions[peer.index()] else {
@@ -28,23 +35,18 @@ impl<const CONNECTIONS: bool> Counter<CONNECTIONS> {
     }
 }
 
+impl<const CONNECTIONS: bool> Persistent for Counter<CONNECTIONS> {
+    type Durable = ();
+}
+
 impl<const CONNECTIONS: bool> Node for Counter<CONNECTIONS> {
     type Message = u32;
-    type Durable = ();
-    type Options = ();
 
     const LINKS: Links = if CONNECTIONS {
         Links::Connections
     } else {
         Links::Ordered
     };
-
-    fn start(_: NodeId, _: u8, _: &(), _: Boot, _: &mut Context<'_, Self>) -> Self {
-        let session = (!CONNECTIONS).then_some((0, 0));
-        Counter {
-            sessions: [session; 3],
-        }
-    }
 
     fn connected(&mut self, peer: NodeId, _: &mut Context<'_, Self>) {
         self.sessions[peer.index()] = Some((0, 0));
@@ -53,7 +55,7 @@ impl<const CONNECTIONS: bool> Node for Counter<CONNECTIONS> {
     /// Sends a message that waits for the disk, and then a message that does not.
     fn call(&mut self, write: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
         cx.succeed(write.number(), ());
-        cx.disk.write(());
+        cx.disk().write(());
         self.send_all(true, cx);
         self.send_all(false, cx);
         Ok(())
@@ -70,15 +72,11 @@ impl<const CONNECTIONS: bool> Node for Counter<CONNECTIONS> {
         *received += 1;
         assert!(number == *received, "a gap");
     }
-
-    fn describe(number: &u32) -> Value {
-        Value::from(*number)
-    }
 }
 
 #[test]
 fn a_connection_has_no_gaps_and_always_reconnects() {
-    let simulation = Simulation::<Counter<true>>::new("connections")
+    let simulation = Simulation::new("connections", Counter::<true>::start)
         .operation(Operation::write())
         .max_choices(60)
         .after_healing("all nodes are connected", |cluster| {
@@ -90,13 +88,14 @@ fn a_connection_has_no_gaps_and_always_reconnects() {
 
 #[test]
 fn an_ordered_link_has_gaps() {
-    let simulation = Simulation::<Counter<false>>::new("links").operation(Operation::write());
+    let simulation =
+        Simulation::new("links", Counter::<false>::start).operation(Operation::write());
     modelfuzz::test(&simulation).expect_failure("a gap");
 }
 
 #[test]
 fn the_stable_phase_ends_when_the_nodes_are_idle() {
-    let simulation = Simulation::<Counter<true>>::new("idle")
+    let simulation = Simulation::new("idle", Counter::<true>::start)
         .operation(Operation::write())
         .after_healing("never", |_| false);
     let directory = tempfile::tempdir().unwrap();

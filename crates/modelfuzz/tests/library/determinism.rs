@@ -14,7 +14,7 @@ use std::net::TcpListener;
 use std::sync::{LazyLock, Mutex};
 use std::time::{Duration, Instant, SystemTime};
 
-use modelfuzz::{Boot, ChoiceKind, Context, Node, NodeId, Simulation, Summary, TestError, Value};
+use modelfuzz::{ChoiceKind, Context, Node, NodeId, Simulation, Summary, TestError};
 use modelfuzz_core::Target;
 use modelfuzz_engine::runner::Runner;
 
@@ -27,6 +27,15 @@ struct Sender {
 }
 
 impl Sender {
+    fn start(source: &Source, cx: &mut Context<'_, Self>) -> Self {
+        let mut node = Sender {
+            source: *source,
+            start: (Instant::now(), SystemTime::now(), cx.now()),
+        };
+        node.send(cx);
+        node
+    }
+
     fn send(&mut self, cx: &mut Context<'_, Self>) {
         let (instant, date, time) = self.start;
         assert_eq!(instant.elapsed(), cx.now() - time);
@@ -41,27 +50,12 @@ impl Sender {
 
 impl Node for Sender {
     type Message = String;
-    type Durable = ();
-    type Options = Source;
-
-    fn start(_: NodeId, _: u8, source: &Source, _: Boot, cx: &mut Context<'_, Self>) -> Self {
-        let mut node = Sender {
-            source: *source,
-            start: (Instant::now(), SystemTime::now(), cx.now()),
-        };
-        node.send(cx);
-        node
-    }
 
     fn receive(&mut self, _: NodeId, _: String, _: &mut Context<'_, Self>) {}
-
-    fn describe(message: &String) -> Value {
-        message.into()
-    }
 }
 
 fn simulation(source: Source) -> Simulation<Sender> {
-    Simulation::with_options("sender", source).max_choices(30)
+    Simulation::new("sender", move |cx| Sender::start(&source, cx)).max_choices(30)
 }
 
 fn run(simulation: &Simulation<Sender>) -> Result<Summary, TestError> {

@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 
 use modelfuzz::{
-    Boot, ChoiceKind, Context, Event, Node, NodeId, Simulation, SpecFiles, Summary, TestError,
-    Value,
+    ChoiceKind, Context, Event, Node, NodeId, Simulation, SpecFiles, Summary, TestError,
 };
 use serde::Serialize;
 
@@ -39,14 +38,14 @@ struct Script {
 
 struct Tiny(Script);
 
-impl Node for Tiny {
-    type Message = ();
-    type Durable = ();
-    type Options = Script;
-
-    fn start(_: NodeId, _: u8, script: &Script, _: Boot, _: &mut Context<'_, Self>) -> Tiny {
+impl Tiny {
+    fn start(script: &Script, _: &mut Context<'_, Self>) -> Tiny {
         Tiny(script.clone())
     }
+}
+
+impl Node for Tiny {
+    type Message = ();
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
         if self.0.counts.len() > 1 {
@@ -62,10 +61,6 @@ impl Node for Tiny {
     }
 
     fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
-
-    fn describe((): &()) -> Value {
-        Value::NIL
-    }
 }
 
 fn tiny(event: Option<Event>, counts: &'static [u64], checks: &str) -> Simulation<Tiny> {
@@ -73,11 +68,12 @@ fn tiny(event: Option<Event>, counts: &'static [u64], checks: &str) -> Simulatio
         format!("CONSTANTS Node = {{n1, n2}} Ping = Ping Pong = Pong INIT Init NEXT Next {checks}");
     let spec = SpecFiles::new([("Tiny.tla", SPEC)], "Tiny.tla", ("Tiny.cfg", &*config));
 
-    Simulation::with_options("tiny", Script { event, counts })
+    let script = Script { event, counts };
+    Simulation::new("tiny", move |cx| Tiny::start(&script, cx))
         .nodes(2)
         .max_choices(10)
         .disable(&[ChoiceKind::Crash])
-        .spec(move |_| Ok(spec.clone()))
+        .spec(spec)
 }
 
 fn event(name: &str) -> Event {
@@ -180,7 +176,7 @@ fn a_recursive_operator_repeats_an_action() {
 #[test]
 fn inferred_steps_count_as_actions() {
     let summary = run(&tiny(None, &[0, 1], "").require(&["Add", "Act"])).unwrap();
-    assert_eq!(summary.missing[0], "actions that never occurred: Answer");
+    assert_eq!(summary.missing_actions, ["Answer"]);
 
     let result = run(&tiny(None, &[0, 1], "").require(&["Answer"]));
     assert!(matches!(result, Err(TestError::Unknown(_))), "{result:?}");

@@ -1,7 +1,7 @@
 //! A complete target in one file: a lock server, its spec, and an injected bug that violates the
 //! spec.
 
-use modelfuzz::{Boot, Context, Durable, Event, Node, NodeId, Simulation, SpecFiles, Value};
+use modelfuzz::{Context, Durable, Event, Node, NodeId, Persistent, Simulation, SpecFiles, Value};
 use serde::Serialize;
 
 const SPEC: &str = r"
@@ -50,7 +50,7 @@ enum LockEvent {
     Recover { h: Option<NodeId> },
 }
 
-#[derive(Clone, Serialize)]
+#[derive(Clone, Debug, Serialize)]
 enum Message {
     Acquire,
     Grant(u64),
@@ -87,25 +87,12 @@ struct LockNode {
 
 const SERVER: NodeId = NodeId(0);
 
+impl Persistent for LockNode {
+    type Durable = Stored;
+}
+
 impl Node for LockNode {
     type Message = Message;
-    type Durable = Stored;
-    type Options = bool;
-
-    fn start(id: NodeId, _: u8, forgetful: &bool, boot: Boot, cx: &mut Context<'_, Self>) -> Self {
-        let stored = cx.disk.contents().clone();
-        if boot == Boot::Restart && id == SERVER {
-            cx.emit(Event::from_serde(&LockEvent::Recover { h: stored.holder }));
-        }
-
-        LockNode {
-            id,
-            stored,
-            holding: false,
-            forgetful: *forgetful,
-            decision: None,
-        }
-    }
 
     fn receive(&mut self, from: NodeId, message: Message, cx: &mut Context<'_, Self>) {
         match message {
@@ -134,7 +121,7 @@ impl Node for LockNode {
             }
             Message::Grant(grant) if grant > self.stored.grant => {
                 self.stored.grant = grant;
-                cx.disk.write(self.stored.clone());
+                cx.disk().write(self.stored.clone());
                 self.holding = true;
                 cx.emit(Event::from_serde(&LockEvent::Hold { i: self.id }));
             }
@@ -168,6 +155,22 @@ impl Node for LockNode {
 }
 
 impl LockNode {
+    fn start(forgetful: &bool, cx: &mut Context<'_, Self>) -> Self {
+        let id = cx.id();
+        let stored = cx.disk().contents().clone();
+        if cx.is_restarting() && id == SERVER {
+            cx.emit(Event::from_serde(&LockEvent::Recover { h: stored.holder }));
+        }
+
+        LockNode {
+            id,
+            stored,
+            holding: false,
+            forgetful: *forgetful,
+            decision: None,
+        }
+    }
+
     /// Grants or reclaims the lock. The event is emitted once the decision is on disk.
     fn decide(&mut self, step: LockEvent, stored: Stored, cx: &mut Context<'_, Self>) {
         let event = Event::from_serde(&step);
@@ -177,16 +180,18 @@ impl LockNode {
             return;
         }
 
-        cx.disk.write(self.stored.clone());
+        cx.disk().write(self.stored.clone());
         self.decision = Some(event);
     }
 }
 
 fn simulation(forgetful: bool) -> Simulation<LockNode> {
-    Simulation::with_options("lock", forgetful).spec(|options| {
-        SpecFiles::new([("Lock.tla", SPEC)], "Lock.tla", ("Lock.cfg", CONFIG))
-            .with_nodes("Node", options.nodes)
-    })
+    Simulation::new("lock", move |cx| LockNode::start(&forgetful, cx)).spec_from_options(
+        |options| {
+            SpecFiles::new([("Lock.tla", SPEC)], "Lock.tla", ("Lock.cfg", CONFIG))
+                .with_nodes("Node", options.nodes)
+        },
+    )
 }
 
 #[test]

@@ -5,10 +5,11 @@
 
 use std::fs;
 use std::path::Path;
+use std::rc::Rc;
 
 use modelfuzz::{
-    AdapterError, ApiSpec, Boot, Cluster, Context, Domain, Node, NodeId, Operation, Request,
-    Simulation, TestError, Value,
+    AdapterError, ApiSpec, Cluster, Context, Domain, Node, NodeId, Operation, Persistent, Request,
+    Simulation, TestError,
 };
 use modelfuzz_core::operation::Operations;
 use modelfuzz_core::schedule::text::TextFormat;
@@ -25,18 +26,22 @@ struct List {
     watchers: Vec<u64>,
 }
 
-impl Node for List {
-    type Message = ();
-    type Durable = Vec<u64>;
-    type Options = ();
-
-    fn start(id: NodeId, _: u8, (): &(), _: Boot, _: &mut Context<'_, Self>) -> Self {
+impl List {
+    fn start(cx: &mut Context<'_, Self>) -> Self {
         List {
-            id,
+            id: cx.id(),
             waiting: None,
             watchers: Vec::new(),
         }
     }
+}
+
+impl Persistent for List {
+    type Durable = Vec<u64>;
+}
+
+impl Node for List {
+    type Message = ();
 
     fn accepts_call(&self, operation: &str) -> bool {
         operation != "watch" || self.id == NodeId(2)
@@ -46,7 +51,7 @@ impl Node for List {
         match request.name() {
             "push" => {
                 let value: u64 = request.argument("value")?;
-                cx.disk.write(value);
+                cx.disk().write(value);
                 self.waiting = Some(request.number());
 
                 for watcher in &self.watchers {
@@ -64,15 +69,11 @@ impl Node for List {
     }
 
     fn synced(&mut self, cx: &mut Context<'_, Self>) {
-        let position = cx.disk.contents().len();
+        let position = cx.disk().contents().len();
         cx.succeed(self.waiting.take().unwrap(), position);
     }
 
     fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
-
-    fn describe((): &()) -> Value {
-        Value::NIL
-    }
 }
 
 impl Restorable for List {
@@ -82,7 +83,7 @@ impl Restorable for List {
         self.clone()
     }
 
-    fn restore(saved: &List, (): &()) -> List {
+    fn restore(saved: &List) -> List {
         saved.clone()
     }
 }
@@ -97,7 +98,11 @@ fn list_operations() -> [Operation; 3] {
 
 fn cluster() -> Cluster<List> {
     let operations = Operations::new(list_operations()).unwrap();
-    Cluster::new(3, ()).unwrap().with_operations(operations)
+    let mut cluster = Cluster::new(3, Rc::new(List::start), Default::default())
+        .unwrap()
+        .with_operations(operations);
+    cluster.reset(&mut Vec::new());
+    cluster
 }
 
 /// Applies choices, and returns each one that took effect, followed by its events.
@@ -164,7 +169,7 @@ fn a_snapshot_keeps_the_numbers_and_results_of_calls() {
 }
 
 fn simulation(operations: impl IntoIterator<Item = Operation>) -> Simulation<List> {
-    let simulation = Simulation::new("list").max_choices(40);
+    let simulation = Simulation::new("list", List::start).max_choices(40);
     operations
         .into_iter()
         .fold(simulation, Simulation::operation)
@@ -246,7 +251,7 @@ fn the_summary_says_if_the_keys_were_checked_separately() {
         let summary = modelfuzz::test(&simulation).runs(10).try_run().unwrap();
         assert_eq!(
             summary
-                .totals
+                .to_string()
                 .contains("values of `key` were checked separately"),
             keys > 1
         );
@@ -282,7 +287,7 @@ fn the_summary_says_which_operation_never_succeeds() {
     let test = modelfuzz::test(&simulation).failures(directory.path());
     let summary = test.runs(50).try_run().unwrap();
 
-    assert!(summary.totals.contains("\npush "), "{}", summary.totals);
+    assert!(summary.calls["push"].succeeded > 0, "{summary}");
     let [warning] = &summary.warnings[..] else {
         panic!("expected one warning, found {:?}", summary.warnings);
     };

@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a failed test panics")]
 
-use modelfuzz::{Boot, Context, Node, NodeId, Simulation, TargetOption, Value};
+use modelfuzz::{Context, Node, NodeId, Simulation, TargetOption};
 use modelfuzz_core::{Options, Target};
 use modelfuzz_engine::execution::Execution;
 
@@ -12,16 +12,15 @@ struct Counter {
     step: u64,
 }
 
-impl Node for Counter {
-    type Message = ();
-    type Durable = ();
-    /// Whether each timeout counts twice.
-    type Options = bool;
-
-    fn start(_: NodeId, _: u8, double: &bool, _: Boot, _: &mut Context<'_, Self>) -> Counter {
+impl Counter {
+    fn start(double: &bool, _: &mut Context<'_, Self>) -> Counter {
         let step = if *double { 2 } else { 1 };
         Counter { count: 0, step }
     }
+}
+
+impl Node for Counter {
+    type Message = ();
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
         self.count += self.step;
@@ -31,15 +30,11 @@ impl Node for Counter {
     }
 
     fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
-
-    fn describe((): &()) -> Value {
-        Value::constant("Nil")
-    }
 }
 
 fn simulation() -> Simulation<Counter> {
     let help = "count each timeout twice";
-    Simulation::from_options("counter", |options| options.is_on("double"))
+    Simulation::from_options("counter", |options| options.is_on("double"), Counter::start)
         .options([TargetOption::switch("double", help)])
         .node_range(2..=4)
         .invariant("below two", |cluster: &modelfuzz::Cluster<Counter>| {
@@ -95,7 +90,7 @@ fn the_search_continues_after_a_known_failure() {
     let summary = run(known().max_choices(5)).unwrap();
     assert!(
         summary
-            .totals
+            .to_string()
             .contains("the known failure \"below two\" ended")
     );
     assert!(run(simulation().known_failure("above two", "not fixed yet")).is_err());

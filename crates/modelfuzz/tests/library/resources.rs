@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 
-use modelfuzz::{AdapterError, Boot, Context, Node, NodeId, Operation, Request, Simulation, Value};
+use modelfuzz::{AdapterError, Context, Node, NodeId, Operation, Request, Simulation, Value};
 
 thread_local! {
     static LOCKED: RefCell<BTreeSet<NodeId>> = RefCell::default();
@@ -15,18 +15,19 @@ struct Owner {
     is_broken: bool,
 }
 
-impl Node for Owner {
-    type Message = ();
-    type Durable = ();
-    type Options = ();
-
-    fn start(id: NodeId, _: u8, _: &(), _: Boot, _: &mut Context<'_, Self>) -> Self {
+impl Owner {
+    fn start(cx: &mut Context<'_, Self>) -> Self {
+        let id = cx.id();
         let is_free = LOCKED.with_borrow_mut(|locked| locked.insert(id));
         assert!(is_free, "two clusters exist at the same time");
 
         let is_broken = false;
         Owner { id, is_broken }
     }
+}
+
+impl Node for Owner {
+    type Message = ();
 
     fn call(&mut self, write: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
         let value: u64 = write.argument("value")?;
@@ -57,7 +58,7 @@ impl Drop for Owner {
 
 #[test]
 fn only_one_cluster_exists_at_a_time() {
-    let simulation = Simulation::<Owner>::new("owner")
+    let simulation = Simulation::new("owner", Owner::start)
         .operation(Operation::write())
         .reuse_thread()
         .max_choices(3);
@@ -66,7 +67,7 @@ fn only_one_cluster_exists_at_a_time() {
 
 #[test]
 fn a_panic_in_a_destructor_does_not_hide_the_bug() {
-    let simulation = Simulation::<Owner>::new("owner").operation(Operation::write());
+    let simulation = Simulation::new("owner", Owner::start).operation(Operation::write());
     modelfuzz::test(&simulation).expect_failure("the real bug");
     modelfuzz::test(&simulation.reuse_thread()).expect_failure("the real bug");
 }

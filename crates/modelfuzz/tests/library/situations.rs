@@ -3,8 +3,8 @@
 #![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 
 use modelfuzz::{
-    AdapterError, Boot, Context, Event, Node, NodeId, Operation, Options, Request, Simulation,
-    TargetError, TargetOption, Value,
+    AdapterError, Context, Event, Node, NodeId, Operation, Options, Persistent, Request,
+    Simulation, TargetError, TargetOption,
 };
 use modelfuzz_core::Target;
 use modelfuzz_engine::execution::{Execution, Observer};
@@ -19,33 +19,33 @@ struct Settings {
 /// A node that reports its settings and the circumstances of each write.
 struct Writer(Settings);
 
-impl Node for Writer {
-    type Message = ();
-    type Durable = Option<u64>;
-    type Options = Settings;
-
-    fn start(_: NodeId, _: u8, settings: &Settings, _: Boot, cx: &mut Context<'_, Self>) -> Writer {
+impl Writer {
+    fn start(settings: &Settings, cx: &mut Context<'_, Self>) -> Writer {
         cx.emit(Event::new(format!("batch {}", settings.batch)));
         Writer(*settings)
     }
+}
+
+impl Persistent for Writer {
+    type Durable = Option<u64>;
+}
+
+impl Node for Writer {
+    type Message = ();
 
     fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
 
     fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
-        let is_early = cx.disk.is_dirty();
+        let is_early = cx.disk().is_dirty();
         let is_merged = cx.decide("merge");
         cx.emit(Event::new(format!("early {is_early} merged {is_merged}")));
 
         let is_rare = self.0.compresses && self.0.batch == 16 && is_early && is_merged;
         assert!(!(self.0.has_bug && is_rare), "the rare situation");
 
-        cx.disk.write(request.number());
+        cx.disk().write(request.number());
         cx.succeed(request.number(), ());
         Ok(())
-    }
-
-    fn describe((): &()) -> Value {
-        Value::NIL
     }
 }
 
@@ -61,14 +61,18 @@ fn settings(options: &Options, has_bug: bool) -> Result<Settings, TargetError> {
 }
 
 fn writers(has_bug: bool, batches: &'static [&'static str]) -> Simulation<Writer> {
-    Simulation::from_options("writers", move |options| settings(options, has_bug))
-        .nodes(1)
-        .options([
-            TargetOption::varying("compress", &["off", "on"], "compress messages"),
-            TargetOption::varying("batch", batches, "the entries in a message"),
-        ])
-        .operation(Operation::write())
-        .stable_calls(&[])
+    Simulation::from_options(
+        "writers",
+        move |options| settings(options, has_bug),
+        Writer::start,
+    )
+    .nodes(1)
+    .options([
+        TargetOption::varying("compress", &["off", "on"], "compress messages"),
+        TargetOption::varying("batch", batches, "the entries in a message"),
+    ])
+    .operation(Operation::write())
+    .stable_calls(&[])
 }
 
 const BATCHES: &[&str] = &["1", "4", "16"];

@@ -5,20 +5,20 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use modelfuzz::{
-    AdapterError, ApiSpec, Boot, Context, Domain, Links, Node, NodeId, Operation, Request,
+    AdapterError, ApiSpec, Context, Domain, Links, Node, NodeId, Operation, Persistent, Request,
     Simulation, Value,
 };
 use serde::Serialize;
 
 const PRIMARY: NodeId = NodeId(0);
 
-#[derive(Clone, Serialize)]
+#[derive(Clone, Debug, Serialize)]
 enum Command {
     Put { key: String, value: u64 },
     Get { key: String },
 }
 
-#[derive(Clone, Serialize)]
+#[derive(Clone, Debug, Serialize)]
 enum Message {
     /// Forwards a call to the primary.
     Forward { call: u64, command: Command },
@@ -46,12 +46,23 @@ struct Store {
 }
 
 impl Store {
+    fn start(bug: &Bug, cx: &mut Context<'_, Self>) -> Self {
+        let mut data = BTreeMap::new();
+        data.extend(cx.disk().contents().clone());
+
+        Store {
+            data,
+            bug: *bug,
+            waiting: None,
+        }
+    }
+
     fn execute(&mut self, from: NodeId, call: u64, command: Command, cx: &mut Context<'_, Self>) {
         match command {
             Command::Get { key } => answer(from, call, self.data.get(&key).copied(), cx),
             Command::Put { key, value } => {
                 self.data.insert(key.clone(), value);
-                cx.disk.write((key, value));
+                cx.disk().write((key, value));
 
                 if self.bug == Bug::AnswersEarly {
                     answer(from, call, None, cx);
@@ -80,23 +91,14 @@ fn answer(to: NodeId, call: u64, result: Option<u64>, cx: &mut Context<'_, Store
     }
 }
 
+impl Persistent for Store {
+    type Durable = Vec<(String, u64)>;
+}
+
 impl Node for Store {
     type Message = Message;
-    type Durable = Vec<(String, u64)>;
-    type Options = Bug;
 
     const LINKS: Links = Links::Connections;
-
-    fn start(_: NodeId, _: u8, bug: &Bug, _: Boot, cx: &mut Context<'_, Self>) -> Self {
-        let mut data = BTreeMap::new();
-        data.extend(cx.disk.contents().clone());
-
-        Store {
-            data,
-            bug: *bug,
-            waiting: None,
-        }
-    }
 
     fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
         let call = request.number();
@@ -145,7 +147,7 @@ fn without_api(bug: Bug) -> Simulation<Store> {
         .with("value", Domain::Fresh);
     let get = Operation::new("get").with("key", Domain::keys(2));
 
-    Simulation::with_options("store", bug)
+    Simulation::new("store", move |cx| Store::start(&bug, cx))
         .operation(put)
         .operation(get)
 }

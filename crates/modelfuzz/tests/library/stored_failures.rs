@@ -5,7 +5,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use modelfuzz::{Boot, Context, Links, Node, NodeId, Simulation, Summary, TestError, Value};
+use modelfuzz::{Context, Links, Node, NodeId, Simulation, Summary, TestError};
 use tempfile::{TempDir, tempdir};
 
 /// A version of a protocol in which a timeout sends `Ask`, and the `Answer` triggers a bug.
@@ -26,14 +26,8 @@ enum Version {
 
 struct Peer(Version);
 
-impl Node for Peer {
-    type Message = &'static str;
-    type Durable = ();
-    type Options = Version;
-
-    const LINKS: Links = Links::Ordered;
-
-    fn start(_: NodeId, _: u8, version: &Version, _: Boot, cx: &mut Context<'_, Self>) -> Self {
+impl Peer {
+    fn start(version: &Version, cx: &mut Context<'_, Self>) -> Self {
         if *version == Version::Greeting {
             for peer in cx.peers() {
                 cx.send(peer, "Hello");
@@ -41,6 +35,12 @@ impl Node for Peer {
         }
         Peer(*version)
     }
+}
+
+impl Node for Peer {
+    type Message = &'static str;
+
+    const LINKS: Links = Links::Ordered;
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
         for peer in cx.peers() {
@@ -63,10 +63,6 @@ impl Node for Peer {
             _ => panic!("unexpected {message}"),
         }
     }
-
-    fn describe(message: &&'static str) -> Value {
-        Value::str(*message)
-    }
 }
 
 /// A directory that holds the original version's failure.
@@ -80,7 +76,7 @@ impl Stored {
     }
 
     fn run(&self, version: Version, runs: u64) -> Result<Summary, TestError> {
-        let simulation = Simulation::<Peer>::with_options("peers", version);
+        let simulation = Simulation::new("peers", move |cx| Peer::start(&version, cx));
         let test = modelfuzz::test(&simulation).failures(self.0.path());
         test.runs(runs).try_run()
     }

@@ -10,8 +10,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use modelfuzz::{
-    AdapterError, Boot, ChoiceKind, Context, Event, Node, NodeId, Operation, Request, Simulation,
-    SpecFiles, Summary, TestError, Value,
+    AdapterError, ChoiceKind, Context, Event, Node, NodeId, Operation, Request, Simulation,
+    SpecFiles, Summary, TestError,
 };
 use tempfile::tempdir;
 
@@ -43,6 +43,14 @@ struct Replica {
 }
 
 impl Replica {
+    fn start(bug: &Bug, _: &mut Context<'_, Self>) -> Self {
+        Replica {
+            bug: *bug,
+            highest: 0,
+            went_back: false,
+        }
+    }
+
     fn spread(&self, cx: &mut Context<'_, Self>) {
         static SENT: AtomicU64 = AtomicU64::new(0);
 
@@ -58,16 +66,6 @@ impl Replica {
 
 impl Node for Replica {
     type Message = u64;
-    type Durable = ();
-    type Options = Bug;
-
-    fn start(_: NodeId, _: u8, bug: &Bug, _: Boot, _: &mut Context<'_, Self>) -> Self {
-        Replica {
-            bug: *bug,
-            highest: 0,
-            went_back: false,
-        }
-    }
 
     fn call(&mut self, write: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
         static WRITES: AtomicU64 = AtomicU64::new(0);
@@ -110,14 +108,10 @@ impl Node for Replica {
         }
         self.highest = self.highest.max(value);
     }
-
-    fn describe(message: &u64) -> Value {
-        Value::from(*message)
-    }
 }
 
 fn simulation(bug: Bug) -> Simulation<Replica> {
-    Simulation::<Replica>::with_options("gossip", bug)
+    Simulation::new("gossip", move |cx| Replica::start(&bug, cx))
         .operation(Operation::write())
         .max_choices(40)
         .stable_rounds(25)
@@ -327,8 +321,8 @@ fn a_system_that_is_not_deterministic_has_no_verdict() {
     let message = setup_error(run(&simulation(Bug::GlobalCounter), directory.path(), 20));
     assert!(message.contains("first execution:  Count("), "{message}");
 
-    let random =
-        Simulation::with_options("random", Bug::RandomMessages).operation(Operation::write());
+    let random = Simulation::new("random", move |cx| Replica::start(&Bug::RandomMessages, cx))
+        .operation(Operation::write());
     let message = setup_error(run(&random, directory.path(), 20));
     assert!(message.contains("sends different messages"), "{message}");
 }
@@ -350,7 +344,8 @@ fn a_test_that_checks_nothing_does_not_pass() {
     let test = modelfuzz::test(&correct).failures(directory.path());
     setup_error(test.time(Duration::ZERO).try_run());
 
-    let idle = Simulation::with_options("idle", Bug::Silent).operation(Operation::write());
+    let idle = Simulation::new("idle", move |cx| Replica::start(&Bug::Silent, cx))
+        .operation(Operation::write());
     let message = run(&idle.stable_calls(&[]), directory.path(), 20)
         .unwrap_err()
         .to_string();
@@ -362,9 +357,7 @@ fn a_test_that_checks_nothing_does_not_pass() {
         "S.tla",
         ("S.cfg", "INIT Init NEXT Next"),
     );
-    let silent = simulation(Bug::None)
-        .spec(move |_| Ok(spec.clone()))
-        .ignore_events(&["Crash"]);
+    let silent = simulation(Bug::None).spec(spec).ignore_events(&["Crash"]);
     let message = run(&silent, directory.path(), 20).unwrap_err().to_string();
     assert!(
         message.contains("does not check `conformance/step`"),

@@ -2,11 +2,12 @@
 
 #![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 
+use std::rc::Rc;
 use std::time::Duration;
 
 use modelfuzz::{
-    AdapterError, Boot, Cluster, Context, Event, Node, NodeId, Operation, Request, Simulation,
-    Timer, Value,
+    AdapterError, Cluster, Context, Event, Node, NodeId, Operation, Persistent, Request,
+    Simulation, Timer, Value,
 };
 use modelfuzz_core::Target;
 use modelfuzz_core::system::System;
@@ -28,6 +29,19 @@ fn report(name: &'static str, cx: &mut Context<'_, Detector>) {
 }
 
 impl Detector {
+    fn start(cx: &mut Context<'_, Self>) -> Self {
+        let mut node = Detector {
+            suspicion: None,
+            heard: 0,
+        };
+        if cx.id() == NodeId(0) {
+            cx.set_timer(HEARTBEAT, Self::beat);
+        } else {
+            node.watch(cx);
+        }
+        node
+    }
+
     fn beat(&mut self, cx: &mut Context<'_, Self>) {
         report("Beat", cx);
         for peer in cx.peers() {
@@ -52,21 +66,6 @@ impl Detector {
 
 impl Node for Detector {
     type Message = ();
-    type Durable = ();
-    type Options = ();
-
-    fn start(id: NodeId, _: u8, _: &(), _: Boot, cx: &mut Context<'_, Self>) -> Self {
-        let mut node = Detector {
-            suspicion: None,
-            heard: 0,
-        };
-        if id == NodeId(0) {
-            cx.set_timer(HEARTBEAT, Self::beat);
-        } else {
-            node.watch(cx);
-        }
-        node
-    }
 
     fn receive(&mut self, _: NodeId, (): (), cx: &mut Context<'_, Self>) {
         self.heard += 1;
@@ -84,7 +83,7 @@ impl Node for Detector {
 
 /// Returns the events of the nodes. The schedule runs twice, to show that a reset clears the clock.
 fn events(choices: &[&str]) -> String {
-    let mut cluster = Cluster::<Detector>::new(2, ()).unwrap();
+    let mut cluster = Cluster::new(2, Rc::new(Detector::start), Default::default()).unwrap();
     let mut trace = Vec::new();
     for _ in 0..2 {
         trace.clear();
@@ -101,7 +100,7 @@ fn events(choices: &[&str]) -> String {
 
 #[test]
 fn both_reports_show_the_time_and_fold_the_stable_phase() {
-    let simulation = Simulation::<Detector>::new("detector")
+    let simulation = Simulation::new("detector", Detector::start)
         .nodes(2)
         .after_healing("never", |_| false);
     let mut execution = Execution::new(&simulation, &simulation.defaults()).unwrap();
@@ -162,7 +161,7 @@ fn a_crash_cancels_timers_and_a_tick_passes_time() {
 /// A suspicion resets the count, so the count only grows if timers fire on time and in order.
 #[test]
 fn timers_are_not_late_while_the_cluster_heals() {
-    let simulation = Simulation::<Detector>::new("detector")
+    let simulation = Simulation::new("detector", Detector::start)
         .max_choices(30)
         .after_healing("n1 is trusted for long", |cluster| {
             cluster.running().skip(1).all(|node| node.heard >= 50)
@@ -180,27 +179,29 @@ struct Writer {
 }
 
 impl Writer {
+    fn start(cx: &mut Context<'_, Self>) -> Self {
+        let mut node = Writer { is_writing: false };
+        node.poll(cx);
+        node
+    }
+
     fn poll(&mut self, cx: &mut Context<'_, Self>) {
         let delay = if cx.id() == NodeId(0) { 60_000 } else { 10 };
         cx.set_timer(Duration::from_millis(delay), Self::poll);
     }
 }
 
+impl Persistent for Writer {
+    type Durable = ();
+}
+
 impl Node for Writer {
     type Message = ();
-    type Durable = ();
-    type Options = ();
-
-    fn start(_: NodeId, _: u8, _: &(), _: Boot, cx: &mut Context<'_, Self>) -> Self {
-        let mut node = Writer { is_writing: false };
-        node.poll(cx);
-        node
-    }
 
     fn call(&mut self, write: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
         cx.succeed(write.number(), ());
         self.is_writing = true;
-        cx.disk.write(());
+        cx.disk().write(());
         cx.emit(Event::new("Write"));
         Ok(())
     }
@@ -218,7 +219,7 @@ impl Node for Writer {
 
 #[test]
 fn a_sync_does_not_wait_for_a_distant_timer() {
-    let simulation = Simulation::<Writer>::new("writer")
+    let simulation = Simulation::new("writer", Writer::start)
         .operation(Operation::write())
         .max_choices(5)
         .after_healing("all writes end", |cluster| {
@@ -234,14 +235,14 @@ struct Watcher {
     trusted: usize,
 }
 
-impl Node for Watcher {
-    type Message = ();
-    type Durable = ();
-    type Options = ();
-
-    fn start(_: NodeId, _: u8, _: &(), _: Boot, _: &mut Context<'_, Self>) -> Self {
+impl Watcher {
+    fn start(_: &mut Context<'_, Self>) -> Self {
         Watcher::default()
     }
+}
+
+impl Node for Watcher {
+    type Message = ();
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
         let ages = self.heard.iter().flatten().map(|time| cx.now() - *time);
@@ -263,7 +264,7 @@ impl Node for Watcher {
 
 #[test]
 fn the_clock_does_not_jump_while_the_cluster_heals() {
-    let simulation = Simulation::<Watcher>::new("watcher")
+    let simulation = Simulation::new("watcher", Watcher::start)
         .max_choices(20)
         .after_healing("all nodes trust their peers", |cluster| {
             cluster.running().all(|node| node.trusted == 2)

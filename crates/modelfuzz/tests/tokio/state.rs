@@ -47,9 +47,7 @@ fn counters(update: fn(u64) -> Update, merge: fn(u64, u64) -> u64) -> Simulation
     });
 
     let files = SpecFiles::new([("Count.tla", SPEC)], "Count.tla", ("Count.cfg", CONFIG));
-    simulation
-        .spec(move |_| Ok(files.clone()))
-        .message_variable("msgs")
+    simulation.spec(files).message_variable("msgs")
 }
 
 #[test]

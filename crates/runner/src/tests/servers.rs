@@ -104,11 +104,11 @@ impl Target for Servers {
     }
 
     fn description(&self) -> Description {
+        let mut defaults = Options::default();
+        defaults.model = false;
+
         Description {
-            defaults: Options {
-                model: false,
-                ..Options::default()
-            },
+            defaults,
             faults: FAULTS,
             ..Description::default()
         }

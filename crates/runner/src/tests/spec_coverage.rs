@@ -38,11 +38,11 @@ impl Target for Scripted {
             "CONSTANT Server = {{n1, n2, n3}} INIT Init NEXT Next {}",
             self.config
         );
-        Ok(SpecFiles {
-            files: vec![("M.tla".to_owned(), module), ("M.cfg".to_owned(), config)],
-            root: "M.tla".to_owned(),
-            config: "M.cfg".to_owned(),
-        })
+        Ok(SpecFiles::from_files(
+            vec![("M.tla".to_owned(), module), ("M.cfg".to_owned(), config)],
+            "M.tla",
+            "M.cfg",
+        ))
     }
 
     fn system(&self, _: &Options) -> Result<Box<dyn System>, TargetError> {

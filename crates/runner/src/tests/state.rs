@@ -3,7 +3,7 @@
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::{NodeState, StateReport};
 use modelfuzz_core::system::{Applied, System};
-use modelfuzz_core::trace::{Event, Trace};
+use modelfuzz_core::trace::Trace;
 use modelfuzz_core::{Options, SpecFiles, TargetError};
 
 use super::*;
@@ -43,10 +43,7 @@ impl System for Pairs {
         }
         .into_event();
         if let Choice::Crash { .. } = choice {
-            event = Event {
-                name: "Crash".into(),
-                ..event
-            };
+            event.name = "Crash".into();
         }
 
         trace.push(event);

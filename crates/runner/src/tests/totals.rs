@@ -102,12 +102,12 @@ impl Target for Store {
     }
 
     fn description(&self) -> Description {
+        let mut defaults = Options::default();
+        defaults.model = false;
+        defaults.max_choices = 60;
+
         Description {
-            defaults: Options {
-                model: false,
-                max_choices: 60,
-                ..Options::default()
-            },
+            defaults,
             ..Description::default()
         }
     }
@@ -243,10 +243,8 @@ fn calls_in_a_shared_prefix_are_not_counted_again() {
 #[test]
 fn a_history_without_a_verdict_gets_a_warning() {
     let store = Store::default();
-    let options = Options {
-        oracles: "linearizability".parse().unwrap(),
-        ..store.defaults()
-    };
+    let mut options = store.defaults();
+    options.oracles = "linearizability".parse().unwrap();
     let mut runner = Runner::new(&store, &options).unwrap();
     let mut totals = runner.new_totals();
     let mut search = runner.new_search(CoverageSource::Events);
@@ -270,10 +268,8 @@ fn a_history_without_a_verdict_gets_a_warning() {
 #[test]
 fn histories_without_results_do_not_outvote_an_undecided_one() {
     let store = Store::default();
-    let options = Options {
-        oracles: "linearizability".parse().unwrap(),
-        ..store.defaults()
-    };
+    let mut options = store.defaults();
+    options.oracles = "linearizability".parse().unwrap();
     let mut runner = Runner::new(&store, &options).unwrap();
     let mut totals = runner.new_totals();
 

@@ -7,10 +7,9 @@ fn read(files: &[(&str, &str)], options: &[(&str, &str)]) -> Result<ClusterFile,
     let extra = options
         .iter()
         .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
-    let changes = Changes::new(&modelfuzz_core::Options {
-        extra: extra.collect(),
-        ..Default::default()
-    })?;
+    let mut options = modelfuzz_core::Options::default();
+    options.extra.extend(extra);
+    let changes = Changes::new(&options)?;
 
     let surroundings = Surroundings {
         read: &|path| match files.iter().find(|(name, _)| *name == path) {

@@ -32,6 +32,7 @@ pub(crate) fn to_json(value: &Value) -> Json {
                     .collect(),
             )
         }
+        other => unreachable!("unknown type of value: {other:?}"),
     }
 }
 

@@ -200,12 +200,12 @@ impl Target for Servers {
     }
 
     fn description(&self) -> Description {
+        let mut defaults = Options::default();
+        defaults.max_choices = 60;
+        defaults.model = false;
+
         Description {
-            defaults: Options {
-                max_choices: 60,
-                model: false,
-                ..Options::default()
-            },
+            defaults,
             faults: table(),
             runtime: Runtime::Processes,
             ..Description::default()

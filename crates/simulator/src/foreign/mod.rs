@@ -25,7 +25,7 @@ pub use assertions::{AssertionHandler, connect_assertions};
 pub use library::{Library, LibraryError};
 pub use records::SchemaError;
 
-use super::{Cluster, NODES, check_nodes};
+use super::{Cluster, NODES, Start, check_nodes};
 use instance::{Instance, Plan};
 use modelfuzz_assert::recording::{self, Claim, Recorder};
 use modelfuzz_core::node::NodeId;
@@ -112,7 +112,11 @@ impl Foreign {
         let instance = checking_assertions("mf_create", || Instance::new(plan))??;
         let instance = Rc::new(RefCell::new(instance));
 
-        let cluster = Cluster::new(nodes, Rc::clone(&instance))?.with_operations(operations);
+        let shared = Rc::clone(&instance);
+        let start: Start<_> = Rc::new(move |cx| LibraryNode::start(&shared, cx));
+        let mut cluster =
+            Cluster::new(nodes, start, LibraryNode::hooks())?.with_operations(operations);
+        cluster.reset(&mut Trace::new());
         Ok(Foreign { cluster, instance })
     }
 }

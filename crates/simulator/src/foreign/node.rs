@@ -1,14 +1,14 @@
 //! Nodes whose state is inside a library.
 
 use std::cell::RefCell;
-use std::ptr;
 use std::rc::Rc;
+use std::{fmt, ptr};
 
 use super::abi::{NodeStep, StepKind};
 use super::call::with_c_call;
 use super::instance::Instance;
 use super::records::Record;
-use crate::node::{Boot, Context, Durable, Node};
+use crate::{Context, Hooks, Node, Persistent};
 use modelfuzz_core::Owner;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::{AdapterError, Request};
@@ -17,17 +17,6 @@ use modelfuzz_core::trace::Value;
 
 /// The cluster to which a node belongs.
 pub(super) type SharedInstance = Rc<RefCell<Instance>>;
-
-/// A disk whose contents are inside the library. The simulation knows only whether the node has
-/// written something.
-#[derive(Debug, Default)]
-pub(super) struct DiskInLibrary;
-
-impl Durable for DiskInLibrary {
-    type Write = ();
-
-    fn apply(&mut self, (): &()) {}
-}
 
 /// A message between nodes of the library.
 #[derive(Clone)]
@@ -40,6 +29,12 @@ pub(super) struct Packet {
     instance: SharedInstance,
 }
 
+impl fmt::Debug for Packet {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", LibraryNode::describe(self))
+    }
+}
+
 /// A node whose state is inside a library.
 pub(super) struct LibraryNode {
     id: NodeId,
@@ -49,6 +44,30 @@ pub(super) struct LibraryNode {
 }
 
 impl LibraryNode {
+    pub(crate) fn hooks() -> Hooks<Self> {
+        Hooks {
+            owner: Owner::Modelfuzz,
+            state: |node| Some(node.state.clone()),
+            ..Hooks::default()
+        }
+    }
+
+    pub(crate) fn start(instance: &SharedInstance, cx: &mut Context<'_, Self>) -> LibraryNode {
+        let mut node = LibraryNode {
+            id: cx.id(),
+            instance: Rc::clone(instance),
+            state: Value::NIL,
+        };
+
+        let kind = if cx.is_restarting() {
+            StepKind::Restart
+        } else {
+            StepKind::Start
+        };
+        node.step(kind, 0, cx);
+        node
+    }
+
     fn step(&mut self, kind: StepKind, value: u64, cx: &mut Context<'_, LibraryNode>) {
         self.apply(&step(kind, self.id, value), cx);
     }
@@ -58,7 +77,7 @@ impl LibraryNode {
         instance.step(step, |record| match record {
             Record::Event(event) => cx.emit(event),
             Record::State(state) => self.state = state,
-            Record::Wrote => cx.disk.write(()),
+            Record::Wrote => cx.disk().write(()),
             Record::Succeeded(call, result) => cx.succeed(call, result),
             Record::Failed(call, error) => cx.fail(call, error),
             Record::GaveUp(call, error) => cx.give_up(call, error),
@@ -84,34 +103,15 @@ impl LibraryNode {
     }
 }
 
+impl Persistent for LibraryNode {
+    /// The contents are inside the library. The simulation knows only whether the node has written.
+    type Durable = ();
+}
+
 impl Node for LibraryNode {
     type Message = Packet;
-    type Durable = DiskInLibrary;
-    type Options = SharedInstance;
 
     const HAS_TICKS: bool = true;
-    const OWNER: Owner = Owner::Modelfuzz;
-
-    fn start(
-        id: NodeId,
-        _: u8,
-        instance: &SharedInstance,
-        boot: Boot,
-        cx: &mut Context<'_, LibraryNode>,
-    ) -> LibraryNode {
-        let mut node = LibraryNode {
-            id,
-            instance: Rc::clone(instance),
-            state: Value::NIL,
-        };
-
-        let kind = match boot {
-            Boot::First => StepKind::Start,
-            Boot::Restart => StepKind::Restart,
-        };
-        node.step(kind, 0, cx);
-        node
-    }
 
     fn receive(&mut self, from: NodeId, message: Packet, cx: &mut Context<'_, LibraryNode>) {
         let bytes = message.words.as_ptr().cast();
@@ -160,10 +160,6 @@ impl Node for LibraryNode {
 
         // The records of this step are ignored, because the node is down.
         self.instance.borrow_mut().step(&step, |_| {});
-    }
-
-    fn state_value(&mut self) -> Option<Value> {
-        Some(self.state.clone())
     }
 
     fn describe(message: &Packet) -> Value {

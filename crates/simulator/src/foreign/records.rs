@@ -216,10 +216,8 @@ impl<'a> Reader<'a> {
             ));
         }
 
-        let mut event = Event {
-            fields: Vec::with_capacity(line.fields.len()),
-            ..Event::new(line.name)
-        };
+        let mut event = Event::new(line.name);
+        event.fields = Vec::with_capacity(line.fields.len());
         for field in &line.fields {
             let value = self
                 .value(0)

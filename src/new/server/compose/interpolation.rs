@@ -204,6 +204,7 @@ mod tests {
     fn an_environment_file_has_quotes_escapes_and_comments() {
         for (text, expected) in [
             ("A=\"one\nB=two\"\n", "one\nB=two"),
+            (r#"A="one\ntwo""#, "one\ntwo"),
             ("A='y' # it's", "y"),
             (r#"A="\$b \\new \"" # "c""#, r#"$b \new ""#),
             (r"A='\n\''", r"\n'"),

@@ -33,7 +33,7 @@ pub fn simulation() -> Simulation<Library> {
         // The primary acknowledges a write only when a backup answers.
         .node_range(2..=16)
         .injected_bugs(BUGS)
-        .spec(spec)
+        .spec_from_options(spec)
         .unused(&[ChoiceKind::Tick])
 }
 

@@ -20,10 +20,8 @@ fn small_and_large_clusters_work() {
 fn a_library_is_not_asked_for_too_many_nodes() {
     // `mf_create` refuses this option, so a call would give another error.
     let library = linked_library!().unwrap().with_option("bug", "unknown");
-    let options = Options {
-        nodes: 17,
-        ..Options::default()
-    };
+    let mut options = Options::default();
+    options.nodes = 17;
 
     let error = library.start(&options).err().unwrap();
     assert!(matches!(error, TargetError::Nodes { .. }), "{error}");

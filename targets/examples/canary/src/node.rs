@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use modelfuzz::{Boot, Context, Event, Node, NodeId, Unsynced, Value};
+use modelfuzz::{Context, Event, Node, NodeId, Unsynced};
 
 use crate::NODES;
 use crate::injected_bugs::Bug;
@@ -63,23 +63,14 @@ impl Registers {
 #[derive(Debug)]
 pub struct Register(Rc<RefCell<Registers>>);
 
-impl Node for Register {
-    type Message = ();
-    type Durable = ();
-    type Options = Rc<RefCell<Registers>>;
-
-    fn start(
-        id: NodeId,
-        _: u8,
-        shared: &Self::Options,
-        boot: Boot,
-        cx: &mut Context<'_, Self>,
-    ) -> Register {
+impl Register {
+    pub(crate) fn start(shared: &Rc<RefCell<Registers>>, cx: &mut Context<'_, Self>) -> Register {
+        let id = cx.id();
         let mut all = shared.borrow_mut();
         all.value[id.index()] = 0;
         all.up[id.index()] = true;
 
-        if boot == Boot::Restart {
+        if cx.is_restarting() {
             cx.emit(Event::new("Restart").with("i", id));
         } else if id == NodeId(0) {
             all.executions += 1;
@@ -90,6 +81,10 @@ impl Node for Register {
         }
         Register(Rc::clone(shared))
     }
+}
+
+impl Node for Register {
+    type Message = ();
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
         let mut all = self.0.borrow_mut();
@@ -122,9 +117,5 @@ impl Node for Register {
         all.value[cx.id().index()] = 0;
         all.up[cx.id().index()] = false;
         all.trigger_bug();
-    }
-
-    fn describe((): &()) -> Value {
-        Value::constant("Nil")
     }
 }

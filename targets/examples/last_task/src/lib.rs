@@ -45,13 +45,13 @@ impl Settings {
 pub fn simulation() -> Simulation<Process> {
     let depth = TargetOption::new("depth", DEFAULT_DEPTH, "the number of tasks");
 
-    Simulation::from_options("last_task", settings)
+    Simulation::from_options("last_task", settings, Process::start)
         .reuse_thread()
         .default_nodes(9)
         .node_range(4..=16)
         .options([depth.allow_in_schedules()])
         .injected_bugs(&[("unchecked_task", "the last task ignores a cancellation")])
-        .spec(spec)
+        .spec_from_options(spec)
         // The protocol assumes reliable nodes and links.
         .disable(&[ChoiceKind::Crash, ChoiceKind::Drop, ChoiceKind::Partition])
 }

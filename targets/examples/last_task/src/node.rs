@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use modelfuzz::{Boot, Context, Links, Node, NodeId, Value};
+use modelfuzz::{Context, Links, Node, NodeId, Value};
 use serde::Serialize;
 
 use crate::Settings;
@@ -60,6 +60,24 @@ pub struct Process {
 }
 
 impl Process {
+    pub(crate) fn start(settings: &Settings, cx: &mut Context<'_, Self>) -> Self {
+        let id = cx.id();
+        match id {
+            MASTER => {}
+            CLIENT => cx.send(MASTER, Message::Job),
+            _ => cx.send(MASTER, Message::Join),
+        }
+
+        let helpers = usize::from(cx.nodes()) - 2;
+        Process {
+            id: id.0,
+            helpers,
+            settings: *settings,
+            job: "none",
+            ..Process::default()
+        }
+    }
+
     fn issue(&mut self, cx: &mut Context<'_, Self>) {
         if self.count < self.settings.depth {
             self.count += 1;
@@ -70,32 +88,7 @@ impl Process {
 
 impl Node for Process {
     type Message = Message;
-    type Durable = ();
-    type Options = Settings;
     const LINKS: Links = Links::Ordered;
-
-    fn start(
-        id: NodeId,
-        nodes: u8,
-        settings: &Settings,
-        _: Boot,
-        cx: &mut Context<'_, Self>,
-    ) -> Self {
-        match id {
-            MASTER => {}
-            CLIENT => cx.send(MASTER, Message::Job),
-            _ => cx.send(MASTER, Message::Join),
-        }
-
-        let helpers = usize::from(nodes) - 2;
-        Process {
-            id: id.0,
-            helpers,
-            settings: *settings,
-            job: "none",
-            ..Process::default()
-        }
-    }
 
     fn receive(&mut self, from: NodeId, message: Message, cx: &mut Context<'_, Self>) {
         match message {

@@ -48,7 +48,7 @@ const MODULES: [(&str, &str); 4] = [
 pub fn simulation() -> Simulation<MicroRaft> {
     cluster(false)
         .options([symptoms_only::OPTION])
-        .spec(spec)
+        .spec_from_options(spec)
         // Ignored messages change nothing.
         .ignore_events(&["Ignored"])
         .ignore_fields(&["applied", "index", "last", "members", "term"])
@@ -57,15 +57,17 @@ pub fn simulation() -> Simulation<MicroRaft> {
 
 /// Returns the same system with nodes that report their state and emit no events.
 pub fn simulation_with_state() -> Simulation<MicroRaft> {
-    cluster(true).message_variable("messages").spec(|options| {
-        let root = ("MicroRaftState.tla", include_str!("../MicroRaftState.tla"));
-        let modules = raft_spec::SHARED.into_iter().chain(MODULES).chain([root]);
-        let config = CONFIG.1.replace(
-            "Request = {1}",
-            "Request <- Nat  Replicate <- ReplicateBatch",
-        );
-        SpecFiles::new(modules, root.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
-    })
+    cluster(true)
+        .message_variable("messages")
+        .spec_from_options(|options| {
+            let root = ("MicroRaftState.tla", include_str!("../MicroRaftState.tla"));
+            let modules = raft_spec::SHARED.into_iter().chain(MODULES).chain([root]);
+            let config = CONFIG.1.replace(
+                "Request = {1}",
+                "Request <- Nat  Replicate <- ReplicateBatch",
+            );
+            SpecFiles::new(modules, root.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
+        })
 }
 
 fn cluster(reports_state: bool) -> Simulation<MicroRaft> {
@@ -74,7 +76,7 @@ fn cluster(reports_state: bool) -> Simulation<MicroRaft> {
         Ok(Settings { bug, reports_state })
     };
 
-    Simulation::from_options("micro_raft", settings)
+    Simulation::from_options("micro_raft", settings, MicroRaft::start)
         .reuse_thread()
         .injected_bugs(injected_bugs::DESCRIPTIONS)
         .operation(Operation::write())

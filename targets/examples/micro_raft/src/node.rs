@@ -3,7 +3,7 @@
 
 use std::collections::VecDeque;
 
-use modelfuzz::{AdapterError, Boot, Context, Durable, Event, Node, NodeId, Request, Value};
+use modelfuzz::{AdapterError, Context, Durable, Event, Node, NodeId, Persistent, Request, Value};
 use serde::Serialize;
 
 use crate::injected_bugs::Bug;
@@ -96,56 +96,12 @@ pub struct MicroRaft {
     pub(crate) promises: Vec<(u64, u64)>,
 }
 
+impl Persistent for MicroRaft {
+    type Durable = Contents;
+}
+
 impl Node for MicroRaft {
     type Message = Message;
-    type Durable = Contents;
-    type Options = Settings;
-
-    fn start(id: NodeId, nodes: u8, settings: &Settings, boot: Boot, cx: &mut Cx<'_>) -> MicroRaft {
-        let Contents {
-            term,
-            vote,
-            mut log,
-        } = cx.disk.contents().clone();
-        // An empty disk names no members.
-        if log.snapshot.members.is_empty() {
-            log.snapshot.members = Nodes::first(nodes);
-        }
-
-        // The commit index is not on disk, but all entries of the snapshot are committed.
-        let commit = log.snapshot.last;
-        let machine = log.snapshot.applied.clone();
-        let node = MicroRaft {
-            id,
-            nodes,
-            bug: settings.bug,
-            reports_state: settings.reports_state,
-            term,
-            vote,
-            log,
-            role: Role::Follower,
-            leader: None,
-            commit,
-            applied: commit,
-            forgotten: if settings.bug == Some(Bug::DuplicatesForgotten) {
-                machine.len()
-            } else {
-                0
-            },
-            machine,
-            votes: Nodes::default(),
-            electorate: 0,
-            next: vec![0; usize::from(nodes)],
-            matched: vec![0; usize::from(nodes)],
-            reads: VecDeque::new(),
-            promises: Vec::new(),
-        };
-
-        if boot == Boot::Restart {
-            node.emit(cx, || report::restarted(&node));
-        }
-        node
-    }
 
     fn receive(&mut self, _: NodeId, message: Message, cx: &mut Cx<'_>) {
         match &message.body {
@@ -203,6 +159,54 @@ impl Node for MicroRaft {
 }
 
 impl MicroRaft {
+    pub(crate) fn start(settings: &Settings, cx: &mut Context<'_, Self>) -> MicroRaft {
+        let id = cx.id();
+        let nodes = cx.nodes();
+        let Contents {
+            term,
+            vote,
+            mut log,
+        } = cx.disk().contents().clone();
+        // An empty disk names no members.
+        if log.snapshot.members.is_empty() {
+            log.snapshot.members = Nodes::first(nodes);
+        }
+
+        // The commit index is not on disk, but all entries of the snapshot are committed.
+        let commit = log.snapshot.last;
+        let machine = log.snapshot.applied.clone();
+        let node = MicroRaft {
+            id,
+            nodes,
+            bug: settings.bug,
+            reports_state: settings.reports_state,
+            term,
+            vote,
+            log,
+            role: Role::Follower,
+            leader: None,
+            commit,
+            applied: commit,
+            forgotten: if settings.bug == Some(Bug::DuplicatesForgotten) {
+                machine.len()
+            } else {
+                0
+            },
+            machine,
+            votes: Nodes::default(),
+            electorate: 0,
+            next: vec![0; usize::from(nodes)],
+            matched: vec![0; usize::from(nodes)],
+            reads: VecDeque::new(),
+            promises: Vec::new(),
+        };
+
+        if cx.is_restarting() {
+            node.emit(cx, || report::restarted(&node));
+        }
+        node
+    }
+
     /// Handles a client write. A follower forwards it to the leader.
     fn write(&mut self, request: u64, cx: &mut Cx<'_>) {
         match self.leader {
@@ -284,18 +288,18 @@ impl MicroRaft {
         } else {
             self.vote
         };
-        cx.disk.write(Write::State(self.term, vote));
-        cx.disk.sync();
+        cx.disk().write(Write::State(self.term, vote));
+        cx.disk().sync();
     }
 
     /// Writes the log to the disk and syncs it.
     pub(crate) fn save_log(&self, cx: &mut Cx<'_>) {
         self.write_log(cx);
-        cx.disk.sync();
+        cx.disk().sync();
     }
 
     /// Writes the log to disk without a sync.
     pub(crate) fn write_log(&self, cx: &mut Cx<'_>) {
-        cx.disk.write(Write::Log(self.log.clone()));
+        cx.disk().write(Write::Log(self.log.clone()));
     }
 }

@@ -27,14 +27,14 @@ const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 
 /// Returns the `two_phase_commit` target.
 pub fn simulation() -> Simulation<TwoPhaseCommit> {
-    Simulation::from_options("two_phase_commit", settings)
+    Simulation::from_options("two_phase_commit", settings, TwoPhaseCommit::start)
         .reuse_thread()
         // With more nodes, some resource manager refuses every transaction.
         .node_range(2..=7)
         .options([symptoms_only::OPTION])
         .injected_bugs(injected_bugs::DESCRIPTIONS)
         .operation(Operation::write())
-        .spec(spec)
+        .spec_from_options(spec)
         .observe(observe::observe)
         // The nodes do not count ticks.
         .unused(&[ChoiceKind::Tick])

@@ -2,7 +2,7 @@
 //! transaction until all resource managers have acknowledged it. If it does not know a transaction,
 //! the transaction was aborted ("presumed abort"), so it does not log aborted transactions.
 
-use modelfuzz::{Boot, NodeId};
+use modelfuzz::NodeId;
 
 use crate::disk::{Decisions, Record};
 use crate::injected_bugs::Bug;
@@ -34,10 +34,10 @@ pub struct Manager {
 
 impl Manager {
     /// Starts the manager from its disk.
-    pub fn start(nodes: u8, settings: Settings, boot: Boot, cx: &mut Cx<'_>) -> Manager {
+    pub fn start(nodes: u8, settings: Settings, cx: &mut Cx<'_>) -> Manager {
         // Node 0 is the manager itself.
         let resources = (1..nodes).map(NodeId).collect();
-        let decisions = cx.disk.contents().decisions.clone();
+        let decisions = cx.disk().contents().decisions.clone();
         let manager = Manager {
             settings,
             resources,
@@ -46,7 +46,7 @@ impl Manager {
             acks: Vec::new(),
         };
 
-        if boot == Boot::Restart {
+        if cx.is_restarting() {
             cx.emit(report::manager_restarted(&manager.decisions));
             manager.resend(cx);
         }
@@ -158,7 +158,7 @@ impl Manager {
         self.decisions.apply(Record::Decided(txn));
         match self.settings.bug {
             Some(Bug::DecisionNotLogged) => {}
-            Some(Bug::DecisionNotForced) => cx.disk.write(Record::Decided(txn)),
+            Some(Bug::DecisionNotForced) => cx.disk().write(Record::Decided(txn)),
             _ => force(Record::Decided(txn), cx),
         }
 
@@ -222,9 +222,9 @@ impl Manager {
             self.acks.retain(|(other, _)| *other != txn);
             self.decisions.apply(Record::Forgotten(txn));
             // The record needs no sync. After a crash, the manager sends the decision again.
-            cx.disk.write(Record::Forgotten(txn));
+            cx.disk().write(Record::Forgotten(txn));
             if self.settings.has(Bug::EndClearsLog) {
-                cx.disk.write(Record::Cleared);
+                cx.disk().write(Record::Cleared);
             }
             cx.emit(report::forgotten(txn));
         }

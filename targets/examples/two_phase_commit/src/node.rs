@@ -1,6 +1,6 @@
 //! A node: the first one is the transaction manager, and the others are resource managers.
 
-use modelfuzz::{AdapterError, Boot, Context, Node, NodeId, Request, Value};
+use modelfuzz::{AdapterError, Context, Node, NodeId, Persistent, Request, Value};
 
 use crate::disk::{Contents, Record};
 use crate::injected_bugs::Bug;
@@ -31,24 +31,23 @@ pub enum TwoPhaseCommit {
     Resource(Resource),
 }
 
-impl Node for TwoPhaseCommit {
-    type Message = Message;
-    type Durable = Contents;
-    type Options = Settings;
-
-    fn start(
-        id: NodeId,
-        nodes: u8,
-        settings: &Settings,
-        boot: Boot,
-        cx: &mut Cx<'_>,
-    ) -> TwoPhaseCommit {
+impl TwoPhaseCommit {
+    pub(crate) fn start(settings: &Settings, cx: &mut Context<'_, Self>) -> TwoPhaseCommit {
+        let id = cx.id();
         if id == MANAGER {
-            TwoPhaseCommit::Manager(Manager::start(nodes, *settings, boot, cx))
+            TwoPhaseCommit::Manager(Manager::start(cx.nodes(), *settings, cx))
         } else {
-            TwoPhaseCommit::Resource(Resource::start(id, *settings, boot, cx))
+            TwoPhaseCommit::Resource(Resource::start(id, *settings, cx))
         }
     }
+}
+
+impl Persistent for TwoPhaseCommit {
+    type Durable = Contents;
+}
+
+impl Node for TwoPhaseCommit {
+    type Message = Message;
 
     fn receive(&mut self, _: NodeId, message: Message, cx: &mut Cx<'_>) {
         match self {
@@ -94,8 +93,8 @@ impl Node for TwoPhaseCommit {
 
 /// Writes a record and syncs the disk.
 pub fn force(record: Record, cx: &mut Cx<'_>) {
-    cx.disk.write(record);
-    cx.disk.sync();
+    cx.disk().write(record);
+    cx.disk().sync();
 }
 
 pub fn send(messages: &[Message], cx: &mut Cx<'_>) {

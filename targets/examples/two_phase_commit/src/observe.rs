@@ -3,22 +3,24 @@
 //! transaction is aborted, the entry is removed.
 
 use modelfuzz::observation::{Entry, Observation};
-use modelfuzz::{Event, Fields, NodeId, Value};
+use modelfuzz::{AdapterError, Event, Fields, NodeId};
 
 use crate::node::MANAGER;
 
-pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
+pub fn observe(event: &Event, seen: &mut Vec<Observation>) -> Result<(), AdapterError> {
     let fields = Fields(&event.fields);
 
     match event.name.as_ref() {
-        "Commit" => decided(&fields, seen),
-        "HandlePrepare" | "HandleAbort" => waits(fields.record("m").node("mdest"), &fields, seen),
+        "Commit" => decided(&fields, seen)?,
+        "HandlePrepare" | "HandleAbort" => {
+            waits(fields.record("m")?.read("mdest")?, &fields, seen)?
+        }
         "HandleCommit" => {
-            let node = fields.record("m").node("mdest");
+            let node = fields.record("m")?.read("mdest")?;
             // The count already includes a transaction that this event commits.
-            let last = fields.number("commits");
-            if let Some(txn) = fields.items("applied").first() {
-                let entry = entry(txn.to_uint());
+            let last = fields.read("commits")?;
+            if let Some(txn) = fields.read::<Vec<u64>>("applied")?.first() {
+                let entry = entry(*txn);
                 seen.push(Observation::Applied {
                     node,
                     index: last,
@@ -33,19 +35,20 @@ pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
             seen.push(Observation::Committed { node, index: last });
         }
         "ResourceRestarted" => {
-            let node = fields.node("i");
+            let node = fields.read("i")?;
             seen.push(Observation::Restarted { node });
-            waits(node, &fields, seen);
+            waits(node, &fields, seen)?;
         }
         "ManagerRestarted" => {
             seen.push(Observation::Restarted { node: MANAGER });
             seen.push(Observation::Ends {
                 node: MANAGER,
-                last: fields.number("count"),
+                last: fields.read("count")?,
             });
         }
         _ => {}
     }
+    Ok(())
 }
 
 const fn entry(txn: u64) -> Entry {
@@ -56,14 +59,10 @@ const fn entry(txn: u64) -> Entry {
 }
 
 /// The manager committed a transaction.
-fn decided(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
-    let txn = fields.number("t");
-    let index = fields.number("index");
-    let voters = fields
-        .items("voters")
-        .iter()
-        .filter_map(Value::to_node)
-        .collect();
+fn decided(fields: &Fields<'_>, seen: &mut Vec<Observation>) -> Result<(), AdapterError> {
+    let txn = fields.read("t")?;
+    let index = fields.read("index")?;
+    let voters = fields.read("voters")?;
 
     seen.push(Observation::Stored {
         node: MANAGER,
@@ -75,13 +74,18 @@ fn decided(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
         index,
         voters,
     });
+    Ok(())
 }
 
 /// Observes the end of a resource manager's log: the transaction in doubt, if there is one, follows
 /// the committed transactions.
-fn waits(node: NodeId, fields: &Fields<'_>, seen: &mut Vec<Observation>) {
-    let doubt = fields.number("doubt");
-    let last = fields.number("commits");
+fn waits(
+    node: NodeId,
+    fields: &Fields<'_>,
+    seen: &mut Vec<Observation>,
+) -> Result<(), AdapterError> {
+    let doubt = fields.read("doubt")?;
+    let last = fields.read("commits")?;
 
     // Transactions start at 1, so 0 means that none is in doubt.
     if doubt == 0 {
@@ -94,4 +98,5 @@ fn waits(node: NodeId, fields: &Fields<'_>, seen: &mut Vec<Observation>) {
         });
     }
     seen.push(Observation::Committed { node, index: last });
+    Ok(())
 }

@@ -1,7 +1,7 @@
 //! A resource manager. It votes on a transaction. After a vote to commit, it waits for the outcome,
 //! however long it takes.
 
-use modelfuzz::{Boot, NodeId};
+use modelfuzz::NodeId;
 
 use crate::disk::{Ledger, Record};
 use crate::injected_bugs::Bug;
@@ -22,15 +22,15 @@ pub struct Resource {
 
 impl Resource {
     /// Starts a resource manager from its disk.
-    pub fn start(id: NodeId, settings: Settings, boot: Boot, cx: &mut Cx<'_>) -> Resource {
-        let ledger = cx.disk.contents().ledger.clone();
+    pub fn start(id: NodeId, settings: Settings, cx: &mut Cx<'_>) -> Resource {
+        let ledger = cx.disk().contents().ledger.clone();
         let mut resource = Resource {
             id,
             settings,
             ledger,
         };
 
-        if boot == Boot::Restart {
+        if cx.is_restarting() {
             if let Some(txn) = resource.ledger.doubt
                 && settings.has(Bug::RecoversAsAborted)
             {
@@ -86,7 +86,7 @@ impl Resource {
     /// Writes a record without a sync, so a crash can lose it.
     fn write(&mut self, record: Record, cx: &mut Cx<'_>) {
         self.ledger.apply(record);
-        cx.disk.write(record);
+        cx.disk().write(record);
     }
 
     /// Writes a record and syncs the disk.

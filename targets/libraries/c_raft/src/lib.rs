@@ -43,7 +43,7 @@ pub fn simulation() -> Simulation<Library> {
         // A single server leads without an election, which the spec does not allow.
         .node_range(2..=16)
         .options([known_bugs::OPTION, PATCH_BUG])
-        .spec(spec)
+        .spec_from_options(spec)
         // Ignored messages change nothing, and all servers start in the initial state.
         .ignore_events(&["Ignored", "Started"])
         .ignore_fields(&["commit", "index", "last", "log", "term", "voters"])

@@ -32,7 +32,7 @@ pub fn simulation() -> Simulation<Library> {
         .node_range(3..=16)
         .options(Parts::OPTIONS)
         .api(raft_spec::api())
-        .spec(spec)
+        .spec_from_options(spec)
         // Ignored messages change nothing.
         .ignore_events(&["Ignored"])
         .ignore_fields(&[

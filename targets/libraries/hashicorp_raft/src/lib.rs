@@ -7,8 +7,10 @@
 //! modelfuzz run hashicorp_raft --nodes=5
 //! ```
 
-use modelfuzz::observation::{Entry, Observation, declared};
-use modelfuzz::{Event, Fields, Options, Simulation, SpecFiles, TargetError, TargetOption};
+use modelfuzz::observation::{Entry, Observation};
+use modelfuzz::{
+    AdapterError, Event, Fields, Options, Simulation, SpecFiles, TargetError, TargetOption,
+};
 use modelfuzz_go::Program;
 use raft_spec::{EVENTS, RAFT, known_bugs};
 
@@ -79,7 +81,7 @@ pub fn simulation() -> Simulation<Program> {
     .options([known_bugs::OPTION, PROGRAM])
     .options(PARTS.map(|(name, help, _)| TargetOption::switch(name, help)))
     .api(raft_spec::api())
-    .spec(spec)
+    .spec_from_options(spec)
     // All nodes start with the same log.
     .ignore_events(&["Started"])
     .ignore_fields(&[
@@ -133,54 +135,55 @@ fn configuration(options: &Options) -> Result<String, TargetError> {
 }
 
 /// Translates events that only this target has, and leaves the others to the Raft targets.
-fn observe(event: &Event, seen: &mut Vec<Observation>) {
+fn observe(event: &Event, seen: &mut Vec<Observation>) -> Result<(), AdapterError> {
     let fields = Fields(&event.fields);
-    let node = fields.node("i");
+    let node = || fields.read("i");
 
     match event.name.as_ref() {
         "AppendNoOp" => {
             let entry = Entry {
-                term: fields.number("term"),
+                term: fields.read("term")?,
                 value: 0,
             };
             seen.push(Observation::Stored {
-                node,
-                index: fields.number("index"),
+                node: node()?,
+                index: fields.read("index")?,
                 entry,
             });
         }
         "StoreEntries" => {
-            let message = fields.record("m");
-            let indexes = message.number("mprevLogIndex") + 1..;
+            let message = fields.record("m")?;
+            let indexes = message.read::<u64>("mprevLogIndex")? + 1..;
 
-            for (index, entry) in indexes.zip(message.items("mentries")) {
+            for (index, entry) in indexes.zip(message.records("mentries")?) {
                 // The node has the earlier entries already.
-                if index < fields.number("first") {
+                if index < fields.read("first")? {
                     continue;
                 }
 
-                let entry = Fields::from_record(entry);
                 let entry = Entry {
-                    term: entry.number("term"),
-                    value: entry.number("value"),
+                    term: entry.read("term")?,
+                    value: entry.read("value")?,
                 };
-                seen.push(Observation::Stored { node, index, entry });
+                seen.push(Observation::Stored {
+                    node: node()?,
+                    index,
+                    entry,
+                });
             }
         }
         "StoreSnapshot" => {
             seen.push(Observation::Installed {
-                node,
-                index: fields.record("m").number("mlastIndex"),
+                node: node()?,
+                index: fields.record("m")?.read("mlastIndex")?,
             });
         }
         "DeleteEntries" => seen.push(Observation::Ends {
-            node,
+            node: node()?,
             // `from` is the first deleted entry.
-            last: fields.number("from").saturating_sub(1),
+            last: fields.read::<u64>("from")?.saturating_sub(1),
         }),
-        _ => {
-            raft_spec::observe(event, seen);
-            declared(event, seen);
-        }
+        _ => raft_spec::observe(event, seen)?,
     }
+    Ok(())
 }

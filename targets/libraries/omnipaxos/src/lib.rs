@@ -40,7 +40,7 @@ const MODULES: [(&str, &str); 6] = [
 
 /// Returns the `omnipaxos` target.
 pub fn simulation() -> Simulation<Server> {
-    Simulation::from_options("omnipaxos", settings)
+    Simulation::from_options("omnipaxos", settings, Server::start)
         .reuse_thread()
         // The crate needs two servers, and a ballot in the spec can name fifteen.
         .node_range(2..=15)
@@ -48,7 +48,7 @@ pub fn simulation() -> Simulation<Server> {
         .decisions(&[node::TAKE_OVER])
         .injected_bugs(injected_bugs::DESCRIPTIONS)
         .operation(Operation::write())
-        .spec(spec)
+        .spec_from_options(spec)
         .tolerates_minority()
         // This event is only for the oracles.
         .ignore_events(&["Wrote"])

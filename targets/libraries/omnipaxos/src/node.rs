@@ -1,6 +1,8 @@
 //! A node that runs an omnipaxos server.
 
-use modelfuzz::{AdapterError, Boot, Context, Event, Links, Node, NodeId, Request, Value as Term};
+use modelfuzz::{
+    AdapterError, Context, Event, Links, Node, NodeId, Persistent, Request, Value as Term,
+};
 use modelfuzz::{TargetOption, assert_always};
 use omnipaxos::util::LogEntry;
 use omnipaxos::{ClusterConfig, OmniPaxos, ServerConfig};
@@ -45,50 +47,15 @@ pub struct Server {
     asked: Vec<u64>,
 }
 
+impl Persistent for Server {
+    type Durable = Contents;
+}
+
 impl Node for Server {
     type Message = Wire;
-    type Durable = Contents;
-    type Options = Settings;
 
     /// The paper assumes sessions that deliver messages in order.
     const LINKS: Links = Links::Ordered;
-
-    fn start(
-        id: NodeId,
-        nodes: u8,
-        settings: &Settings,
-        boot: Boot,
-        cx: &mut Context<'_, Server>,
-    ) -> Server {
-        let storage = Memory::load(cx.disk.contents().clone());
-        let server = configuration(nodes)
-            .build_for_server(server_configuration(id, settings), storage.clone())
-            .expect("the configuration is valid for two or more servers");
-        let mut node = Server {
-            id,
-            nodes,
-            settings: *settings,
-            storage,
-            server,
-            applied: 0,
-            asked: Vec::new(),
-        };
-
-        match boot {
-            Boot::First => node.settle(report::started(id), &[], cx),
-            Boot::Restart => {
-                // The crate must learn that a session is new. A real server sees a new connection.
-                let others = (0..nodes).map(NodeId).filter(|other| *other != id);
-                let hello: Vec<Wire> = others.map(|to| Wire::Hello { from: id, to }).collect();
-                node.settle(
-                    Event::new("Restarted").with("i", Term::Node(id)),
-                    &hello,
-                    cx,
-                );
-            }
-        }
-        node
-    }
 
     fn receive(&mut self, from: NodeId, message: Wire, cx: &mut Context<'_, Server>) {
         let event = report::handled(&message, self.nodes);
@@ -140,6 +107,38 @@ impl Node for Server {
 }
 
 impl Server {
+    pub(crate) fn start(settings: &Settings, cx: &mut Context<'_, Self>) -> Server {
+        let id = cx.id();
+        let nodes = cx.nodes();
+        let storage = Memory::load(cx.disk().contents().clone());
+        let server = configuration(nodes)
+            .build_for_server(server_configuration(id, settings), storage.clone())
+            .expect("the configuration is valid for two or more servers");
+        let mut node = Server {
+            id,
+            nodes,
+            settings: *settings,
+            storage,
+            server,
+            applied: 0,
+            asked: Vec::new(),
+        };
+
+        if cx.is_restarting() {
+            // The crate must learn that a session is new. A real server sees a new connection.
+            let others = (0..nodes).map(NodeId).filter(|other| *other != id);
+            let hello: Vec<Wire> = others.map(|to| Wire::Hello { from: id, to }).collect();
+            node.settle(
+                Event::new("Restarted").with("i", Term::Node(id)),
+                &hello,
+                cx,
+            );
+        } else {
+            node.settle(report::started(id), &[], cx);
+        }
+        node
+    }
+
     /// Syncs the server's writes, reports the event, sends `first` and the server's messages, and
     /// applies decided entries.
     fn settle(&mut self, event: Event, first: &[Wire], cx: &mut Context<'_, Server>) {
@@ -168,14 +167,14 @@ impl Server {
                     && !entries.is_empty()
                     && let Some(ballot) = self.storage.contents().accepted
                 {
-                    cx.disk.write(Write::Accepted(ballot));
+                    cx.disk().write(Write::Accepted(ballot));
                 }
             }
             if let Some(write) = surviving(write, self.settings.bug) {
-                cx.disk.write(write);
+                cx.disk().write(write);
             }
         }
-        cx.disk.sync();
+        cx.disk().sync();
     }
 
     /// Checks that the methods for reading agree with the disk, which the spec checks.

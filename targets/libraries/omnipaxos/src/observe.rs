@@ -1,116 +1,104 @@
 //! Translates events into observations for the oracles. Entries in Omni-Paxos have no terms.
 
 use modelfuzz::observation::{Entry, Observation};
-use modelfuzz::{Event, Fields, Value};
+use modelfuzz::{AdapterError, Event, Fields, Value};
 
-pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
+pub fn observe(event: &Event, seen: &mut Vec<Observation>) -> Result<(), AdapterError> {
     let fields = Fields(&event.fields);
 
     match event.name.as_ref() {
         "Wrote" => {
-            let node = fields.node("i");
-            let after = fields.number("after");
+            let node = fields.read("i")?;
+            let after = fields.read("after")?;
             seen.push(Observation::Ends { node, last: after });
-            for (index, entry) in (after + 1..).zip(fields.items("entries").iter().map(entry)) {
+            for (index, entry) in (after + 1..).zip(entries(&fields)?) {
                 seen.push(Observation::Stored { node, index, entry });
             }
         }
         "Apply" => {
-            let node = fields.node("i");
-            let first = fields.number("first");
-            for (index, entry) in (first..).zip(fields.items("entries").iter().map(entry)) {
+            let node = fields.read("i")?;
+            let first = fields.read("first")?;
+            for (index, entry) in (first..).zip(entries(&fields)?) {
                 seen.push(Observation::Applied { node, index, entry });
             }
         }
-        "Restarted" => restarted(&fields, seen),
+        "Restarted" => restarted(&fields, seen)?,
         "HandlePromise" => {
-            leads(&fields, seen);
-            observe_decided(&fields, seen);
+            leads(&fields, seen)?;
+            observe_decided(&fields, seen)?;
         }
         "HandleAccepted" => {
-            decides(&fields, seen);
-            observe_decided(&fields, seen);
+            decides(&fields, seen)?;
+            observe_decided(&fields, seen)?;
         }
-        _ => observe_decided(&fields, seen),
+        _ => observe_decided(&fields, seen)?,
     }
+    Ok(())
 }
 
-fn entry(value: &Value) -> Entry {
-    Entry {
-        term: 0,
-        value: value.to_uint(),
-    }
+fn entries(fields: &Fields<'_>) -> Result<impl Iterator<Item = Entry>, AdapterError> {
+    let values: Vec<u64> = fields.read("entries")?;
+    Ok(values.into_iter().map(|value| Entry { term: 0, value }))
 }
 
 /// Observes the number of entries that a server knows to be decided after it handled a message.
-fn observe_decided(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
+fn observe_decided(fields: &Fields<'_>, seen: &mut Vec<Observation>) -> Result<(), AdapterError> {
     if fields.get("decided").is_some() && fields.get("m").is_some() {
         seen.push(Observation::Committed {
-            node: fields.record("m").node("mdest"),
-            index: fields.number("decided"),
+            node: fields.record("m")?.read("mdest")?,
+            index: fields.read("decided")?,
         });
     }
+    Ok(())
 }
 
-fn restarted(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
-    let node = fields.node("i");
+fn restarted(fields: &Fields<'_>, seen: &mut Vec<Observation>) -> Result<(), AdapterError> {
+    let node = fields.read("i")?;
     seen.push(Observation::Restarted { node });
     seen.push(Observation::Ends {
         node,
-        last: fields.number("length"),
+        last: fields.read("length")?,
     });
+    Ok(())
 }
 
-/// Returns the messages that an event reports as sent.
-fn sent<'a>(fields: &Fields<'a>) -> impl Iterator<Item = Fields<'a>> {
-    let items = |value: &'a Value| match value {
-        Value::Set(items) => items.iter(),
-        _ => unreachable!("the field `sent` contains sets of messages"),
-    };
-    fields
-        .items("sent")
-        .iter()
-        .flat_map(items)
-        .map(Fields::from_record)
-}
-
-fn has_type(message: &Fields<'_>, name: &'static str) -> bool {
-    message.get("mtype") == Some(&Value::str(name))
+fn is_accept_sync(message: &Value) -> bool {
+    let kind = Value::str("AcceptSync");
+    matches!(message, Value::Record(fields) if Fields(fields).get("mtype") == Some(&kind))
 }
 
 /// A server that sends AcceptSync messages to followers is the leader of its ballot.
-fn leads(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
-    if sent(fields).any(|message| has_type(&message, "AcceptSync")) {
+fn leads(fields: &Fields<'_>, seen: &mut Vec<Observation>) -> Result<(), AdapterError> {
+    let sent: Vec<Vec<Value>> = fields.read("sent")?;
+    if sent.iter().flatten().any(is_accept_sync) {
         seen.push(Observation::Leader {
-            node: fields.record("m").node("mdest"),
-            term: fields.number("promise"),
+            node: fields.record("m")?.read("mdest")?,
+            term: fields.read("promise")?,
         });
     }
+    Ok(())
 }
 
 /// A leader decides the entries that a majority has accepted. If it has no followers left, it sends
 /// no message about this.
-fn decides(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
-    let message = fields.record("m");
-    let index = fields.number("decided");
+fn decides(fields: &Fields<'_>, seen: &mut Vec<Observation>) -> Result<(), AdapterError> {
+    let message = fields.record("m")?;
+    let index = fields.read("decided")?;
 
     // The message counts only if it belongs to the current ballot and accepts exactly the decided
     // entries.
     if index > 0
-        && index == message.number("mlength")
-        && fields.number("promise") == message.number("mballot")
+        && index == message.read::<u64>("mlength")?
+        && fields.read::<u64>("promise")? == message.read::<u64>("mballot")?
     {
-        let voters = fields
-            .items("voters")
-            .iter()
-            .filter_map(Value::to_node)
-            .collect();
+        let voters = fields.read("voters")?;
         seen.push(Observation::Decided {
-            node: message.node("mdest"),
+            node: message.read("mdest")?,
             index,
             voters,
         });
     }
+    Ok(())
 }
 
 #[cfg(test)]
@@ -134,7 +122,8 @@ mod tests {
                 .with("promise", Value::uint(17))
                 .with("decided", Value::uint(decided)),
             &mut seen,
-        );
+        )
+        .unwrap();
         seen
     }
 

@@ -34,13 +34,13 @@ const ROOT: (&str, &str) = ("OpenRaft.tla", include_str!("../OpenRaft.tla"));
 
 /// Returns the `openraft` target.
 pub fn simulation() -> Simulation<Server> {
-    Simulation::from_options("openraft", settings)
+    Simulation::from_options("openraft", settings, Server::start)
         // A single server commits entries before the adapter syncs its disk.
         .node_range(2..=16)
         .options([known_bugs::OPTION])
         .injected_bugs(injected_bugs::DESCRIPTIONS)
         .operation(Operation::write())
-        .spec(spec)
+        .spec_from_options(spec)
         // Ignored messages change nothing.
         .ignore_events(&["Ignored"])
         .ignore_fields(&["commit", "index", "last", "log", "next", "term", "voters"])

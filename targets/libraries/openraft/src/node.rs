@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use modelfuzz::{AdapterError, Boot, CheckError, Context, Event, Node, NodeId, Value};
+use modelfuzz::{AdapterError, CheckError, Context, Event, Node, NodeId, Persistent, Value};
 use openraft::raft::ClientWriteResult;
 use openraft::{Config, ServerState};
 use tokio::sync::oneshot;
@@ -56,56 +56,15 @@ pub struct Server {
     failure: Option<String>,
 }
 
+impl Persistent for Server {
+    type Durable = Contents;
+}
+
 impl Node for Server {
     type Message = Wire;
-    type Durable = Contents;
-    type Options = Settings;
 
     const HAS_TICKS: bool = true;
     const TICKS_FIRE_TIMERS: bool = false;
-
-    fn start(
-        id: NodeId,
-        nodes: u8,
-        settings: &Settings,
-        boot: Boot,
-        cx: &mut Context<'_, Server>,
-    ) -> Server {
-        let contents = cx.disk.contents().clone();
-        let mut node = Server {
-            id,
-            nodes,
-            bug: settings.bug,
-            numbers: Rc::clone(&settings.calls),
-            process: None,
-            storage: Storage::load(contents.clone(), nodes),
-            calls: Calls::default(),
-            applied: Applied::default(),
-            waiting: BTreeMap::new(),
-            writes: Vec::new(),
-            unsynced: false,
-            later: Vec::new(),
-            done: Vec::new(),
-            failure: None,
-        };
-
-        // A server that won its last election continues as the leader after a restart.
-        let vote = contents.vote.unwrap_or_default();
-        let leads = vote.committed && vote.leader_id.voted_for == Some(u64::from(id.0));
-        let role = if leads {
-            ServerState::Leader
-        } else {
-            ServerState::Follower
-        };
-        let before = Status::of(&contents, role);
-
-        node.launch(&settings.config);
-        match boot {
-            Boot::First => node.settle(Cause::Time, before, None, cx),
-            Boot::Restart => node.settle(Cause::Restart(contents), before, None, cx),
-        }
-        node
-    }
 
     fn receive(&mut self, _: NodeId, message: Wire, cx: &mut Context<'_, Server>) {
         let before = self.status();
@@ -217,6 +176,46 @@ impl Node for Server {
 }
 
 impl Server {
+    pub(crate) fn start(settings: &Settings, cx: &mut Context<'_, Self>) -> Server {
+        let id = cx.id();
+        let nodes = cx.nodes();
+        let contents = cx.disk().contents().clone();
+        let mut node = Server {
+            id,
+            nodes,
+            bug: settings.bug,
+            numbers: Rc::clone(&settings.calls),
+            process: None,
+            storage: Storage::load(contents.clone(), nodes),
+            calls: Calls::default(),
+            applied: Applied::default(),
+            waiting: BTreeMap::new(),
+            writes: Vec::new(),
+            unsynced: false,
+            later: Vec::new(),
+            done: Vec::new(),
+            failure: None,
+        };
+
+        // A server that won its last election continues as the leader after a restart.
+        let vote = contents.vote.unwrap_or_default();
+        let leads = vote.committed && vote.leader_id.voted_for == Some(u64::from(id.0));
+        let role = if leads {
+            ServerState::Leader
+        } else {
+            ServerState::Follower
+        };
+        let before = Status::of(&contents, role);
+
+        node.launch(&settings.config);
+        if cx.is_restarting() {
+            node.settle(Cause::Restart(contents), before, None, cx);
+        } else {
+            node.settle(Cause::Time, before, None, cx);
+        }
+        node
+    }
+
     /// Starts the server.
     fn launch(&mut self, config: &Arc<Config>) {
         let state_machine =
@@ -331,7 +330,7 @@ impl Server {
             // No message promises the commit index.
             promises |= !matches!(write, Write::Committed(_));
             if let Some(write) = surviving(write, self.bug) {
-                cx.disk.write(write);
+                cx.disk().write(write);
             }
         }
 

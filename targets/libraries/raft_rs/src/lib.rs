@@ -39,7 +39,7 @@ const KNOWN_BUGS: [(&str, &str); 1] = [("next_index_not_above_match", "NextIndex
 
 /// Returns the `raft_rs` target.
 pub fn simulation() -> Simulation<RaftNode> {
-    Simulation::from_options("raft_rs", settings)
+    Simulation::from_options("raft_rs", settings, RaftNode::start)
         .reuse_thread()
         // A joint consensus of two nodes can leave a single member, whose election the spec does
         // not describe. A membership change has one byte for a set of nodes.
@@ -53,7 +53,7 @@ pub fn simulation() -> Simulation<RaftNode> {
         .operation(Operation::write())
         .operation(Operation::read())
         .api(raft_spec::api())
-        .spec(spec)
+        .spec_from_options(spec)
         .after_healing("each node applies its committed entries", |cluster| {
             cluster.running().all(RaftNode::has_applied_all)
         })

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use modelfuzz::{AdapterError, Boot, Context, Node, NodeId, Request, Value};
+use modelfuzz::{AdapterError, Context, Node, NodeId, Persistent, Request, Value};
 use raft::eraftpb::{Entry, Message};
 use raft::{INVALID_ID, RawNode, SoftState, StateRole};
 
@@ -52,50 +52,14 @@ pub(crate) struct Running {
     pub timers: Timers,
 }
 
+impl Persistent for RaftNode {
+    type Durable = Contents;
+}
+
 impl Node for RaftNode {
     type Message = Message;
-    type Durable = Contents;
-    type Options = Settings;
 
     const HAS_TICKS: bool = true;
-
-    fn start(
-        id: NodeId,
-        nodes: u8,
-        settings: &Settings,
-        boot: Boot,
-        cx: &mut Context<'_, Self>,
-    ) -> RaftNode {
-        let log = Log::load(cx.disk.contents(), nodes);
-        // The entries in the snapshot are already applied.
-        let config = settings.config(id, log.base().last);
-
-        let raft = match RawNode::new(&config, log, &settings.logger) {
-            Ok(raft) => raft,
-            Err(error) => {
-                modelfuzz::assert_unreachable!("the crate refuses to start", "{id}: {error}");
-                return RaftNode(None);
-            }
-        };
-
-        let mut node = Running {
-            id,
-            nodes,
-            settings: settings.clone(),
-            raft,
-            inbox: Vec::new(),
-            unsynced: Vec::new(),
-            soft_state: SoftState::default(),
-            committed: VecDeque::new(),
-            failed_snapshots: Vec::new(),
-            clients: Clients::default(),
-            timers: Timers::default(),
-        };
-        if boot == Boot::Restart {
-            node.handle(Input::Restart, cx);
-        }
-        RaftNode(Some(node))
-    }
 
     fn receive(&mut self, _from: NodeId, message: Message, cx: &mut Context<'_, Self>) {
         let Some(node) = &mut self.0 else { return };
@@ -159,6 +123,40 @@ impl Node for RaftNode {
 }
 
 impl RaftNode {
+    pub(crate) fn start(settings: &Settings, cx: &mut Context<'_, Self>) -> RaftNode {
+        let id = cx.id();
+        let nodes = cx.nodes();
+        let log = Log::load(cx.disk().contents(), nodes);
+        // The entries in the snapshot are already applied.
+        let config = settings.config(id, log.base().last);
+
+        let raft = match RawNode::new(&config, log, &settings.logger) {
+            Ok(raft) => raft,
+            Err(error) => {
+                modelfuzz::assert_unreachable!("the crate refuses to start", "{id}: {error}");
+                return RaftNode(None);
+            }
+        };
+
+        let mut node = Running {
+            id,
+            nodes,
+            settings: settings.clone(),
+            raft,
+            inbox: Vec::new(),
+            unsynced: Vec::new(),
+            soft_state: SoftState::default(),
+            committed: VecDeque::new(),
+            failed_snapshots: Vec::new(),
+            clients: Clients::default(),
+            timers: Timers::default(),
+        };
+        if cx.is_restarting() {
+            node.handle(Input::Restart, cx);
+        }
+        RaftNode(Some(node))
+    }
+
     pub(crate) fn has_applied_all(&self) -> bool {
         self.0.as_ref().is_some_and(|node| {
             let log = &node.raft.raft.raft_log;

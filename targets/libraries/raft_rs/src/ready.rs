@@ -127,13 +127,13 @@ impl Running {
                 return Some(change);
             }
             if self.settings.parts.has(Part::Snapshots) {
-                outcome.compacted |= compact(&mut self.raft, cx.disk);
+                outcome.compacted |= compact(&mut self.raft, cx.disk());
             }
             if !self.raft.has_ready() {
                 self.check_idle();
                 return None;
             }
-            self.handle_ready(cx.disk, outcome);
+            self.handle_ready(cx.disk(), outcome);
 
             // The adapter does not know whether a snapshot arrives. If the snapshot is lost, the
             // entries that follow do not match.

@@ -494,8 +494,7 @@ impl Report<'_> {
 /// Creates an event with one allocation for all fields.
 fn event<const N: usize>(name: &'static str, fields: [(&'static str, Value); N]) -> Event {
     let fields = Vec::from(fields.map(|(name, value)| (Text::Borrowed(name), value)));
-    Event {
-        fields,
-        ..Event::new(name)
-    }
+    let mut event = Event::new(name);
+    event.fields = fields;
+    event
 }

@@ -31,7 +31,7 @@ pub fn simulation() -> Simulation<Library> {
         // The spec does not describe a single server.
         .node_range(2..=16)
         .options([known_bugs::OPTION])
-        .spec(spec)
+        .spec_from_options(spec)
         // Ignored messages change nothing.
         .ignore_events(&["Ignored"])
         .ignore_fields(&["index", "last", "log", "term", "voters"])

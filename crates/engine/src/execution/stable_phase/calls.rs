@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::{Domain, Operation};
 use modelfuzz_core::schedule::{Call, Choice, NodeRef};
-use modelfuzz_core::trace::{Event, Fields, OBSERVATION, Value};
+use modelfuzz_core::trace::{Event, OBSERVATION, Value, call_number};
 use modelfuzz_core::{Profile, TargetError};
 use modelfuzz_tla::shorten;
 
@@ -228,7 +228,7 @@ impl Observer for Attempts {
         let Some(name) = event.name.strip_prefix(OBSERVATION) else {
             return;
         };
-        let number = Fields(&event.fields).number("call");
+        let number = call_number(event);
         let error = || match event.field("error") {
             Some(Value::Str(text)) => text.to_string(),
             other => other.map_or_else(String::new, Value::to_string),

@@ -173,6 +173,7 @@ impl Comparer<'_> {
             Value::Seq(_) | Value::Set(_) | Value::Record(_) => {
                 return self.distance_of_parts(reported, word);
             }
+            other => unreachable!("unknown type of value: {other:?}"),
         };
         u64::from(!is_equal)
     }

@@ -105,6 +105,7 @@ impl Diff {
             // A list may fit a function with another domain.
             Value::Seq(_) => kind != Kind::Function || self.is_first_report,
             Value::Set(_) | Value::Record(_) => true,
+            other => unreachable!("unknown type of value: {other:?}"),
         };
         is_mistyped.then_some("report a value of the type that the spec uses")
     }

@@ -41,14 +41,14 @@ const CONFIG: &str =
     "CONSTANTS Server = {n1, n2} Nil = Nil\nINIT Init\nNEXT Next\nINVARIANT FewPasses\nVIEW View\n";
 
 fn files(name: &str, module: &str, config: &str) -> SpecFiles {
-    SpecFiles {
-        files: vec![
+    SpecFiles::from_files(
+        vec![
             (format!("{name}.tla"), module.into()),
             (format!("{name}.cfg"), config.into()),
         ],
-        root: format!("{name}.tla"),
-        config: format!("{name}.cfg"),
-    }
+        format!("{name}.tla"),
+        format!("{name}.cfg"),
+    )
 }
 
 fn model(frontier: usize) -> Model {
@@ -56,11 +56,9 @@ fn model(frontier: usize) -> Model {
 }
 
 fn load(files: &SpecFiles, frontier: usize) -> Model {
-    let options = Options {
-        frontier,
-        compare_evaluators: true,
-        ..Options::default()
-    };
+    let mut options = Options::default();
+    options.frontier = frontier;
+    options.compare_evaluators = true;
 
     let mut model = match Model::load(files, &["Noise"], &options) {
         Ok(model) => model,

@@ -31,10 +31,8 @@ fn with_property(formula: &str) -> Model {
     let mut files = files("Counter", &module, "INIT Init NEXT Next PROPERTY P");
     files.files.push(("Clock.tla".to_owned(), CLOCK.into()));
 
-    let options = Options {
-        compare_evaluators: true,
-        ..Options::default()
-    };
+    let mut options = Options::default();
+    options.compare_evaluators = true;
     Model::load(&files, &[], &options).unwrap()
 }
 

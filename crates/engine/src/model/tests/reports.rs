@@ -53,11 +53,9 @@ fn symmetry_makes_the_views_of_all_holders_equal() {
         (&without_view, false),
         (&without_view, true),
     ] {
-        let options = Options {
-            nodes: 2,
-            symmetry,
-            ..Options::default()
-        };
+        let mut options = Options::default();
+        options.nodes = 2;
+        options.symmetry = symmetry;
         let mut model = Model::load(&files("Token", &module, config), &[], &options).unwrap();
         model.begin(&mut ()).unwrap();
         model.step(take(0), &mut ()).unwrap();

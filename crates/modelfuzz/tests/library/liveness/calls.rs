@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use modelfuzz::{
-    AdapterError, Boot, Context, Node, NodeId, Operation, Request, Simulation, SpecFiles, Value,
+    AdapterError, Context, Node, NodeId, Operation, Request, Simulation, SpecFiles, Value,
 };
 
 use super::{failure, setup_error, signature};
@@ -32,13 +32,23 @@ struct Member {
     write: Option<(u64, BTreeSet<NodeId>)>,
 }
 
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 enum Message {
     Ask(u64),
     Seen(u64),
 }
 
 impl Member {
+    fn start(quirk: &Quirk, cx: &mut Context<'_, Self>) -> Member {
+        Member {
+            id: cx.id(),
+            quirk: *quirk,
+            ticks: 0,
+            has_timed_out: false,
+            write: None,
+        }
+    }
+
     fn is_ready(&self) -> bool {
         match self.quirk {
             Quirk::StartsAfter(ticks) => self.ticks >= ticks,
@@ -55,20 +65,8 @@ impl Member {
 
 impl Node for Member {
     type Message = Message;
-    type Durable = ();
-    type Options = Quirk;
 
     const HAS_TICKS: bool = true;
-
-    fn start(id: NodeId, _: u8, quirk: &Quirk, _: Boot, _: &mut Context<'_, Self>) -> Member {
-        Member {
-            id,
-            quirk: *quirk,
-            ticks: 0,
-            has_timed_out: false,
-            write: None,
-        }
-    }
 
     fn receive(&mut self, from: NodeId, message: Message, cx: &mut Context<'_, Self>) {
         match (message, &mut self.write) {
@@ -118,7 +116,7 @@ impl Node for Member {
 }
 
 fn members(quirk: Quirk) -> Simulation<Member> {
-    Simulation::with_options("members", quirk)
+    Simulation::new("members", move |cx| Member::start(&quirk, cx))
         .operation(Operation::write())
         .operation(Operation::read())
 }
@@ -130,7 +128,7 @@ fn with_spec(simulation: Simulation<Member>, definitions: &'static str) -> Simul
          Crash(i) == crashed' = crashed \\cup {{i}}\nNext == Crash(n1)\n{definitions}\n===="
     );
     let config = "INIT Init NEXT Next CONSTANTS n1 = n1 n2 = n2 n3 = n3";
-    simulation.spec(move |_| {
+    simulation.spec_from_options(move |_| {
         Ok(SpecFiles::new(
             [("M.tla", &*module)],
             "M.tla",

@@ -1,8 +1,7 @@
 //! Fairness conditions and temporal properties of a spec.
 
 use modelfuzz::{
-    AdapterError, Boot, Context, Event, Node, NodeId, Operation, Request, Simulation, SpecFiles,
-    Value,
+    AdapterError, Context, Event, Node, NodeId, Operation, Request, Simulation, SpecFiles,
 };
 
 use super::{failure, setup_error, signature};
@@ -21,20 +20,20 @@ struct Player {
     ticks: usize,
 }
 
-impl Node for Player {
-    type Message = ();
-    type Durable = ();
-    type Options = Script;
-
-    const HAS_TICKS: bool = true;
-
-    fn start(id: NodeId, _: u8, script: &Script, _: Boot, _: &mut Context<'_, Self>) -> Player {
+impl Player {
+    fn start(script: &Script, cx: &mut Context<'_, Self>) -> Player {
         Player {
-            id,
+            id: cx.id(),
             script: *script,
             ticks: 0,
         }
     }
+}
+
+impl Node for Player {
+    type Message = ();
+
+    const HAS_TICKS: bool = true;
 
     fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
 
@@ -55,10 +54,6 @@ impl Node for Player {
     fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
         cx.emit(Event::new("Request").with("value", request.number()));
         Ok(())
-    }
-
-    fn describe((): &()) -> Value {
-        Value::NIL
     }
 }
 
@@ -82,12 +77,12 @@ fn with_config(script: Script, formula: &str, config: &str) -> Simulation<Player
     let module = format!("{MODULE}Goal == \\A i \\in Node : {formula}\n====");
     let config = format!("CONSTANT Node = {{n1}}\n{config}");
 
-    Simulation::with_options("players", script)
+    Simulation::new("players", move |cx| Player::start(&script, cx))
         .nodes(1)
         .operation(Operation::write())
         .stable_calls(&[])
         .stable_rounds(20)
-        .spec(move |options| {
+        .spec_from_options(move |options| {
             SpecFiles::new([("M.tla", &*module)], "M.tla", ("M.cfg", &config))
                 .with_nodes("Node", options.nodes)
         })

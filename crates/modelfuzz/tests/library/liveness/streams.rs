@@ -1,8 +1,8 @@
 //! Open streams must receive all their items.
 
 use modelfuzz::{
-    AdapterError, ApiSpec, Boot, Context, Domain, Node, NodeId, Operation, Request, Simulation,
-    Value,
+    AdapterError, ApiSpec, Context, Domain, Node, NodeId, Operation, Persistent, Request,
+    Simulation, Value,
 };
 
 use super::signature;
@@ -23,19 +23,23 @@ struct Store {
     watches: Vec<(u64, usize)>,
 }
 
-impl Node for Store {
-    type Message = ();
-    type Durable = Vec<u64>;
-    type Options = Watches;
-
-    const HAS_TICKS: bool = true;
-
-    fn start(_: NodeId, _: u8, behaviour: &Watches, _: Boot, _: &mut Context<'_, Self>) -> Store {
+impl Store {
+    fn start(behaviour: &Watches, _: &mut Context<'_, Self>) -> Store {
         Store {
             behaviour: *behaviour,
             watches: Vec::new(),
         }
     }
+}
+
+impl Persistent for Store {
+    type Durable = Vec<u64>;
+}
+
+impl Node for Store {
+    type Message = ();
+
+    const HAS_TICKS: bool = true;
 
     fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
 
@@ -46,7 +50,7 @@ impl Node for Store {
             }
         }
 
-        let values = cx.disk.contents().clone();
+        let values = cx.disk().contents().clone();
         let held = usize::from(self.behaviour == Watches::Lag);
         for (call, sent) in &mut self.watches {
             while *sent + held < values.len() {
@@ -62,11 +66,11 @@ impl Node for Store {
 
     fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
         if request.name() == "put" {
-            cx.disk.write(request.argument("value")?);
-            cx.disk.sync();
+            cx.disk().write(request.argument("value")?);
+            cx.disk().sync();
         }
 
-        let revision = cx.disk.contents().len();
+        let revision = cx.disk().contents().len();
         if request.name() == "watch" {
             self.watches.push((request.number(), revision));
         }
@@ -76,16 +80,12 @@ impl Node for Store {
         );
         Ok(())
     }
-
-    fn describe((): &()) -> Value {
-        Value::NIL
-    }
 }
 
 fn store(behaviour: Watches) -> Simulation<Store> {
     let with_key = |name| Operation::new(name).with("key", Domain::keys(1));
 
-    Simulation::with_options("store", behaviour)
+    Simulation::new("store", move |cx| Store::start(&behaviour, cx))
         .nodes(1)
         .operation(with_key("put").with("value", Domain::Fresh))
         .operation(with_key("watch"))

@@ -1,7 +1,7 @@
 //! Checks one small program against specs from which it differs in various ways.
 
 use modelfuzz::{
-    AdapterError, Boot, ChoiceKind, Context, FaultAction, Node, NodeId, Operation, Request,
+    AdapterError, ChoiceKind, Context, FaultAction, Node, NodeId, Operation, Persistent, Request,
     Simulation, SpecFiles, Summary, TestError, Value,
 };
 
@@ -30,18 +30,22 @@ struct Peer {
     unsent: Vec<u64>,
 }
 
-impl Node for Peer {
-    type Message = u64;
-    type Durable = Vec<u64>;
-    type Options = Quirk;
-
-    fn start(_: NodeId, _: u8, quirk: &Quirk, _: Boot, _: &mut Context<'_, Self>) -> Self {
+impl Peer {
+    fn start(quirk: &Quirk, _: &mut Context<'_, Self>) -> Self {
         Peer {
             count: 0,
             quirk: *quirk,
             unsent: Vec::new(),
         }
     }
+}
+
+impl Persistent for Peer {
+    type Durable = Vec<u64>;
+}
+
+impl Node for Peer {
+    type Message = u64;
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
         match self.quirk {
@@ -61,7 +65,7 @@ impl Node for Peer {
             self.quirk,
             Quirk::WaitsForDisk | Quirk::WaitsAndSkipsLastNode
         ) {
-            cx.disk.write(self.count);
+            cx.disk().write(self.count);
         } else {
             self.synced(cx);
         }
@@ -94,10 +98,6 @@ impl Node for Peer {
         Ok(())
     }
 
-    fn describe(count: &u64) -> Value {
-        (*count).into()
-    }
-
     fn state(&self) -> impl serde::Serialize {
         Value::record([("count", self.count.into())])
     }
@@ -125,8 +125,8 @@ fn with_crashes(quirk: Quirk, module: &str, constants: &str) -> Simulation<Peer>
     let config = format!("INIT Init NEXT Next CONSTANTS {constants}");
     let files = SpecFiles::new([(&*name, module)], &name, ("Peer.cfg", &config));
 
-    Simulation::with_options("peer", quirk)
-        .spec(move |_| Ok(files.clone()))
+    Simulation::new("peer", move |cx| Peer::start(&quirk, cx))
+        .spec(files)
         .max_choices(30)
         .disable(&[ChoiceKind::Duplicate, ChoiceKind::Drop])
 }
@@ -179,7 +179,7 @@ fn an_omitted_message_is_a_difference_that_can_be_accepted() {
 
     let summary =
         search(&gossip(Quirk::SkipsLastNode).known_failure(omission, "n3 polls")).unwrap();
-    assert_has(&summary.totals, &["was tolerated in"]);
+    assert_has(&summary.to_string(), &["was tolerated in"]);
 }
 
 #[test]
@@ -202,7 +202,7 @@ fn five_nodes_may_share_an_outbox() {
         "Node = {n1, n2, n3, n4, n5}",
     );
     let summary = search(&outbox.nodes(5).message_variable("net")).unwrap();
-    assert_eq!(summary.missing, ["fault actions: none"]);
+    assert_eq!(summary.to_string(), "fault actions: none");
 }
 
 #[test]
@@ -247,7 +247,7 @@ fn the_program_counter_needs_no_report_and_raises_no_doubt() {
     };
 
     let summary = search(&pluscal(Quirk::None).require(&["loop"])).unwrap();
-    assert_eq!(summary.missing, ["fault actions: none"]);
+    assert_eq!(summary.to_string(), "fault actions: none");
     assert_fails(&pluscal(Quirk::ForgetsAtThree), &["the code has 1"]);
 }
 
@@ -285,7 +285,7 @@ fn the_summary_says_what_is_not_compared() {
     let summary = search(&tickets.nodes(1).operation(Operation::write())).unwrap();
 
     assert_has(
-        &summary.missing.join("\n"),
+        &summary.to_string(),
         &[
             "variables that no node reports: reply",
             "the results of calls are not compared",
@@ -310,8 +310,8 @@ fn renaming_the_restart_action_cannot_hide_a_bug() {
         );
         assert_fails(&declared(Quirk::ForgetsAtThree), &["the code has 1"]);
         assert_eq!(
-            search(&declared(Quirk::None)).unwrap().missing,
-            [format!("fault actions: {name}")]
+            search(&declared(Quirk::None)).unwrap().to_string(),
+            format!("fault actions: {name}")
         );
     }
 

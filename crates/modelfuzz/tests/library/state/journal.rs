@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use modelfuzz::{Boot, Context, Event, Node, NodeId, Simulation, Value, include_spec};
+use modelfuzz::{Context, Event, Node, NodeId, Persistent, Simulation, Value, include_spec};
 use modelfuzz_core::Target;
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::runner::Runner;
@@ -28,7 +28,7 @@ enum Role {
     Writer,
 }
 
-#[derive(Clone, Copy, Serialize)]
+#[derive(Clone, Copy, Debug, Serialize)]
 enum Message {
     Ask {
         from: NodeId,
@@ -42,7 +42,7 @@ enum Message {
     },
 }
 
-#[derive(Clone, Serialize)]
+#[derive(Clone, Debug, Serialize)]
 struct Entry {
     epoch: u64,
     value: usize,
@@ -72,13 +72,28 @@ struct State<'a> {
 }
 
 impl Scribe {
+    fn start(variant: &Variant, cx: &mut Context<'_, Self>) -> Self {
+        let stored = cx.disk().contents().clone().unwrap_or_default();
+        let mut scribe = Scribe {
+            stored,
+            role: Role::Idle,
+            backers: BTreeSet::new(),
+            variant: *variant,
+        };
+
+        if *variant == Variant::CampaignsAtStart {
+            scribe.campaign(cx);
+        }
+        scribe
+    }
+
     fn campaign(&mut self, cx: &mut Context<'_, Self>) {
         let from = cx.id();
         self.stored.epoch += 1;
         self.stored.endorsed = Some(from);
         self.role = Role::Asking;
         self.backers = BTreeSet::from([from]);
-        cx.disk.write(self.stored.clone());
+        cx.disk().write(self.stored.clone());
 
         let epoch = self.stored.epoch;
         for to in cx.peers() {
@@ -96,25 +111,12 @@ impl Scribe {
     }
 }
 
+impl Persistent for Scribe {
+    type Durable = Option<Stored>;
+}
+
 impl Node for Scribe {
     type Message = Message;
-    type Durable = Option<Stored>;
-    type Options = Variant;
-
-    fn start(_: NodeId, _: u8, variant: &Variant, _: Boot, cx: &mut Context<'_, Self>) -> Self {
-        let stored = cx.disk.contents().clone().unwrap_or_default();
-        let mut scribe = Scribe {
-            stored,
-            role: Role::Idle,
-            backers: BTreeSet::new(),
-            variant: *variant,
-        };
-
-        if *variant == Variant::CampaignsAtStart {
-            scribe.campaign(cx);
-        }
-        scribe
-    }
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
         if self.role != Role::Writer {
@@ -129,7 +131,7 @@ impl Node for Scribe {
                 epoch: *epoch,
                 value,
             }));
-            cx.disk.write(self.stored.clone());
+            cx.disk().write(self.stored.clone());
         }
     }
 
@@ -146,7 +148,7 @@ impl Node for Scribe {
             _ if epoch < self.stored.epoch => {}
             Message::Ask { .. } if is_free || self.variant == Variant::EndorsesTwice => {
                 self.stored.endorsed = Some(peer);
-                cx.disk.write(self.stored.clone());
+                cx.disk().write(self.stored.clone());
 
                 let reply = Message::Endorse {
                     from: cx.id(),
@@ -182,9 +184,9 @@ impl Node for Scribe {
 }
 
 fn simulation(variant: Variant) -> Simulation<Scribe> {
-    Simulation::with_options("journal", variant)
+    Simulation::new("journal", move |cx| Scribe::start(&variant, cx))
         .max_choices(50)
-        .spec(|_| Ok(include_spec!("Journal.cfg", "Journal.tla")))
+        .spec(include_spec!("Journal.cfg", "Journal.tla"))
         .message_variable("net")
 }
 

@@ -26,12 +26,10 @@ pub(super) fn load(definitions: &str, config: &str, compare_evaluators: bool) ->
     let config =
         format!("INIT Init NEXT Next CONSTANTS n1 = n1 n2 = n2 None = None Up = Up {config}");
     let files = SpecFiles::new([("M.tla", &*module)], "M.tla", ("M.cfg", &config));
-    let options = Options {
-        nodes: 2,
-        frontier: 10,
-        compare_evaluators,
-        ..Options::default()
-    };
+    let mut options = Options::default();
+    options.nodes = 2;
+    options.frontier = 10;
+    options.compare_evaluators = compare_evaluators;
 
     let mut model = Model::load(&files, &[], &options).unwrap_or_else(|error| panic!("{error}"));
     model.begin(&mut ()).expect("the initial states are valid");

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use modelfuzz::{Boot, Context, Node, NodeId, Simulation, SpecFiles, Summary, TestError, Value};
+use modelfuzz::{Context, Node, NodeId, Simulation, SpecFiles, Summary, TestError};
 use serde::Serialize;
 
 const SPEC: &str = r"---- MODULE Toggle ----
@@ -18,13 +18,9 @@ struct Toggle {
     silent: Range<u64>,
 }
 
-impl Node for Toggle {
-    type Message = ();
-    type Durable = ();
-    type Options = Range<u64>;
-
-    fn start(_: NodeId, _: u8, silent: &Range<u64>, boot: Boot, _: &mut Context<'_, Self>) -> Self {
-        let silent = if matches!(boot, Boot::Restart) {
+impl Toggle {
+    fn start(silent: &Range<u64>, cx: &mut Context<'_, Self>) -> Self {
+        let silent = if cx.is_restarting() {
             silent.clone()
         } else {
             0..0
@@ -34,6 +30,10 @@ impl Node for Toggle {
             silent,
         }
     }
+}
+
+impl Node for Toggle {
+    type Message = ();
 
     fn timeout(&mut self, _: &mut Context<'_, Self>) {
         self.timeouts += 1;
@@ -45,18 +45,14 @@ impl Node for Toggle {
     }
 
     fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
-
-    fn describe((): &()) -> Value {
-        Value::NIL
-    }
 }
 
 fn search(silent_after_restart: Range<u64>) -> Result<Summary, TestError> {
     let config = ("Toggle.cfg", "INIT Init NEXT Next");
-    let simulation = Simulation::<Toggle>::with_options("toggle", silent_after_restart)
+    let simulation = Simulation::new("toggle", move |cx| Toggle::start(&silent_after_restart, cx))
         .nodes(1)
         .max_choices(60)
-        .spec(move |_| Ok(SpecFiles::new([("Toggle.tla", SPEC)], "Toggle.tla", config)));
+        .spec(SpecFiles::new([("Toggle.tla", SPEC)], "Toggle.tla", config));
 
     let directory = tempfile::tempdir().expect("a temporary directory");
     let test = modelfuzz::test(&simulation).failures(directory.path());

@@ -1,6 +1,6 @@
 //! Nodes that act as they start, against a spec with many initial states.
 
-use modelfuzz::{Boot, Context, Node, NodeId, Schedule, Simulation, SpecFiles, Value};
+use modelfuzz::{Context, Node, NodeId, Schedule, Simulation, SpecFiles};
 use modelfuzz_core::Target;
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::runner::Runner;
@@ -24,20 +24,16 @@ struct Sleeper {
     helped: bool,
 }
 
-impl Node for Sleeper {
-    type Message = ();
-    type Durable = ();
-    type Options = Sleeper;
-
-    fn start(_: NodeId, _: u8, state: &Sleeper, _: Boot, _: &mut Context<'_, Self>) -> Self {
+impl Sleeper {
+    fn start(state: &Sleeper, _: &mut Context<'_, Self>) -> Self {
         *state
     }
+}
+
+impl Node for Sleeper {
+    type Message = ();
 
     fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
-
-    fn describe((): &()) -> Value {
-        Value::NIL
-    }
 
     fn state(&self) -> impl Serialize {
         self
@@ -46,16 +42,18 @@ impl Node for Sleeper {
 
 fn start(lazy: bool, helped: bool) -> Option<Failure> {
     let config = "CONSTANT Node = {n1, n2, n3} INIT Init NEXT Next PROPERTY Helps";
-    let simulation = Simulation::<Sleeper>::with_options(
-        "wake",
-        Sleeper {
-            lazy,
-            awake: true,
-            helped,
-        },
-    )
+    let simulation = Simulation::new("wake", move |cx| {
+        Sleeper::start(
+            &Sleeper {
+                lazy,
+                awake: true,
+                helped,
+            },
+            cx,
+        )
+    })
     .stable_rounds(1)
-    .spec(move |_| {
+    .spec_from_options(move |_| {
         Ok(SpecFiles::new(
             [("Wake.tla", SPEC)],
             "Wake.tla",

@@ -5,8 +5,8 @@ mod spec;
 use automerge::sync::{self, State, SyncDoc};
 use automerge::{AutoCommit, ROOT, ReadDoc, transaction::Transactable};
 use modelfuzz::{
-    AdapterError, Boot, Cluster, Context, Links, Node, NodeId, Operation, Request, Simulation,
-    Value,
+    AdapterError, Cluster, Context, Links, Node, NodeId, Operation, Persistent, Request,
+    Simulation, Value,
 };
 use spec::events;
 
@@ -24,6 +24,20 @@ struct Peer {
 }
 
 impl Peer {
+    fn start(bug: &Option<Bug>, cx: &mut Context<'_, Self>) -> Self {
+        let id = cx.id();
+        let saves = cx.disk().contents();
+        let doc = AutoCommit::load(&saves.concat()).unwrap();
+
+        let peer = Peer {
+            doc: doc.with_actor([id.0].into()),
+            states: Default::default(),
+            bug: *bug,
+        };
+        cx.emit(events::start(id, peer.edits()));
+        peer
+    }
+
     /// Returns the set of edits in the document. Each edit adds its number as a key.
     fn edits(&self) -> Value {
         let numbers = self.doc.keys(ROOT).map(|key| key.parse().unwrap());
@@ -31,7 +45,7 @@ impl Peer {
     }
 
     fn save_and_send(&mut self, cx: &mut Context<'_, Self>) {
-        cx.disk.write(self.doc.save_incremental());
+        cx.disk().write(self.doc.save_incremental());
 
         for to in cx.peers() {
             let state = &mut self.states[to.index()];
@@ -47,25 +61,14 @@ impl Peer {
     }
 }
 
-impl Node for Peer {
-    type Message = Vec<u8>;
+impl Persistent for Peer {
     /// The disk is a log of incremental saves.
     type Durable = Vec<Vec<u8>>;
-    type Options = Option<Bug>;
+}
+
+impl Node for Peer {
+    type Message = Vec<u8>;
     const LINKS: Links = Links::Connections;
-
-    fn start(id: NodeId, _: u8, bug: &Option<Bug>, _: Boot, cx: &mut Context<'_, Self>) -> Self {
-        let saves = cx.disk.contents();
-        let doc = AutoCommit::load(&saves.concat()).unwrap();
-
-        let peer = Peer {
-            doc: doc.with_actor([id.0].into()),
-            states: Default::default(),
-            bug: *bug,
-        };
-        cx.emit(events::start(id, peer.edits()));
-        peer
-    }
 
     fn connected(&mut self, peer: NodeId, cx: &mut Context<'_, Self>) {
         // Only the encoded part of a sync state may outlive its connection.
@@ -114,7 +117,7 @@ fn all_agree(cluster: &Cluster<Peer>) -> bool {
 }
 
 fn simulation(bug: Option<Bug>) -> Simulation<Peer> {
-    let simulation = Simulation::with_options("conform", bug)
+    let simulation = Simulation::new("conform", move |cx| Peer::start(&bug, cx))
         .operation(Operation::write())
         .after_healing("all peers have the same edits", all_agree)
         .max_choices(30);

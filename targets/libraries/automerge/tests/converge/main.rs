@@ -3,8 +3,8 @@
 use automerge::sync::{Message, State, SyncDoc};
 use automerge::{AutoCommit, ROOT, ReadDoc, transaction::Transactable};
 use modelfuzz::{
-    AdapterError, Boot, Cluster, Context, Links, Node, NodeId, Operation, Request, Simulation,
-    Value,
+    AdapterError, Cluster, Context, Links, Node, NodeId, Operation, Persistent, Request,
+    Simulation, Value,
 };
 
 struct Peer {
@@ -13,8 +13,15 @@ struct Peer {
 }
 
 impl Peer {
+    fn start(cx: &mut Context<'_, Self>) -> Self {
+        let saved = AutoCommit::load(&cx.disk().contents().concat()).unwrap();
+        let doc = saved.with_actor([cx.id().0].into());
+        let sessions = Default::default();
+        Peer { doc, sessions }
+    }
+
     fn save_and_send(&mut self, cx: &mut Context<'_, Self>) {
-        cx.disk.write(self.doc.save_incremental());
+        cx.disk().write(self.doc.save_incremental());
 
         for to in cx.peers() {
             let session = &mut self.sessions[to.index()];
@@ -25,18 +32,13 @@ impl Peer {
     }
 }
 
+impl Persistent for Peer {
+    type Durable = Vec<Vec<u8>>; // The disk is a log of incremental saves.
+}
+
 impl Node for Peer {
     type Message = Message;
-    type Durable = Vec<Vec<u8>>; // The disk is a log of incremental saves.
-    type Options = ();
     const LINKS: Links = Links::Connections; // Automerge needs a reliable stream.
-
-    fn start(id: NodeId, _: u8, _: &(), _: Boot, cx: &mut Context<'_, Self>) -> Self {
-        let saved = AutoCommit::load(&cx.disk.contents().concat()).unwrap();
-        let doc = saved.with_actor([id.0].into());
-        let sessions = Default::default();
-        Peer { doc, sessions }
-    }
 
     fn connected(&mut self, peer: NodeId, cx: &mut Context<'_, Self>) {
         self.sessions[peer.index()] = State::new();
@@ -72,7 +74,7 @@ fn has_converged(cluster: &Cluster<Peer>) -> bool {
 
 #[test]
 fn search_for_failures() {
-    let simulation = Simulation::new("converge")
+    let simulation = Simulation::new("converge", Peer::start)
         .operation(Operation::write())
         .after_healing("each peer has every saved edit", has_converged)
         .max_choices(30);

@@ -6,7 +6,7 @@ use modelfuzz::{Simulation, SpecFiles, TargetError};
 
 /// Lets a simulation check each event against the spec.
 pub fn add_to<N>(simulation: Simulation<N>) -> Simulation<N> {
-    simulation.spec(|options| files(options.nodes))
+    simulation.spec_from_options(|options| files(options.nodes))
 }
 
 /// Returns the spec `Sync` for a number of nodes.

@@ -1,0 +1,43 @@
+//! What our own async, C and Go nodes need from the cluster, beyond the public [`Node`] trait.
+
+use modelfuzz_core::Owner;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::Value;
+
+use super::{Context, Node};
+
+/// How the cluster treats one type of node. The default is for a user's Rust nodes.
+pub struct Hooks<N: Node> {
+    /// Who is blamed for a panic in the node.
+    pub owner: Owner,
+    /// Whether a `timeout` choice keeps firing timers until one has a visible effect.
+    pub skips_silent_timers: bool,
+    /// Whether the node simulates TCP. If so, it is told about network changes, and can close its
+    /// connections in [`Node::crash`].
+    pub has_kernel: bool,
+    /// Returns the node's state, or `None` if it cannot be observed right now.
+    pub state: fn(&N) -> Option<Value>,
+    /// Returns whether the network may clone a message.
+    pub can_duplicate: fn(&N::Message) -> bool,
+    /// Notifies the sender and the receiver of a lost message.
+    pub lost: fn(&mut N, &N::Message, &mut Context<'_, N>),
+    /// Tells the node that a peer is about to restart.
+    pub peer_restarts: fn(&mut N, NodeId, &mut Context<'_, N>),
+    /// Tells the node which peers are cut off, after a partition, a crash or a restart.
+    pub network_changed: fn(&mut N, &[NodeId], &mut Context<'_, N>),
+}
+
+impl<N: Node> Default for Hooks<N> {
+    fn default() -> Hooks<N> {
+        Hooks {
+            owner: Owner::System,
+            skips_silent_timers: false,
+            has_kernel: false,
+            state: |node| Some(Value::from_serde(&node.state())),
+            can_duplicate: |_| true,
+            lost: |_, _, _| {},
+            peer_restarts: |_, _, _| {},
+            network_changed: |_, _, _| {},
+        }
+    }
+}
