@@ -238,6 +238,7 @@ impl Converter {
                 self.items.truncate(first);
                 word
             }
+            other => unreachable!("unknown type of value: {other:?}"),
         }
     }
 
