@@ -13,10 +13,11 @@ use modelfuzz_tla::shorten;
 use serde::Serialize;
 
 use crate::input::Input;
-use crate::output;
 use crate::plot::{Curve, Plot};
 use crate::stored_failure::DOES_NOT_FAIL;
-use crate::{Activity, CausalityArgs, CommandError, Console, Exit, Outcome, ReportFormat, Runner};
+use crate::{
+    Activity, CausalityArgs, CommandError, Console, Exit, Outcome, ReportFormat, Runner, output,
+};
 
 /// The default number of branches from each prefix, for fast and for slow systems.
 const BRANCHES: u64 = 200;

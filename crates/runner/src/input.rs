@@ -1,6 +1,5 @@
 //! A schedule that the user has named, with the settings that it was recorded with.
 
-use std::io::Read;
 use std::path::Path;
 
 use modelfuzz_core::schedule::codec::CHOICE_BYTES;
@@ -11,14 +10,12 @@ use modelfuzz_engine::failure::{KnownFailures, SPEC, Signature};
 use modelfuzz_report::{join_options, printable, quoted_or};
 use modelfuzz_tla::shorten;
 
-use crate::Runner;
-use crate::Settings;
 use crate::options::add_recorded_options;
 use crate::schedule_files::{
     head_beside, not_a_schedule, parse_text, read_bytes, read_repro_file, text_path,
 };
 use crate::settings::dependencies;
-use crate::{CommandError, Console, ExecutionArgs, KnownBugs, Needs, ReproFile};
+use crate::{CommandError, Console, ExecutionArgs, KnownBugs, Needs, ReproFile, Runner, Settings};
 
 /// A schedule from a file, with the settings to run it.
 #[derive(Debug)]

@@ -3,8 +3,7 @@
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use crate::files;
-use crate::{CommandError, Console};
+use crate::{CommandError, Console, files};
 
 /// Creates a directory if necessary and checks up front that it is writable, since it may not be
 /// needed for hours.

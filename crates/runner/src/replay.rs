@@ -7,10 +7,9 @@ use modelfuzz_tla::shorten;
 
 use super::{Runner, dictionary, dump, stored_failure};
 use crate::input::Input;
-use crate::output;
 use crate::{
     Activity, CommandError, Console, ExecutionLog, Exit, Outcome, ReplayArgs, ReplayFormat,
-    Settings,
+    Settings, output,
 };
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_report::{

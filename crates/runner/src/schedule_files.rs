@@ -10,9 +10,8 @@ use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::schedule::text::{TextError, TextFormat};
 use modelfuzz_report::file_name;
 
-use crate::files;
 use crate::output::not_created;
-use crate::{CommandError, ReproFile, warn};
+use crate::{CommandError, ReproFile, files, warn};
 
 /// The maximum size of a schedule file.
 const MAX_BYTES: u64 = 16 << 20;

@@ -14,10 +14,9 @@ use super::directory::{CORPUS, DRAFTS, WORKERS};
 use super::state::{LostWorker, Round, State};
 use super::worker_directory::{Setup, WorkerDirectory, WorkerResults, hash_binary};
 use super::{Campaign, failures, report};
-use crate::Runner;
 use crate::fuzz::shutdown;
 use crate::fuzz::verdict::{Evidence, hash_setup};
-use crate::{Activity, CommandError, Console, log};
+use crate::{Activity, CommandError, Console, Runner, log};
 
 /// Merges a round with `expected` workers, minimises for at most `limit`, and writes the report.
 pub(super) fn run(

@@ -18,8 +18,7 @@ use std::time::Duration;
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::{Profile, Target};
 
-use crate::KnownBugs;
-use crate::{CampaignArgs, CommandError, Console, Outcome, Settings};
+use crate::{CampaignArgs, CommandError, Console, KnownBugs, Outcome, Settings};
 use directory::Directory;
 
 /// Everything that the parts of a campaign have in common.

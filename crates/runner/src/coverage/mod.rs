@@ -24,11 +24,11 @@ use statistics::SpecCoverage;
 use super::Runner;
 use super::random::RandomSchedules;
 use crate::error::sanitize;
-use crate::input;
-use crate::log;
-use crate::output;
 use crate::schedule_files::files_in;
-use crate::{Activity, CommandError, Console, CoverageArgs, Exit, Outcome, ReportFormat, Settings};
+use crate::{
+    Activity, CommandError, Console, CoverageArgs, Exit, Outcome, ReportFormat, Settings, input,
+    log, output,
+};
 
 /// Runs the command.
 pub(super) fn run(target: &dyn Target, args: &CoverageArgs, console: &mut Console<'_>) -> Outcome {

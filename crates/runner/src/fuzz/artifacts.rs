@@ -6,9 +6,8 @@ use std::path::{Path, PathBuf};
 use crate::bugs::{Storage, StoredFailure};
 use crate::fuzz::flags::{flag_value, is_flag_on};
 use crate::fuzz::recorded_input::input_name;
-use crate::output;
 use crate::schedule_files::{has_other_recording, text_path, write_schedule, write_text_beside};
-use crate::{CommandError, ReproFile, warn, writable};
+use crate::{CommandError, ReproFile, output, warn, writable};
 
 /// The location of artifacts: the files to which libFuzzer writes failing inputs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -24,9 +24,8 @@ use super::verdict::{self, Evidence};
 use crate::bugs::triage::{Budget, Triage};
 use crate::bugs::{BugStore, Sighting, sanitizer};
 use crate::child::Message;
-use crate::files;
 use crate::log::Sample;
-use crate::{CommandError, Exit, print_message, warn};
+use crate::{CommandError, Exit, files, print_message, warn};
 
 /// The time by which minimising may exceed `--seconds`.
 const EXTRA_TIME: Duration = Duration::from_secs(5);

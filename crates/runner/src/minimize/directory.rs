@@ -12,10 +12,11 @@ use crate::bugs::{Failing, Sighting, Storage, StoredFailure};
 use crate::child::executions::ChildRunner;
 use crate::fuzz::shutdown;
 use crate::input::Input;
-use crate::output;
 use crate::schedule_files::{files_in, subdirectories, write_failure};
 use crate::stored_failure::revisit;
-use crate::{Activity, CommandError, Console, Exit, MinimizeArgs, Outcome, Runner, Settings};
+use crate::{
+    Activity, CommandError, Console, Exit, MinimizeArgs, Outcome, Runner, Settings, output,
+};
 
 pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Console<'_>) -> Outcome {
     let settings = Settings::from_args(target, &args.execution.to_search_args())?;

@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
+use modelfuzz_core::Runtime;
 use modelfuzz_core::schedule::Schedule;
-use modelfuzz_core::{Runtime, Target};
 use modelfuzz_engine::failure::{Failure, Signature};
 use modelfuzz_engine::minimize::{self, Minimized};
 use modelfuzz_report::Recording;

@@ -16,9 +16,8 @@ use super::Campaign;
 use super::directory::REPORT;
 use super::state::{LostWorker, Round, State};
 use crate::fuzz::shutdown;
-use crate::output;
 use crate::property_table::{self, Row};
-use crate::{CommandError, Console, Exit, Outcome};
+use crate::{CommandError, Console, Exit, Outcome, output};
 use bugs::{Bug, Status};
 
 /// The verdict on a whole campaign.

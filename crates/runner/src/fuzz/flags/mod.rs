@@ -15,13 +15,12 @@ use modelfuzz_report::{quoted, split_options};
 
 use crate::child::has_parent;
 use crate::error::sanitize;
-use crate::files;
 use crate::fuzz::artifacts::{Artifacts, Directories, missing_path};
 use crate::fuzz::options_file::{OptionsFile, add_options_of_input};
 use crate::fuzz::text_seeds;
 use crate::options::add_own_options;
 use crate::schedule_files::{has_failed_before, has_text_name, parse_text, read_bytes};
-use crate::{CommandError, FuzzArgs, SearchArgs, Settings, help, parse_options};
+use crate::{CommandError, FuzzArgs, SearchArgs, Settings, files, help, parse_options};
 
 /// The environment variable that passes options to child processes. libFuzzer forwards only its own
 /// flags when it spawns them for `-jobs`, `-fork`, `-merge` and `-minimize_crash`. Command-line
