@@ -137,12 +137,7 @@ pub(crate) fn fail(
     tell_parent(Sighting::first(failure, &file, path.clone()));
 
     if follows_up {
-        let error = follow_up::exec(
-            &failure.signature,
-            &path,
-            &context.options,
-            context.exit_code,
-        );
+        let error = follow_up::exec(&failure.signature, &path, &file.options, context.exit_code);
         warn(format_args!("could not minimise: {error}"));
         print_message(next_commands(context.target, &path, &context.options));
     }

@@ -83,9 +83,15 @@ pub fn run(target: &dyn Target, arguments: &[String]) -> Result<ExitCode, Comman
         printable(original)
     ));
 
-    if let Err(error) = minimize(target, signature, original, options) {
+    let settings = parse_options(target, options).and_then(|it| Settings::from_args(target, &it));
+    let replay_options = match &settings {
+        Ok(settings) => settings.replay_args(target),
+        Err(_) => options.to_vec(),
+    };
+
+    if let Err(error) = settings.and_then(|it| minimize(target, signature, original, &it)) {
         warn(format_args!("gave up minimising: {error}"));
-        print_message(next_commands(target.name(), original, options));
+        print_message(next_commands(target.name(), original, &replay_options));
     }
     Ok(ExitCode::from(exit_code as u8))
 }
@@ -95,9 +101,8 @@ fn minimize(
     target: &dyn Target,
     signature: &str,
     path: &str,
-    options: &[String],
+    settings: &Settings,
 ) -> Result<(), CommandError> {
-    let settings = Settings::from_args(target, &parse_options(target, options)?)?;
     let schedule = Schedule::from_bytes(&read_bytes(path)?, settings.options.max_choices);
 
     // The user is waiting, so the schedule gets only the turn that needs no search to earn it.
@@ -108,7 +113,7 @@ fn minimize(
         ..Budget::default()
     };
     budget.limits.seconds = Some(MINIMIZE_SECONDS);
-    let mut triage = Triage::new(target, &settings, budget);
+    let mut triage = Triage::new(target, settings, budget);
 
     let failing = Failing::new(&schedule, &schedule.0, &triage.template.text_format);
     let sighting = Sighting {
@@ -129,6 +134,6 @@ fn minimize(
             counted(triage.used as usize, "execution")
         ));
     }
-    print_message(failure.next_steps(target, &settings));
+    print_message(failure.next_steps(target, settings));
     Ok(())
 }
