@@ -25,9 +25,6 @@ const INSTRUMENTATION: &str = "crates/instrumentation";
 /// Keeps a vendored file out of the user's compiler warnings and `cargo fmt --all`.
 const VENDORED_ATTRIBUTES: &str = "#![allow(warnings)]\n#![cfg_attr(rustfmt, rustfmt::skip)]\n\n";
 
-/// The tar header size. Every file is padded to a multiple of it.
-const BLOCK: usize = 512;
-
 /// Returns whether the CLI contains the library sources.
 pub fn is_available() -> bool {
     !SOURCES.is_empty()
@@ -166,27 +163,21 @@ fn resolve_dependencies(parent: &mut Item, workspace: &Item) -> Vec<String> {
 
 /// Builds a tar file without timestamps or owners, so that it depends only on the sources.
 fn tar(files: &[(&str, &str)]) -> String {
-    let mut archive = String::new();
+    let mut archive = tar::Builder::new(Vec::new());
     for (path, text) in files {
-        archive += &tar_header(path, text.len());
-        archive += text;
-        archive += &"\0".repeat(text.len().next_multiple_of(BLOCK) - text.len());
+        // The build script unpacks this simplest format itself, so that users need not compile `tar`.
+        let mut header = tar::Header::new_old();
+        header.set_path(path).expect("our paths are short");
+        header.set_mode(0o644);
+        header.set_size(text.len() as u64);
+        header.set_cksum();
+
+        let appended = archive.append(&header, text.as_bytes());
+        appended.expect("a vector is writable");
     }
 
-    archive + &"\0".repeat(2 * BLOCK)
-}
-
-fn tar_header(path: &str, size: usize) -> String {
-    assert!(path.len() < 100, "the path {path} is too long for tar");
-
-    let (mode, user, group, time) = (0o644, 0, 0, 0);
-    let start =
-        format!("{path:\0<100}{mode:07o}\0{user:07o}\0{group:07o}\0{size:011o}\0{time:011o}\0");
-
-    // The checksum treats its own field as eight spaces.
-    let checksum: u32 = start.bytes().chain([b' '; 8]).map(u32::from).sum();
-    let header = format!("{start}{checksum:07o}\0");
-    format!("{header:\0<BLOCK$}")
+    let bytes = archive.into_inner().expect("a vector is writable");
+    String::from_utf8(bytes).expect("the headers are ASCII")
 }
 
 #[cfg(test)]
@@ -266,7 +257,7 @@ mod tests {
     #[test]
     fn tar_can_unpack_the_archive() {
         let directory = tempfile::tempdir().unwrap();
-        let full_block = "x".repeat(BLOCK);
+        let full_block = "x".repeat(512);
         let files = [("a/b.rs", "größe"), ("c", &full_block), ("d", "")];
         fs::write(directory.path().join("files.tar"), tar(&files)).unwrap();
 

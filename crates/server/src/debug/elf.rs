@@ -3,25 +3,16 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-// Section and symbol types.
-const SHT_SYMTAB: u64 = 2;
-const SHT_DYNSYM: u64 = 11;
-const STT_FUNC: u8 = 2;
-
-/// The flag of a compressed section.
-const SHF_COMPRESSED: u64 = 0x800;
-
-const SYMBOL_SIZE: usize = 24;
-
-/// Reads a file, given an offset and a length. May return fewer bytes.
-pub(crate) type Reader<'a> = &'a dyn Fn(u64, u64) -> Vec<u8>;
+use object::elf::{FileHeader64, PT_LOAD, SHF_COMPRESSED, SHT_DYNSYM, SHT_SYMTAB, STT_FUNC, Sym64};
+use object::read::elf::{FileHeader, ProgramHeader, SectionHeader, Sym};
+use object::{LittleEndian as LE, ReadRef, StringTable};
 
 /// The parts of an ELF file needed for stack traces, without the bulky debug information.
 #[derive(Debug, Default)]
 pub(crate) struct Elf {
     /// Each segment's file offsets and start address.
     segments: Vec<(Range<u64>, u64)>,
-    symbols: Vec<u8>,
+    symbols: Vec<Sym64<LE>>,
     names: Vec<u8>,
     pub eh_frame: Section,
     pub eh_frame_hdr: Section,
@@ -38,64 +29,57 @@ pub(crate) struct Section {
 
 impl Elf {
     /// Returns `None` if the file is in an unsupported format.
-    pub(crate) fn read(read: Reader<'_>) -> Option<Elf> {
-        let header = read(0, 64);
-        if !header.starts_with(b"\x7fELF\x02") {
-            return None;
-        }
+    pub(crate) fn read<'a>(file: impl ReadRef<'a>) -> Option<Elf> {
+        let header = FileHeader64::<LE>::parse(file).ok()?;
 
         let mut elf = Elf::default();
-        let segments = read(number(&header, 32, 8)?, 56 * number(&header, 56, 2)?);
-        for segment in segments.chunks(56) {
-            if number(segment, 0, 4)? == u64::from(libc::PT_LOAD) {
-                let (offset, size) = (number(segment, 8, 8)?, number(segment, 32, 8)?);
-                elf.segments
-                    .push((offset..offset.checked_add(size)?, number(segment, 16, 8)?));
+        for segment in header.program_headers(LE, file).ok()? {
+            if segment.p_type(LE) == PT_LOAD {
+                let (start, size) = segment.file_range(LE);
+                let offsets = start..start.checked_add(size)?;
+                elf.segments.push((offsets, segment.p_vaddr(LE)));
             }
         }
 
-        // Sections are optional in an executable.
-        elf.read_sections(&header, read);
+        // An executable runs even if its sections are missing or damaged.
+        _ = elf.read_sections(header, file);
         Some(elf)
     }
 
-    fn read_sections(&mut self, header: &[u8], read: Reader<'_>) -> Option<()> {
-        let table = read(number(header, 40, 8)?, 64 * number(header, 60, 2)?);
-        let headers: Vec<&[u8]> = table.chunks(64).collect();
-        let section = |header: &[u8]| {
-            Some(Section {
-                address: number(header, 16, 8)?,
-                bytes: read(number(header, 24, 8)?, number(header, 32, 8)?),
-            })
-        };
-
-        let names = section(headers.get(number(header, 62, 2)? as usize)?)?.bytes;
-        for header in &headers {
-            let name = string(&names, number(header, 0, 4)?)?;
-            if number(header, 8, 8)? & SHF_COMPRESSED == 0 {
-                let start = number(header, 24, 8)?;
-                let offsets = start..start.checked_add(number(header, 32, 8)?)?;
-                self.sections
-                    .insert(name.to_vec(), (number(header, 16, 8)?, offsets));
+    fn read_sections<'a>(
+        &mut self,
+        header: &FileHeader64<LE>,
+        file: impl ReadRef<'a>,
+    ) -> object::Result<()> {
+        let sections = header.sections(LE, file)?;
+        for section in sections.iter() {
+            let (name, address) = (sections.section_name(LE, section)?, section.sh_addr(LE));
+            if let Some((start, size)) = section.file_range(LE)
+                && section.sh_flags(LE) & u64::from(SHF_COMPRESSED) == 0
+            {
+                let offsets = start..start.saturating_add(size);
+                self.sections.insert(name.to_vec(), (address, offsets));
             }
 
-            match name {
-                b".eh_frame" => self.eh_frame = section(header)?,
-                b".eh_frame_hdr" => self.eh_frame_hdr = section(header)?,
-                _ => {}
-            }
+            let kept = match name {
+                b".eh_frame" => &mut self.eh_frame,
+                b".eh_frame_hdr" => &mut self.eh_frame_hdr,
+                _ => continue,
+            };
+            let bytes = section.data(LE, file)?.to_vec();
+            *kept = Section { address, bytes };
         }
 
         // A stripped file has only the symbols that it exports.
-        let find = |kind| {
-            headers
-                .iter()
-                .find(|header| number(header, 4, 4) == Some(kind))
-        };
-        let symbols = find(SHT_SYMTAB).or(find(SHT_DYNSYM))?;
-        self.names = section(headers.get(number(symbols, 40, 4)? as usize)?)?.bytes;
-        self.symbols = section(symbols)?.bytes;
-        Some(())
+        let mut table = sections.symbols(LE, file, SHT_SYMTAB)?;
+        if table.is_empty() {
+            table = sections.symbols(LE, file, SHT_DYNSYM)?;
+        }
+
+        let names = sections.section(table.string_section())?;
+        self.names = names.data(LE, file)?.to_vec();
+        self.symbols = table.symbols().to_vec();
+        Ok(())
     }
 
     /// Converts a position in the file to the address that symbols and `addr2line` use.
@@ -123,15 +107,13 @@ impl Elf {
 
     /// Like [`Elf::functions`], but includes imports and markers, whose size is 0.
     pub(crate) fn symbols(&self) -> impl Iterator<Item = (Range<u64>, &[u8])> {
-        let symbols = self.symbols.chunks_exact(SYMBOL_SIZE);
-        symbols
-            .filter(|symbol| symbol[4] & 0xf == STT_FUNC)
-            .filter_map(|symbol| {
-                let start = number(symbol, 8, 8)?;
-                let end = start.checked_add(number(symbol, 16, 8)?)?;
-                let name = string(&self.names, number(symbol, 0, 4)?)?;
-                Some((start..end, name))
-            })
+        let names = StringTable::new(&*self.names, 0, self.names.len() as u64);
+        let functions = self.symbols.iter().filter(|it| it.st_type() == STT_FUNC);
+        functions.filter_map(move |symbol| {
+            let start = symbol.st_value(LE);
+            let end = start.checked_add(symbol.st_size(LE))?;
+            Some((start..end, symbol.name(LE, names).ok()?))
+        })
     }
 
     /// Returns the start and the name of the function that contains an address.
@@ -152,18 +134,4 @@ pub(crate) fn demangled(name: &[u8]) -> String {
         "{:#}",
         rustc_demangle::demangle(&String::from_utf8_lossy(name))
     )
-}
-
-/// Reads a little-endian number of `size` bytes.
-pub(crate) fn number(bytes: &[u8], offset: usize, size: usize) -> Option<u64> {
-    let mut word = [0; 8];
-    word[..size].copy_from_slice(bytes.get(offset..)?.get(..size)?);
-    Some(u64::from_le_bytes(word))
-}
-
-pub(crate) fn string(table: &[u8], offset: u64) -> Option<&[u8]> {
-    table
-        .get(offset as usize..)?
-        .split(|&byte| byte == 0)
-        .next()
 }

@@ -5,7 +5,6 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::os::unix::fs::FileExt;
 use std::rc::Rc;
 
 use gimli::{
@@ -14,11 +13,15 @@ use gimli::{
 };
 use modelfuzz_loader::disk::{Disk, PAGE};
 use modelfuzz_loader::image::{File, Image, Mapping, Origin, Registers};
+use object::ReadCache;
 
 use super::as_path;
 use super::core_file::has_right;
 use super::elf::Elf;
 use crate::process::Process;
+
+/// How much of a program on a node's disk is read. The file may be sparse, and larger than our memory.
+const MAX_PROGRAM_BYTES: u64 = 256 << 20;
 
 const RBP: usize = libc::REG_RBP as usize;
 const RSP: usize = libc::REG_RSP as usize;
@@ -281,18 +284,12 @@ fn read_elf(origin: &Origin, process: &mut Process) -> Option<Elf> {
     match origin {
         Origin::Real { path } => {
             let file = fs::File::open(as_path(path)).ok()?;
-            let size = file.metadata().ok()?.len();
-            Elf::read(&|offset, length| {
-                let mut bytes = vec![0; length.min(size) as usize];
-                let count = file.read_at(&mut bytes, offset).unwrap_or(0);
-                bytes.truncate(count);
-                bytes
-            })
+            Elf::read(&ReadCache::new(file))
         }
         Origin::Disk { inode } if Disk::is_in_memory(*inode) => None,
         Origin::Disk { inode } => {
             let disk = process.disk().ok()?;
-            Elf::read(&|offset, length| disk.content(*inode).read(offset, length))
+            Elf::read(&*disk.content(*inode).read(0, MAX_PROGRAM_BYTES))
         }
     }
 }

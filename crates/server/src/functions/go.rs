@@ -2,7 +2,7 @@
 //! `_func` in Go's runtime).
 
 use super::Function;
-use crate::debug::elf::{Elf, number, string};
+use crate::debug::elf::Elf;
 
 /// The table's section in ordinary and in position-independent executables.
 const SECTIONS: [&[u8]; 2] = [b".gopclntab", b".data.rel.ro.gopclntab"];
@@ -116,6 +116,20 @@ fn split_name(name: &str) -> (String, String) {
         ),
         None => ("runtime".to_owned(), name.to_owned()),
     }
+}
+
+/// Reads a little-endian number of `size` bytes.
+fn number(bytes: &[u8], offset: usize, size: usize) -> Option<u64> {
+    let mut word = [0; 8];
+    word[..size].copy_from_slice(bytes.get(offset..)?.get(..size)?);
+    Some(u64::from_le_bytes(word))
+}
+
+fn string(table: &[u8], offset: u64) -> Option<&[u8]> {
+    table
+        .get(offset as usize..)?
+        .split(|&byte| byte == 0)
+        .next()
 }
 
 #[cfg(test)]

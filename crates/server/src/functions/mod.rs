@@ -71,12 +71,8 @@ impl Executables {
             Err(error) => return self.notes.push(format!("Could not read {name}: {error}.")),
         };
 
-        let part = |start: u64, length: u64| {
-            let rest = bytes.get(start as usize..).unwrap_or_default();
-            rest[..rest.len().min(length as usize)].to_vec()
-        };
         // A script's interpreter is a program of its own.
-        let Some(elf) = Elf::read(&part) else {
+        let Some(elf) = Elf::read(&*bytes) else {
             return;
         };
 
