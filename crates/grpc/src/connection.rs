@@ -9,7 +9,7 @@ use httlib_hpack::{Decoder, Encoder};
 use modelfuzz_core::trace::Value;
 use prost_reflect::MethodDescriptor;
 
-use crate::{Services, messages};
+use crate::{CallError, RequestError, Services, Status, messages};
 
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
@@ -46,13 +46,8 @@ const PRIORITY: u8 = 0x20;
 /// The error code with which the client abandons a stream.
 const CANCEL: u32 = 8;
 
-/// The names of gRPC's status codes.
-const STATUSES: &str = "OK CANCELLED UNKNOWN INVALID_ARGUMENT DEADLINE_EXCEEDED NOT_FOUND \
-    ALREADY_EXISTS PERMISSION_DENIED RESOURCE_EXHAUSTED FAILED_PRECONDITION ABORTED OUT_OF_RANGE \
-    UNIMPLEMENTED INTERNAL UNAVAILABLE DATA_LOSS UNAUTHENTICATED";
-
 /// A message, or an error such as `NOT_FOUND: no such lease`.
-pub type Reply = Result<Value, String>;
+pub type Reply = Result<Value, CallError>;
 
 /// A connection to a gRPC server.
 #[derive(Clone, Debug, Default)]
@@ -74,7 +69,7 @@ struct Call {
     /// The start of a header block, and whether it ends the stream.
     headers: (Vec<u8>, bool),
     /// How the server has ended the call.
-    end: Option<Result<(), String>>,
+    end: Option<CallError>,
 }
 
 impl Connection {
@@ -83,20 +78,21 @@ impl Connection {
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if the request is invalid or too large.
+    /// Fails if the request is invalid or too large.
     pub fn send(
         &mut self,
         services: &Services,
         request: &str,
         headers: &BTreeMap<String, String>,
         is_stream: bool,
-    ) -> Result<(), String> {
+    ) -> Result<(), RequestError> {
         let (method, message) = services.encode(request)?;
         if message.len() > MAX_REQUEST {
-            let size = message.len();
-            return Err(format!(
-                "the request has {size} bytes: expected at most {MAX_REQUEST}"
-            ));
+            return Err(RequestError::TooLarge {
+                part: "request",
+                size: message.len(),
+                limit: MAX_REQUEST,
+            });
         }
 
         if self.calls == 0 {
@@ -151,23 +147,21 @@ impl Connection {
     /// Consumes received bytes, and returns the next reply. In a stream, every message is a reply,
     /// and the end is an error. Otherwise, the first message is the only reply.
     pub fn next(&mut self, received: &mut Vec<u8>, is_stream: bool) -> Option<Reply> {
-        if let Err(error) = self.read_frames(received) {
+        if let Err(reason) = self.read_frames(received) {
             received.clear();
             self.is_closing = true;
             self.call.take()?;
-            return Some(Err(format!("the reply is not gRPC: {error}")));
+            let expected = "gRPC".to_owned();
+            return Some(Err(CallError::Malformed { expected, reason }));
         }
 
         let call = self.call.as_mut()?;
         let is_single = !call.method.is_server_streaming();
-        let may_return = !is_single || call.end == Some(Ok(()));
+        let may_return = !is_single || call.end == Some(CallError::Ended);
         let reply = match may_return.then(|| call.next_message()).flatten() {
             Some(reply) if is_stream => return Some(reply),
             Some(reply) => reply,
-            None => call
-                .end
-                .clone()?
-                .and(Err("the stream has ended".to_owned())),
+            None => Err(call.end.clone()?),
         };
 
         if let Some(Call {
@@ -227,7 +221,8 @@ impl Connection {
             HEADERS => call.headers = (content(flags, payload)?.to_vec(), flags & END_STREAM != 0),
             CONTINUATION => call.headers.0.extend(payload),
             RST_STREAM => {
-                call.end = Some(Err("UNAVAILABLE: the server reset the stream".to_owned()))
+                let message = "the server reset the stream".to_owned();
+                call.end = Some(CallError::Failed(Status::UNAVAILABLE, message));
             }
             _ => {}
         }
@@ -253,7 +248,7 @@ impl Call {
 fn header_block(
     method: &MethodDescriptor,
     extra: &BTreeMap<String, String>,
-) -> Result<Vec<u8>, String> {
+) -> Result<Vec<u8>, RequestError> {
     let path = format!("/{}/{}", method.parent_service().full_name(), method.name());
     let usual = [
         (":method", "POST"),
@@ -275,14 +270,15 @@ fn header_block(
             0,
         );
         let encoded = Encoder::with_dynamic_size(0).encode(field, &mut block);
-        encoded.map_err(|error| format!("invalid header `{name}`: {error}"))?;
+        encoded.map_err(|error| RequestError::InvalidHeader(name.to_owned(), error))?;
     }
 
     if block.len() > MAX_FRAME {
-        return Err(format!(
-            "the headers have {} bytes: expected at most {MAX_FRAME}",
-            block.len()
-        ));
+        return Err(RequestError::TooLarge {
+            part: "header block",
+            size: block.len(),
+            limit: MAX_FRAME,
+        });
     }
     Ok(block)
 }
@@ -302,7 +298,7 @@ fn content(flags: u8, payload: &[u8]) -> Result<&[u8], String> {
 }
 
 /// Reads the outcome of a call from its last header block.
-fn status(block: &mut Vec<u8>) -> Result<Result<(), String>, String> {
+fn status(block: &mut Vec<u8>) -> Result<CallError, String> {
     let mut fields = Vec::new();
     let decoded = Decoder::default().decode(block, &mut fields);
     decoded.map_err(|error| format!("invalid headers: {error}"))?;
@@ -312,15 +308,11 @@ fn status(block: &mut Vec<u8>) -> Result<Result<(), String>, String> {
         Some(percent_decoded(value))
     };
     let code = field("grpc-status").and_then(|code| code.parse().ok());
-    let name = code.and_then(|code| STATUSES.split(' ').nth(code));
 
-    Ok(match name {
-        Some("OK") => Ok(()),
-        Some(name) => Err(format!(
-            "{name}: {}",
-            field("grpc-message").unwrap_or_default()
-        )),
-        None => Err("UNKNOWN: the reply has no gRPC status".to_owned()),
+    Ok(match code.and_then(Status::from_code) {
+        Some(Status::OK) => CallError::Ended,
+        Some(status) => CallError::Failed(status, field("grpc-message").unwrap_or_default()),
+        None => CallError::Failed(Status::UNKNOWN, "the reply has no gRPC status".to_owned()),
     })
 }
 

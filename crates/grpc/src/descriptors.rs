@@ -7,6 +7,8 @@ use prost_reflect::prost::Message;
 use prost_reflect::prost_types::{DescriptorProto, FileDescriptorProto, FileDescriptorSet};
 use prost_reflect::{DescriptorPool, MethodDescriptor};
 
+use crate::{DescriptorError, RequestError};
+
 /// The header with which Go's protobuf generators used to compress descriptors.
 const GZIP_HEADER: &[u8] = b"\x1f\x8b\x08\0\0\0\0\0\x02\xff";
 
@@ -29,26 +31,22 @@ impl Services {
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if there is no service.
-    pub fn load(bytes: &[u8]) -> Result<Services, String> {
-        const HELP: &str = "help: create one with `protoc --include_imports \
-             --descriptor_set_out=FILE.pb FILE.proto`, or name the executable of a Go server";
-
+    /// Fails if there is no service.
+    pub fn load(bytes: &[u8]) -> Result<Services, DescriptorError> {
         let files = if bytes.starts_with(b"\x7fELF") {
             embedded_files(bytes)
         } else {
             let set = FileDescriptorSet::decode(bytes);
-            set.map_err(|error| format!("not a protobuf descriptor set: {error}\n{HELP}"))?
-                .file
+            set.map_err(DescriptorError::Malformed)?.file
         };
 
         let services = Services::link(files);
         if services.methods().next().is_some() {
             return Ok(services);
         }
-        Err(match services.skipped.first() {
-            Some((file, reason)) => format!("invalid descriptor {file}: {reason}\n{HELP}"),
-            None => format!("found no descriptor of a gRPC service\n{HELP}"),
+        Err(match services.skipped.into_iter().next() {
+            Some((file, reason)) => DescriptorError::Unlinked { file, reason },
+            None => DescriptorError::NoService,
         })
     }
 
@@ -110,8 +108,8 @@ impl Services {
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if there is no such method.
-    pub fn method(&self, path: &str) -> Result<MethodDescriptor, String> {
+    /// Fails if there is no such method.
+    pub fn method(&self, path: &str) -> Result<MethodDescriptor, RequestError> {
         let (wanted, name) = path.split_once('/').unwrap_or((path, ""));
         let mut services = Vec::from_iter(self.pool.services());
         let all = Vec::from_iter(
@@ -122,23 +120,14 @@ impl Services {
 
         services.retain(|service| service.full_name() == wanted || service.name() == wanted);
         let [service] = &services[..] else {
-            return Err(format!(
-                "invalid gRPC method `{path}`: expected SERVICE/METHOD with one of the services {}",
-                all.join(", ")
-            ));
+            return Err(RequestError::UnknownService(path.to_owned(), all));
         };
 
-        service
-            .methods()
-            .find(|method| method.name() == name)
-            .ok_or_else(|| {
-                let names =
-                    Vec::from_iter(service.methods().map(|method| method.name().to_owned()));
-                format!(
-                    "unknown gRPC method `{path}`: expected one of {}",
-                    names.join(", ")
-                )
-            })
+        let found = service.methods().find(|method| method.name() == name);
+        found.ok_or_else(|| {
+            let names = service.methods().map(|method| method.name().to_owned());
+            RequestError::UnknownMethod(path.to_owned(), names.collect())
+        })
     }
 }
 

@@ -12,10 +12,12 @@
 
 mod connection;
 mod descriptors;
+mod error;
 mod messages;
 #[cfg(test)]
 mod tests;
 
 pub use connection::{Connection, Reply};
 pub use descriptors::Services;
+pub use error::{CallError, DescriptorError, RequestError, Status};
 pub use prost_reflect as reflect;

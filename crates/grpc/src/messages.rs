@@ -5,15 +5,15 @@ use modelfuzz_core::trace::Value;
 use prost_reflect::prost::Message;
 use prost_reflect::{DynamicMessage, Kind, MessageDescriptor, MethodDescriptor, ReflectMessage};
 
-use crate::Services;
+use crate::{CallError, Reply, RequestError, Services};
 
 impl Services {
     /// Parses a request such as `KV/Put key: "a"`, and returns its method and encoded message.
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if the method or a field does not exist.
-    pub fn encode(&self, request: &str) -> Result<(MethodDescriptor, Vec<u8>), String> {
+    /// Fails if the method or a field does not exist.
+    pub fn encode(&self, request: &str) -> Result<(MethodDescriptor, Vec<u8>), RequestError> {
         let request = request.trim();
         let (path, text) = request
             .split_once(char::is_whitespace)
@@ -22,23 +22,25 @@ impl Services {
 
         // `{value|json}` escapes control characters in this way.
         let text = text.replace(r"\u00", r"\x");
-        let message = DynamicMessage::parse_text_format(method.input(), &text).map_err(|error| {
-            format!(
-                "invalid request `{request}`: {error}\n\
-                 help: write a {} in protobuf's text format, as in `name: \"a\" options {{ size: 1 }}`",
-                method.input().full_name()
-            )
+        let message = DynamicMessage::parse_text_format(method.input(), &text);
+        let message = message.map_err(|source| RequestError::InvalidMessage {
+            request: request.to_owned(),
+            expected: method.input().full_name().to_owned(),
+            source,
         })?;
         Ok((method, message.encode_to_vec()))
     }
 }
 
 /// Decodes a reply. As in protobuf's JSON mapping, fields with default values are omitted.
-pub(crate) fn decode(kind: MessageDescriptor, bytes: &[u8]) -> Result<Value, String> {
+pub(crate) fn decode(kind: MessageDescriptor, bytes: &[u8]) -> Reply {
     let name = kind.full_name().to_owned();
     match DynamicMessage::decode(kind, bytes) {
         Ok(message) => Ok(record(&message)),
-        Err(error) => Err(format!("the reply is not a {name}: {error}")),
+        Err(error) => Err(CallError::Malformed {
+            expected: format!("a {name}"),
+            reason: error.to_string(),
+        }),
     }
 }
 

@@ -69,7 +69,7 @@ fn call(connection: &mut Connection, method: &str, frames: &[Vec<u8>]) -> Vec<St
     for byte in frames.concat() {
         received.push(byte);
         while let Some(reply) = connection.next(&mut received, is_stream) {
-            replies.push(reply.map_or_else(|error| error, |value| value.to_string()));
+            replies.push(reply.map_or_else(|error| error.to_string(), |value| value.to_string()));
         }
     }
     replies
@@ -164,7 +164,7 @@ fn an_invalid_request_says_what_was_expected() {
             "write a shop.Item in protobuf's text format",
         ),
     ] {
-        let error = services().encode(request).unwrap_err();
+        let error = services().encode(request).unwrap_err().to_string();
         assert!(error.contains(expected), "{error}");
     }
 }
@@ -180,7 +180,7 @@ fn an_executable_can_contain_plain_or_compressed_descriptors() {
         assert_eq!(Services::load(&executable).unwrap().methods().count(), 2);
     }
 
-    let error = Services::load(b"\x7fELF code").unwrap_err();
+    let error = Services::load(b"\x7fELF code").unwrap_err().to_string();
     assert!(error.starts_with("found no descriptor"), "{error}");
 }
 
@@ -192,7 +192,7 @@ fn a_descriptor_set_without_its_imports_is_an_error() {
         &format!("file {{ {file} }}"),
     ));
 
-    let error = error.unwrap_err();
+    let error = error.unwrap_err().to_string();
     assert!(
         error.contains("other.Item") && error.contains("--include_imports"),
         "{error}"

@@ -4,9 +4,9 @@
 //! use std::path::Path;
 //! use modelfuzz_image::Image;
 //!
-//! let image = Image::open(Path::new("etcd.tar"), || Ok("cache".into()))?;
+//! let image = Image::open(Path::new("etcd.tar"), Some(Path::new("cache")))?;
 //! let program = image.host_path(Path::new("/usr/bin/etcd"));
-//! # Ok::<(), String>(())
+//! # Ok::<(), modelfuzz_image::ImageError>(())
 //! ```
 //!
 //! An image is an OCI image layout, a `docker save` archive or an unpacked root directory. Images
@@ -15,6 +15,7 @@
 #![cfg(target_os = "linux")]
 
 mod confined;
+mod error;
 mod layer;
 mod manifest;
 mod store;
@@ -27,6 +28,7 @@ use std::os::fd::AsRawFd;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
+pub use error::{Cause, ImageError};
 pub use manifest::Config;
 use manifest::Manifest;
 use store::Store;
@@ -45,28 +47,28 @@ pub struct Image {
 
 impl Image {
     /// Opens `PATH` or `PATH:TAG`. Unless the image is a root directory, it is unpacked into the
-    /// directory that `cache` returns, once for each digest.
+    /// directory `cache`, once for each digest.
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if the image is unreadable, damaged or for another platform,
-    /// or if a layer tries to leave its root.
-    pub fn open(
-        reference: &Path,
-        cache: impl FnOnce() -> Result<PathBuf, String>,
-    ) -> Result<Image, String> {
-        let (path, tag) = split_tag(reference);
-        let path = path.canonicalize().map_err(|error| {
-            format!(
-                "{error}\n\
-                 help: modelfuzz does not pull images. Save one with `docker save --output=FILE \
-                 IMAGE` or `skopeo copy docker://IMAGE oci:DIRECTORY`"
-            )
-        })?;
+    /// Fails if the image is unreadable, damaged or for another platform, or if a layer tries to leave
+    /// its root.
+    pub fn open(reference: &Path, cache: Option<&Path>) -> Result<Image, ImageError> {
+        Image::read(reference, cache).map_err(|cause| ImageError {
+            reference: reference.to_owned(),
+            cause,
+        })
+    }
 
-        let Some(store) = Store::open(&path)? else {
+    fn read(reference: &Path, cache: Option<&Path>) -> Result<Image, Cause> {
+        let (path, tag) = split_tag(reference);
+        let path = path.canonicalize().map_err(Cause::Missing)?;
+
+        let Some(store) = Store::open(&path).map_err(Cause::Invalid)? else {
             if let Some(tag) = tag {
-                return Err(format!("a root directory has no tag `{tag}`"));
+                return Err(Cause::Invalid(format!(
+                    "a root directory has no tag `{tag}`"
+                )));
             }
             return Ok(Image {
                 root: path,
@@ -75,9 +77,9 @@ impl Image {
             });
         };
 
-        let manifest = Manifest::read(&store, tag)?;
+        let manifest = Manifest::read(&store, tag).map_err(Cause::Invalid)?;
         Ok(Image {
-            root: unpack_once(&store, &manifest, &cache()?)?,
+            root: unpack_once(&store, &manifest, cache.ok_or(Cause::NoCache)?)?,
             digest: Some(manifest.digest.to_string()),
             config: manifest.config,
         })
@@ -112,8 +114,8 @@ fn split_tag(reference: &Path) -> (&Path, Option<&str>) {
 }
 
 /// Returns the image's directory in the cache. Only a complete and verified image has this name.
-fn unpack_once(store: &Store, manifest: &Manifest, cache: &Path) -> Result<PathBuf, String> {
-    let unwritable = |error| format!("could not write to {}: {error}", cache.display());
+fn unpack_once(store: &Store, manifest: &Manifest, cache: &Path) -> Result<PathBuf, Cause> {
+    let unwritable = |error| Cause::Cache(cache.to_owned(), error);
 
     let root = cache.join(manifest.digest.hex());
     if !root.is_dir() {
@@ -122,8 +124,9 @@ fn unpack_once(store: &Store, manifest: &Manifest, cache: &Path) -> Result<PathB
         let draft = tempfile::tempdir_in(cache).map_err(unwritable)?;
 
         for (number, (name, digest)) in (1..).zip(&manifest.layers) {
-            layer::unpack(store.reader(name)?, digest, draft.path())
-                .map_err(|error| format!("layer {number}: {error}"))?;
+            let reader = store.reader(name).map_err(Cause::Invalid)?;
+            layer::unpack(reader, digest, draft.path())
+                .map_err(|error| Cause::Layer(number, error))?;
         }
 
         // After a power failure, a server must not be blamed for a half-written program.

@@ -104,7 +104,7 @@ impl Host {
     }
 
     /// Writes and opens an image. `OUTSIDE` stands for the absolute path of that directory.
-    fn unpack(&self, layers: &[&str]) -> Result<Image, String> {
+    fn unpack(&self, layers: &[&str]) -> Result<Image, ImageError> {
         let outside = self.path("outside").display().to_string();
         let layers = layers
             .iter()
@@ -116,8 +116,8 @@ impl Host {
     }
 
     /// Opens an image, and checks that nothing outside the cache has changed.
-    fn open(&self, name: &str) -> Result<Image, String> {
-        let result = Image::open(&self.path(name), || Ok(self.path("cache")));
+    fn open(&self, name: &str) -> Result<Image, ImageError> {
+        let result = Image::open(&self.path(name), Some(&self.path("cache")));
 
         assert_eq!(list(&self.path("outside")), "secret=secret");
         assert_eq!(self.path("outside/secret").metadata().unwrap().nlink(), 1);
@@ -129,7 +129,7 @@ impl Host {
 
     #[track_caller]
     fn assert_error(&self, name: &str, part: &str) {
-        let error = self.open(name).unwrap_err();
+        let error = self.open(name).unwrap_err().to_string();
         assert!(error.contains(part), "{error}");
     }
 }
@@ -207,8 +207,8 @@ fn hostile_layers_are_rejected() {
         ("file .wh.", "names no file"),
         ("symlink a a; file a/b x", "too many levels"),
     ] {
-        let error = Host::new().unpack(&[lines]).unwrap_err();
-        assert!(error.starts_with("layer 1: could not unpack"), "{error}");
+        let error = Host::new().unpack(&[lines]).unwrap_err().to_string();
+        assert!(error.contains("layer 1: could not unpack"), "{error}");
         assert!(error.contains(part), "{lines}: {error}");
     }
 }

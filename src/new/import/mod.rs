@@ -59,7 +59,7 @@ fn import_file(path: &Path) -> Result<Imported, String> {
             openapi::import(text)
         }
         _ => protobuf::import(
-            &Services::load(&bytes)?,
+            &Services::load(&bytes).map_err(|error| error.to_string())?,
             path,
             bytes.starts_with(b"\x7fELF"),
         ),

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use modelfuzz_core::node::{MAX_NODES, NodeId};
-use modelfuzz_image::Image;
+use modelfuzz_image::{Image, ImageError};
 
 use super::{ClusterFile, Role};
 use crate::process::launch::Stage;
@@ -37,7 +37,7 @@ impl ClusterFile {
                 .map_err(invalid)?;
 
             let path = self.host_path(&value, NodeId(0));
-            let image = open(&path).map_err(invalid)?;
+            let image = open(&path).map_err(|error| invalid(error.to_string()))?;
             self.images.insert(value, Rc::new(image));
         }
         Ok(())
@@ -74,17 +74,16 @@ impl ClusterFile {
 ///
 /// # Errors
 ///
-/// Returns a message for the user if the image is missing, damaged or hostile.
-pub fn open(path: &Path) -> Result<Image, String> {
-    Image::open(path, cache)
-        .map_err(|error| format!("could not open the image {}: {error}", path.display()))
+/// Fails if the image is missing, damaged or hostile.
+pub fn open(path: &Path) -> Result<Image, ImageError> {
+    Image::open(path, cache().as_deref())
 }
 
 #[expect(
     clippy::disallowed_methods,
     reason = "servers cannot see where their image is unpacked"
 )]
-fn cache() -> Result<PathBuf, String> {
+fn cache() -> Option<PathBuf> {
     let absolute = |name| {
         let path = PathBuf::from(std::env::var_os(name)?);
         path.is_absolute().then_some(path)
@@ -92,5 +91,4 @@ fn cache() -> Result<PathBuf, String> {
 
     let base = absolute("XDG_CACHE_HOME").or_else(|| Some(absolute("HOME")?.join(".cache")));
     base.map(|base| base.join("modelfuzz/images"))
-        .ok_or_else(|| "there is no cache directory\nhelp: set XDG_CACHE_HOME".to_owned())
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::observation::{Listener, Observation};
-use super::{Draft, to_toml};
+use super::{Draft, DraftError, parse, to_toml};
 use crate::cluster::setup_errors::SetupErrors;
 use crate::config::template::escape_placeholders;
 use crate::config::{ClusterFile, RoleKind};
@@ -100,8 +100,8 @@ impl Containers {
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if a service does not start.
-    pub fn draft(&mut self, directory: &Path) -> Result<Draft, String> {
+    /// Fails if a service does not start.
+    pub fn draft(&mut self, directory: &Path) -> Result<Draft, DraftError> {
         let (observation, setup_errors) = self.observe(directory)?;
         for index in 0..self.services.len() {
             if self.services[index].listeners.is_empty() && self.may_be_client(index) {
@@ -135,12 +135,11 @@ impl Containers {
     }
 
     /// Starts the servers and jobs until they need no further correction.
-    fn observe(&mut self, directory: &Path) -> Result<(Observation, SetupErrors), String> {
+    fn observe(&mut self, directory: &Path) -> Result<(Observation, SetupErrors), DraftError> {
         for starts in 1.. {
             let text = self.text_of(&[RoleKind::Server, RoleKind::Job])
                 + "[bootstrap]\nsettle_time = '0s'";
-            let file = ClusterFile::from_text(&text, directory)?;
-            let nodes = file.node_count(1)?;
+            let (file, nodes) = parse(&text, directory, 1)?;
 
             let setup_errors = SetupErrors::default();
             match Observation::of(&file, nodes, &setup_errors) {
@@ -154,7 +153,7 @@ impl Containers {
                     return Ok((observation, setup_errors));
                 }
                 Err(_) if starts < MAX_STARTS && self.correct(&file, &setup_errors) => {}
-                Err(error) => return Err(error),
+                Err(error) => return Err(DraftError::Start(error)),
             }
         }
         unreachable!("the number of starts is limited")

@@ -43,19 +43,23 @@ pub struct Draft {
     pub unsupported_call: Option<String>,
 }
 
-/// The reason why a command could not be turned into a cluster file.
+/// The reason why servers could not be probed.
 #[derive(Debug)]
 pub enum DraftError {
-    /// The command is not a valid `server.command`.
-    Command(String),
+    /// The command or the services do not make a valid cluster file.
+    Invalid(String),
     /// The server did not start in the simulation. The message includes its output.
     Start(String),
+    /// The server cannot answer Redis commands.
+    NotRedis,
 }
 
 impl fmt::Display for DraftError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (DraftError::Command(message) | DraftError::Start(message)) = self;
-        f.write_str(message)
+        match self {
+            DraftError::Invalid(message) | DraftError::Start(message) => f.write_str(message),
+            DraftError::NotRedis => f.write_str("the server does not speak the Redis protocol"),
+        }
     }
 }
 
@@ -80,8 +84,7 @@ impl Draft {
             "server.command = {}\nbootstrap.settle_time = '0s'",
             to_toml(&command)
         );
-        let file = ClusterFile::from_text(&text, directory).map_err(DraftError::Command)?;
-        file.node_count(nodes).map_err(DraftError::Command)?;
+        let (file, _) = parse(&text, directory, nodes)?;
 
         let setup_errors = SetupErrors::default();
         let observation = Observation::of(&file, nodes, &setup_errors);
@@ -160,14 +163,13 @@ impl Draft {
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if the server does not listen on `{port}`, or refuses one.
-    pub fn ask(&self, requests: &[&str]) -> Result<Vec<Value>, String> {
+    /// Fails if the server does not listen on `{port}`, or refuses one.
+    pub fn ask(&self, requests: &[&str]) -> Result<Vec<Value>, DraftError> {
         if self.listener.and_then(|listener| listener.protocol) != Some("redis") {
-            return Err("the server does not speak the Redis protocol".to_owned());
+            return Err(DraftError::NotRedis);
         }
 
-        let file = ClusterFile::from_text(&self.servers, &self.directory)?;
-        let nodes = file.node_count(1)?;
+        let (file, nodes) = parse(&self.servers, &self.directory, 1)?;
         let first = file.nodes_with_port(nodes)[0];
 
         let mut text = self.servers.clone();
@@ -177,12 +179,16 @@ impl Draft {
             );
         }
 
-        let file = ClusterFile::from_text(&text, &self.directory)?;
-        let started = start(&file, nodes, &[], &SetupErrors::default())?;
+        let (file, _) = parse(&text, &self.directory, 1)?;
+        let started =
+            start(&file, nodes, &[], &SetupErrors::default()).map_err(DraftError::Start)?;
         let saved = &started.formed.clients.saved;
-        (0..requests.len())
-            .map(|index| saved.get(&format!("reply{index}"), first))
-            .collect()
+        let reply = |index| {
+            saved
+                .get(&format!("reply{index}"), first)
+                .expect("the bootstrap has saved every reply")
+        };
+        Ok((0..requests.len()).map(reply).collect())
     }
 
     fn next_steps(&self, name: &str, is_imported: bool) -> Vec<String> {
@@ -212,6 +218,13 @@ impl Draft {
         ));
         steps
     }
+}
+
+/// Parses a drafted file, and returns it with its number of nodes.
+fn parse(text: &str, directory: &Path, default_nodes: u8) -> Result<(ClusterFile, u8), DraftError> {
+    let file = ClusterFile::from_text(text, directory).map_err(DraftError::Invalid)?;
+    let nodes = file.node_count(default_nodes);
+    Ok((file, nodes.map_err(DraftError::Invalid)?))
 }
 
 /// Describes a server's startup, which took `start_time` milliseconds.

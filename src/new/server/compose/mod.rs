@@ -235,7 +235,7 @@ fn container(
     image_path: String,
     directory: &Path,
 ) -> Result<Container, String> {
-    let image = open_image(&directory.join(&image_path))?;
+    let image = open_image(&directory.join(&image_path)).map_err(|error| error.to_string())?;
 
     // In Compose, an empty command removes that of the image.
     let mut entrypoint = service.entrypoint.clone();

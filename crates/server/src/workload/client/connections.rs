@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;
 
 use modelfuzz_core::node::NodeId;
+use modelfuzz_grpc::RequestError;
 use modelfuzz_loader::protocol::{Command, Connection as Id};
 
 use super::TaskId;
@@ -109,14 +110,14 @@ impl Connections {
         id
     }
 
-    /// Sends a request for a task, or returns a message for the user.
+    /// Sends a request for a task.
     pub(super) fn send(
         &mut self,
         id: Id,
         task: TaskId,
         request: &str,
         envelope: &Envelope<'_>,
-    ) -> Result<(), String> {
+    ) -> Result<(), RequestError> {
         let open = self.open.get_mut(&id).expect("the connection is open");
         let bytes = open.reader.request(request, envelope)?;
         open.waiting.push_back(task);

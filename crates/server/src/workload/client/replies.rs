@@ -334,14 +334,12 @@ impl Clients {
     /// describe the data. If only a pattern for all operations matches them, the trial requests
     /// decide whether that is safe.
     fn handle_checked_error(&mut self, plan: &Plan, reply: &Reply, is_classified: bool) {
-        let is_about_data =
-            matches!(reply.status, Some(404 | 410)) || reply.text.starts_with("NOT_FOUND:");
-        if is_about_data && !is_classified {
+        if reply.is_not_found() && !is_classified {
             self.setup_errors
                 .add_error(describe_unclassified(plan, reply));
         }
         if let Some(record) = self.records.of(plan)
-            && (!is_classified || is_about_data && !plan.has_own_patterns)
+            && (!is_classified || reply.is_not_found() && !plan.has_own_patterns)
         {
             record.last_unclassified = Some(reply.clone());
         }

@@ -251,6 +251,7 @@ impl Response {
             value: values::parse_json(body).unwrap_or_else(|| body.to_owned().into()),
             is_error: self.status >= 300,
             status: Some(self.status),
+            grpc_status: None,
             redirect: self.redirect(),
         }
     }

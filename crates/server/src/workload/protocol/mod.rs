@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use modelfuzz_core::lossless_text;
 use modelfuzz_core::trace::Value;
-use modelfuzz_grpc::Services;
+use modelfuzz_grpc::{CallError, RequestError, Services, Status};
 use serde::Deserialize;
 
 use crate::workload::values;
@@ -43,6 +43,8 @@ pub(crate) struct Reply {
     pub is_error: bool,
     /// The HTTP status.
     pub status: Option<u16>,
+    /// The status of a failed gRPC call.
+    pub grpc_status: Option<Status>,
     /// The server to which the client should send the request instead.
     pub redirect: Option<Redirect>,
 }
@@ -67,6 +69,7 @@ impl Reply {
             value,
             is_error: false,
             status: None,
+            grpc_status: None,
             redirect: None,
         }
     }
@@ -80,15 +83,29 @@ impl Reply {
 
     /// Returns whether the reply may be rejecting the client's credentials.
     pub(crate) fn is_unauthenticated(&self) -> bool {
-        matches!(self.status, Some(401 | 403)) || self.text.starts_with("UNAUTHENTICATED:")
+        matches!(self.status, Some(401 | 403)) || self.grpc_status == Some(Status::UNAUTHENTICATED)
     }
 
     /// Returns whether the reply says that the server cannot answer at the moment.
     pub(crate) fn is_unavailable(&self) -> bool {
-        let has_code = |code| self.is_error && self.text.starts_with(code);
         matches!(self.status, Some(502..=504))
-            || has_code("UNAVAILABLE:")
-            || has_code("DEADLINE_EXCEEDED:")
+            || matches!(
+                self.grpc_status,
+                Some(Status::UNAVAILABLE | Status::DEADLINE_EXCEEDED)
+            )
+    }
+
+    /// Returns whether the reply says that the data is missing.
+    pub(crate) fn is_not_found(&self) -> bool {
+        matches!(self.status, Some(404 | 410)) || self.grpc_status == Some(Status::NOT_FOUND)
+    }
+
+    fn from_grpc_error(error: CallError) -> Reply {
+        let mut reply = Reply::error(error.to_string());
+        if let CallError::Failed(status, _) = error {
+            reply.grpc_status = Some(status);
+        }
+        reply
     }
 
     /// Creates a reply for a protocol without an error type, where errors start with `err`.
@@ -110,7 +127,8 @@ impl Protocol {
             Protocol::Grpc if text.trim_start().starts_with('{') => Ok(()),
             Protocol::Grpc => services
                 .method(text.split_whitespace().next().unwrap_or_default())
-                .map(drop),
+                .map(drop)
+                .map_err(|error| error.to_string()),
             // The server would send two replies, and the second one would be attributed to a later
             // call.
             Protocol::Redis | Protocol::Lines if text.contains('\n') => Err(format!(
@@ -161,12 +179,12 @@ impl Reader {
         }
     }
 
-    /// Serialises a request, or returns a message for the user.
+    /// Serialises a request. Only a gRPC request can be invalid.
     pub(crate) fn request(
         &mut self,
         text: &str,
         envelope: &Envelope<'_>,
-    ) -> Result<Vec<u8>, String> {
+    ) -> Result<Vec<u8>, RequestError> {
         Ok(match self.protocol {
             Protocol::Redis | Protocol::Lines => format!("{text}\r\n").into_bytes(),
             Protocol::Frames => {
@@ -226,7 +244,7 @@ impl Reader {
             }
             Protocol::Grpc => {
                 let reply = self.grpc.next(&mut self.received, is_stream)?;
-                return Some(reply.map_or_else(Reply::error, Reply::new));
+                return Some(reply.map_or_else(Reply::from_grpc_error, Reply::new));
             }
         };
 
@@ -304,6 +322,16 @@ mod tests {
             &[0, 0, 0, 9, b'x'],
         ];
         assert_eq!(texts(Protocol::Frames, &bytes.concat()), ["vote 3", "00ff"]);
+    }
+
+    #[test]
+    fn only_a_status_classifies_a_reply() {
+        let failed = |status| Reply::from_grpc_error(CallError::Failed(status, String::new()));
+        assert!(failed(Status::NOT_FOUND).is_not_found());
+        assert!(failed(Status::UNAVAILABLE).is_unavailable());
+        assert!(failed(Status::UNAUTHENTICATED).is_unauthenticated());
+
+        assert!(!Reply::new("UNAUTHENTICATED: a stored value".into()).is_unauthenticated());
     }
 
     #[test]
