@@ -27,7 +27,7 @@ fn a_sound_setup_notices_every_control() {
 #[test]
 fn a_missed_control_needs_a_waiver() {
     // Only the control objects, because the obligations of the restart check are waived.
-    let blind = "check.ignore = ['get']\nwaivers.restart = 'a test'";
+    let blind = "check.ignore = ['.get']\nwaivers.restart = 'a test'";
     let project = Project::store("", &[RESTART, HEALTH, blind]);
     let command = "check-target --runs=20 --max-choices=6";
     project.expect(command, UNKNOWN, "UNKNOWN control/wipe: did not notice");

@@ -66,7 +66,7 @@ fn a_wrapper_script_does_not_hide_the_exit_of_its_server() {
 
 #[test]
 fn a_read_that_shows_no_write_covers_no_operation() {
-    let project = Project::store("forget", &[RESTART, HEALTH, "check.ignore = ['get']"]);
+    let project = Project::store("forget", &[RESTART, HEALTH, "check.ignore = ['.get']"]);
     let output = project.search(WRITE, UNKNOWN, "no write changed a compared answer");
 
     let row = output

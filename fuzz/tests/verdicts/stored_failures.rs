@@ -32,7 +32,7 @@ fn a_fix_needs_the_recorded_check_and_working_operations() {
         "`restart` was not checked",
     );
 
-    project.configure(&[RESTART, HEALTH, "check.ignore = ['get']"]);
+    project.configure(&[RESTART, HEALTH, "check.ignore = ['.get']"]);
     project.revisit("", UNKNOWN, "`restart/get` was not checked");
     project.configure(&[RESTART, HEALTH]);
 

@@ -230,7 +230,7 @@ fn add_command(
     };
 
     if operation.is_read && has_flag("nondeterministic_output_order") {
-        workload.sort.push(operation.name.clone());
+        workload.sort.push(format!(".{}", operation.name));
     }
     workload.add_operation(operation);
 }

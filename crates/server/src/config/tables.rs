@@ -513,15 +513,15 @@ pub(crate) struct Check {
     /// Example: `restart = "crash keep"`
     pub restart: Option<Restart>,
 
-    /// The parts of answers that may differ. Each entry is a path, an operation, or an operation
-    /// followed by a path. `modelfuzz check-target` proposes entries.
+    /// The parts of answers that may differ. Each entry is a jq path that starts with an operation,
+    /// or with `.[]` for all of them. `modelfuzz check-target` proposes entries.
     ///
-    /// Example: `ignore = [".header.member_id", "lease_time_to_live.TTL", "status"]`
+    /// Example: `ignore = [".[].header.member_id", ".lease_time_to_live.TTL", ".status"]`
     pub ignore: Vec<String>,
 
     /// The lists in answers whose order may differ, written as in `ignore`.
     ///
-    /// Example: `sort = ["lease_leases.leases", "smembers"]`
+    /// Example: `sort = [".lease_leases.leases", ".smembers"]`
     pub sort: Vec<String>,
 
     /// Spec actions and `sometimes` assertions that must occur at least once. Otherwise the run's

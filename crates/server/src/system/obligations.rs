@@ -148,12 +148,15 @@ fn of_comparison(file: &ClusterFile, check: StableCheck, nodes: &[NodeId]) -> Ve
 
         for &node in nodes {
             let name = read_on_node(check, &plan.name, node);
-            let help = "make the read succeed on this node, or add it to `check.ignore`";
+            let help = format!(
+                "make the read succeed on this node, or add \".{}\" to `check.ignore`",
+                plan.name
+            );
             all.push(Obligation::new(
                 name,
                 Eventually,
                 "the node's result is compared",
-                help,
+                &help,
             ));
         }
     }

@@ -8,11 +8,12 @@ mod grammar;
 mod headers;
 pub(crate) mod protocol;
 mod reader;
-pub(crate) mod reads;
+mod reads;
 mod rule_tables;
 mod saved;
 pub(crate) mod tables;
 pub(crate) mod test_directory;
+mod tolerances;
 pub(crate) mod values;
 
 use std::rc::Rc;
@@ -32,8 +33,8 @@ use crate::config::parse_node;
 use crate::config::template::{Placeholder, Template};
 use crate::workload::headers::Headers;
 use crate::workload::protocol::Protocol;
-use crate::workload::reads::Tolerances;
 use crate::workload::test_directory::TestCommand;
+use crate::workload::tolerances::Tolerances;
 
 /// All requests of a cluster file.
 #[derive(Debug, Default)]

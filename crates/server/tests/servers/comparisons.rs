@@ -100,13 +100,14 @@ fn an_error_in_place_of_a_result_is_a_difference() {
 #[test]
 fn the_help_names_the_entry_that_tolerates_a_difference() {
     for (answer, key, part) in [
-        ("{all: [{port: ., size: 1}]}", "ignore", "read.all[].port"),
-        ("{all: [tonumber, 14003 - tonumber]}", "sort", "read.all"),
+        ("{all: [{port: ., size: 1}]}", "ignore", ".read.all[].port"),
+        (r#"{"last-id": .}"#, "ignore", r#".read."last-id""#),
+        ("{all: [tonumber, 14003 - tonumber]}", "sort", ".read.all"),
     ] {
         let read = format!("request = 'echo {{port}}', result = '{answer}'");
 
         let failure = verdict(&stores(&read, "check.replicas = true"), "call n1 put");
-        assert_contains(&failure, &format!("add \"{part}\" to `check.{key}`"));
+        assert_contains(&failure, &format!("add {part:?} to `check.{key}`"));
 
         let lines = format!("check.replicas = true\ncheck.{key} = ['{part}']");
         assert_eq!(verdict(&stores(&read, &lines), "call n1 put"), "");
@@ -127,17 +128,24 @@ fn parts_that_differ_without_a_fault_are_proposed() {
         .join("\n");
     assert_contains(
         &proposals,
-        "check.ignore = [\n  \"read.id\", # in 12 of 12 trials, such as 7001 and 7002\n]",
+        "check.ignore = [\n  \".read.id\", # in 12 of 12 trials, such as 7001 and 7002\n]",
     );
-    assert_contains(&proposals, "check.sort = [\n  \"read.all\",");
+    assert_contains(&proposals, "check.sort = [\n  \".read.all\",");
 }
 
 #[test]
 fn an_ignored_part_hides_no_other_difference() {
     let read = "request = 'echo {port}', result = '{id: ., other_id: .}'";
-    let setup = stores(read, "check.replicas = true\ncheck.ignore = ['..id']");
+    let setup = stores(read, "check.replicas = true\ncheck.ignore = ['.. | .id']");
 
     assert_contains(&verdict(&setup, "call n1 put"), "disagree on read.other_id");
+}
+
+#[test]
+fn fields_that_jq_quotes_have_their_own_signatures() {
+    let read = r#"request = 'echo {port}', result = '{"last-id": .}'"#;
+    let failure = verdict(&stores(read, "check.replicas = true"), "call n1 put");
+    assert_contains(failure.lines().next().unwrap(), "last-id");
 }
 
 #[test]
@@ -162,7 +170,7 @@ fn only_the_nodes_of_one_shard_are_compared() {
 
 #[test]
 fn a_check_that_would_compare_nothing_is_an_error() {
-    let setup = registers("check.replicas = true\ncheck.ignore = ['get']");
+    let setup = registers("check.replicas = true\ncheck.ignore = ['.get']");
     assert_contains(&setup.start_error(), "there is no read to compare");
 }
 

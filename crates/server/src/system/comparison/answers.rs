@@ -62,12 +62,7 @@ impl Answers {
                 nodes.retain(|other| *other != id || !matches!(answer, Answer::None(_)));
 
                 let list = answers.by_node.get_mut(&id).expect("the node was asked");
-                list.push(match answer {
-                    Answer::Result(value) => {
-                        Answer::Result(plans.tolerances.normalise(&read.name, value, ""))
-                    }
-                    other => other,
-                });
+                list.push(cluster.clients.normalise(read, answer));
             }
         }
 

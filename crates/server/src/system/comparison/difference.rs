@@ -112,14 +112,16 @@ impl Disagreement {
         if check == StableCheck::Restart {
             text += "help: `check.restart` must be a restart that the system promises to survive\n";
         }
+
+        let entry = format!(".{part}");
         text + &match (self.differences.first(), after) {
             (_, Answer::None(_)) => {
                 "help: if it needs more time, increase `check.stable_rounds`".to_owned()
             }
             (Some(first), _) if first.is_order => {
-                format!("help: if the order may differ, add \"{part}\" to `check.sort`")
+                format!("help: if the order may differ, add {entry:?} to `check.sort`")
             }
-            _ => format!("help: if this may differ, add \"{part}\" to `check.ignore`"),
+            _ => format!("help: if this may differ, add {entry:?} to `check.ignore`"),
         }
     }
 }
@@ -161,6 +163,17 @@ pub(super) fn show_value(value: Option<&Value>) -> String {
     })
 }
 
+/// Quotes the name of a field if jq requires that, as for `last-id`.
+fn jq_field(name: &str) -> String {
+    let is_plain = name.starts_with(|first: char| !first.is_ascii_digit())
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+    if is_plain {
+        name.to_owned()
+    } else {
+        serde_json::json!(name).to_string()
+    }
+}
+
 /// Appends the innermost parts in which two values differ.
 fn compare(values: [Option<&Value>; 2], place: &str, path: &str, found: &mut Vec<Difference>) {
     let sorted = |items: &[Value]| {
@@ -189,6 +202,7 @@ fn compare(values: [Option<&Value>; 2], place: &str, path: &str, found: &mut Vec
         [Some(Value::Record(one)), Some(Value::Record(other))] => {
             for name in BTreeSet::from_iter(one.iter().chain(other).map(|(name, _)| name)) {
                 let fields = [one, other].map(|fields| Fields(fields).get(name));
+                let name = jq_field(name);
                 compare(
                     fields,
                     &format!("{place}.{name}"),

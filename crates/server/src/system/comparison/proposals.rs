@@ -193,11 +193,11 @@ fn describe(key: &str, known: &[String], findings: &Findings, trials: usize) -> 
 
     for ((_, path), operations) in findings.iter().filter(|((of, _), _)| *of == key) {
         if operations.len() >= SHARED_OPERATIONS && path.contains('.') {
-            add(path.clone(), &Vec::from_iter(operations.values()));
+            add(format!(".[]{path}"), &Vec::from_iter(operations.values()));
         } else {
             for (operation, evidence) in operations {
                 if !is_within_ignored_part(operation, path, findings) {
-                    add(format!("{operation}{path}"), &[evidence]);
+                    add(format!(".{operation}{path}"), &[evidence]);
                 }
             }
         }

@@ -176,6 +176,21 @@ impl Clients {
         }
     }
 
+    /// Applies `check.ignore` and `check.sort` to an answer. An error in them stops the run.
+    pub(crate) fn normalise(&self, read: &Read, answer: Answer) -> Answer {
+        let Answer::Result(value) = answer else {
+            return answer;
+        };
+
+        match self.plans.tolerances.normalise(&read.name, value) {
+            Ok(value) => Answer::Result(value),
+            Err(error) => {
+                self.setup_errors.add_error(error.clone());
+                Answer::None(error)
+            }
+        }
+    }
+
     /// Stops waiting for the answers that are still missing.
     pub(crate) fn abandon_reads(&mut self) {
         let reads = self

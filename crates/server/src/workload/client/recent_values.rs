@@ -23,12 +23,8 @@ impl RecentValues {
             }
 
             // A reply may lack the value, as a list without items does.
-            let context = Context {
-                status: None,
-                to_node: &|_, _| None,
-                hits: None,
-            };
-            let outputs = rule.filter.outputs(result, context).unwrap_or_default();
+            let outputs = rule.filter.outputs(result, Context::default());
+            let outputs = outputs.unwrap_or_default();
 
             for value in outputs.into_iter().filter(|value| *value != Value::NIL) {
                 let values = self.0.entry(rule.name.clone()).or_default();
