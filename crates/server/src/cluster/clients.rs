@@ -6,6 +6,7 @@ use modelfuzz_core::trace::Trace;
 use modelfuzz_loader::protocol::SECOND;
 
 use super::Cluster;
+use crate::workload::Transport;
 use crate::workload::client::ClientFault;
 
 /// The time within which the client program must read a call.
@@ -29,9 +30,9 @@ impl Cluster {
 
     /// Sends the requests with which each execution starts.
     pub(crate) fn send_start_requests(&mut self, trace: &mut Trace) {
-        for step in &self.clients.plans.clone().start {
+        for step in &self.clients.plans.clone().async_bootstrap {
             for id in self.receivers(step) {
-                self.clients.form(&step.plan, id, trace);
+                self.clients.begin_bootstrap_step(&step.plan, id, trace);
                 self.serve_clients(trace);
             }
         }
@@ -140,27 +141,32 @@ impl Cluster {
         fault: ClientFault,
         trace: &mut Trace,
     ) -> bool {
-        let has_effect = !self.clients.plans.has_program && self.clients.add_fault(id, fault);
-        let Some(program) = self.client_program() else {
-            return has_effect;
-        };
-
-        has_effect
-            | match fault {
+        // Shell commands have connections of their own, beside those of the built-in clients.
+        let mut has_effect = false;
+        if self.clients.plans.uses(Transport::BuiltIn) {
+            has_effect |= self.clients.add_fault(id, fault);
+        }
+        if let Some(program) = self.client_program() {
+            has_effect |= match fault {
                 ClientFault::Requests => self.network.delayed.insert((program, id)),
                 ClientFault::Replies => self.network.delayed.insert((id, program)),
-                ClientFault::Break => {
-                    let mut ends = self.network.open_ends(program);
-                    ends.retain(|end| self.network.destination(*end) == Some(id));
-                    for end in &ends {
-                        self.cut(*end, id, trace);
-                    }
+                ClientFault::Break => self.disconnect_program(program, id, trace),
+            };
+        }
+        has_effect
+    }
 
-                    !ends.is_empty()
-                        | self.network.delayed.remove(&(program, id))
-                        | self.network.delayed.remove(&(id, program))
-                }
-            }
+    /// Breaks a program's connections to a server, and ends their delays. Returns whether there were any.
+    fn disconnect_program(&mut self, program: NodeId, server: NodeId, trace: &mut Trace) -> bool {
+        let mut ends = self.network.open_ends(program);
+        ends.retain(|end| self.network.destination(*end) == Some(server));
+        for end in &ends {
+            self.cut(*end, server, trace);
+        }
+
+        let delayed_requests = self.network.delayed.remove(&(program, server));
+        let delayed_replies = self.network.delayed.remove(&(server, program));
+        !ends.is_empty() || delayed_requests || delayed_replies
     }
 
     /// Removes all client delays, and returns whether there were any.

@@ -15,6 +15,7 @@ use super::Cluster;
 use crate::cluster::faults::Crash;
 use crate::debug::{self, Stack};
 use crate::process::Process;
+use crate::workload::Transport;
 
 /// How many times a server is resumed to finish its crash report. Go sleeps several times between
 /// the message and the stack trace.
@@ -112,7 +113,7 @@ impl Cluster {
     pub(crate) fn advise_on_silence(&self, server: NodeId) -> String {
         match self
             .client_program()
-            .filter(|_| self.clients.plans.has_program)
+            .filter(|_| self.clients.plans.uses(Transport::Program))
         {
             Some(program) => format!(
                 "help: the client program must answer each line of its standard input with a \

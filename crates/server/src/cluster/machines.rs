@@ -8,7 +8,7 @@ use modelfuzz_loader::protocol::Ending;
 use super::faults::{Crash, may_be_planned};
 use super::lost_data::PowerFailure;
 use super::{Cluster, Node};
-use crate::workload::FormStep;
+use crate::workload::BootstrapStep;
 
 /// The event emitted before a node restarts with a corrupted file or a replaced disk.
 pub(crate) const DAMAGE: &str = "Corrupt";
@@ -49,7 +49,7 @@ impl Cluster {
     }
 
     /// Lists the recipients of a bootstrap request.
-    pub(crate) fn receivers(&self, step: &FormStep) -> Vec<NodeId> {
+    pub(crate) fn receivers(&self, step: &BootstrapStep) -> Vec<NodeId> {
         step.nodes
             .clone()
             .unwrap_or_else(|| self.first_nodes_with_port())

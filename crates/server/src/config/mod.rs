@@ -38,9 +38,9 @@ use modelfuzz_validate::LogFormat;
 use crate::process::launch::{self, Stage};
 use crate::process::path_search;
 use crate::system::fault_table;
-use crate::workload::Plans;
 use crate::workload::client::shell;
 use crate::workload::test_directory::{TEST, TestDirectory};
+use crate::workload::{Plans, Transport};
 use changes::Changes;
 use known_failures::Suppressions;
 pub(crate) use source::Source;
@@ -161,7 +161,7 @@ impl ClusterFile {
             .extend_from_slice(&changes.known_failures);
         file.suppressions = Rc::new(suppressions);
 
-        file.plans = Rc::new(Plans::read(&file, &file.source)?);
+        file.plans = Rc::new(Plans::read(&file)?);
         Ok(file)
     }
 
@@ -172,7 +172,7 @@ impl ClusterFile {
 
     /// Returns the program of the client's node, which is empty if there is no such node.
     pub(crate) fn client_command(&self) -> Vec<String> {
-        if self.plans.has_commands {
+        if self.plans.uses(Transport::Shell) {
             vec![shell::PROGRAM.to_owned()]
         } else {
             self.client.command.clone()

@@ -6,6 +6,7 @@ use modelfuzz_core::node::NodeId;
 
 use super::roles::{Machine, SERVER_ONLY, is_role_name};
 use super::{ClusterFile, MAX_NODES, Role, RoleKind, fault_names, suggestion, time};
+use crate::workload::Transport;
 use crate::workload::parse_pattern;
 use crate::workload::protocol::Protocol;
 
@@ -286,7 +287,10 @@ impl ClusterFile {
             .source
             .strings_in("arguments")
             .any(|it| it.trim() == "node");
-        if self.source.text().contains("{node") || has_node_argument || self.plans.has_program {
+        if self.source.text().contains("{node")
+            || has_node_argument
+            || self.plans.uses(Transport::Program)
+        {
             let message = format!(
                 "`{id}` is a host name of {machine}, so requests for the node {id} would not reach it\n\
                  help: rename the host, or move its role to position {}",

@@ -12,6 +12,7 @@ use crate::config::ClusterFile;
 use crate::config::roles::Machine;
 use crate::process::environment::{self, PATH};
 use crate::process::launch::Stage;
+use crate::workload::Transport;
 use crate::workload::client::shell;
 
 /// The maximum size of an image's `/etc/passwd` or `/etc/group`, in bytes.
@@ -95,7 +96,8 @@ impl Container<'_> {
     }
 
     fn check_shell(&self) -> Result<(), String> {
-        if !self.file.plans.has_commands || self.image.host_path(shell::PROGRAM.as_ref()).is_some()
+        if !self.file.plans.uses(Transport::Shell)
+            || self.image.host_path(shell::PROGRAM.as_ref()).is_some()
         {
             return Ok(());
         }

@@ -8,7 +8,7 @@ use crate::cluster::Cluster;
 use crate::cluster::setup_errors::SetupErrors;
 use crate::config::ClusterFile;
 use crate::system::test_commands;
-use crate::workload::FormStep;
+use crate::workload::BootstrapStep;
 use crate::workload::client::RETRY_DELAY;
 
 /// The time limit for each bootstrap step.
@@ -25,7 +25,7 @@ pub(crate) fn form(
     setup_errors: &SetupErrors,
     trace: &mut Trace,
 ) -> Result<(), String> {
-    for step in &file.plans.form {
+    for step in &file.plans.bootstrap {
         for id in cluster.receivers(step) {
             await_listener(cluster, id, trace)?;
             repeat(cluster, step, id, setup_errors, trace)?;
@@ -43,7 +43,7 @@ pub(crate) fn finish(
     trace: &mut Trace,
 ) -> Result<(), String> {
     test_commands::run_first(cluster, setup_errors, trace)?;
-    for step in &cluster.clients.plans.clone().start {
+    for step in &cluster.clients.plans.clone().async_bootstrap {
         for id in cluster.receivers(step) {
             await_listener(cluster, id, trace)?;
         }
@@ -75,7 +75,7 @@ fn await_listener(cluster: &mut Cluster, id: NodeId, trace: &mut Trace) -> Resul
 /// for example until it has a leader.
 fn repeat(
     cluster: &mut Cluster,
-    step: &FormStep,
+    step: &BootstrapStep,
     id: NodeId,
     setup_errors: &SetupErrors,
     trace: &mut Trace,
@@ -84,14 +84,15 @@ fn repeat(
     let (place, request) = (&step.plan.place, &step.plan.name);
 
     loop {
-        cluster.clients.form(&step.plan, id, trace);
+        cluster.clients.begin_bootstrap_step(&step.plan, id, trace);
         cluster.serve_clients(trace);
-        let is_done =
-            |cluster: &Cluster| cluster.clients.form_outcome.is_some() || setup_errors.has_error();
+        let is_done = |cluster: &Cluster| {
+            cluster.clients.bootstrap_outcome.is_some() || setup_errors.has_error()
+        };
         cluster.operate_until(TIMEOUT, is_done, trace);
         cluster.check_running()?;
 
-        let Some(outcome) = cluster.clients.form_outcome.take() else {
+        let Some(outcome) = cluster.clients.bootstrap_outcome.take() else {
             return Err(format!(
                 "{place}: there was no reply to the request `{request}` within {} seconds\n{}",
                 TIMEOUT / SECOND,

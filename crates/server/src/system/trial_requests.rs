@@ -14,15 +14,12 @@ use modelfuzz_loader::protocol::SECOND;
 use crate::cluster::Cluster;
 use crate::cluster::setup_errors::describe_lost_control;
 use crate::config::ClusterFile;
-use crate::workload::client::{Record, TaskId, describe_unclassified};
+use crate::workload::client::{Record, Recorder, TaskId, describe_unclassified};
 use crate::workload::protocol::Reply;
-use crate::workload::{Plan, Plans};
+use crate::workload::{Plan, Plans, Transport};
 
 /// The time allowed for the cluster to start listening, and for each group of calls.
 const TIMEOUT: i64 = 5 * SECOND;
-
-/// Every plan's record, keyed by its location in the cluster file.
-type Records = BTreeMap<String, Record>;
 
 /// What the trial requests revealed.
 #[derive(Debug, Default)]
@@ -40,7 +37,7 @@ pub(crate) struct Trial {
 /// filter finds nothing, or if the reply for missing data would go unchecked.
 pub(crate) fn check_requests(file: &ClusterFile, cluster: &mut Cluster) -> Result<Trial, String> {
     let plans = &*file.plans;
-    if !plans.start.is_empty() {
+    if !plans.async_bootstrap.is_empty() {
         cluster.send_start_requests(&mut Trace::new());
         cluster.operate(TIMEOUT, &mut Trace::new());
     }
@@ -55,10 +52,10 @@ pub(crate) fn check_requests(file: &ClusterFile, cluster: &mut Cluster) -> Resul
     if !file.has_only_tests() {
         warnings = check_ports(cluster)?;
     }
-    cluster.clients.records.0 = Some(Records::new());
+    cluster.clients.records = Recorder::enabled();
     try_status(cluster)?;
-    let errors_without_data = try_reads_without_data(file, cluster)?;
-    let (records, failure) = try_operations(file, cluster)?;
+    let errors_without_data = try_reads_without_data(plans, cluster)?;
+    let (records, failure) = try_operations(plans, cluster)?;
 
     // The failure explains all missing replies.
     if let Some(failure) = failure.as_ref().and_then(|text| text.lines().next()) {
@@ -75,10 +72,7 @@ pub(crate) fn check_requests(file: &ClusterFile, cluster: &mut Cluster) -> Resul
     }
     for (plan, reply) in errors_without_data {
         // Writing cured the error, so this is how the server would report lost data.
-        if records
-            .get(&plan.place)
-            .is_some_and(|record| record.last_success.is_some())
-        {
+        if records.get(plan).is_some_and(Record::has_succeeded) {
             return Err(describe_unclassified(plan, &reply));
         }
     }
@@ -88,10 +82,7 @@ pub(crate) fn check_requests(file: &ClusterFile, cluster: &mut Cluster) -> Resul
         }
     }
     for plan in plans.calls.iter().filter(|plan| plan.stream.is_some()) {
-        if records
-            .get(&plan.place)
-            .is_some_and(|record| !record.has_items)
-        {
+        if records.get(plan).is_some_and(|record| !record.has_items) {
             warnings.push(format!(
                 "{}: the stream has no items after some writes, so it may never be checked\n\
                  help: check the request and `stream`",
@@ -103,7 +94,7 @@ pub(crate) fn check_requests(file: &ClusterFile, cluster: &mut Cluster) -> Resul
 
     let mut results = BTreeMap::new();
     for plan in &plans.calls {
-        if let Some(record) = records.get(&plan.place) {
+        if let Some(record) = records.get(plan) {
             results.insert(plan.name.clone(), record.results.clone());
         }
     }
@@ -180,14 +171,13 @@ fn try_status(cluster: &mut Cluster) -> Result<(), String> {
 /// Calls the checked operations that write no fresh value, before anything has been written. Returns
 /// those that keep failing with an unclassified error, and that error.
 fn try_reads_without_data<'a>(
-    file: &'a ClusterFile,
+    plans: &'a Plans,
     cluster: &mut Cluster,
 ) -> Result<Vec<(&'a Plan, Reply)>, String> {
-    let plans = &*file.plans;
     let mut errors = Vec::new();
 
     // A client program classifies its errors itself.
-    if plans.has_program {
+    if plans.uses(Transport::Program) {
         return Ok(errors);
     }
 
@@ -195,16 +185,19 @@ fn try_reads_without_data<'a>(
         let plan = &*plans.calls[position];
         let may_read =
             !operation.has_fresh_argument() && !operation.needs_result() && plan.stream.is_none();
-        if !may_read || !plans.is_checked(plan) || !is_worth_trying(file, operation) {
+        if !may_read || !plans.is_checked(plan) || !is_worth_trying(plans, position) {
             continue;
         }
 
         let find_error = |copy: &mut Cluster| {
+            copy.clients.records = Recorder::enabled();
             call_round(copy, position, 0);
-            let record = copy.clients.records.0.as_mut()?.remove(&plan.place)?;
+
+            let record = copy.clients.records.get(plan)?;
             record
                 .last_unclassified
-                .filter(|_| record.last_success.is_none())
+                .clone()
+                .filter(|_| !record.has_succeeded())
         };
 
         let mut copy = cluster.copy().map_err(describe_lost_control)?;
@@ -219,11 +212,9 @@ fn try_reads_without_data<'a>(
 
 /// Calls each operation. Returns the records of all requests, and the first failure of a server.
 fn try_operations(
-    file: &ClusterFile,
+    plans: &Plans,
     cluster: &mut Cluster,
-) -> Result<(Records, Option<String>), String> {
-    let plans = &*file.plans;
-
+) -> Result<(Recorder, Option<String>), String> {
     // Other operations need data, and the results that they take as arguments.
     let is_needed = |name: &str| {
         let mut ranges = plans.operations.iter().flat_map(|other| &other.arguments);
@@ -243,8 +234,8 @@ fn try_operations(
 
     // An operation such as a deletion or a failover must not disturb the next operation.
     let mut failure = cluster.failure.clone();
-    for (position, operation) in plans.operations.iter().enumerate() {
-        if !is_worth_trying(file, operation) {
+    for position in 0..plans.calls.len() {
+        if !is_worth_trying(plans, position) {
             continue;
         }
 
@@ -254,9 +245,8 @@ fn try_operations(
         failure = failure.or(copy.failure);
 
         // The first round may have stopped the servers, if each removed itself.
-        let place = &plans.calls[position].place;
-        let record = records.0.as_ref().and_then(|records| records.get(place));
-        if record.is_some_and(|record| record.last_success.is_none()) {
+        let record = records.get(&plans.calls[position]);
+        if record.is_some_and(|record| !record.has_succeeded()) {
             let mut copy = cluster.copy().map_err(describe_lost_control)?;
             copy.clients.records = records;
             call_round(&mut copy, position, 1);
@@ -266,25 +256,27 @@ fn try_operations(
         cluster.clients.records = records;
     }
 
-    let records = cluster.clients.records.0.take();
-    Ok((records.expect("the trial keeps records"), failure))
+    Ok((std::mem::take(&mut cluster.clients.records), failure))
 }
 
-/// Returns whether an operation should succeed on its own. An operation that no scheduler draws
-/// often forms the cluster, and may not work again. A statement in a session would keep its locks.
-fn is_worth_trying(file: &ClusterFile, operation: &Operation) -> bool {
-    let plans = &*file.plans;
-    let plan = &plans.calls[plans
-        .operations
-        .position(&operation.name)
-        .expect("it exists")];
+/// Returns whether an operation should succeed on its own.
+fn is_worth_trying(plans: &Plans, position: usize) -> bool {
+    let (operation, plan) = (&plans.operations[position], &plans.calls[position]);
 
-    // Most requests of a large API need earlier calls, and only a wrong filter would go unnoticed.
-    let is_exempt = (plan.has_grammar || operation.group.is_some())
-        && plan.result.is_none()
-        && !plans.is_checked(plan);
+    // An operation that no scheduler draws often forms the cluster, and may not work again. A statement
+    // in a session would keep its locks.
     let is_used = operation.weight > 0 || !plan.reads.is_empty();
-    is_used && !operation.has_session() && !is_exempt
+    if !is_used || operation.has_session() {
+        return false;
+    }
+
+    // A wrong filter or an unclassified error would go unnoticed in the search.
+    plan.result.is_some() || plans.is_checked(plan) || !may_need_earlier_calls(operation)
+}
+
+/// Returns whether an operation is part of a large API, most of which fails on an empty cluster.
+fn may_need_earlier_calls(operation: &Operation) -> bool {
+    operation.grammar().is_some() || operation.group.is_some()
 }
 
 /// Calls an operation. A stream is followed by writes so that it receives items.
@@ -300,9 +292,8 @@ fn try_operation(plans: &Plans, cluster: &mut Cluster, position: usize) {
         call_everywhere(cluster, write);
 
         // Each write is slow while many streams are open.
-        let records = cluster.clients.records.0.as_ref();
-        let record = records.and_then(|records| records.get(&plan.place));
-        if record.is_some_and(|record| record.has_items && record.hits.values().all(|hit| *hit)) {
+        let record = cluster.clients.records.get(plan);
+        if record.is_some_and(|record| record.has_items && record.unmatched_filter().is_none()) {
             return;
         }
     }
@@ -347,27 +338,25 @@ fn call_round(cluster: &mut Cluster, position: usize, round: u8) {
         cluster.clients.call(id, call, &mut Trace::new());
     }
 
-    let plan = cluster.clients.plans.calls[position].clone();
-    let unanswered = cluster.clients.unanswered(&plan);
+    let plan = &cluster.clients.plans.calls[position].clone();
+    let unanswered = cluster.clients.unanswered(plan);
     wait(cluster, first, SECOND);
-    let has_answer = cluster.clients.unanswered(&plan) < unanswered;
+    let has_answer = cluster.clients.unanswered(plan) < unanswered;
 
     // Once the request and its filters are known to work, a silent node is not worth the whole timeout.
-    let records = cluster.clients.records.0.as_ref();
-    let record = records.and_then(|records| records.get(&plan.place));
-    let works =
-        record.is_some_and(|it| it.last_success.is_some() && it.hits.values().all(|hit| *hit));
+    let record = cluster.clients.records.get(plan);
+    let works = record.is_some_and(|it| it.has_succeeded() && it.unmatched_filter().is_none());
     if !has_answer || !works {
         wait(cluster, first, TIMEOUT - SECOND);
     }
 }
 
 /// Fails if a part of a filter has found nothing in any reply.
-fn check_filters(plan: &Plan, records: &Records) -> Result<(), String> {
-    let Some(record) = records.get(&plan.place) else {
+fn check_filters(plan: &Plan, records: &Recorder) -> Result<(), String> {
+    let Some(record) = records.get(plan) else {
         return Ok(());
     };
-    let Some((filter, _)) = record.hits.iter().find(|(_, has_hit)| !**has_hit) else {
+    let Some(filter) = record.unmatched_filter() else {
         return Ok(());
     };
 
@@ -381,10 +370,8 @@ fn check_filters(plan: &Plan, records: &Records) -> Result<(), String> {
 }
 
 /// Describes a plan that was tried, but never succeeded.
-fn describe_problem(plan: &Plan, records: &Records, cluster: &Cluster) -> Option<String> {
-    let record = records
-        .get(&plan.place)
-        .filter(|record| record.last_success.is_none())?;
+fn describe_problem(plan: &Plan, records: &Recorder, cluster: &Cluster) -> Option<String> {
+    let record = records.get(plan).filter(|record| !record.has_succeeded())?;
 
     let place = &plan.place;
     Some(match &record.last_error {
@@ -403,7 +390,7 @@ fn describe_problem(plan: &Plan, records: &Records, cluster: &Cluster) -> Option
 /// Warns about each operation that never succeeded, and fails if none did.
 fn check_operations(
     plans: &Plans,
-    records: &Records,
+    records: &Recorder,
     cluster: &Cluster,
 ) -> Result<Vec<String>, String> {
     let problems = plans
@@ -412,13 +399,10 @@ fn check_operations(
         .filter_map(|plan| describe_problem(plan, records, cluster));
     let mut problems = Vec::from_iter(problems);
 
-    let mut records = plans
-        .calls
-        .iter()
-        .filter_map(|plan| records.get(&plan.place));
-    let has_others =
-        plans.calls.iter().any(|plan| plan.has_grammar) || plans.operations.have_groups();
-    if !problems.is_empty() && !has_others && records.all(|record| record.last_success.is_none()) {
+    let mut tried = plans.calls.iter().filter_map(|plan| records.get(plan));
+    let may_work =
+        tried.any(Record::has_succeeded) || plans.operations.iter().any(may_need_earlier_calls);
+    if !problems.is_empty() && !may_work {
         return Err(format!(
             "no operation succeeds\n{}{}",
             problems.swap_remove(0),

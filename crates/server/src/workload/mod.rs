@@ -3,6 +3,7 @@
 //!
 //! [`reader`] validates the [`tables`] and converts each entry to a [`Plan`].
 
+mod arguments;
 pub(crate) mod client;
 mod grammar;
 mod headers;
@@ -16,6 +17,7 @@ pub(crate) mod test_directory;
 mod tolerances;
 pub(crate) mod values;
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use modelfuzz_core::node::NodeId;
@@ -42,14 +44,12 @@ pub(crate) struct Plans {
     pub protocol: Protocol,
     /// The gRPC services, if that is the protocol.
     pub services: Services,
-    /// Whether some requests are shell commands.
-    pub has_commands: bool,
+    /// The transports in use. A client program excludes the others.
+    transports: BTreeSet<Transport>,
     /// The rules that stand for values from earlier replies.
     pub value_rules: Vec<ValueRule>,
     /// The parts of answers that comparisons ignore or sort.
     pub tolerances: Tolerances,
-    /// Whether a client program sends the requests.
-    pub has_program: bool,
     /// Whether the cluster file names an API spec.
     pub has_api: bool,
     /// The operations and their arguments, as schedules see them.
@@ -57,8 +57,20 @@ pub(crate) struct Plans {
     /// The plan of each operation, in the same order.
     pub calls: Vec<Rc<Plan>>,
     pub status: Vec<Rc<Plan>>,
-    pub form: Vec<FormStep>,
-    pub start: Vec<FormStep>,
+    pub bootstrap: Vec<BootstrapStep>,
+    /// The requests with which each execution starts.
+    pub async_bootstrap: Vec<BootstrapStep>,
+}
+
+/// How a request reaches the servers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Transport {
+    /// modelfuzz connects to the server, and speaks `client.protocol`.
+    BuiltIn,
+    /// The user's `client.command` gets the request as a line of JSON.
+    Program,
+    /// A shell on the client's node runs the request as a command.
+    Shell,
 }
 
 /// A rule that stands for a value from an earlier reply.
@@ -91,11 +103,11 @@ pub(crate) struct Plan {
     /// Whether the first reply of a stream has items, instead of being the result.
     pub starts_with_items: bool,
     /// Matches replies that look like errors but are successes.
-    pub succeeded: Option<Regex>,
+    pub expected_errors: Option<Regex>,
     /// Matches definite errors, after which the call had no effect.
-    pub failed: Option<Regex>,
+    pub definite_errors: Option<Regex>,
     /// Matches replies that look like successes but are errors.
-    pub unknown: Option<Regex>,
+    pub indefinite_errors: Option<Regex>,
     /// Whether the operation overrides one of these two patterns.
     pub has_own_patterns: bool,
     pub check: Check,
@@ -103,6 +115,14 @@ pub(crate) struct Plan {
     pub reads: Vec<Call>,
     /// The plan's place in a test directory.
     pub test: Option<TestCommand>,
+}
+
+impl Plan {
+    pub(crate) fn has_command(&self) -> bool {
+        self.steps
+            .iter()
+            .any(|step| step.transport == Transport::Shell)
+    }
 }
 
 /// How an operation maps to the API spec.
@@ -123,8 +143,7 @@ pub(crate) struct RequestStep {
     pub receiver: Option<String>,
     /// The request. If it has a grammar, the template only lists the placeholders that it can use.
     pub request: Template,
-    /// Whether the request is a shell command.
-    pub is_command: bool,
+    pub transport: Transport,
     /// The names under which to save parts of the reply, and the filters that select them.
     pub save: Vec<(String, Filter)>,
 }
@@ -139,7 +158,7 @@ impl RequestStep {
 
 /// An entry of `bootstrap.requests` or `bootstrap.async_requests`.
 #[derive(Debug)]
-pub(crate) struct FormStep {
+pub(crate) struct BootstrapStep {
     /// The nodes to send the request to in turn, or `None` for all nodes.
     pub nodes: Option<Vec<NodeId>>,
     /// A plan with one request. Its result is a record of the values to save.
@@ -151,6 +170,18 @@ pub(crate) struct FormStep {
 }
 
 impl Plans {
+    pub(crate) fn uses(&self, transport: Transport) -> bool {
+        self.transports.contains(&transport)
+    }
+
+    fn all(&self) -> impl Iterator<Item = &Rc<Plan>> {
+        let bootstrap = self.bootstrap.iter().chain(&self.async_bootstrap);
+        bootstrap
+            .map(|step| &step.plan)
+            .chain(&self.calls)
+            .chain(&self.status)
+    }
+
     /// Returns whether an API spec checks an operation's calls.
     pub(crate) fn is_checked(&self, plan: &Plan) -> bool {
         self.has_api && !plan.check.is_off
@@ -169,11 +200,8 @@ impl Plans {
     /// Fails if a request names a node that a cluster of this size does not have, or goes to one
     /// of the `new_nodes` before its start.
     pub(crate) fn check_nodes(&self, size: u8, new_nodes: &[NodeId]) -> Result<(), String> {
-        let form = self.form.iter().chain(&self.start);
-        let others = self.calls.iter().chain(&self.status);
-
         let mut named = Vec::new();
-        for step in form.clone() {
+        for step in self.bootstrap.iter().chain(&self.async_bootstrap) {
             for &id in step.nodes.iter().flatten() {
                 if new_nodes.contains(&id) {
                     return Err(format!(
@@ -184,7 +212,7 @@ impl Plans {
                 named.push((&step.plan, id));
             }
         }
-        for plan in form.map(|step| &step.plan).chain(others) {
+        for plan in self.all() {
             for step in &plan.steps {
                 for name in step.node_names().chain(plan.headers.node_names()) {
                     named.extend(name.parse::<NodeId>().map(|id| (plan, id)));

@@ -3,8 +3,8 @@
 use modelfuzz_jq::Filter;
 use toml::Value as Toml;
 
+use super::arguments::operation_names;
 use super::grammar::Rules;
-use super::reader::operation_names;
 use super::tables::{self, ValueTable};
 use super::{BUILT_IN, ValueRule, values};
 use crate::config::{ClusterFile, suggestion};

@@ -18,7 +18,7 @@ use std::rc::Rc;
 use modelfuzz_core::operation::Operation;
 use modelfuzz_image::Image;
 
-use super::{Check, Plan, RequestStep, Saved};
+use super::{Check, Plan, RequestStep, Saved, Transport};
 use crate::config::settings::Setting;
 use crate::config::template::{Part, Template};
 use crate::config::{ClusterFile, RoleKind};
@@ -212,7 +212,7 @@ impl TestCommand {
             request: Template {
                 parts: vec![Part::Text(command)],
             },
-            is_command: true,
+            transport: Transport::Shell,
             save: Vec::new(),
         };
         let plan = Plan {

@@ -10,7 +10,7 @@ use modelfuzz_core::trace::{Fields, Trace, Value};
 use modelfuzz_loader::protocol::MILLISECOND;
 
 use super::{Clients, Outcome, Purpose};
-use crate::workload::FormStep;
+use crate::workload::BootstrapStep;
 
 /// The delay before a request is retried.
 pub(crate) const RETRY_DELAY: i64 = 500 * MILLISECOND;
@@ -31,7 +31,7 @@ impl Clients {
     /// Saves the selected values if an outcome completes a step, or explains why it does not.
     pub(crate) fn accept(
         &mut self,
-        step: &FormStep,
+        step: &BootstrapStep,
         node: NodeId,
         outcome: Outcome,
     ) -> Result<(), String> {
@@ -74,7 +74,7 @@ impl Clients {
     fn repeat_from(&mut self, first: usize, node: NodeId) {
         self.repetitions.remove(&node);
 
-        for (index, step) in self.plans.form.iter().enumerate().skip(first) {
+        for (index, step) in self.plans.bootstrap.iter().enumerate().skip(first) {
             let is_recipient = step
                 .nodes
                 .as_ref()
@@ -111,7 +111,7 @@ impl Clients {
             repetition.awaits_reply = true;
 
             let step = repetition.step;
-            let plan = self.plans.form[step].plan.clone();
+            let plan = self.plans.bootstrap[step].plan.clone();
             self.begin(Purpose::Restart, plan, node, Vec::new(), trace);
         }
     }
@@ -121,7 +121,7 @@ impl Clients {
         repetition.awaits_reply = false;
 
         let step = repetition.step;
-        match self.accept(&self.plans.clone().form[step], node, outcome) {
+        match self.accept(&self.plans.clone().bootstrap[step], node, outcome) {
             Ok(()) => self.repeat_from(step + 1, node),
             Err(error) => self.repetition_mut(node).error = Some(error),
         }
@@ -144,7 +144,7 @@ impl Clients {
                 None => continue,
             };
 
-            let request = &self.plans.form[repetition.step].plan.name;
+            let request = &self.plans.bootstrap[repetition.step].plan.name;
             notes.push(format!(
                 "`{request}` has not succeeded since {node} restarted: {reason}"
             ));

@@ -2,8 +2,12 @@
 //!
 //! The clients have no process of their own. The cluster feeds them the servers' bytes and collects
 //! their commands with [`Clients::next_command`].
+//!
+//! Each [`Transport`] has a module that sends requests and decodes replies: `built_in`, `program` and
+//! `shell`. `replies` then decides what a reply means.
 
 mod bootstrap;
+mod built_in;
 mod connections;
 mod program;
 mod reads;
@@ -20,7 +24,6 @@ use std::rc::Rc;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::{REQUEST, Workload};
-use modelfuzz_core::payload::excerpt;
 use modelfuzz_core::schedule::Call;
 use modelfuzz_core::system::Control;
 use modelfuzz_core::trace::{Fields, Text, Trace, Value};
@@ -28,12 +31,12 @@ use modelfuzz_loader::protocol::{Command, Connection, STANDARD_INPUT, STANDARD_O
 
 use crate::cluster::setup_errors::SetupErrors;
 use crate::config::template::{Scope, Template};
-use crate::workload::protocol::{Envelope, Protocol, Reader};
-use crate::workload::{Plan, Plans, Saved};
+use crate::workload::{Plan, Plans, Saved, Transport};
 pub(crate) use bootstrap::RETRY_DELAY;
 use bootstrap::Repetition;
 pub(crate) use connections::ClientFault;
 use connections::{Connections, Incoming};
+use program::Program;
 pub(crate) use reads::{Answer, Read};
 use recent_values::RecentValues;
 pub(crate) use replies::{Outcome, Record, Recorder, describe_unclassified};
@@ -50,7 +53,7 @@ enum Purpose {
     /// The call of an operation, with its number.
     Call(u64),
     /// A step of the bootstrap.
-    Form,
+    Bootstrap,
     /// A step of the bootstrap that is repeated after a restart.
     Restart,
     Status,
@@ -114,26 +117,12 @@ pub(crate) struct Clients {
     pub control: Option<Control>,
     pub statuses: Statuses,
     /// The outcome of the last bootstrap step.
-    pub form_outcome: Option<Outcome>,
+    pub bootstrap_outcome: Option<Outcome>,
     /// The restarted nodes that still need bootstrap steps.
     repetitions: BTreeMap<NodeId, Repetition>,
     pub records: Recorder,
     /// The HTTP requests and replies for reports, while messages are being watched.
     pub messages: Option<Vec<String>>,
-}
-
-/// The state of the conversation with the client program.
-#[derive(Clone, Debug)]
-struct Program {
-    output: Reader,
-    lines: usize,
-    /// The number of bytes that the program has written since it got its last call.
-    recent_bytes: usize,
-    /// Whether the program has closed its standard input or output.
-    has_closed: bool,
-    /// The task of each line that the program has received, and whether the line has an outcome.
-    /// The `id` of a line is its position, starting at 1.
-    calls: Vec<(TaskId, bool)>,
 }
 
 impl Clients {
@@ -153,13 +142,7 @@ impl Clients {
             tasks: BTreeMap::new(),
             last_task: 0,
             connections: Connections::default(),
-            program: Program {
-                output: Reader::new(Protocol::Lines),
-                lines: 0,
-                recent_bytes: 0,
-                has_closed: false,
-                calls: Vec::new(),
-            },
+            program: Program::new(),
             shell: Shell::default(),
             recent_values: RecentValues::default(),
             called: Vec::new(),
@@ -172,7 +155,7 @@ impl Clients {
             has_write: false,
             has_doubtful_call: false,
             control: None,
-            form_outcome: None,
+            bootstrap_outcome: None,
             repetitions: BTreeMap::new(),
             records: Recorder::default(),
             messages: None,
@@ -224,10 +207,15 @@ impl Clients {
         Some(call)
     }
 
-    /// Starts a bootstrap step. Its outcome will be in [`Clients::form_outcome`].
-    pub(crate) fn form(&mut self, plan: &Rc<Plan>, node: NodeId, trace: &mut Trace) {
-        self.form_outcome = None;
-        self.begin(Purpose::Form, plan.clone(), node, Vec::new(), trace);
+    /// Starts a bootstrap step. Its outcome will be in [`Clients::bootstrap_outcome`].
+    pub(crate) fn begin_bootstrap_step(
+        &mut self,
+        plan: &Rc<Plan>,
+        node: NodeId,
+        trace: &mut Trace,
+    ) {
+        self.bootstrap_outcome = None;
+        self.begin(Purpose::Bootstrap, plan.clone(), node, Vec::new(), trace);
     }
 
     /// Sends a node its status requests, unless the previous ones are still unanswered. Returns
@@ -268,9 +256,8 @@ impl Clients {
 
     /// Returns whether the task `first`, or a later one, is still waiting for its outcome.
     pub(crate) fn is_waiting(&self, first: TaskId) -> bool {
-        if self.plans.has_program {
-            let mut calls = self.program.calls.iter();
-            calls.any(|(task, has_outcome)| *task >= first && !has_outcome)
+        if self.plans.uses(Transport::Program) {
+            self.program.is_waiting(first)
         } else {
             self.tasks
                 .range(first..)
@@ -344,115 +331,51 @@ impl Clients {
         let node = scope.node;
 
         let template = task.drawn.get(task.step).unwrap_or(&step.request);
-        let sent = template.fill(&scope).and_then(|request| {
-            if self.must_fail(&plan) {
-                self.run_command(id, &format!("{request}; exit 1"));
-            } else if step.is_command {
-                self.run_command(id, &request);
-            } else if self.plans.has_program {
-                let (operation, arguments) = program::split_request(&request)?;
-                self.send_to_program(id, operation, &arguments, node);
-            } else {
-                self.task_mut(id).request = request;
-                self.send_to_server(id, node, None, trace);
-            }
-            Ok(())
-        });
+        let request = template.fill(&scope);
+        let sent = request.and_then(|request| self.send(id, step.transport, request, node, trace));
         if let Err(error) = sent {
             self.setup_errors
                 .add_error(format!("{}: {error}", plan.place));
         }
     }
 
-    fn task_mut(&mut self, id: TaskId) -> &mut Task {
-        self.tasks.get_mut(&id).expect("the task is running")
+    fn send(
+        &mut self,
+        id: TaskId,
+        transport: Transport,
+        request: String,
+        node: NodeId,
+        trace: &mut Trace,
+    ) -> Result<(), String> {
+        match transport {
+            Transport::BuiltIn => {
+                self.task_mut(id).request = request;
+                self.send_to_server(id, node, None, trace);
+            }
+            Transport::Program => {
+                let (operation, arguments) = program::split_request(&request)?;
+                self.send_to_program(id, operation, &arguments, node);
+            }
+            Transport::Shell if self.must_fail(&self.tasks[&id].plan) => {
+                self.run_command(id, &format!("{request}; exit 1"));
+            }
+            Transport::Shell => self.run_command(id, &request),
+        }
+        Ok(())
     }
 
-    fn send_to_program(
-        &mut self,
-        task: TaskId,
-        operation: &str,
-        arguments: &[(Text, Value)],
-        node: NodeId,
-    ) {
-        self.program.calls.push((task, false));
-        self.program.recent_bytes = 0;
-        let number = self.program.calls.len() as u64;
-        let line = program::call(number, operation, arguments, node, self.saved.port(node));
-
+    /// Writes to the standard input of the client program or the shell.
+    fn write_input(&mut self, text: String) {
         let deliver = Command::Deliver {
             connection: STANDARD_INPUT,
-            bytes: line.into_bytes(),
+            bytes: text.into_bytes(),
         };
         self.connections
             .push_command(NodeId(self.servers()), deliver);
     }
 
-    /// Sends a task's current request, preceded by the redirect's preface if there is one.
-    fn send_to_server(
-        &mut self,
-        id: TaskId,
-        node: NodeId,
-        preface: Option<&str>,
-        trace: &mut Trace,
-    ) {
-        let protocol = self.plans.protocol;
-        let connection = match (
-            self.connections.find(node, id),
-            self.addresses[node.index()],
-        ) {
-            (Some(connection), _) => connection,
-            (None, Some(address)) => self.connections.connect(node, address, protocol),
-            (None, None) => {
-                return self.fail(id, format!("{node} refuses the connection"), true, trace);
-            }
-        };
-
-        let task = self.tasks.get_mut(&id).expect("the task is running");
-        task.awaits_preface = preface.is_some();
-        // A request such as `MULTI` or `SUBSCRIBE` changes the meaning of later requests.
-        if task.plan.steps.len() > 1 || task.plan.stream.is_some() {
-            let open = self.connections.open.get_mut(&connection);
-            open.expect("the connection is open").owner = Some(id);
-        }
-
-        if matches!(protocol, Protocol::Http | Protocol::Grpc)
-            && let (Some(messages), Purpose::Call(call)) = (&mut self.messages, task.purpose)
-        {
-            let request = excerpt(task.request.as_bytes());
-            messages.push(format!("call {call} sends to {node}: {request}"));
-        }
-
-        // A token from an earlier reply may be valid on only one node, and only until it restarts.
-        let task = &self.tasks[&id];
-        let has_values = matches!(task.purpose, Purpose::Call(_))
-            || task.purpose == Purpose::Read && self.read_has_token;
-        let envelope = Envelope {
-            port: self.saved.port(node),
-            headers: self.headers(&task.plan, node, has_values),
-            services: &self.plans.services,
-            is_stream: task.plan.stream.is_some(),
-        };
-        for request in preface.into_iter().chain([task.request.as_str()]) {
-            if let Err(error) = self.connections.send(connection, id, request, &envelope) {
-                self.setup_errors
-                    .add_error(format!("{}: {error}", task.plan.place));
-            }
-        }
-    }
-
-    /// Returns the headers for a request to a node, with or without the values from earlier calls.
-    fn headers(&self, plan: &Plan, node: NodeId, has_values: bool) -> BTreeMap<String, String> {
-        let mut variables = Vec::new();
-        if has_values && !plan.headers.is_empty() {
-            variables = self.recent_values.variables(&self.plans);
-        }
-
-        plan.headers.fill(&Scope {
-            node,
-            variables: &variables,
-            saved: &self.saved,
-        })
+    fn task_mut(&mut self, id: TaskId) -> &mut Task {
+        self.tasks.get_mut(&id).expect("the task is running")
     }
 
     /// Returns whether a node's connection leads to a client.
@@ -473,7 +396,7 @@ impl Clients {
             self.connections
                 .push_incoming(node, connection, Incoming::Bytes(bytes));
             self.handle_incoming(trace);
-        } else if self.plans.has_commands {
+        } else if self.plans.uses(Transport::Shell) {
             self.handle_output_of_shell(&bytes, trace);
         } else {
             self.handle_output_of_program(&bytes, trace);

@@ -6,10 +6,13 @@
 //! ```
 
 use modelfuzz_core::node::NodeId;
-use modelfuzz_core::trace::{Text, Value};
+use modelfuzz_core::trace::{Text, Trace, Value};
+use modelfuzz_loader::protocol::MAX_REPLY_BYTES;
 use serde::de::IgnoredAny;
 use serde_json::{Value as Json, json};
 
+use super::{Clients, Purpose, TaskId};
+use crate::workload::protocol::{Protocol, Reader, Reply};
 use crate::workload::values;
 
 /// The help text for an invalid line.
@@ -23,17 +26,133 @@ const SHOWN_CHARACTERS: usize = 200;
 /// A call's named arguments.
 type Arguments = Vec<(Text, Value)>;
 
+/// The state of the conversation with the client program.
+#[derive(Clone, Debug)]
+pub(super) struct Program {
+    output: Reader,
+    lines: usize,
+    /// The number of bytes that the program has written since it got its last call.
+    recent_bytes: usize,
+    /// Whether the program has closed its standard input or output.
+    pub has_closed: bool,
+    /// The task of each line that the program has received, and whether the line has an outcome.
+    /// The `id` of a line is its position, starting at 1.
+    calls: Vec<(TaskId, bool)>,
+}
+
+impl Program {
+    pub(super) fn new() -> Program {
+        Program {
+            output: Reader::new(Protocol::Lines),
+            lines: 0,
+            recent_bytes: 0,
+            has_closed: false,
+            calls: Vec::new(),
+        }
+    }
+
+    /// Returns whether a line of the task `first`, or of a later one, has no outcome yet.
+    pub(super) fn is_waiting(&self, first: TaskId) -> bool {
+        let mut calls = self.calls.iter();
+        calls.any(|(task, has_outcome)| *task >= first && !has_outcome)
+    }
+}
+
+impl Clients {
+    pub(super) fn send_to_program(
+        &mut self,
+        task: TaskId,
+        operation: &str,
+        arguments: &[(Text, Value)],
+        node: NodeId,
+    ) {
+        self.program.calls.push((task, false));
+        self.program.recent_bytes = 0;
+        let number = self.program.calls.len() as u64;
+        let line = call(number, operation, arguments, node, self.saved.port(node));
+        self.write_input(line);
+    }
+
+    /// Handles bytes from the standard output of the client program.
+    pub(super) fn handle_output_of_program(&mut self, bytes: &[u8], trace: &mut Trace) {
+        if self.setup_errors.has_error() {
+            return;
+        }
+
+        self.program.output.add(bytes);
+        self.program.recent_bytes += bytes.len();
+        if self.program.recent_bytes > MAX_REPLY_BYTES {
+            let start = String::from_utf8_lossy(bytes);
+            let reason =
+                format!("the program has written over {MAX_REPLY_BYTES} bytes since the last call");
+            let message = describe_wrong_line(self.program.lines + 1, &start, &reason);
+            return self.setup_errors.add_error(message);
+        }
+        if !bytes.contains(&b'\n') {
+            return;
+        }
+
+        while let Some(Reply { text: line, .. }) = self.program.output.next(false) {
+            self.program.lines += 1;
+            let number = self.program.lines;
+
+            let handled = Line::parse(&line).and_then(|answer| self.handle_answer(answer, trace));
+            if let Err(reason) = handled {
+                self.setup_errors
+                    .add_error(describe_wrong_line(number, &line, &reason));
+            }
+        }
+    }
+
+    fn handle_answer(&mut self, answer: Line, trace: &mut Trace) -> Result<(), String> {
+        let index = usize::try_from(answer.id.wrapping_sub(1)).unwrap_or(usize::MAX);
+        let Some((id, has_outcome)) = self.program.calls.get_mut(index) else {
+            return Err(format!("no call has the id {}", answer.id));
+        };
+        let id = *id;
+
+        let is_item = matches!(answer.content, Content::Item(_));
+        if !is_item && std::mem::replace(has_outcome, true) {
+            return Err(format!(
+                "the call with id {} already has an outcome",
+                answer.id
+            ));
+        }
+        // Ignore items from a stream opened by the bootstrap, and late status replies from a
+        // crashed node.
+        if !self.tasks.contains_key(&id) {
+            return Ok(());
+        }
+
+        match answer.content {
+            Content::Result(value) => {
+                self.handle_reply(id, Reply::new(value), answer.client, trace)
+            }
+            Content::Failed(error) if self.tasks[&id].purpose == Purpose::Read => {
+                self.handle_reply(id, Reply::error(error), None, trace)
+            }
+            Content::Failed(error) => self.fail(id, error, true, trace),
+            Content::Unknown(error) => self.fail(id, error, false, trace),
+            Content::Item(item) => match self.tasks[&id].plan.stream {
+                Some(_) => self.add_items(id, &Reply::new(item), trace),
+                None => self.add_item(id, item, trace),
+            },
+        }
+        Ok(())
+    }
+}
+
 /// A line of the program.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Line {
-    pub id: u64,
-    pub content: Content,
+struct Line {
+    id: u64,
+    content: Content,
     /// The session that made the call, if the program reports one.
-    pub client: Option<Value>,
+    client: Option<Value>,
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Content {
+enum Content {
     Result(Value),
     Failed(String),
     Unknown(String),
@@ -41,13 +160,7 @@ pub(super) enum Content {
 }
 
 /// Returns the line that asks the program to make a call.
-pub(super) fn call(
-    id: u64,
-    operation: &str,
-    arguments: &[(Text, Value)],
-    node: NodeId,
-    port: u16,
-) -> String {
+fn call(id: u64, operation: &str, arguments: &[(Text, Value)], node: NodeId, port: u16) -> String {
     let line = json!({
         "id": id,
         "operation": operation,
@@ -97,7 +210,7 @@ fn first_word(text: &str) -> (&str, &str) {
 
 impl Line {
     /// Parses a line, or explains why it is invalid.
-    pub(super) fn parse(line: &str) -> Result<Line, String> {
+    fn parse(line: &str) -> Result<Line, String> {
         let line = values::quote_inexact_numbers(line);
         let Ok(Json::Object(mut fields)) = serde_json::from_str(&line) else {
             return Err("it is not a JSON object".to_owned());
@@ -133,7 +246,7 @@ impl Line {
 }
 
 /// Returns the error message for an invalid line. Line numbers start at 1.
-pub(super) fn describe_wrong_line(number: usize, line: &str, reason: &str) -> String {
+fn describe_wrong_line(number: usize, line: &str, reason: &str) -> String {
     let shown: String = line.chars().take(SHOWN_CHARACTERS).collect();
     format!(
         "line {number} from the client program is invalid: {reason}\n  {}\n{HELP}",

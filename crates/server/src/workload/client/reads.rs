@@ -8,6 +8,7 @@ use modelfuzz_core::schedule::Call;
 use modelfuzz_core::trace::{Text, Trace, Value};
 
 use super::{Clients, Purpose};
+use crate::workload::Transport;
 use crate::workload::protocol::Protocol;
 use crate::workload::values;
 
@@ -153,8 +154,8 @@ impl Clients {
             }
         }
 
-        let steps = &self.plans.calls[usize::from(call.operation)].steps;
-        let is_built_in = !self.plans.has_program && steps.iter().all(|step| !step.is_command);
+        let plan = &self.plans.calls[usize::from(call.operation)];
+        let is_built_in = self.plans.uses(Transport::BuiltIn) && !plan.has_command();
         Some(Read {
             has_status: is_built_in
                 && matches!(self.plans.protocol, Protocol::Http | Protocol::Grpc),

@@ -2,19 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use modelfuzz_core::payload::excerpt;
 use modelfuzz_core::system::Control;
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_jq::{Context, Filter, Hits};
-use modelfuzz_loader::protocol::{Connection, MAX_REPLY_BYTES};
-use regex_lite::Regex;
 
-use super::connections::Incoming;
-use super::program::{self, Content, Line};
 use super::{Answer, Clients, Purpose, TaskId};
-use crate::workload::Plan;
 use crate::workload::protocol::Reply;
 use crate::workload::values;
+use crate::workload::{Plan, Transport};
 
 /// The maximum length of an error in an event, in characters.
 const MAX_ERROR_LENGTH: usize = 200;
@@ -46,11 +41,32 @@ pub(crate) struct Record {
     pub hits: Hits,
 }
 
+impl Record {
+    pub(crate) fn has_succeeded(&self) -> bool {
+        self.last_success.is_some()
+    }
+
+    /// Returns a part of a filter that has found nothing in any reply.
+    pub(crate) fn unmatched_filter(&self) -> Option<&str> {
+        let (filter, _) = self.hits.iter().find(|(_, has_hit)| !**has_hit)?;
+        Some(filter)
+    }
+}
+
 /// Each plan's record, keyed by its location. Only trial requests are recorded.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Recorder(pub Option<BTreeMap<String, Record>>);
+pub(crate) struct Recorder(Option<BTreeMap<String, Record>>);
 
 impl Recorder {
+    pub(crate) fn enabled() -> Recorder {
+        Recorder(Some(BTreeMap::new()))
+    }
+
+    /// Returns the record of a plan that has been tried.
+    pub(crate) fn get(&self, plan: &Plan) -> Option<&Record> {
+        self.0.as_ref()?.get(&plan.place)
+    }
+
     /// Returns the record of a plan, or `None` if recording is disabled.
     pub(super) fn of(&mut self, plan: &Plan) -> Option<&mut Record> {
         Some(self.0.as_mut()?.entry(plan.place.clone()).or_default())
@@ -58,165 +74,6 @@ impl Recorder {
 }
 
 impl Clients {
-    /// Handles the replies and disconnects that are not delayed.
-    pub(super) fn handle_incoming(&mut self, trace: &mut Trace) {
-        while let Some((connection, incoming)) = self.connections.next_incoming() {
-            let Some(open) = self.connections.open.get_mut(&connection) else {
-                continue;
-            };
-
-            match &incoming {
-                Incoming::Bytes(bytes) => open.reader.add(bytes),
-                Incoming::Finished => open.reader.finish(),
-                Incoming::Broken => {}
-            }
-            self.read_replies(connection, trace);
-            self.connections.acknowledge(connection);
-
-            if let Some(open) = self.connections.open.get(&connection)
-                && open.reader.unread_bytes() > MAX_REPLY_BYTES
-            {
-                self.setup_errors.add_error(format!(
-                    "a reply from {} is still incomplete after {MAX_REPLY_BYTES} bytes\n\
-                     help: check `client.protocol`, or ask for a smaller reply",
-                    open.node
-                ));
-                self.connections.close(connection);
-            }
-
-            let open = self.connections.open.get(&connection);
-            let is_useless =
-                open.is_some_and(|open| open.waiting.is_empty() && !open.reader.is_reusable());
-            if is_useless || !matches!(incoming, Incoming::Bytes(_)) {
-                for id in self.connections.close(connection) {
-                    self.fail(id, "the connection was closed".to_owned(), false, trace);
-                }
-            }
-        }
-    }
-
-    fn read_replies(&mut self, connection: Connection, trace: &mut Trace) {
-        while let Some(open) = self.connections.open.get_mut(&connection) {
-            let id = open.waiting.front().copied();
-            let task = id.and_then(|id| self.tasks.get(&id));
-            let is_stream = task.is_some_and(|task| {
-                task.plan.stream.is_some()
-                    && task.step + 1 == task.plan.steps.len()
-                    && !task.awaits_preface
-            });
-
-            let Some(reply) = open.reader.next(is_stream) else {
-                return;
-            };
-            let Some(id) = id else {
-                return self.handle_extra_reply(connection, &reply);
-            };
-
-            if let (Some(messages), Some(status)) = (&mut self.messages, reply.status)
-                && let Some(Purpose::Call(call)) = task.map(|task| task.purpose)
-            {
-                let mut line = format!("call {call} receives from {}: HTTP {status}", open.node);
-                if let Some((_, body)) = reply.text.split_once(' ') {
-                    line += &format!(" {}", excerpt(body.as_bytes()));
-                }
-                messages.push(line);
-            }
-
-            // A stream keeps its place until the task ends and closes the connection.
-            if !is_stream {
-                open.waiting.pop_front();
-            }
-            if self.tasks.contains_key(&id) {
-                self.handle_reply(id, reply, None, trace);
-            }
-        }
-    }
-
-    /// Handles an unsolicited reply, such as a greeting or the second line of a long reply.
-    fn handle_extra_reply(&mut self, connection: Connection, reply: &Reply) {
-        // HTTP and Redis servers may send an error before they close an idle connection.
-        if reply.is_error || self.plans.calls.is_empty() {
-            return;
-        }
-
-        // Other unsolicited replies have probably been attributed to the wrong calls.
-        let node = self.connections.open[&connection].node;
-        self.setup_errors.add_error(format!(
-            "{node} sent more replies than it received requests: `{}`\n\
-             help: the built-in clients need exactly one reply for each request, and no greeting. \
-             Add `stream` to an operation with several replies, or use a client program",
-            shorten(&reply.text)
-        ));
-    }
-
-    /// Handles bytes from the standard output of the client program.
-    pub(super) fn handle_output_of_program(&mut self, bytes: &[u8], trace: &mut Trace) {
-        if self.setup_errors.has_error() {
-            return;
-        }
-
-        self.program.output.add(bytes);
-        self.program.recent_bytes += bytes.len();
-        if self.program.recent_bytes > MAX_REPLY_BYTES {
-            let start = String::from_utf8_lossy(bytes);
-            let reason =
-                format!("the program has written over {MAX_REPLY_BYTES} bytes since the last call");
-            let message = program::describe_wrong_line(self.program.lines + 1, &start, &reason);
-            return self.setup_errors.add_error(message);
-        }
-        if !bytes.contains(&b'\n') {
-            return;
-        }
-
-        while let Some(Reply { text: line, .. }) = self.program.output.next(false) {
-            self.program.lines += 1;
-            let number = self.program.lines;
-
-            let handled = Line::parse(&line).and_then(|answer| self.handle_answer(answer, trace));
-            if let Err(reason) = handled {
-                self.setup_errors
-                    .add_error(program::describe_wrong_line(number, &line, &reason));
-            }
-        }
-    }
-
-    fn handle_answer(&mut self, answer: Line, trace: &mut Trace) -> Result<(), String> {
-        let index = usize::try_from(answer.id.wrapping_sub(1)).unwrap_or(usize::MAX);
-        let Some((id, has_outcome)) = self.program.calls.get_mut(index) else {
-            return Err(format!("no call has the id {}", answer.id));
-        };
-        let id = *id;
-
-        let is_item = matches!(answer.content, Content::Item(_));
-        if !is_item && std::mem::replace(has_outcome, true) {
-            return Err(format!(
-                "the call with id {} already has an outcome",
-                answer.id
-            ));
-        }
-        // Ignore items from a stream opened by the bootstrap, and late status replies from a
-        // crashed node.
-        if !self.tasks.contains_key(&id) {
-            return Ok(());
-        }
-
-        match answer.content {
-            Content::Result(value) => {
-                self.handle_reply(id, Reply::new(value), answer.client, trace)
-            }
-            Content::Failed(error) if self.tasks[&id].purpose == Purpose::Read => {
-                self.handle_reply(id, Reply::error(error), None, trace)
-            }
-            Content::Failed(error) => self.fail(id, error, true, trace),
-            Content::Unknown(error) => self.fail(id, error, false, trace),
-            Content::Item(item) => match self.tasks[&id].plan.stream {
-                Some(_) => self.add_items(id, &Reply::new(item), trace),
-                None => self.add_item(id, item, trace),
-            },
-        }
-        Ok(())
-    }
-
     pub(super) fn handle_reply(
         &mut self,
         id: TaskId,
@@ -236,51 +93,58 @@ impl Clients {
             return;
         }
 
-        let (plan, is_streaming) = (task.plan.clone(), task.is_streaming);
-        let is_read = task.purpose == Purpose::Read;
+        let plan = &task.plan;
+        let is_error = reply.is_error
+            || reply.matches(&plan.definite_errors)
+            || reply.matches(&plan.indefinite_errors);
+
+        if is_error && !reply.matches(&plan.expected_errors) {
+            self.handle_error(id, reply, trace);
+        } else if task.is_streaming {
+            self.add_items(id, &reply, trace);
+        } else {
+            self.complete_step(id, reply, client, trace);
+        }
+    }
+
+    /// Follows a redirect, or ends the task.
+    fn handle_error(&mut self, id: TaskId, reply: Reply, trace: &mut Trace) {
+        let task = &self.tasks[&id];
+        let plan = task.plan.clone();
+        let is_definite = reply.matches(&plan.definite_errors);
+        let is_indefinite = reply.matches(&plan.indefinite_errors);
+
+        if let Some(redirect) = reply.redirect.as_ref().filter(|_| !task.is_streaming) {
+            // If the request may have taken effect, sending it again could apply it twice.
+            if is_indefinite && !is_definite {
+                return self.fail(id, reply.text, false, trace);
+            }
+            return self.redirect(id, redirect, &reply.text, trace);
+        }
+
+        if task.purpose == Purpose::Read
+            && let Some(answer) = self.error_as_answer(&reply, is_indefinite)
+        {
+            self.answers.insert(task.node, answer);
+            return self.end_task(id);
+        }
+
         let is_checked = matches!(task.purpose, Purpose::Call(_)) && self.plans.is_checked(&plan);
-        let matches = |pattern: &Option<Regex>| {
-            pattern
-                .as_ref()
-                .is_some_and(|pattern| pattern.is_match(&reply.text))
-        };
-        if !matches(&plan.succeeded) {
-            let is_definite = matches(&plan.failed);
-            let is_classified = is_definite || matches(&plan.unknown);
-
-            if let Some(redirect) = reply.redirect.as_ref().filter(|_| !is_streaming) {
-                // If the request may have taken effect, sending it again could apply it twice.
-                if is_classified && !is_definite {
-                    return self.fail(id, reply.text, false, trace);
-                }
-                return self.redirect(id, redirect, &reply.text, trace);
-            }
-
-            // A token may be valid on only one node, and only until it restarts.
-            let is_rejected =
-                self.read_has_token && (reply.is_unauthenticated() || matches(&plan.unknown));
-            let is_refused = reply.is_error && !reply.is_unavailable() && !matches(&plan.unknown);
-            if is_read && (is_rejected || is_refused) {
-                let answer = if is_rejected {
-                    Answer::Unauthenticated(shorten(&reply.text))
-                } else {
-                    Answer::Refused(shorten(&reply.text))
-                };
-                self.answers.insert(self.tasks[&id].node, answer);
-                return self.end_task(id);
-            }
-            if is_checked && reply.is_error {
-                self.handle_checked_error(&plan, &reply, is_classified);
-            }
-            if reply.is_error || is_classified {
-                return self.fail(id, reply.text, is_definite, trace);
-            }
+        if is_checked && reply.is_error {
+            self.handle_checked_error(&plan, &reply, is_definite || is_indefinite);
         }
-        if is_streaming {
-            return self.add_items(id, &reply, trace);
+        self.fail(id, reply.text, is_definite, trace);
+    }
+
+    /// Returns what an error says about a compared read, or `None` if the node just cannot answer.
+    fn error_as_answer(&self, reply: &Reply, is_indefinite: bool) -> Option<Answer> {
+        // A token may be valid on only one node, and only until it restarts.
+        if self.read_has_token && (reply.is_unauthenticated() || is_indefinite) {
+            return Some(Answer::Unauthenticated(shorten(&reply.text)));
         }
 
-        self.complete_step(id, reply, client, trace);
+        let is_refused = reply.is_error && !reply.is_unavailable() && !is_indefinite;
+        is_refused.then(|| Answer::Refused(shorten(&reply.text)))
     }
 
     /// Saves the values in a successful reply, and then sends the next request or ends the task.
@@ -302,7 +166,7 @@ impl Clients {
             saved.push((name.clone().into(), value));
         }
 
-        if matches!(purpose, Purpose::Form | Purpose::Restart) {
+        if matches!(purpose, Purpose::Bootstrap | Purpose::Restart) {
             return self.finish(
                 id,
                 Outcome::Success(reply, Value::Record(saved)),
@@ -367,7 +231,7 @@ impl Clients {
         };
         match outputs {
             // A client program supplies typed values itself.
-            Ok(outputs) if self.plans.has_program => Some(outputs),
+            Ok(outputs) if self.plans.uses(Transport::Program) => Some(outputs),
             Ok(outputs) => Some(outputs.into_iter().map(values::with_numbers).collect()),
             Err(error) => {
                 self.reject_reply(id, &error.to_string(), reply, trace);
@@ -398,7 +262,7 @@ impl Clients {
         let task = &self.tasks[&id];
 
         // The bootstrap retries instead, because the server may not be ready yet.
-        if !matches!(task.purpose, Purpose::Form | Purpose::Restart) {
+        if !matches!(task.purpose, Purpose::Bootstrap | Purpose::Restart) {
             self.setup_errors.add_error(format!(
                 "{}: {error}\n  {}\n\
                  help: handle this reply in the filter, or match it with `indefinite_errors`",
@@ -409,7 +273,7 @@ impl Clients {
         self.fail(id, error.to_owned(), false, trace);
     }
 
-    fn add_items(&mut self, id: TaskId, reply: &Reply, trace: &mut Trace) {
+    pub(super) fn add_items(&mut self, id: TaskId, reply: &Reply, trace: &mut Trace) {
         let Some(plan) = self.tasks.get(&id).map(|task| task.plan.clone()) else {
             return;
         };
@@ -429,7 +293,7 @@ impl Clients {
         }
     }
 
-    fn add_item(&mut self, id: TaskId, item: Value, trace: &mut Trace) {
+    pub(super) fn add_item(&mut self, id: TaskId, item: Value, trace: &mut Trace) {
         let task = &self.tasks[&id];
         if let Some(record) = self.records.of(&task.plan) {
             record.has_items = true;
@@ -474,9 +338,9 @@ impl Clients {
         // A client program need not declare a stream, and may continue after an unknown outcome.
         let may_get_items = match (purpose, &outcome) {
             (Purpose::Call(_), Outcome::Success(..)) => {
-                plan.stream.is_some() || self.plans.has_program
+                plan.stream.is_some() || self.plans.uses(Transport::Program)
             }
-            (Purpose::Call(_), Outcome::Unknown(_)) => self.plans.has_program,
+            (Purpose::Call(_), Outcome::Unknown(_)) => self.plans.uses(Transport::Program),
             _ => false,
         };
         if may_get_items {
@@ -494,7 +358,7 @@ impl Clients {
         }
 
         match (purpose, outcome) {
-            (Purpose::Form, outcome) => self.form_outcome = Some(outcome),
+            (Purpose::Bootstrap, outcome) => self.bootstrap_outcome = Some(outcome),
             (Purpose::Restart, outcome) => self.continue_repetition(node, outcome),
             (Purpose::Read, Outcome::Success(_, result)) => {
                 self.answers.insert(node, Answer::Result(result));

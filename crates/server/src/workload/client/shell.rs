@@ -7,9 +7,8 @@
 use std::collections::BTreeSet;
 
 use modelfuzz_core::lossless_text;
-use modelfuzz_core::node::NodeId;
 use modelfuzz_core::trace::Trace;
-use modelfuzz_loader::protocol::{Command, MAX_REPLY_BYTES, STANDARD_INPUT};
+use modelfuzz_loader::protocol::MAX_REPLY_BYTES;
 
 use super::{Clients, TaskId};
 use crate::system::obligations;
@@ -66,7 +65,7 @@ impl Clients {
 
         // Errors are read only after a failure, because that takes another process.
         let (command, errors) = (quoted(command), format!("/tmp/.errors.{task}"));
-        self.send_to_shell(format!(
+        self.write_input(format!(
             "(output=$(exec 2>{errors} </dev/null{redirection}; eval {command}); code=$?\n\
              [ $code = 0 ] || output=\"$(cat {errors})\n$output\"\n\
              printf '%s %s %s\\0' {task} $code \"$output\") & job{task}=$!\n"
@@ -78,7 +77,7 @@ impl Clients {
         self.shell.own_program = Some(client);
 
         let command = Vec::from_iter(arguments.iter().map(|word| quoted(word))).join(" ");
-        self.send_to_shell(format!(
+        self.write_input(format!(
             "( (exec {command}) </dev/null >&2; printf '%s %s \\0' {OWN_PROGRAM} $?) &\n"
         ));
     }
@@ -95,20 +94,11 @@ impl Clients {
                 .iter()
                 .map(|task| format!(" $(process_tree $job{task})"));
             let trees = String::from_iter(trees);
-            self.send_to_shell(format!("({PROCESS_TREE}; kill{trees}) 2>/dev/null\n"));
+            self.write_input(format!("({PROCESS_TREE}; kill{trees}) 2>/dev/null\n"));
         }
         for task in running {
             self.fail(task, "the command was killed".to_owned(), false, trace);
         }
-    }
-
-    fn send_to_shell(&mut self, script: String) {
-        let deliver = Command::Deliver {
-            connection: STANDARD_INPUT,
-            bytes: script.into_bytes(),
-        };
-        self.connections
-            .push_command(NodeId(self.servers()), deliver);
     }
 
     pub(super) fn handle_output_of_shell(&mut self, bytes: &[u8], trace: &mut Trace) {

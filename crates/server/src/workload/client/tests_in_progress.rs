@@ -62,7 +62,7 @@ impl TestsInProgress {
 impl Clients {
     /// Returns whether a schedule can start a call now.
     pub(super) fn may_start(&self, plan: &Plan) -> bool {
-        if self.shell.is_full() && plan.steps.iter().any(|step| step.is_command) {
+        if self.shell.is_full() && plan.has_command() {
             return false;
         }
         let Some(test) = &plan.test else {
@@ -124,6 +124,6 @@ impl Clients {
 
     /// Starts a command that no schedule calls.
     pub(crate) fn start_test(&mut self, plan: &Rc<Plan>, trace: &mut Trace) {
-        self.form(plan, NodeId(0), trace);
+        self.begin_bootstrap_step(plan, NodeId(0), trace);
     }
 }

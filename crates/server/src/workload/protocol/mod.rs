@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use modelfuzz_core::lossless_text;
 use modelfuzz_core::trace::Value;
 use modelfuzz_grpc::{CallError, RequestError, Services, Status};
+use regex_lite::Regex;
 use serde::Deserialize;
 
 use crate::workload::values;
@@ -79,6 +80,10 @@ impl Reply {
             is_error: true,
             ..Reply::new(text.into())
         }
+    }
+
+    pub(crate) fn matches(&self, pattern: &Option<Regex>) -> bool {
+        pattern.as_ref().is_some_and(|it| it.is_match(&self.text))
     }
 
     /// Returns whether the reply may be rejecting the client's credentials.
