@@ -5,6 +5,8 @@ use std::path::Path;
 
 use modelfuzz_runner::{CommandError, Console, Exit};
 
+use super::changes::exists;
+use super::go_files::GO_VERSION;
 use super::source::remote_of_this_program;
 use super::write::{self, Written};
 use super::{archive, cluster_files};
@@ -40,9 +42,6 @@ const SERVERS: (&str, &str) = (
 
 /// The GitHub variable that supplies the modelfuzz repository URL when this build does not know it.
 const SOURCE_VARIABLE: &str = "MODELFUZZ_REPOSITORY";
-
-/// The Go version that Go targets require.
-const GO_VERSION: &str = "1.26";
 
 /// The facts about a project that the workflows depend on.
 #[derive(Debug)]
@@ -189,8 +188,7 @@ fn write_files(
 ) -> Result<(), CommandError> {
     for (path, _) in files {
         let path = repository.join(path);
-        // Unlike `exists`, this also finds broken symlinks.
-        if path.symlink_metadata().is_ok() {
+        if exists(&path) {
             return Err(CommandError::usage(format!(
                 "{} already exists, so no file was written\n\
                  help: move the file aside, run the command again, and merge the two versions",

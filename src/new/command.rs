@@ -41,35 +41,36 @@ impl NewCommand {
     /// Runs the command.
     pub fn run(self, console: &mut Console<'_>) -> Ended {
         if let Some(example) = self.example {
-            example::run(example, console)
-        } else if self.ci {
-            ci::run(console)
-        } else {
-            let target = self.target.expect("clap requires the name of a target");
-            if self.command.is_empty() && self.import.is_none() && self.compose.is_none() {
-                return super::run(&target, console);
-            }
-
-            #[cfg(all(
-                feature = "built-in-targets",
-                target_os = "linux",
-                target_arch = "x86_64",
-                target_env = "gnu"
-            ))]
-            return super::server::run(
-                &target.name,
-                &self.command,
-                self.compose.as_deref(),
-                self.import.as_deref(),
-                console,
-            );
-            #[cfg(not(all(
-                feature = "built-in-targets",
-                target_os = "linux",
-                target_arch = "x86_64",
-                target_env = "gnu"
-            )))]
-            Err(crate::built_in::disabled("server"))
+            return example::run(example, console);
         }
+        if self.ci {
+            return ci::run(console);
+        }
+
+        let target = self.target.expect("clap requires the name of a target");
+        if self.command.is_empty() && self.import.is_none() && self.compose.is_none() {
+            return super::run(&target, console);
+        }
+
+        #[cfg(all(
+            feature = "built-in-targets",
+            target_os = "linux",
+            target_arch = "x86_64",
+            target_env = "gnu"
+        ))]
+        return super::server::run(
+            &target.name,
+            &self.command,
+            self.compose.as_deref(),
+            self.import.as_deref(),
+            console,
+        );
+        #[cfg(not(all(
+            feature = "built-in-targets",
+            target_os = "linux",
+            target_arch = "x86_64",
+            target_env = "gnu"
+        )))]
+        Err(crate::built_in::disabled("server"))
     }
 }

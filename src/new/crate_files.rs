@@ -3,7 +3,6 @@
 
 use toml_edit::InlineTable;
 
-use super::mapping;
 use super::outline::Outline;
 use super::target_files::NO_CRASHES;
 use super::template::fill;
@@ -65,7 +64,7 @@ pub fn files(
 
 fn readme(outline: &Outline, name: &str, language: &Language) -> String {
     let mut crashes = "";
-    if !mapping::has_crash(outline) {
+    if !outline.has_crash {
         crashes = "\n   The spec has no `Crash` action, so nodes never crash.\n   \
                    The end of the mapping module explains how to enable crashes.\n";
     }
@@ -91,11 +90,7 @@ const NO_CLOCK: &str =
 
 /// Returns `src/lib.rs`, which defines the simulation.
 fn target(outline: &Outline, name: &str, language: &Language) -> String {
-    let crashes = if mapping::has_crash(outline) {
-        ""
-    } else {
-        NO_CRASHES
-    };
+    let crashes = if outline.has_crash { "" } else { NO_CRASHES };
     let unused = if language.has_runtime { "" } else { NO_CLOCK };
 
     let values = [

@@ -5,6 +5,7 @@ use std::path::Path;
 use clap::ValueEnum;
 use modelfuzz_runner::{CommandError, Console, Exit};
 
+use super::changes::exists;
 use super::write::{self, Written};
 use crate::Ended;
 
@@ -29,7 +30,7 @@ pub enum Example {
 /// Embeds files from a directory along with their names.
 macro_rules! files {
     ($directory:literal, [$($name:literal),* $(,)?]) => {
-        [$(($name, include_str!(concat!($directory, "/", $name)))),*]
+        vec![$(($name, include_str!(concat!($directory, "/", $name)))),*]
     };
 }
 
@@ -38,7 +39,7 @@ impl Example {
     /// `Cargo.toml`.
     fn files(self) -> Vec<(&'static str, &'static str)> {
         match self {
-            Example::Sentinel => Vec::from(files!(
+            Example::Sentinel => files!(
                 "../../targets/servers/sentinel",
                 [
                     "cluster.toml",
@@ -50,12 +51,12 @@ impl Example {
                     "MCSentinel.tla",
                     "MCSentinel.cfg",
                 ]
-            )),
-            Example::Redis => Vec::from(files!(
+            ),
+            Example::Redis => files!(
                 "../../targets/servers/redis",
                 ["cluster.toml", "workload.toml"]
-            )),
-            Example::RedisCluster => Vec::from(files!(
+            ),
+            Example::RedisCluster => files!(
                 "../../targets/servers/redis_cluster",
                 [
                     "cluster.toml",
@@ -72,8 +73,8 @@ impl Example {
                     "RedisCluster.cfg",
                     "Admin.cfg",
                 ]
-            )),
-            Example::RedisraftServer => Vec::from(files!(
+            ),
+            Example::RedisraftServer => files!(
                 "../../targets/servers/redisraft_server",
                 [
                     "cluster.toml",
@@ -84,8 +85,8 @@ impl Example {
                     "MCRedisRaft.tla",
                     "MCRedisRaft.cfg",
                 ]
-            )),
-            Example::Etcd => Vec::from(files!(
+            ),
+            Example::Etcd => files!(
                 "../../targets/servers/etcd",
                 [
                     "cluster.toml",
@@ -101,13 +102,13 @@ impl Example {
                     "Learner.cfg",
                     "OneMember.cfg"
                 ]
-            )),
+            ),
             Example::CRegister => {
                 // These files are symlinks, because a crate archive cannot contain another package.
-                let mut files = Vec::from(files!(
+                let mut files = files!(
                     "examples/c_register",
                     ["register.c", "Register.tla", "Fuzz.cfg"]
-                ));
+                );
                 files.extend(files!("../../sdk/c", ["modelfuzz.h"]));
                 files
             }
@@ -144,8 +145,7 @@ pub fn run(example: Example, console: &mut Console<'_>) -> Ended {
     let name = value.get_name();
 
     let directory = Path::new(name);
-    // Unlike `exists`, this also finds broken symlinks.
-    if directory.symlink_metadata().is_ok() {
+    if exists(directory) {
         return Err(CommandError::usage(format!(
             "{name} already exists\nhelp: run the command in another directory"
         )));

@@ -6,6 +6,9 @@ use super::names::camel;
 use super::outline::Outline;
 use super::template::fill;
 
+/// The Go version that Go targets require.
+pub const GO_VERSION: &str = "1.26";
+
 /// The files of the Go package `modelfuzz`.
 const PACKAGE: [(&str, &str); 8] = [
     ("call.go", include_str!("../../sdk/go/call.go")),
@@ -92,7 +95,7 @@ pub fn language() -> Language {
 pub fn files(name: &str) -> Vec<(String, String)> {
     let build_script = include_str!("templates/go_build.rs.txt");
 
-    let manifest = format!("module {name}\n\ngo 1.26\n");
+    let manifest = format!("module {name}\n\ngo {GO_VERSION}\n");
     let values = [("name", name.to_owned())];
     let main = fill(include_str!("templates/main.go.txt"), &values);
 

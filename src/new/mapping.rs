@@ -4,15 +4,9 @@
 use super::actions::{Action, Domain, Parameter, parameter_list};
 use super::outline::Outline;
 
-/// Returns whether the spec has a `Crash` action, matching the event that the simulated cluster
-/// reports for crashes.
-pub fn has_crash(outline: &Outline) -> bool {
-    outline.has_crash
-}
-
 /// Returns a note for the user if the spec has no `Crash` action.
 pub fn crash_note(outline: &Outline) -> Option<String> {
-    if has_crash(outline) {
+    if outline.has_crash {
         return None;
     }
 
@@ -67,7 +61,7 @@ EXTENDS {spec}
     }
 
     text += &outline.node_definitions;
-    if !has_crash(outline) {
+    if !outline.has_crash {
         text += CRASH;
     }
     text

@@ -37,10 +37,8 @@ const LIBRARY: [&str; 9] = [
     "modelfuzz-tla",
 ];
 
-type Edited = Result<(), String>;
-
 /// Adds the library as a dev-dependency.
-pub fn add_test_dependency(manifest: &mut DocumentMut, library: InlineTable) -> Edited {
+pub fn add_test_dependency(manifest: &mut DocumentMut, library: InlineTable) -> Result<(), String> {
     if !has_package(manifest) {
         return Err("the manifest has no [package]\n\
                     help: run the command in the directory of the package that you want to test"
@@ -58,7 +56,7 @@ pub fn add_test_dependency(manifest: &mut DocumentMut, library: InlineTable) -> 
 
 /// Makes `cargo test` run an optimised library, without affecting the user's own code. Pass the
 /// workspace manifest if there is one.
-pub fn optimize_library_in_tests(manifest: &mut DocumentMut) -> Edited {
+pub fn optimize_library_in_tests(manifest: &mut DocumentMut) -> Result<(), String> {
     let mut settings = InlineTable::from_iter([("opt-level", 2), ("codegen-units", 1)]);
 
     // The library never changes, and these would only slow down its build.
@@ -74,7 +72,7 @@ pub fn optimize_library_in_tests(manifest: &mut DocumentMut) -> Edited {
 }
 
 /// Declares a test in the manifest if automatic test discovery is off.
-pub fn declare_test(manifest: &mut DocumentMut, name: &str) -> Edited {
+pub fn declare_test(manifest: &mut DocumentMut, name: &str) -> Result<(), String> {
     let finds_tests = manifest["package"].get("autotests").and_then(Item::as_bool);
     if finds_tests != Some(false) {
         return Ok(());
@@ -86,7 +84,7 @@ pub fn declare_test(manifest: &mut DocumentMut, name: &str) -> Edited {
 }
 
 /// Keeps the packages in a directory out of a workspace.
-pub fn exclude(manifest: &mut DocumentMut, directory: &str) -> Edited {
+pub fn exclude(manifest: &mut DocumentMut, directory: &str) -> Result<(), String> {
     if is_excluded(directory, manifest) {
         return Ok(());
     }
@@ -94,7 +92,10 @@ pub fn exclude(manifest: &mut DocumentMut, directory: &str) -> Edited {
 }
 
 /// Prepares a cargo-fuzz package for targets. `library` has the `libfuzzer` feature.
-pub fn prepare_fuzz_package(manifest: &mut DocumentMut, library: InlineTable) -> Edited {
+pub fn prepare_fuzz_package(
+    manifest: &mut DocumentMut,
+    library: InlineTable,
+) -> Result<(), String> {
     if !has_package(manifest) {
         return Err("the manifest has no [package], but a cargo-fuzz package needs one".to_owned());
     }
@@ -110,14 +111,14 @@ pub fn prepare_fuzz_package(manifest: &mut DocumentMut, library: InlineTable) ->
 }
 
 /// Registers a test file as a binary in the cargo-fuzz package.
-pub fn add_rust_target(manifest: &mut DocumentMut, name: &str) -> Edited {
+pub fn add_rust_target(manifest: &mut DocumentMut, name: &str) -> Result<(), String> {
     let path = format!("../tests/{name}/main.rs");
     add_to_list(manifest, "bin", binary(name, &path))
 }
 
 /// Adds a target with its own crate: a binary, an optional dependency, and a feature that enables
 /// both, so that `modelfuzz run NAME` compiles only this target.
-pub fn add_target_crate(manifest: &mut DocumentMut, name: &str) -> Edited {
+pub fn add_target_crate(manifest: &mut DocumentMut, name: &str) -> Result<(), String> {
     let target = crate_name(name);
     let mut dependency = InlineTable::from_iter([("path", name)]);
     dependency.insert("optional", true.into());
@@ -144,7 +145,7 @@ pub fn add_target_crate(manifest: &mut DocumentMut, name: &str) -> Edited {
 }
 
 /// Optimises the runtime for Go programs, in both tests and fuzz runs.
-pub fn speed_up_go(manifest: &mut DocumentMut) -> Edited {
+pub fn speed_up_go(manifest: &mut DocumentMut) -> Result<(), String> {
     if !manifest.contains_key("workspace") {
         return Ok(());
     }
@@ -231,7 +232,13 @@ fn set_if_missing(
 }
 
 /// Appends a string to an array unless it is already present. A new array starts with `first`.
-fn push(manifest: &mut DocumentMut, parent: &str, key: &str, first: &[&str], text: &str) -> Edited {
+fn push(
+    manifest: &mut DocumentMut,
+    parent: &str,
+    key: &str,
+    first: &[&str],
+    text: &str,
+) -> Result<(), String> {
     let array = table(manifest, &[parent])?
         .entry(key)
         .or_insert_with(|| value(Array::from_iter(first.iter().copied())))
@@ -245,7 +252,7 @@ fn push(manifest: &mut DocumentMut, parent: &str, key: &str, first: &[&str], tex
 }
 
 /// Adds a table to `[[bin]]` or `[[test]]`.
-fn add_to_list(manifest: &mut DocumentMut, list: &str, new: Table) -> Edited {
+fn add_to_list(manifest: &mut DocumentMut, list: &str, new: Table) -> Result<(), String> {
     let tables = manifest
         .entry(list)
         .or_insert_with(|| Item::ArrayOfTables(ArrayOfTables::new()))

@@ -60,7 +60,7 @@ impl Source {
         }
     }
 
-    fn archive(destination: &Destination) -> Source {
+    pub fn archive(destination: &Destination) -> Source {
         Source::in_directory(&destination.top().join(archive::DIRECTORY))
     }
 
@@ -74,7 +74,7 @@ impl Source {
     }
 
     /// Returns the library within a modelfuzz checkout or the archive directory.
-    pub fn in_directory(directory: &Path) -> Source {
+    fn in_directory(directory: &Path) -> Source {
         Source::Path(directory.join(LIBRARY))
     }
 

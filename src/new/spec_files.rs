@@ -196,7 +196,7 @@ fn events(outline: &Outline) -> String {
         "//! The events that nodes report. There is one function for each action of `{}.tla`.\n",
         outline.module
     );
-    if mapping::has_crash(outline) {
+    if outline.has_crash {
         text +=
             "//!\n//! `Crash` has no function, because the simulated cluster reports crashes.\n";
     }

@@ -42,7 +42,7 @@ impl Summary<'_> {
             writeln!(
                 out,
                 "note: `[profile.dev.package]` optimises modelfuzz in your tests, so their first \
-                 build takes a few minutes"
+                 build takes a few minutes; existing entries are unchanged"
             )?;
         }
         if self.is_new && self.target.shares_profile() {

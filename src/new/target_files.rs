@@ -18,7 +18,7 @@ use super::source::Source;
 use super::spec_files::{NO_SPEC, SpecDirectory};
 use super::state::StateOutline;
 use super::template::fill;
-use super::{archive, c_files, crate_files, dependencies, go_files, mapping, package};
+use super::{archive, c_files, crate_files, dependencies, go_files, package};
 
 /// The lines of a target that disable crashes.
 pub const NO_CRASHES: &str = "    // TODO: remove this line when the spec describes crashes.
@@ -281,7 +281,7 @@ pub fn provide_library(
     changes: &mut Changes,
 ) -> Result<Source, CommandError> {
     let directory = destination.top().join(archive::DIRECTORY);
-    let archived = Source::in_directory(&directory);
+    let archived = Source::archive(destination);
     let text = |source: &Source| source.entry(&destination.root, None).to_string();
 
     let source = match (given, destination.known_source()) {
@@ -334,7 +334,7 @@ fn test_source(name: &str, outline: Option<&Outline>) -> String {
 
     let (emit, methods, settings) = match &outline.state {
         Some(state) => ("", state.node_methods(), state.settings()),
-        None if mapping::has_crash(outline) => (EMIT, String::new(), String::new()),
+        None if outline.has_crash => (EMIT, String::new(), String::new()),
         None => (EMIT, String::new(), NO_CRASHES.to_owned()),
     };
     let values = [

@@ -30,7 +30,7 @@ pub fn run(
     let directory = paths::real(&current_directory()?);
     let name = format!("{name}.toml");
     let path = directory.join(&name);
-    if path.symlink_metadata().is_ok() {
+    if changes::exists(&path) {
         return Err(changes::already_exists(Path::new(&name)));
     }
 
@@ -59,7 +59,7 @@ pub fn run(
 
     // The cluster files in a directory share one schema.
     let schema = directory.join(SCHEMA_FILE);
-    if schema.symlink_metadata().is_err() {
+    if !changes::exists(&schema) {
         write::create(&schema, SCHEMA, &mut Vec::new())?;
     }
 
