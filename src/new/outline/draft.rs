@@ -92,6 +92,10 @@ impl Draft<'_> {
                     progress += 1;
                     continue;
                 }
+                // Only the first line is underlined, and its conjunct may well be true.
+                Ok(false) if sources.text(place).contains('\n') => {
+                    Diagnostic::new(place, "the assumption that starts here is false")
+                }
                 Ok(false) => Diagnostic::new(place, "this assumption is false"),
                 Err(error) => error.to_diagnostic(),
             };

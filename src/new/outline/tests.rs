@@ -325,6 +325,12 @@ fn an_unbounded_choice_is_overridden_unless_the_configuration_does_so() {
 }
 
 #[test]
+fn a_false_assumption_is_not_blamed_on_its_first_line() {
+    let error = read(&format!("{LEADER}ASSUME TRUE\n  /\\ FALSE"), None).unwrap_err();
+    assert!(error.contains("assumption that starts here"), "{error}");
+}
+
+#[test]
 fn the_user_must_fill_in_constants_that_cannot_be_guessed() {
     let error = read(&format!("{QUORUMS}ASSUME N = 77"), None).unwrap_err();
     for part in [
