@@ -1,17 +1,21 @@
 //! jq's path expressions, which select parts of a value as the argument of `del` does.
 
 use jaq_core::load::parse::BinaryOp;
-use jaq_core::path::Opt;
-use modelfuzz_core::trace::Value;
+use jaq_core::path::{Opt, Part};
+use modelfuzz_core::trace::{Fields, Value};
 
-use crate::syntax::Term;
+use crate::syntax::{self, Term};
 use crate::{Context, Filter, FilterError};
 
 /// A path expression such as `.members[].name` or `.. | .created`.
 ///
 /// Replies vary in shape, so a step that does not apply to a value selects nothing, as if it had `?`.
 #[derive(Debug)]
-pub struct PathFilter(Filter);
+pub struct PathFilter {
+    filter: Filter,
+    /// The field with which every path starts, if that is evident.
+    first_field: Option<String>,
+}
 
 impl PathFilter {
     /// Compiles a path expression.
@@ -23,8 +27,13 @@ impl PathFilter {
         let filter = Filter::rewritten(text, |mut term| {
             make_optional(&mut term);
             Term::Call("path", vec![term])
-        });
-        filter.map(PathFilter)
+        })?;
+
+        let term = syntax::parse(text).expect("the filter has compiled");
+        Ok(PathFilter {
+            filter,
+            first_field: first_field(&term),
+        })
     }
 
     /// Returns the fields and indices that lead to each selected part. The part may be absent.
@@ -33,23 +42,40 @@ impl PathFilter {
     ///
     /// Fails if the filter raises an error or computes a value, or has a slice or a negative index.
     pub fn paths(&self, value: &Value) -> Result<Vec<Vec<String>>, FilterError> {
+        // This spares most evaluations, since most paths concern only one operation.
+        if let (Some(first), Value::Record(fields)) = (&self.first_field, value)
+            && Fields(fields).get(first).is_none()
+        {
+            return Ok(Vec::new());
+        }
+
         let name = |step| match step {
             Value::Str(field) => Ok(field.to_string()),
             Value::Int(index @ 0..) => Ok(index.to_string()),
             _ => Err(FilterError::Failed {
-                filter: self.0.text.to_string(),
+                filter: self.filter.text.to_string(),
                 reason: "expected a path without slices or negative indices".to_owned(),
             }),
         };
 
         let mut paths = Vec::new();
-        for output in self.0.outputs(value, Context::default())? {
+        for output in self.filter.outputs(value, Context::default())? {
             let Value::Seq(steps) = output else {
                 panic!("`path` returns arrays");
             };
             paths.push(steps.into_iter().map(name).collect::<Result<_, _>>()?);
         }
         Ok(paths)
+    }
+}
+
+fn first_field(term: &Term<'_>) -> Option<String> {
+    let Term::Path(head, path) = term else {
+        return None;
+    };
+    match (&**head, path.0.first()?) {
+        (Term::Id, (Part::Index(name), _)) => syntax::literal(name),
+        _ => None,
     }
 }
 

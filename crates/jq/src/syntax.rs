@@ -72,7 +72,7 @@ pub fn constant_path(text: &str) -> Option<Vec<String>> {
 }
 
 /// Returns the text of a string or number literal.
-fn literal(term: &Term<'_>) -> Option<String> {
+pub(crate) fn literal(term: &Term<'_>) -> Option<String> {
     let piece = |part: &StrPart<&str, Term<'_>>| match part {
         StrPart::Str(text) => Some((*text).to_owned()),
         StrPart::Char(character) => Some(character.to_string()),

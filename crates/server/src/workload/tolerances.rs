@@ -54,6 +54,13 @@ impl Tolerances {
 
     /// Removes the ignored parts of an answer, and sorts its unordered lists.
     pub(crate) fn normalise(&self, operation: &Text, answer: Value) -> Result<Value, String> {
+        // Most answers have no parts, and jq would dominate the cost of reading them.
+        match &answer {
+            Value::Seq(items) if !items.is_empty() => {}
+            Value::Record(_) => {}
+            _ => return Ok(answer),
+        }
+
         let input = Value::Record(vec![(operation.clone(), self.with_objects(&answer))]);
         let selection = Selection {
             ignored: select("check.ignore", &self.ignore, &input)?,
