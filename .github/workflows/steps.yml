@@ -31,6 +31,9 @@ jobs:
         name: ${{ fromJSON(needs.list.outputs.names) }}
     steps:
       - uses: actions/checkout@v4
+        with:
+          # .ci/semver needs the previous release.
+          fetch-depth: 0
       - run: git config --global --add safe.directory '*'
       # The oldest Rust and some versions with known bugs come from conda-forge.
       - uses: mamba-org/setup-micromamba@v2
