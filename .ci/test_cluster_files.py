@@ -31,7 +31,8 @@ def is_cluster_file(text: str) -> bool:
 
 def test_cluster_files_are_valid():
     files = [(name, text) for name, text in tracked_files("*.toml") if is_cluster_file(text)]
-    files = [(name, text) for name, text in files if Path(name).name != "book.toml"]
+    others = ("book.toml", "benches/results/", "benches/series.toml")
+    files = [(name, text) for name, text in files if not name.startswith(others)]
 
     assert len(files) > 50
     for name, text in files:

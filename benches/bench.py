@@ -15,12 +15,18 @@ from benchmark import (
     experiment,
     find,
     mutants,
+    page,
     replay,
+    series,
     signatures,
+    state_matching,
+    throughput,
 )
 from benchmark.project import Error
 
 COMMANDS = {
+    "series": series,
+    "page": page,
     "find": find,
     "depth": depth,
     "replay": replay,
@@ -28,12 +34,14 @@ COMMANDS = {
     "experiment": experiment,
     "admissions": admissions,
     "mutants": mutants,
+    "state-matching": state_matching,
+    "throughput": throughput,
     "build-time": build_time,
     "determinism": determinism,
 }
 
 
-def main(arguments: list[str] | None = None) -> int:
+def parse(arguments: list[str] | None) -> argparse.Namespace:
     formatter = argparse.RawDescriptionHelpFormatter
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=formatter)
     commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
@@ -46,7 +54,11 @@ def main(arguments: list[str] | None = None) -> int:
         )
         module.add_arguments(command)
 
-    args = parser.parse_args(arguments)
+    return parser.parse_args(arguments)
+
+
+def main(arguments: list[str] | None = None) -> int:
+    args = parse(arguments)
     try:
         return 0 if COMMANDS[args.command].run(args) else 1
     except (Error, OSError) as error:

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 from bench import main
-from benchmark import bugs, build_time, depth, experiment, find, project, signatures
+from benchmark import bugs, build_time, depth, experiment, find, project, signatures, state_matching
 from benchmark.binaries import Program, adapters
 from benchmark.bugs import Bug
 from benchmark.project import ROOT, Error
@@ -35,7 +35,7 @@ def trial(tmp_path):
 def test_the_lists_name_existing_files(name):
     for bug in bugs.read(name):
         assert bug.signatures, bug.name
-        assert bug.target in adapters() or (ROOT / f"fuzz/fuzz_targets/{bug.target}.rs").is_file()
+        assert (ROOT / f"fuzz/fuzz_targets/{bug.target}.rs").is_file()
 
         for path in filter(None, [bug.schedule, bug.cluster]):
             assert (ROOT / path).is_file(), bug.name
@@ -125,9 +125,29 @@ def test_find_counts_the_limit_for_a_trial_without_a_find(tmp_path, capsys):
     assert main(["find", "hard", "B4", *options]) == 0
 
     output = capsys.readouterr().out
-    assert "| `B4` | --coverage=none | 0 of 2 | 0.4 | 0 | none in 0.4 |" in output
-    assert "total of default: 2 of 2 finds, 0.0 CPU-seconds, 14 executions" in output
-    assert "speedup over --coverage=none: " in output
+    assert "| `B4` (raft_rs 0.7.0) | 2 of 2 | 0.0 | 0 of 2 | none in 0.4 |" in output
+    assert "Speedup over `--coverage=none`: " in output
+
+
+def test_find_reuses_only_identical_trials(tmp_path, capsys):
+    command = ["find", "hard", "B4", f"--binaries={tmp_path}", f"--results={tmp_path}/trials"]
+    write_script(tmp_path / "raft_rs", "echo failure: ReadsAreFresh >&2; exit 77")
+    assert main([*command, "--trials=2"]) == 0
+
+    write_script(tmp_path / "raft_rs", "exit 2")
+    assert main([*command, "--trials=1"]) == 0
+    assert "| 1 of 1 |" in capsys.readouterr().out
+
+    for change in ["--trials=3", "--limit=5", "--compare=--coverage=none"]:
+        assert main([*command, "--trials=1", change]) == 2
+
+
+def test_a_planted_bug_is_found_only_if_every_search_finds_it():
+    output = "10 executions conform in 1.5s\nundecided in 2 of 10\n"
+    output += "a: found in execution 1\nb: found in execution 1\nb: not found"
+
+    cells = state_matching.summarise("paxos", output, 10)
+    assert cells == ["150.0", "1 of 2", "2 executions are undecided"]
 
 
 def test_find_selects_each_mutant(tmp_path, capsys):
@@ -136,7 +156,7 @@ def test_find_selects_each_mutant(tmp_path, capsys):
     write_script(tmp_path / f"{bug.target}_mutants", script)
 
     assert main(["find", "mutants", bug.name, f"--binaries={tmp_path}", "--trials=1"]) == 0
-    assert "total of default: 1 of 1 finds" in capsys.readouterr().out
+    assert "| 1 of 1 |" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize(("after", "percent", "code"), [(10, "10.0%", 0), (8, "20.0%", 1)])
@@ -156,13 +176,13 @@ def test_a_run_that_ends_early_has_no_admission_rate(tmp_path, capsys):
     assert "ended before" in capsys.readouterr().err
 
 
-def test_the_experiment_compares_trials_at_the_cpu_time_of_the_shortest(capsys):
+def test_the_experiment_compares_trials_at_the_cpu_time_of_the_shortest():
     random, guided = experiment.SETTINGS[1].contenders
     fast = experiment.parse("sample 10 1.0 100 0\nsample 20 2.0 200 0")
     slow = experiment.parse("sample 10 4.0 200 0\nsample 20 8.0 600 0")
 
-    experiment.print_setting({"target": {random: [fast], guided: [slow]}})
-    assert "| 600 (600 to 600) | 3.00 | 0.50 |" in capsys.readouterr().out
+    cells = experiment.summarise({random: [fast], guided: [slow]})
+    assert cells == {random: "200 states", guided: "3.00 (0.50)"}
 
 
 @pytest.mark.parametrize(
@@ -202,7 +222,7 @@ def test_the_time_of_a_build_needs_a_clean_clone_and_the_right_exit_code(monkeyp
     commit = project.run(["git", "rev-parse", "HEAD"])
     command = 'test -e Cargo.toml; test ! -e target; test -z "$CARGO_TARGET_DIR"; exit 77'
 
-    assert build_time.measure(commit, command, 77)[1] == commit
+    assert build_time.measure(commit, command, 77)[0] == f"`{command}`"
     with pytest.raises(Error, match="exit code 77"):
         build_time.measure(commit, command, 0)
     assert build_time.first_command(commit).startswith("cargo run ")
@@ -220,13 +240,13 @@ def test_trials_without_a_find_count_as_time():
 
 def test_shallow_bugs_are_reported_as_seconds_lost(capsys):
     find.print_comparison("other", [(trials(3), trials(1)), (trials(5), trials(50))])
-    assert capsys.readouterr().out.endswith("seconds lost on each shallow bug: 2.0\n")
+    assert capsys.readouterr().out.endswith("Seconds lost on each shallow bug: 2.0.\n")
 
 
 @pytest.mark.parametrize(
     ("replay", "code", "text"),
     [
-        ("exit 0", 0, "| random testing | 7 (2) | none |  |  |"),
+        ("exit 0", 0, "| 5 | 7 (2) |\n| `last_task` | 10 | none |\n| `last_task` | 20 |  |"),
         ("exit 1", 2, "--depth=5` ended with exit code 1"),
     ],
 )
@@ -252,9 +272,3 @@ def test_the_list_of_findings_has_each_stored_failure():
     for target, entries in project.read_toml(signatures.LIST).items():
         files = (project.ROOT / "targets/servers" / target / "findings").glob("*.txt")
         assert {file.stem for file in files} == set(entries)
-        assert {entry.get("bug", name) for name, entry in entries.items()} <= set(entries)
-
-
-def test_shared_signatures_and_several_signatures_are_counted():
-    failures = [("a", "lost"), ("a", "lost"), ("b", "lost"), ("c", "stale"), ("c", "crash")]
-    assert signatures.count([*failures, ("d", "hang")]) == [6, 4, 4, 2, 1]

@@ -34,18 +34,8 @@ jobs:
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
-      - uses: actions/checkout@v4
-        with:
-          repository: tlaplus/Examples
-          ref: 32a32c7b0b97562da2dd4b2e55b7f81cd6fea2b9
-          path: target/examples
-      - uses: actions/checkout@v4
-        with:
-          repository: tlaplus/tlaplus
-          ref: cc6b616cf7e7384a8335e74f36c446a0cede5bad
-          path: target/tlaplus
       - run: .ci/setup tlc
-      - run: .ci/public-specs target/examples target/tlaplus
+      - run: .ci/public-specs
   targets:
     runs-on: ubuntu-latest
     outputs:

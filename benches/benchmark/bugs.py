@@ -21,7 +21,6 @@ class Bug:
     """An entry in a bug list. Paths are relative to the repository root."""
 
     name: str
-    # A fuzz target, or an adapter of known_bugs/bugs.toml.
     target: str
     # A failure counts as this bug only if its signature contains one of these strings.
     signatures: list[str]

@@ -35,16 +35,16 @@ def run(args: argparse.Namespace) -> bool:
     if args.only != "first-run":
         rows.append(measure(commit, "cargo test", 0))
 
-    print_table(["command", "commit", "CPU-minutes", "gigabytes on disk"], rows)
+    print_table(["Command", "CPU-minutes", "Gigabytes on disk"], rows)
     return True
 
 
 def first_command(commit: str) -> str:
     readme = project.run(["git", "show", f"{commit}:README.md"])
-    block = re.search(r"^```sh main\n(.*)", readme, re.MULTILINE)
+    block = re.search(r"^```sh main\n(.*?)\n```", readme, re.MULTILINE | re.DOTALL)
     if not block:
         raise Error(f"the README of commit {commit} has no `sh main` block")
-    return block[1]
+    return block[1].replace("\\\n", "").replace("\n", "; ")
 
 
 def measure(commit: str, command: str, code: int) -> list[str]:
@@ -64,4 +64,4 @@ def measure(commit: str, command: str, code: int) -> list[str]:
         minutes = (cpu.seconds_of_children() - before) / 60
 
         size = int(project.run(["du", "--summarize", "--block-size=1", directory]).split()[0])
-    return [f"`{command}`", commit, f"{minutes:.2f}", f"{size / 1e9:.1f}"]
+    return [f"`{command}`", f"{minutes:.1f}", f"{size / 1e9:.1f}"]

@@ -4,24 +4,24 @@
   bench.py experiment --trials=2 --runs=200
 
 The paper's inputs and search loop run with and without its state abstraction. A third setting uses
-modelfuzz's own schedules. Setting REDIS_RAFT_DIR adds RedisRaft as a fourth target. The plot
-requires `.ci/setup experiment`.
+modelfuzz's own schedules. Set REDIS_RAFT_DIR to include RedisRaft. The plot needs
+`.ci/setup experiment`.
 """
 
 import argparse
 import functools
-import json
+import itertools
 import os
+import re
 import shutil
 import statistics
 import subprocess
 import sys
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
-from . import project
+from . import journal, project
 from .mutants import positive
 from .project import ROOT, Error, print_table
 
@@ -49,15 +49,16 @@ class Subject:
 # The paper's Raft has none of these extensions.
 PLAIN_RAFT = "--pre-vote=off --transfer=off --snapshots=off --membership=off"
 
+REDIS = Subject(
+    "redis_raft", "FoldedView", 3, "--allow-bug=commit_past_request,next_index_not_above_match"
+)
 SUBJECTS = [
     Subject("micro_raft", "FoldedView", 1),
     Subject("etcd_raft", "FoldedView", 1, PLAIN_RAFT),
     # Each request is a transaction, and a single one reaches hardly any states.
     Subject("two_phase_commit", "View", 5),
+    *([REDIS] if "REDIS_RAFT_DIR" in os.environ else []),
 ]
-REDIS = Subject(
-    "redis_raft", "FoldedView", 3, "--allow-bug=commit_past_request,next_index_not_above_match"
-)
 
 
 class Contender(NamedTuple):
@@ -76,6 +77,7 @@ class Setting(NamedTuple):
 
 RANDOM = Contender("paper-random", "random inputs", "black")
 MODELFUZZ = Contender("paper-states", "guided by spec states (ModelFuzz)", "tab:red")
+EDGES = Contender("paper-code", "guided by edge coverage", "tab:green")
 
 SETTINGS = [
     Setting(
@@ -85,7 +87,7 @@ SETTINGS = [
             RANDOM,
             MODELFUZZ,
             Contender("paper-traces", "guided by event traces", "tab:blue"),
-            Contender("paper-code", "guided by edge coverage", "tab:green"),
+            EDGES,
             Contender("paper-shuffled", "control: shuffled feedback", "tab:orange"),
         ],
     ),
@@ -123,9 +125,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     add("--trials", type=positive, default=3, metavar="N", help="trials per row [default: 3]")
     add("--runs", type=positive, default=10_000, metavar="N", help="executions [default: 10000]")
-    add("--jobs", type=positive, default=1, metavar="N", help="parallel trials [default: 1]")
     add("--plot", type=Path, metavar="FILE", help="draw the states over time, as SVG or PNG")
-    add("--results", type=Path, metavar="FILE", help="store the trials, and reuse stored trials")
+    journal.add_argument(parser)
 
 
 def run(args: argparse.Namespace) -> bool:
@@ -137,13 +138,8 @@ def run(args: argparse.Namespace) -> bool:
             advice = "run `.ci/setup experiment`, and then `source .ci/environment`"
             raise Error(f"{error}: {advice}") from None
 
-    subjects = SUBJECTS + ([REDIS] if os.getenv("REDIS_RAFT_DIR") else [])
-    results = Series(args).run(subjects)
-
-    for title, targets in results.items():
-        print(f"{title}:\n")
-        print_setting(targets)
-        print()
+    results = measure(args)
+    print_results(results)
 
     if args.plot:
         plot(results, args.plot)
@@ -168,51 +164,36 @@ def build(has_redis: bool) -> Path:
     return shutil.copy(DIRECTORY / "release/experiment", copy)
 
 
-class Series:
+def measure(args: argparse.Namespace) -> Results:
     """Runs the trials, interleaving the contenders so that load changes affect them equally."""
+    plan = []
+    for seed, setting, subject in itertools.product(range(1, args.trials + 1), SETTINGS, SUBJECTS):
+        for contender in setting.contenders:
+            # RedisRaft's library is built without instrumentation.
+            if (subject, contender) != (REDIS, EDGES):
+                plan.append((setting, subject, contender, seed))
 
-    def __init__(self, args: argparse.Namespace):
-        self.args = args
-        self.stored = {}
-        if args.results and args.results.exists():
-            self.stored = dict(map(json.loads, args.results.read_text().splitlines()))
-
-    def run(self, subjects: list[Subject]) -> Results:
-        plan = []
-        for seed in range(1, self.args.trials + 1):
-            for setting in SETTINGS:
-                for subject in subjects:
-                    plan += [(setting, subject, one, seed) for one in setting.contenders]
-
-        # The builds share a directory, so they must not run in the pool.
-        for subject in subjects:
-            build(subject == REDIS)
-
-        results = {}
-        with ThreadPoolExecutor(self.args.jobs) as pool:
-            trials = pool.map(lambda entry: self.trial(*entry), plan)
-            for (setting, subject, contender, _), trial in zip(plan, trials, strict=True):
-                rows = results.setdefault(setting.title, {}).setdefault(subject.name, {})
-                rows.setdefault(contender, []).append(trial)
-        return results
-
-    def trial(self, setting: Setting, subject: Subject, contender: Contender, seed: int) -> Trial:
+    results = {}
+    for setting, subject, contender, seed in plan:
         view = subject.abstract_view if setting.is_abstract else "RawView"
-        line = f"{subject.name} {contender.name} {self.args.runs} {subject.requests}"
+        line = f"{subject.name} {contender.name} {args.runs} {subject.requests}"
         line += f" --view={view} {COMMON_OPTIONS} {subject.options}"
-        key = f"{line} -seed={seed}"
+        samples = journal.run_once(args.results, f"{line} {seed}", run_trial, subject, line, seed)
 
-        if key not in self.stored:
-            print(key, file=sys.stderr)
-            command = [build(subject == REDIS), f"-seed={seed}", "-max_len=4096", *FLAGS]
-            environment = {**os.environ, "TRIAL": line}
-            output = project.run(command, cwd=DIRECTORY, env=environment, stderr=subprocess.STDOUT)
+        rows = results.setdefault(setting.title, {}).setdefault(subject.name, {})
+        rows.setdefault(contender, []).append([Sample(*sample) for sample in samples])
+    return results
 
-            self.stored[key] = parse(output)
-            if self.args.results:
-                with self.args.results.open("a") as file:
-                    file.write(json.dumps([key, self.stored[key]]) + "\n")
-        return [Sample(*sample) for sample in self.stored[key]]
+
+def run_trial(subject: Subject, line: str, seed: int) -> Trial:
+    print(f"{line} -seed={seed}", file=sys.stderr)
+    command = [build(subject == REDIS), f"-seed={seed}", "-max_len=4096", *FLAGS]
+    environment = {**os.environ, "TRIAL": line}
+    trial = parse(project.run(command, cwd=DIRECTORY, env=environment, stderr=subprocess.STDOUT))
+
+    if trial[-1].states == 1:
+        raise Error(f"`{line}` never left its initial state: check that its nodes time out")
+    return trial
 
 
 def parse(output: str) -> Trial:
@@ -243,20 +224,31 @@ def common_length(rows: dict[Contender, list[Trial]], axis: str) -> float:
     return min(getattr(trial[-1], axis) for trials in rows.values() for trial in trials)
 
 
-def print_setting(targets: dict[str, dict[Contender, list[Trial]]]) -> None:
+def print_results(results: Results) -> None:
     table = []
-    for target, rows in targets.items():
-        seconds = common_length(rows, "seconds")
+    for setting in SETTINGS:
+        columns = [summarise(rows) for rows in results[setting.title].values()]
 
-        baseline = None
-        for contender, trials in rows.items():
-            states = [trial[-1].states for trial in trials]
-            median = statistics.median(states)
-            at_equal_time = statistics.median(states_at(one, "seconds", seconds) for one in trials)
-            baseline = baseline or (median, at_equal_time)
+        table.append([f"**{setting.title}**", *[""] * len(columns)])
+        for contender in setting.contenders:
+            label = re.sub(r"--\S+", r"`\g<0>`", contender.label)
+            table.append([label, *(column.get(contender, "") for column in columns)])
 
-            spread = f"{median:,.0f} ({min(states):,.0f} to {max(states):,.0f})"
-            ratios = [f"{median / baseline[0]:.2f}", f"{at_equal_time / baseline[1]:.2f}"]
-            table.append([f"`{target}`", contender.label, spread, *ratios])
+    print_table(["Strategy", *(f"`{subject.name}`" for subject in SUBJECTS)], table)
 
-    print_table(["Target", "Strategy", "States (range)", "Ratio", "At equal CPU time"], table)
+
+def summarise(rows: dict[Contender, list[Trial]]) -> dict[Contender, str]:
+    """Returns the first contender's states, and the others' ratios at equal executions and time."""
+    seconds = common_length(rows, "seconds")
+
+    cells, baseline = {}, None
+    for contender, trials in rows.items():
+        states = statistics.median(trial[-1].states for trial in trials)
+        at_equal_time = statistics.median(states_at(one, "seconds", seconds) for one in trials)
+
+        if baseline is None:
+            baseline = (states, at_equal_time)
+            cells[contender] = f"{states:,.0f} states"
+        else:
+            cells[contender] = f"{states / baseline[0]:.2f} ({at_equal_time / baseline[1]:.2f})"
+    return cells

@@ -16,7 +16,7 @@ import tempfile
 from dataclasses import replace
 from pathlib import Path
 
-from . import bugs, mutants
+from . import bugs, journal, mutants
 from .binaries import DIRECTORY, Program, prepare
 from .bugs import Bug
 from .project import ROOT, Error, print_table
@@ -46,6 +46,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     add("--against", type=Path, metavar="DIRECTORY", help="also run another commit's binaries")
     add("--seed", type=mutants.positive, default=1, help="the first seed [default: 1]")
+    journal.add_argument(parser)
 
 
 def run(args: argparse.Namespace) -> bool:
@@ -59,7 +60,8 @@ def run(args: argparse.Namespace) -> bool:
 
     results = {}
     for bug, programs in zip(selected, searches, strict=True):
-        results[bug.name] = measure(bug, programs, args)
+        system = f"{bug.target} {bug.version or ''}".strip()
+        results[f"`{bug.name}` ({system})"] = measure(bug, programs, args)
 
     print_results(results)
     for name in list(searches[0])[1:]:
@@ -87,11 +89,17 @@ def measure(
     for program in searches.values():
         fill_caches(program)
 
+    limit = args.limit or bug.limit
+
+    def trial(search: Program, seed: int) -> dict:
+        return vars(run_trial(bug, search, seed, limit, FAILURES / bug.name))
+
     # Interleave the searches so that load changes affect them equally.
     results = {name: [] for name in searches}
     for seed in range(args.seed, args.seed + (args.trials or bug.trials)):
         for name, search in searches.items():
-            result = run_trial(bug, search, seed, args.limit or bug.limit, FAILURES / bug.name)
+            key = f"{bug.name} {search.command()} seed={seed} limit={limit}"
+            result = Result(**journal.run_once(args.results, key, trial, search, seed))
             results[name].append(result)
             print_trial(f"{bug.name}, {name}, seed {seed}", result)
     return results
@@ -116,27 +124,20 @@ def print_trial(name: str, result: Result) -> None:
 
 
 def print_results(results: dict[str, dict[str, list[Result]]]) -> None:
-    """Prints a row for each bug and search, and the total of each search."""
-    rows, totals = [], {}
+    """Prints a row for each bug, with two columns for each search."""
+    columns = ["Bug"]
+    for name in next(iter(results.values())):
+        columns += ["Finds" if name == DEFAULT else f"Finds with `{name}`", "CPU-seconds per find"]
+
+    rows = []
     for bug, searches in results.items():
-        for name, trials in searches.items():
-            per_find = f"{time_per_find(trials):,.1f}"
-            if not any(trial.is_found for trial in trials):
-                per_find = f"none in {per_find}"
-
-            rows.append([f"`{bug}`", name, *summarise(trials), per_find])
-            totals.setdefault(name, []).extend(trials)
-
-    print_table(["bug", "search", "finds", "CPU-seconds", "executions", "seconds per find"], rows)
-    print()
-    for name, trials in totals.items():
-        finds, seconds, executions = summarise(trials)
-        print(f"total of {name}: {finds} finds, {seconds} CPU-seconds, {executions} executions")
+        rows.append([bug, *(cell for trials in searches.values() for cell in summarise(trials))])
+    print_table(columns, rows)
 
 
 def print_comparison(name: str, pairs: list[Pair]) -> None:
     low, high = interval(pairs)
-    print(f"speedup over {name}: {speedup(pairs):.2f} ({low:.2f} to {high:.2f})")
+    print(f"\nSpeedup over `{name}`: {speedup(pairs):.2f} (95% interval: {low:.2f} to {high:.2f}).")
 
     # For a shallow bug, a ratio exaggerates a difference that no user would notice.
     losses = []
@@ -147,13 +148,11 @@ def print_comparison(name: str, pairs: list[Pair]) -> None:
             losses.append(f"{ours - theirs:.1f}")
 
     if losses:
-        print(f"seconds lost on each shallow bug: {', '.join(losses)}")
+        print(f"Seconds lost on each shallow bug: {', '.join(losses)}.")
 
 
 def summarise(trials: list[Result]) -> list[str]:
-    """Returns the finds, the CPU time and the executions of all trials."""
-    return [
-        f"{sum(trial.is_found for trial in trials)} of {len(trials)}",
-        f"{sum(trial.cpu_seconds for trial in trials):,.1f}",
-        f"{sum(trial.executions for trial in trials):,}",
-    ]
+    """Returns the finds, and the CPU time for each."""
+    finds = sum(trial.is_found for trial in trials)
+    seconds = f"{time_per_find(trials):,.1f}"
+    return [f"{finds} of {len(trials)}", seconds if finds else f"none in {seconds}"]

@@ -39,6 +39,14 @@ def read_toml(path: str | Path) -> dict:
     return tomllib.loads((ROOT / path).read_text(encoding="utf-8"))
 
 
+def select(table: dict, names: list[str]) -> dict:
+    """Returns the entries that the command line names, or all of them if it names none."""
+    for name in names:
+        if name not in table:
+            raise Error(f"unknown name '{name}': expected one of {', '.join(table)}")
+    return {name: table[name] for name in names or table}
+
+
 def print_table(columns: list[str], rows: list[list]) -> None:
     """Prints a Markdown table."""
     for row in [columns, ["---"] * len(columns), *rows]:

@@ -30,23 +30,14 @@ def manifests(name: str, adapter: dict, version: str) -> tuple[dict, dict]:
     source = ROOT / adapter["directory"]
     manifest = read_toml(source / "Cargo.toml")
     manifest["lib"]["path"] = str(source / manifest["lib"].get("path", "src/lib.rs"))
-    # The paths of these entries are relative to the original directory, and nothing here builds them.
+    # The paths of tests are relative to the original directory, and nothing here builds them.
     manifest.pop("test", None)
-    manifest.pop("bench", None)
 
     dependencies = {
         key: absolute(value) for key, value in project["workspace"]["dependencies"].items()
     }
-    package = adapter["package"]
-    for table in (dependencies, manifest["dependencies"]):
-        dependency = table.get(package)
-        if isinstance(dependency, str):
-            table[package] = f"={version}"
-        elif dependency and "version" in dependency:
-            dependency["version"] = f"={version}"
+    dependencies[adapter["package"]]["version"] = f"={version}"
 
-    # The adapter has a Cargo feature for each version that needs special handling.
-    features = [version] if version in manifest.get("features", {}) else []
     workspace = {
         "workspace": {
             "members": ["adapter"],
@@ -64,7 +55,7 @@ def manifests(name: str, adapter: dict, version: str) -> tuple[dict, dict]:
         "bin": [{"name": name, "path": str(ROOT / adapter["fuzz_target"])}],
         "dependencies": {
             "modelfuzz": {"workspace": True, "features": ["libfuzzer"]},
-            manifest["package"]["name"]: {"path": "adapter", "features": features},
+            manifest["package"]["name"]: {"path": "adapter"},
         },
         "profile": {"release": project["profile"]["release"]},
     }

@@ -283,9 +283,7 @@ fn small_specs() {
     let mut cases = Vec::new();
     for entry in fs::read_dir(&directory).unwrap() {
         let file = entry.unwrap().file_name().into_string().unwrap();
-        if let Some(name) = file.strip_suffix(".cfg")
-            && !name.ends_with("Bench")
-        {
+        if let Some(name) = file.strip_suffix(".cfg") {
             let config = fs::read_to_string(directory.join(&file)).unwrap();
             cases.push(Case {
                 directory: directory.clone(),

@@ -29,7 +29,7 @@ def print_totals(results: dict[int, Result], unmutated: Result) -> None:
             elif outcome == Outcome.SURVIVED:
                 rows.append([f"- until {kind}", count])
 
-    print_table(["outcome", "mutants"], [*rows, ["all", len(results)]])
+    print_table(["Outcome", "Mutants"], [*rows, ["all", len(results)]])
 
     seconds = sum(result.cpu_seconds for result in results.values())
     print(

@@ -22,6 +22,7 @@ mod keep_going;
 mod leaks;
 #[cfg(feature = "shared_library")]
 mod minimize_directory;
+#[cfg(feature = "shared_library")]
 mod operations;
 mod runner;
 mod security;

@@ -1,8 +1,16 @@
 /* The steps of a server, and the events that they cause. */
 #include "redis_raft.h"
 
-/* The timeouts in milliseconds. Only the schedule starts elections. */
+/* The timeouts in milliseconds. The library's election timeout is random, so it never expires. */
 enum { REQUEST_TIMEOUT = 200, ELECTION_TIMEOUT = 1 << 30 };
+
+/* Instead, the first server starts an election after this many ticks, and each further one two
+ * ticks later. */
+enum { ELECTION_TICKS = 10 };
+
+/* Each rejection makes a leader resend the rest of its log. Without a limit on unanswered requests,
+ * their number would grow exponentially. */
+enum { MAX_UNANSWERED = 8 };
 
 static rt_status status_of(node *n) {
     raft_server_t *r = n->raft;
@@ -56,7 +64,13 @@ static int send_append_request(raft_server_t *raft, void *data, raft_node_t *to,
     for (raft_index_t i = 0; i < m->n_entries; i++)
         rt_entry_of(c, n->disk.log.at[made.index + (uint64_t)i]);
     n->next[made.to] = made.index + (uint64_t)m->n_entries + 1;
+    n->unanswered[made.to]++;
     return 0;
+}
+
+static int backpressure(raft_server_t *raft, void *data, raft_node_t *to) {
+    (void)raft;
+    return ((node *)data)->unanswered[raft_node_get_id(to) - 1] >= MAX_UNANSWERED;
 }
 
 static raft_index_t entries_to_send(raft_server_t *raft, void *data, raft_node_t *to,
@@ -101,6 +115,7 @@ static int clear_snapshot(raft_server_t *raft, void *data) {
 
 static raft_cbs_t callbacks = {.send_requestvote = send_vote_request,
                                .send_appendentries = send_append_request,
+                               .backpressure = backpressure,
                                .applylog = apply,
                                .persist_metadata = persist,
                                .timestamp = timestamp,
@@ -125,8 +140,10 @@ void node_start(node *n, int again) {
     raft_server_t *r = n->raft = raft_new_with_log(&log_on_disk, n);
     n->now = 1;
     n->shut = 0;
+    n->silent_ticks = 0;
     memset(n->next, 0, sizeof n->next);
     memset(n->acked, 0, sizeof n->acked);
+    memset(n->unanswered, 0, sizeof n->unanswered);
 
     raft_set_callbacks(r, &callbacks, n);
     raft_config(r, 1, RAFT_CONFIG_ELECTION_TIMEOUT, (int)ELECTION_TIMEOUT);
@@ -158,6 +175,9 @@ static void receive_vote_request(node *n, const rt_message *m) {
     n->shut |= raft_recv_requestvote(n->raft, raft_get_node(n->raft, m->from + 1), &request,
                                      &reply) == RAFT_ERR_SHUTDOWN;
 
+    if (reply.vote_granted)
+        n->silent_ticks = 0;
+
     rt_message made = {.kind = RT_VOTE_RESPONSE,
                        .from = n->id,
                        .to = m->from,
@@ -186,6 +206,9 @@ static void receive_append_request(node *n, const rt_message *m) {
     for (uint32_t i = 0; i < m->count; i++)
         raft_entry_release(entries[i]);
 
+    if (reply.term == request.term)
+        n->silent_ticks = 0;
+
     rt_message made = {.kind = RT_APPEND_RESPONSE,
                        .from = n->id,
                        .to = m->from,
@@ -205,6 +228,8 @@ static int receive_append_response(node *n, const rt_message *m) {
     int is_handled = raft_is_leader(n->raft) && m->tag >= n->acked[m->from];
     if (is_handled && m->yes && m->term == (uint64_t)raft_get_current_term(n->raft))
         n->acked[m->from] = m->tag;
+    if (n->unanswered[m->from] > 0)
+        n->unanswered[m->from]--;
 
     n->shut |= raft_recv_appendentries_response(n->raft, raft_get_node(n->raft, m->from + 1),
                                                 &response) == RAFT_ERR_SHUTDOWN;
@@ -252,6 +277,8 @@ void node_time_out(node *n) {
     }
 
     rt_status before = status_of(n);
+    memset(n->unanswered, 0, sizeof n->unanswered);
+    n->silent_ticks = 0;
     n->shut |= raft_timeout_now(n->raft) == RAFT_ERR_SHUTDOWN;
     flush(n, 0);
 
@@ -261,8 +288,15 @@ void node_time_out(node *n) {
 }
 
 void node_tick(node *n) {
+    n->silent_ticks = raft_is_leader(n->raft) ? 0 : n->silent_ticks + 1;
+    if (n->silent_ticks >= ELECTION_TICKS + 2 * n->id) {
+        node_time_out(n);
+        return;
+    }
+
     rt_status before = status_of(n);
     n->now += REQUEST_TIMEOUT * 1000;
+    memset(n->unanswered, 0, sizeof n->unanswered);
     n->shut |= raft_periodic(n->raft) == RAFT_ERR_SHUTDOWN;
     flush(n, 0);
 

@@ -19,6 +19,9 @@ typedef struct node {
     uint64_t acked[RT_MAX_NODES]; /* the latest message that each node accepted; the library drops
                                      answers to older ones */
     int shut;                     /* the library asked to be shut down */
+    /* The append requests that each node has not answered. A tick or an election gives them up. */
+    int unanswered[RT_MAX_NODES];
+    int silent_ticks; /* since it last heard from a leader, or voted */
 } node;
 
 /* The memory of the library in an execution. */

@@ -71,9 +71,8 @@ const uint64_t *mf_take(mf_system *s, size_t *words) {
     return mf_hand_out(&s->cluster.out, &s->cluster.returned, words);
 }
 
-/* A tick is a heartbeat. */
 int mf_accepts_tick(mf_system *s, uint8_t node) {
-    return raft_is_leader(s->node[node].raft);
+    return s->node[node].raft != NULL;
 }
 
 int mf_accepts_call(mf_system *s, uint8_t node, const char *operation) {

@@ -1,7 +1,9 @@
 //! Cluster tests, which are ignored if the build does not contain the library. Each name contains
 //! `redis_raft`, so that `.ci/weekly` can skip them when it runs the ignored tests.
 
-use modelfuzz_testkit::{check_determinism, check_sizes, failure, options, recorded_schedule};
+use modelfuzz_testkit::{
+    check_determinism, check_sizes, failure, options, parse_schedule, recorded_schedule,
+};
 use redis_raft_target::simulation;
 
 #[test]
@@ -50,5 +52,19 @@ fn redis_raft_works_in_small_and_large_clusters() {
         &simulation(),
         &["allow-bug=next_index_not_above_match,commit_past_request"],
         2..=16,
+    );
+}
+
+#[test]
+#[cfg_attr(not(redis_raft), ignore = "needs REDIS_RAFT_DIR")]
+fn redis_raft_replaces_an_isolated_leader() {
+    let target = simulation();
+    let text = "timeout n1\ndeliver n1->n2 1\ndeliver n2->n1 1\npartition {n1}";
+    let ignored = "allow-bug=next_index_not_above_match,commit_past_request";
+
+    let options = options(&target, &["oracles=all", ignored]);
+    assert_eq!(
+        failure(&target, &parse_schedule(&target, text), &options),
+        None
     );
 }

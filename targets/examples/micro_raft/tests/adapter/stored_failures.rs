@@ -1,5 +1,4 @@
 //! Measures what becomes of stored failures after harmless changes and after fixes.
-//! `docs/reference/benchmarks.md` publishes these numbers.
 
 #![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 
