@@ -10,10 +10,13 @@ use std::fs;
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::features::{CoverageSource, Feature};
+use modelfuzz_engine::verdict::Scope;
 use modelfuzz_report::file_name;
 use modelfuzz_tla::hash::Map;
 
-use crate::schedule_files::{create_directory, files_in, read_schedule, write_schedule};
+use crate::input::read_schedule;
+use crate::output::prepare_directory;
+use crate::schedule_files::{files_in, write_schedule};
 use crate::{Activity, CommandError, Console, Exit, MergeArgs, Outcome, Runner, Settings};
 
 /// Copies schedules with new features into a corpus. Failing schedules are reported and skipped.
@@ -31,7 +34,7 @@ pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'
     let mut runner = Runner::new(target, &settings.options)?;
     drop(starting);
 
-    let directory = create_directory(&args.into)?;
+    let directory = prepare_directory(&args.into)?;
     let present = files_in(&args.into)?;
 
     let mut search = runner.new_search(settings.coverage);
@@ -76,6 +79,11 @@ pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'
             continue;
         }
 
+        if runner.undecided().is_some() {
+            writeln!(console.err, "skipping {path}, which is undecided")?;
+            continue;
+        }
+
         let features = FeatureSet::new(search.features(), &mut numbers);
         if index < present.len() {
             covered.add(&features);
@@ -102,6 +110,13 @@ pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'
         covered.count_outside(&FeatureSet::default()),
         numbers.len()
     )?;
+
+    if exit == Exit::Success
+        && let Some(reason) = search.totals().ledger().unknown(Scope::Schedules)
+    {
+        write!(console.err, "{reason}")?;
+        return Ok(Exit::Unknown);
+    }
     Ok(exit)
 }
 

@@ -20,7 +20,6 @@ mod guidance;
 mod interrupted;
 mod keep_going;
 mod leaks;
-#[cfg(feature = "shared_library")]
 mod minimize_directory;
 #[cfg(feature = "shared_library")]
 mod operations;

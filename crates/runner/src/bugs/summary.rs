@@ -75,8 +75,9 @@ impl StoredFailure {
 
     /// Returns the lines that tell the user what to do next.
     pub(crate) fn next_steps(&self, target: &dyn Target, settings: &Settings) -> String {
+        // Only `minimize DIR` may have nowhere to write a schedule.
         let Some(file) = &self.file else {
-            return String::new();
+            return "  help: pass --out=DIR to save this schedule\n".to_owned();
         };
         let options = settings
             .allowing(&self.failing.schedule())
@@ -166,6 +167,7 @@ mod tests {
     use super::*;
     use crate::bugs::Cause;
     use crate::bugs::store::tests::failing;
+    use crate::toy::Toy;
 
     #[test]
     fn the_symptoms_of_one_bug_are_listed_once_with_the_shortest_schedule() {
@@ -183,6 +185,17 @@ mod tests {
         assert_eq!(
             texts,
             ["stale\n  needs write; 1 choice; 6 files with 2 signatures\n  also: lost\n"]
+        );
+    }
+
+    #[test]
+    fn a_failure_without_a_file_says_how_to_get_one() {
+        let mut store = BugStore::default();
+        let failure = store.insert("lost", failing("heal"));
+        assert!(
+            failure
+                .next_steps(&Toy, &Settings::defaults(&Toy))
+                .contains("--out")
         );
     }
 }

@@ -27,7 +27,6 @@ impl Counts {
     }
 
     /// Returns one event for each name and list of fields.
-    #[cfg_attr(not(target_os = "linux"), expect(dead_code))]
     pub(crate) fn examples(&self) -> impl Iterator<Item = &Event> {
         self.examples.values()
     }
@@ -134,12 +133,9 @@ impl Observer for SpecCoverage {
     }
 
     fn visit(&mut self, visit: Visit<'_>) {
-        // Record variable values only for states with a new view.
-        if self.states.add(visit.to) {
-            let state = visit.after;
-            for (variable, value) in self.variables.iter_mut().zip(state.values()) {
-                variable.add(state.evaluator(), *value);
-            }
+        self.states.add(visit.to);
+        for (variable, value) in self.variables.iter_mut().zip(visit.after.values()) {
+            variable.add(visit.after.evaluator(), *value);
         }
 
         if visit.before.is_some() {
@@ -164,9 +160,9 @@ pub(crate) struct Seen {
 }
 
 impl Seen {
-    /// Adds an item to the current execution, and returns whether it is new.
-    fn add(&mut self, item: u64) -> bool {
-        self.current.insert(item) && !self.executions.contains_key(&item)
+    /// Adds an item to the current execution.
+    fn add(&mut self, item: u64) {
+        self.current.insert(item);
     }
 
     fn end_execution(&mut self) {
@@ -274,7 +270,6 @@ mod tests {
         }
 
         assert_eq!(seen.estimate(), Estimate::new(4, 3, 1, 1, 1));
-        assert!(!seen.add(2) && seen.add(4) && !seen.add(4));
     }
 
     /// Chao2, computed by hand: 8 + 0.9 * 3 * 2 / 6.

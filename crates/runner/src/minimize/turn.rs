@@ -4,11 +4,10 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::{Runtime, Target};
-use modelfuzz_engine::failure::Signature;
+use modelfuzz_engine::failure::{SPEC, Signature};
 use serde::{Deserialize, Serialize};
 
-use super::Minimizer;
-use crate::child::executions::ChildRunner;
+use super::{Isolation, Minimizer};
 use crate::child::{Message, send};
 use crate::{CommandError, MinimizeLimits, Runner, Settings};
 
@@ -17,15 +16,14 @@ pub(crate) struct Turn {
     pub schedule: Vec<u8>,
     /// The signature with which the schedule has failed.
     pub signature: String,
+    /// The search's `--view`, which matters only if the spec could not be evaluated.
+    pub view: Option<String>,
     pub limits: MinimizeLimits,
     /// When the parent will stop this process, as a Unix time.
     pub deadline: Option<Duration>,
     /// Whether the result is final even if the executions run out.
     pub is_last: bool,
-    /// Whether each candidate needs a process of its own.
-    pub in_child: bool,
-    /// Whether the result does too.
-    pub is_fatal: bool,
+    pub isolation: Isolation,
     pub normalizes: bool,
     pub writes_page: bool,
 }
@@ -34,8 +32,12 @@ impl Turn {
     /// Sends each result as soon as it exists, because the parent may stop this process at any time.
     pub(crate) fn run(&self, target: &dyn Target, settings: Settings) -> Result<(), CommandError> {
         let schedule = Schedule::from_bytes(&self.schedule, usize::MAX);
-        let settings = &settings.allowing(&schedule);
         let signature = Signature::parse(&self.signature);
+
+        let settings = &mut settings.allowing(&schedule);
+        if signature.as_ref().is_some_and(|it| it.oracle == SPEC) {
+            settings.options.view.clone_from(&self.view);
+        }
         let runner = Runner::new(target, &settings.options)?;
 
         // Confirming such a failure can take minutes, and an unconfirmed result would be lost.
@@ -51,14 +53,10 @@ impl Turn {
         }
 
         let mut minimizer = Minimizer {
-            target,
             settings,
             limits,
             runner,
-            child: self
-                .in_child
-                .then(|| ChildRunner::new(target, settings, limits.timeout)),
-            is_fatal: self.is_fatal,
+            isolation: self.isolation,
             writes_page: self.writes_page,
         };
 
