@@ -8,6 +8,7 @@ use modelfuzz_core::schedule::Call;
 use modelfuzz_core::trace::{Text, Trace, Value};
 
 use super::{Clients, Purpose};
+use crate::workload::Transport;
 use crate::workload::protocol::Protocol;
 use crate::workload::values;
 
@@ -153,8 +154,8 @@ impl Clients {
             }
         }
 
-        let steps = &self.plans.calls[usize::from(call.operation)].steps;
-        let is_built_in = !self.plans.has_program && steps.iter().all(|step| !step.is_command);
+        let plan = &self.plans.calls[usize::from(call.operation)];
+        let is_built_in = self.plans.uses(Transport::BuiltIn) && !plan.has_command();
         Some(Read {
             has_status: is_built_in
                 && matches!(self.plans.protocol, Protocol::Http | Protocol::Grpc),
@@ -173,6 +174,21 @@ impl Clients {
         for node in nodes {
             let plan = self.plans.calls[read.operation].clone();
             self.begin(Purpose::Read, plan, *node, read.variables.clone(), trace);
+        }
+    }
+
+    /// Applies `check.ignore` and `check.sort` to an answer. An error in them stops the run.
+    pub(crate) fn normalise(&self, read: &Read, answer: Answer) -> Answer {
+        let Answer::Result(value) = answer else {
+            return answer;
+        };
+
+        match self.plans.tolerances.normalise(&read.name, value) {
+            Ok(value) => Answer::Result(value),
+            Err(error) => {
+                self.setup_errors.add_error(error.clone());
+                Answer::None(error)
+            }
         }
     }
 
