@@ -21,11 +21,6 @@
 //!
 //! The `fuzz` module implements the `run` command line.
 
-#![cfg_attr(
-    not(target_os = "linux"),
-    allow(unused, reason = "most commands need Linux")
-)]
-
 /// Appends a formatted line to a `String`. Unlike `writeln!`, the macro returns no `Result`.
 macro_rules! push_line {
     ($text:expr, $($format:tt)+) => {{
@@ -35,7 +30,9 @@ macro_rules! push_line {
     }};
 }
 
+// Most commands need Linux, and so do the parts of other modules that only they use.
 mod arguments;
+#[cfg_attr(not(target_os = "linux"), allow(unused))]
 pub mod bugs;
 #[cfg(target_os = "linux")]
 mod campaign;
@@ -45,17 +42,21 @@ mod check_target;
 #[cfg(target_os = "linux")]
 pub mod child;
 mod console;
+#[cfg_attr(not(target_os = "linux"), allow(unused))]
 mod coverage;
 pub mod dictionary;
 mod dump;
+#[cfg_attr(not(target_os = "linux"), allow(unused))]
 mod error;
 mod executable;
+#[cfg_attr(not(target_os = "linux"), allow(unused))]
 mod files;
 #[cfg(target_os = "linux")]
 pub mod fuzz;
 pub mod help;
 mod input;
 mod internal_panic;
+#[cfg_attr(not(target_os = "linux"), allow(unused))]
 pub mod log;
 mod merge;
 #[cfg(target_os = "linux")]
@@ -68,8 +69,11 @@ mod progress;
 mod property_table;
 mod random;
 mod replay;
+#[cfg_attr(not(target_os = "linux"), allow(unused))]
 mod schedule_files;
+#[cfg_attr(not(target_os = "linux"), allow(unused))]
 mod settings;
+#[cfg_attr(not(target_os = "linux"), allow(unused))]
 mod stored_failure;
 mod terminal;
 #[cfg(test)]
