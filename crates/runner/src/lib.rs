@@ -90,7 +90,7 @@ pub use error::{CommandError, Exit, Outcome};
 pub use executable::this_program;
 pub use files::{creatable, directory, is_descriptor, name, not_there, regular, writable};
 pub use internal_panic::{exit_on_panic, is_test_panic_requested, test_panic};
-use modelfuzz_report::{ExecutionLog, LoggedStep, ReproFile};
+use modelfuzz_report::{ExecutionLog, ReproFile};
 pub use options::parse_options;
 pub use printed_command::{detect_cli, next_commands};
 pub use progress::{Activity, Progress};

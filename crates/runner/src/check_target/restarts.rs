@@ -5,9 +5,10 @@ use modelfuzz_core::Target;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, NodeRef, Schedule, Unsynced};
 use modelfuzz_engine::failure::{Failure, KnownFailures, LIVENESS};
+use modelfuzz_report::LoggedStep;
 
 use super::{CheckResult, run_logged};
-use crate::{Activity, CommandError, ExecutionLog, LoggedStep, Runner, Settings};
+use crate::{Activity, CommandError, ExecutionLog, Runner, Settings};
 
 /// Events that complete calls. Only the first restart can complete calls that were already pending.
 const OUTCOMES: [&str; 3] = ["observe Returned", "observe Failed", "observe Unknown"];
