@@ -66,7 +66,8 @@ def test_every_benchmark_runs():
 
 
 def test_every_reproduction_runs():
-    for path in git_files("targets/servers/*/findings/*.py", "targets/servers/*/findings/*.sh"):
+    scripts = [f"targets/servers/*/findings/*.{extension}" for extension in ("py", "sh")]
+    for path in git_files(*scripts, "targets/findings/*/reproduce.*"):
         assert mentions(jobs()[".ci/findings"], str(Path(path).parent), Path(path).name), path
 
 
