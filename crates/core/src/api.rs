@@ -143,13 +143,26 @@ impl fmt::Display for Consistency {
 }
 
 impl FromStr for Consistency {
-    type Err = &'static str;
+    type Err = ParseConsistencyError;
 
-    fn from_str(text: &str) -> Result<Consistency, &'static str> {
+    fn from_str(text: &str) -> Result<Consistency, ParseConsistencyError> {
         match text {
             "linearizable" => Ok(Consistency::Linearizable),
             "sequential" => Ok(Consistency::Sequential),
-            _ => Err("expected `linearizable` or `sequential`"),
+            _ => Err(ParseConsistencyError),
         }
     }
 }
+
+/// A word that names no [`Consistency`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ParseConsistencyError;
+
+impl std::fmt::Display for ParseConsistencyError {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("expected `linearizable` or `sequential`")
+    }
+}
+
+impl std::error::Error for ParseConsistencyError {}

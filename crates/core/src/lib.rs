@@ -38,7 +38,7 @@ mod target;
 pub mod trace;
 pub mod warning;
 
-pub use api::{Api, ApiSpec, Consistency};
+pub use api::{Api, ApiSpec, Consistency, ParseConsistencyError};
 pub use description::{Description, Runtime, TargetOption};
 pub use disabled::{Disabled, Variant};
 pub use error::{CheckError, TargetError};

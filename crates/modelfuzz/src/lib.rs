@@ -121,8 +121,8 @@ pub use modelfuzz_core::schedule::{ChoiceKind, Schedule, Unsynced};
 pub use modelfuzz_core::state::FaultAction;
 pub use modelfuzz_core::trace::{Event, Fields, FromValue, Text, Value};
 pub use modelfuzz_core::{
-    Api, ApiSpec, CheckError, Consistency, Options, SpecFiles, TargetError, TargetOption, as_set,
-    injected_bugs, observation,
+    Api, ApiSpec, CheckError, Consistency, Options, ParseConsistencyError, SpecFiles, TargetError,
+    TargetOption, as_set, injected_bugs, observation,
 };
 #[cfg(feature = "go")]
 #[doc(inline)]

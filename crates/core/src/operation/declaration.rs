@@ -106,7 +106,10 @@ impl Parser {
             }
             ["api", _] if self.api.is_some() => return Err("expected only one `api` line".into()),
             ["api", spec] => self.api = Some(Api::new(ApiSpec::built_in(spec))),
-            ["consistency", name] => self.api()?.consistency = name.parse()?,
+            ["consistency", name] => {
+                let consistency = name.parse::<crate::Consistency>();
+                self.api()?.consistency = consistency.map_err(|error| error.to_string())?;
+            }
             ["action", name, action] => {
                 self.operation(name)?;
                 self.api()?.actions.insert(name.into(), action.into());

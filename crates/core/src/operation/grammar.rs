@@ -23,8 +23,8 @@ pub trait Grammar: fmt::Debug + Send + Sync + RefUnwindSafe {
     ///
     /// # Errors
     ///
-    /// Describes what was expected instead, such as ``a request such as `GET k1` ``.
-    fn parse(&self, text: &str) -> Result<u128, String>;
+    /// Fails if the grammar has no such request, or a call cannot store it.
+    fn parse(&self, text: &str) -> Result<u128, UnknownRequest>;
 
     /// Lists requests in which one part is omitted or simpler.
     fn simpler(&self, request: u128) -> Vec<u128>;
@@ -60,4 +60,11 @@ pub struct Habits {
     pub last: BTreeMap<usize, usize>,
     /// The decisions with which the current operation has always failed.
     pub avoided: BTreeSet<OptionalPart>,
+}
+
+/// A text that [`Grammar::parse`] rejects.
+#[derive(Debug)]
+pub struct UnknownRequest {
+    /// What the text should be, such as ``a request such as `GET k1` ``.
+    pub expected: String,
 }

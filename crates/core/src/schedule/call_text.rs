@@ -260,9 +260,9 @@ fn parse_request(line: &mut Line<'_>, grammar: &dyn Grammar) -> Result<u128, Tex
     for (plain, escaped) in ESCAPES.into_iter().rev() {
         text = text.replace(escaped, plain);
     }
-    grammar.parse(&text).map_err(|expected| TextError {
+    grammar.parse(&text).map_err(|error| TextError {
         found: format!("`{}`", text.replace('\n', "` `")),
-        ..line.error(token, expected)
+        ..line.error(token, error.expected)
     })
 }
 

@@ -20,7 +20,7 @@ mod tests;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use modelfuzz_core::operation::{Grammar, Habits, OptionalPart};
+use modelfuzz_core::operation::{Grammar, Habits, OptionalPart, UnknownRequest};
 use modelfuzz_core::schedule::Rng;
 
 use derivation::{Decision, Item};
@@ -153,8 +153,8 @@ impl Grammar for Requests {
         self.render(&self.decode(request))
     }
 
-    fn parse(&self, text: &str) -> Result<u128, String> {
-        matching::find(self, text)
+    fn parse(&self, text: &str) -> Result<u128, UnknownRequest> {
+        matching::find(self, text).map_err(|expected| UnknownRequest { expected })
     }
 
     fn optional_parts(&self, mut request: u128) -> BTreeSet<OptionalPart> {

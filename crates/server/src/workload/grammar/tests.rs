@@ -128,7 +128,7 @@ fn typical_requests_cover_each_key() {
 #[test]
 fn a_foreign_text_gets_an_example_and_its_position() {
     let sums = requests(&["add {digit} {sum}"]);
-    let error = sums.parse("add 2 (1 + 3)").unwrap_err();
+    let error = sums.parse("add 2 (1 + 3)").unwrap_err().expected;
     assert!(
         error.ends_with("such as `add 1 1` (the text differs after `add 2 (1 + `)"),
         "{error}"
@@ -136,7 +136,12 @@ fn a_foreign_text_gets_an_example_and_its_position() {
     assert!(sums.parse("add 12").is_err());
 
     let long = format!("add 1 {}2{}", "(2 + ".repeat(40), ")".repeat(40));
-    assert!(sums.parse(&long).unwrap_err().contains("fewer parts"));
+    assert!(
+        sums.parse(&long)
+            .unwrap_err()
+            .expected
+            .contains("fewer parts")
+    );
 }
 
 #[test]
