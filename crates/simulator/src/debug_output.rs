@@ -1,30 +1,24 @@
 //! Converts a message's `Debug` output to a value, so that messages need no other trait.
 
 use std::fmt::Debug;
+use std::str::Chars;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::trace::Value;
 
-/// The maximum string length shown in reports, in characters.
-const MAX_CHARACTERS: usize = 200;
-
 /// The maximum nesting depth.
 const MAX_DEPTH: usize = 32;
 
-/// Parses the output of `#[derive(Debug)]`. Any other output becomes a string.
+/// Parses the output of `#[derive(Debug)]`. Any other output becomes a string. Nothing is shortened,
+/// because the value may be compared with a spec.
 pub fn from_debug(message: &dyn Debug) -> Value {
     let text = format!("{message:?}");
     let mut parser = Parser { rest: &text };
 
     match parser.value(MAX_DEPTH) {
         Some(value) if parser.rest.is_empty() => value,
-        _ => shortened(&text),
+        _ => text.into(),
     }
-}
-
-/// Returns the start of a text as a string value.
-pub fn shortened(text: &str) -> Value {
-    String::from_iter(text.chars().take(MAX_CHARACTERS)).into()
 }
 
 struct Parser<'a> {
@@ -40,7 +34,7 @@ impl<'a> Parser<'a> {
         }
         for (open, close) in [("[", "]"), ("(", ")"), ("{", "}")] {
             if self.skip(open) {
-                return self.items(close, depth).map(Value::Seq);
+                return self.items(close, depth);
             }
         }
 
@@ -56,23 +50,29 @@ impl<'a> Parser<'a> {
             "true" => Value::Bool(true),
             "false" => Value::Bool(false),
             "None" => Value::NIL,
-            _ => word.parse().map_or_else(|_| shortened(word), Value::Int),
+            _ => word
+                .parse()
+                .map_or_else(|_| word.to_owned().into(), Value::Int),
         })
     }
 
-    /// Parses the rest of a list. Map entries become pairs.
-    fn items(&mut self, close: &str, depth: usize) -> Option<Vec<Value>> {
-        let mut items = Vec::new();
+    /// Parses the rest of a list. A map becomes a set of pairs.
+    fn items(&mut self, close: &str, depth: usize) -> Option<Value> {
+        let (mut items, mut pairs) = (Vec::new(), Vec::new());
         while !self.skip(close) {
-            let mut item = self.value(depth)?;
+            let item = self.value(depth)?;
             if self.skip(":") {
-                item = Value::Seq(vec![item, self.value(depth)?]);
+                pairs.push(Value::Seq(vec![item, self.value(depth)?]));
+            } else {
+                items.push(item);
             }
-
-            items.push(item);
             self.skip(",");
         }
-        Some(items)
+
+        if pairs.is_empty() {
+            return Some(Value::Seq(items));
+        }
+        items.is_empty().then_some(Value::Set(pairs))
     }
 
     /// Parses the rest of a struct.
@@ -88,18 +88,20 @@ impl<'a> Parser<'a> {
         Some(Value::Record(fields))
     }
 
-    /// Parses the rest of a string, leaving escape sequences intact.
+    /// Parses the rest of a string.
     fn string(&mut self) -> Option<Value> {
-        let mut is_escaped = false;
-        for (position, character) in self.rest.char_indices() {
-            if character == '"' && !is_escaped {
-                let text = shortened(&self.rest[..position]);
-                self.rest = &self.rest[position + 1..];
-                return Some(text);
+        let mut characters = self.rest.chars();
+        let mut text = String::new();
+        loop {
+            match characters.next()? {
+                '"' => break,
+                '\\' => text.push(unescape(&mut characters)?),
+                other => text.push(other),
             }
-            is_escaped = character == '\\' && !is_escaped;
         }
-        None
+
+        self.rest = characters.as_str();
+        Some(text.into())
     }
 
     /// Parses a name, a number, or a token such as `127.0.1.1:7000`.
@@ -121,10 +123,25 @@ impl<'a> Parser<'a> {
     }
 }
 
-fn tuple_struct(name: &str, mut items: Vec<Value>) -> Value {
-    let content = match items.len() {
-        1 => items.remove(0),
-        _ => Value::Seq(items),
+/// Reads an escape sequence after its backslash.
+fn unescape(characters: &mut Chars<'_>) -> Option<char> {
+    Some(match characters.next()? {
+        '0' => '\0',
+        'n' => '\n',
+        'r' => '\r',
+        't' => '\t',
+        'u' => {
+            let digits = String::from_iter(characters.skip(1).take_while(|digit| *digit != '}'));
+            char::from_u32(u32::from_str_radix(&digits, 16).ok()?)?
+        }
+        other => other,
+    })
+}
+
+fn tuple_struct(name: &str, items: Value) -> Value {
+    let content = match items {
+        Value::Seq(mut items) if items.len() == 1 => items.remove(0),
+        items => items,
     };
 
     match (name, content) {
@@ -146,12 +163,19 @@ mod tests {
     fn derived_output_keeps_its_structure() {
         assert_eq!(
             parsed(r#"Vote { term: Some(2), by: NodeId(0), last: None, keys: {"a, b": true} }"#),
-            r#"[type |-> "Vote", term |-> 2, by |-> n1, last |-> Nil, keys |-> <<<<"a, b", TRUE>>>>]"#
+            r#"[type |-> "Vote", term |-> 2, by |-> n1, last |-> Nil, keys |-> {<<"a, b", TRUE>>}]"#
         );
         assert_eq!(
             parsed("Ping(127.0.1.1:7, [-1])"),
             r#"[type |-> "Ping", value |-> <<"127.0.1.1:7", <<-1>>>>]"#
         );
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn strings_are_unchanged(text in "(?s).{0,300}") {
+            assert_eq!(from_debug(&text), Value::from(text));
+        }
     }
 
     #[test]

@@ -44,7 +44,7 @@ mod time;
 pub use checks::{Checks, ConditionResult};
 pub use clock::Timer;
 pub use cluster::{Cluster, NODES, Start, check_nodes};
-pub use debug_output::{from_debug, shortened};
+pub use debug_output::from_debug;
 pub use disk::{Disk, Durable, Persistent};
 pub use faults::Faults;
 pub use hooks::Hooks;

@@ -11,6 +11,7 @@ use std::rc::Rc;
 
 use modelfuzz_core::obligation::Waiver;
 use modelfuzz_core::observation::Observe;
+use modelfuzz_core::oracle::Selection;
 use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::schedule::{ChoiceKind, Configuration};
 use modelfuzz_core::state::{FaultAction, Matching};
@@ -323,9 +324,27 @@ impl<N> Simulation<N> {
     }
 
     /// Sets a function that translates events into [observations](crate::observation), such as
-    /// "this node applied an entry". The oracles selected with `--oracles` can check these without
-    /// a spec.
-    pub fn observe(mut self, observe: Observe) -> Self {
+    /// "this node applied an entry", and enables oracles that check them without a spec:
+    ///
+    /// ```ignore
+    /// simulation.observe(&["agreement", "leader"], observe)
+    /// ```
+    ///
+    /// The other oracles are `quorum`, `commit` and `durability`. A fuzz run can select any with
+    /// `--oracles`. If an enabled oracle gets nothing to check, the verdict is "unknown".
+    ///
+    /// # Panics
+    ///
+    /// Panics if an oracle does not exist.
+    pub fn observe(mut self, oracles: &[&str], observe: Observe) -> Self {
+        let enabled = &mut self.description.defaults.oracles;
+        for name in oracles {
+            let named: Selection = name
+                .parse()
+                .unwrap_or_else(|error| panic!("invalid oracle `{name}`: {error}"));
+            *enabled = named.iter().fold(*enabled, Selection::with);
+        }
+
         self.observe = Some(observe);
         self
     }

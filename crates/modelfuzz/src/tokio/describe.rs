@@ -2,9 +2,11 @@
 //! search.
 
 use modelfuzz_core::payload::http_label;
-use modelfuzz_simulator::shortened;
 
 use crate::Value;
+
+/// The maximum string length shown in reports, in characters.
+const MAX_CHARACTERS: usize = 200;
 
 /// Returns the bytes as a string if they are text, or else their length. HTTP headers are omitted
 /// to make room for the body.
@@ -16,7 +18,9 @@ pub(super) fn from_bytes(bytes: &[u8]) -> Value {
     let is_printable = |character: char| !character.is_control() || character.is_whitespace();
 
     match str::from_utf8(bytes) {
-        Ok(text) if text.chars().all(is_printable) => shortened(text.trim_end()),
+        Ok(text) if text.chars().all(is_printable) => {
+            String::from_iter(text.trim_end().chars().take(MAX_CHARACTERS)).into()
+        }
         _ => Value::record([("bytes", Value::uint(bytes.len() as u64))]),
     }
 }

@@ -8,6 +8,7 @@ mod determinism;
 mod events;
 mod liveness;
 mod lock;
+mod observations;
 mod operations;
 mod options;
 mod resources;

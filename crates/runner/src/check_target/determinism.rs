@@ -279,7 +279,7 @@ mod tests {
     use modelfuzz_core::schedule::Choice;
 
     use super::*;
-    use crate::LoggedStep;
+    use modelfuzz_report::LoggedStep;
 
     fn observations(events: &[&str]) -> Observations {
         let events = events.iter().map(|event| (*event).to_owned()).collect();

@@ -52,7 +52,7 @@ pub fn simulation() -> Simulation<MicroRaft> {
         // Ignored messages change nothing.
         .ignore_events(&["Ignored"])
         .ignore_fields(&["applied", "index", "last", "members", "term"])
-        .observe(observe::observe)
+        .observe(&[], observe::observe)
 }
 
 /// Returns the same system with nodes that report their state and emit no events.

@@ -35,7 +35,7 @@ pub fn simulation() -> Simulation<TwoPhaseCommit> {
         .injected_bugs(injected_bugs::DESCRIPTIONS)
         .operation(Operation::write())
         .spec_from_options(spec)
-        .observe(observe::observe)
+        .observe(&[], observe::observe)
         // The nodes do not count ticks.
         .unused(&[ChoiceKind::Tick])
 }

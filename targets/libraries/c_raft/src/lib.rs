@@ -47,7 +47,7 @@ pub fn simulation() -> Simulation<Library> {
         // Ignored messages change nothing, and all servers start in the initial state.
         .ignore_events(&["Ignored", "Started"])
         .ignore_fields(&["commit", "index", "last", "log", "term", "voters"])
-        .observe(raft_spec::observe)
+        .observe(&[], raft_spec::observe)
 }
 
 fn spec(options: &Options) -> Result<SpecFiles, TargetError> {

@@ -38,7 +38,7 @@ pub fn simulation() -> Simulation<Library> {
         .ignore_fields(&[
             "commit", "first", "index", "last", "log", "outgoing", "restored", "term", "voters",
         ])
-        .observe(raft_spec::observe)
+        .observe(&[], raft_spec::observe)
 }
 
 fn spec(options: &Options) -> Result<SpecFiles, TargetError> {

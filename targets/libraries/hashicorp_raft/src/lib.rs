@@ -87,7 +87,7 @@ pub fn simulation() -> Simulation<Program> {
     .ignore_fields(&[
         "commit", "first", "held", "index", "last", "log", "term", "voters",
     ])
-    .observe(observe)
+    .observe(&[], observe)
 }
 
 fn spec(options: &Options) -> Result<SpecFiles, TargetError> {

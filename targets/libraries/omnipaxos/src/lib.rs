@@ -53,7 +53,7 @@ pub fn simulation() -> Simulation<Server> {
         // This event is only for the oracles.
         .ignore_events(&["Wrote"])
         .ignore_fields(&["accepted", "decided", "length", "promise", "sent"])
-        .observe(observe::observe)
+        .observe(&[], observe::observe)
         // A timeout is the same as a tick.
         .unused(&[ChoiceKind::Tick])
 }

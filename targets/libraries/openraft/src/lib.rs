@@ -44,7 +44,7 @@ pub fn simulation() -> Simulation<Server> {
         // Ignored messages change nothing.
         .ignore_events(&["Ignored"])
         .ignore_fields(&["commit", "index", "last", "log", "next", "term", "voters"])
-        .observe(raft_spec::observe)
+        .observe(&[], raft_spec::observe)
 }
 
 fn settings(options: &Options) -> Result<Settings, TargetError> {

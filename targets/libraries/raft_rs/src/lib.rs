@@ -62,7 +62,7 @@ pub fn simulation() -> Simulation<RaftNode> {
         .ignore_fields(&[
             "commit", "first", "index", "last", "log", "outgoing", "restored", "term", "voters",
         ])
-        .observe(raft_spec::observe)
+        .observe(&[], raft_spec::observe)
 }
 
 fn settings(options: &Options) -> Result<Settings, TargetError> {

@@ -35,7 +35,7 @@ pub fn simulation() -> Simulation<Library> {
         // Ignored messages change nothing.
         .ignore_events(&["Ignored"])
         .ignore_fields(&["index", "last", "log", "term", "voters"])
-        .observe(raft_spec::observe)
+        .observe(&[], raft_spec::observe)
 }
 
 fn spec(options: &Options) -> Result<SpecFiles, TargetError> {

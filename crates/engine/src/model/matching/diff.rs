@@ -59,6 +59,14 @@ impl Diff {
             self.lines.push(line);
         }
 
+        if differs_only_in_tags(&differences) {
+            self.type_error.get_or_insert(format!(
+                "the spec lacks {label}{}, which names a Rust type in {value}\n\
+                 help: convert a message with `Value::from_serde`, and mark an enum `#[serde(untagged)]`",
+                differences[0].path
+            ));
+        }
+
         if let Some(more @ 1..) = differences.len().checked_sub(MAX_DIFFERENCES) {
             self.lines.push(format!("{label}: and {more} more"));
         }
@@ -86,6 +94,15 @@ impl Diff {
             _ if kind == Kind::Function && !is_collection(value) => {
                 return Some(
                     "if the variable is indexed by node, name the nodes n1, n2, ... in the configuration",
+                );
+            }
+            Value::Str(text)
+                if word.to_int().is_some()
+                    && text.parse::<u128>().is_ok()
+                    && text.parse::<i64>().is_err() =>
+            {
+                return Some(
+                    "integers must fit in an `i64`; unless this is a bug, report a smaller one",
                 );
             }
             _ if is_name => {
@@ -128,7 +145,8 @@ impl Diff {
                         names.sort_unstable();
                         let help = match nearest(name, names) {
                             Some(field) => format!("did you mean `{field}`?"),
-                            None => "rename the field, or omit it with `#[serde(skip)]`".to_owned(),
+                            None => "rename the field, or omit it with `#[serde(skip)]`; for a message, \
+                                     this needs `Value::from_serde` in `Node::describe`".to_owned(),
                         };
                         self.type_error.get_or_insert(format!(
                             "no record in the spec has the field `{name}` of {value}\nhelp: {help}"
@@ -140,6 +158,12 @@ impl Diff {
             _ => {}
         }
     }
+}
+
+/// Returns whether a value would match without its `type` fields. `Debug` output gives one to each struct.
+pub(super) fn differs_only_in_tags(differences: &[Difference<'_>]) -> bool {
+    let is_tag = |it: &Difference<'_>| it.field == Some("type") && it.spec.is_none();
+    !differences.is_empty() && differences.iter().all(is_tag)
 }
 
 /// Returns the kind of a message, such as `Vote` or `Append/heartbeat`.

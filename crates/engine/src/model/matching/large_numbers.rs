@@ -1,6 +1,7 @@
 //! Makes spec values comparable if they contain a number that does not fit in a [`Word`], such as a
 //! hash or a timestamp in nanoseconds. The fast evaluator hides the parts of such values.
 
+use modelfuzz_core::trace::Value as Reported;
 use modelfuzz_tla::fast::{FastEvaluator, Kind, Word};
 use modelfuzz_tla::value::{Set, Value};
 
@@ -12,6 +13,16 @@ pub(super) fn is_opaque(evaluator: &FastEvaluator, word: Word) -> bool {
             evaluator.value(word),
             Value::Int(_) | Value::Bool(_) | Value::Str(_)
         )
+}
+
+/// Finds a large number in a message, which would hide all parts of the message variable.
+pub(super) fn find_large_number(value: &Reported) -> Option<i64> {
+    match value {
+        Reported::Int(number) if Word::int(*number).is_none() => Some(*number),
+        Reported::Seq(items) | Reported::Set(items) => items.iter().find_map(find_large_number),
+        Reported::Record(fields) => fields.iter().find_map(|(_, it)| find_large_number(it)),
+        _ => None,
+    }
 }
 
 /// Replaces each large number with a model value named by its digits. Unlike a string, that can share

@@ -6,8 +6,9 @@ use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::{StateRef, Word};
 
 use super::compare::Difference;
-use super::diff::{Diff, MAX_VALUE, message_kind};
+use super::diff::{Diff, MAX_VALUE, differs_only_in_tags, message_kind};
 use super::history::Belief;
+use super::large_numbers::find_large_number;
 use super::network::Packet;
 use super::search::Search;
 use super::suspects::Causes;
@@ -194,6 +195,14 @@ impl Search<'_, '_> {
                 diff.add(self.context.comparer(), "message", content, word);
             }
             diff.check_field_names(self.context.comparer(), content);
+
+            let mut sent = self.goal.sent.iter();
+            if let Some(number) = sent.find_map(|it| find_large_number(&it.content)) {
+                diff.type_error = Some(format!(
+                    "a message contains {number}, but only numbers below 2^59 can be matched\n\
+                     help: unless the number is a bug, report a smaller one or a string"
+                ));
+            }
         } else if let Some(omission) = candidate.due() {
             diff.subject.get_or_insert(omission.detail.to_string());
 
@@ -346,7 +355,7 @@ impl Search<'_, '_> {
         let mut similar = Vec::new();
         for packet in packets.iter().filter(|packet| packet.is_on_route(message)) {
             let differences = comparer.differences(&message.content, packet.content);
-            if differences.iter().all(is_comparable) {
+            if differences.iter().all(is_comparable) || differs_only_in_tags(&differences) {
                 let names = differences
                     .iter()
                     .filter(|found| matches!(found.reported, Some(Value::Node(_) | Value::Str(_))));
