@@ -153,7 +153,7 @@ impl<T: FromValue> FromValue for Option<T> {
 }
 
 impl<T: FromValue> FromValue for Vec<T> {
-    const DESCRIPTION: &'static str = "a sequence or set of another type";
+    const DESCRIPTION: &'static str = "a sequence or set whose elements have the requested type";
 
     fn from_value(value: &Value) -> Option<Vec<T>> {
         match value {

@@ -1,5 +1,5 @@
-//! Converts the bytes on sockets to values, which appear in reports and whose kinds and numbers guide the
-//! search.
+//! Converts the bytes on sockets to values, which appear in reports and whose kinds and numbers
+//! guide the search.
 
 use modelfuzz_core::payload::http_label;
 

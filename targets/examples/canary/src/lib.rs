@@ -18,19 +18,17 @@ const NODES: u8 = 3;
 
 /// Returns the `canary` target.
 pub fn simulation() -> Simulation<Register> {
-    Simulation::from_options(
-        "canary",
-        |options| {
-            let bug = options.injected_bug.as_deref().map(Bug::from_name);
-            Ok(Registers::shared(bug.transpose()?))
-        },
-        Register::start,
-    )
-    .node_range(NODES..=NODES)
-    .injected_bugs(injected_bugs::NAMES)
-    .spec_from_options(spec)
-    // The registers have no clocks and no clients.
-    .unused(&[ChoiceKind::Tick, ChoiceKind::Call])
+    let registers = |options: &Options| {
+        let bug = options.injected_bug.as_deref().map(Bug::from_name);
+        Ok(Registers::shared(bug.transpose()?))
+    };
+
+    Simulation::from_options("canary", registers, Register::start)
+        .node_range(NODES..=NODES)
+        .injected_bugs(injected_bugs::NAMES)
+        .spec_from_options(spec)
+        // The registers have no clocks and no clients.
+        .unused(&[ChoiceKind::Tick, ChoiceKind::Call])
 }
 
 fn spec(_: &Options) -> Result<SpecFiles, TargetError> {

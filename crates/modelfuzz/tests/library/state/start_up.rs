@@ -24,12 +24,6 @@ struct Sleeper {
     helped: bool,
 }
 
-impl Sleeper {
-    fn start(state: &Sleeper, _: &mut Context<'_, Self>) -> Self {
-        *state
-    }
-}
-
 impl Node for Sleeper {
     type Message = ();
 
@@ -42,24 +36,18 @@ impl Node for Sleeper {
 
 fn start(lazy: bool, helped: bool) -> Option<Failure> {
     let config = "CONSTANT Node = {n1, n2, n3} INIT Init NEXT Next PROPERTY Helps";
-    let simulation = Simulation::new("wake", move |cx| {
-        Sleeper::start(
-            &Sleeper {
-                lazy,
-                awake: true,
-                helped,
-            },
-            cx,
-        )
-    })
-    .stable_rounds(1)
-    .spec_from_options(move |_| {
-        Ok(SpecFiles::new(
+    let sleeper = Sleeper {
+        lazy,
+        awake: true,
+        helped,
+    };
+    let simulation = Simulation::new("wake", move |_| sleeper)
+        .stable_rounds(1)
+        .spec(SpecFiles::new(
             [("Wake.tla", SPEC)],
             "Wake.tla",
             ("Wake.cfg", config),
-        ))
-    });
+        ));
 
     let mut runner = Runner::new(&simulation, &simulation.defaults()).expect("the spec loads");
     runner
