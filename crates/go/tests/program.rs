@@ -238,7 +238,10 @@ fn the_state_is_compared_with_the_spec() {
 
     for (test, expected) in [
         ("counts", None),
-        ("forgets its count", Some("count differs from the spec")),
+        (
+            "forgets its count",
+            Some("count differs from the spec after a restart"),
+        ),
     ] {
         let Some(system) = cluster(test) else {
             return;
