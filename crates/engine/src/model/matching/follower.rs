@@ -122,6 +122,15 @@ impl StateFollower<'_> {
             .frontier
             .replace(states.iter().map(|state| &state.checked));
         self.stepper.path.follow(&states[0].checked);
+
+        // The search could not see the messages, so neither a match nor a mismatch means anything.
+        if self.matcher.has_opaque_messages.take() {
+            return Err(Failure::from_setup_error(
+                "the spec sends a message with a large number, but only numbers below 2^59 can be matched\n\
+                 help: use a smaller number or a string"
+                    .to_owned(),
+            ));
+        }
         result
     }
 

@@ -175,6 +175,8 @@ pub(crate) struct Matcher {
     compared: Cell<u64>,
     /// A bit for each node that has an entry in a variable that some node has reported by entry.
     owners: Cell<u64>,
+    /// Whether a step for the current report has put a large number into the message variable.
+    has_opaque_messages: Cell<bool>,
 }
 
 impl Matcher {
@@ -221,6 +223,7 @@ impl Matcher {
             budget: Budget::default(),
             compared: Cell::new(program_counter),
             owners: Cell::new(0),
+            has_opaque_messages: Cell::new(false),
         };
 
         matcher.actions = matcher.context(stepper).compile(false)?;

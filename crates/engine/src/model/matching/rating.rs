@@ -8,6 +8,7 @@ use modelfuzz_tla::fast::{StateRef, Word};
 
 use super::Context;
 use super::goal::{Candidate, Goal, Sequel, tick_off};
+use super::large_numbers::is_opaque;
 use super::network::{Network, Packet, Route, Traffic};
 use super::omissions::{Addressee, Omission};
 use crate::features::mix;
@@ -224,6 +225,11 @@ impl<'a> Goal<'a> {
         before: StateRef,
         next: &mut Candidate<'a>,
     ) -> Delivery {
+        let messages = context.evaluator.values(next.state)[network.variable];
+        if is_opaque(context.evaluator, messages) {
+            context.matcher.has_opaque_messages.set(true);
+        }
+
         let comparer = context.comparer();
         let traffic = network.traffic(comparer, before, next.state);
         let mut delivery = Delivery::default();

@@ -79,6 +79,8 @@ fn the_code_is_not_blamed_for_a_value_that_cannot_be_matched() {
     for (error, help) in [
         (outcome(Letter { body: 1 }, "[body |-> 1]"), "from_serde"),
         (outcome(vec![1_u64 << 59], "<<2^59>>"), "below 2^59"),
+        (outcome(1, "1, time |-> 2^59"), "below 2^59"),
+        (outcome(1_u64 << 59, "1"), "unless the number is a bug"),
         (outcome(u64::MAX, "1"), "must fit in an `i64`"),
     ] {
         assert!(error.contains(help), "{help}: {error}");
