@@ -11,7 +11,7 @@ use std::rc::Rc;
 
 use modelfuzz_core::obligation::Waiver;
 use modelfuzz_core::observation::Observe;
-use modelfuzz_core::oracle::Selection;
+use modelfuzz_core::oracle::OracleKind;
 use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::schedule::{ChoiceKind, Configuration};
 use modelfuzz_core::state::{FaultAction, Matching};
@@ -335,14 +335,19 @@ impl<N> Simulation<N> {
     ///
     /// # Panics
     ///
-    /// Panics if an oracle does not exist.
+    /// Panics on any other name.
     pub fn observe(mut self, oracles: &[&str], observe: Observe) -> Self {
+        use OracleKind::{Agreement, Commit, Durability, Leader, Quorum};
+        const KINDS: [OracleKind; 5] = [Agreement, Quorum, Commit, Leader, Durability];
+
+        // `all` is rejected, because it excuses oracles that get nothing to check.
         let enabled = &mut self.description.defaults.oracles;
         for name in oracles {
-            let named: Selection = name
-                .parse()
-                .unwrap_or_else(|error| panic!("invalid oracle `{name}`: {error}"));
-            *enabled = named.iter().fold(*enabled, Selection::with);
+            let Some(kind) = KINDS.into_iter().find(|kind| kind.name() == *name) else {
+                let names = KINDS.map(OracleKind::name).join(", ");
+                panic!("invalid oracle `{name}`: expected one of {names}");
+            };
+            *enabled = enabled.with(kind);
         }
 
         self.observe = Some(observe);

@@ -46,3 +46,9 @@ fn a_test_passes_only_if_its_oracles_have_accepted_something() {
     assert!(matches!(error("leader", "trem"), TestError::Setup(text) if text.contains("`term`")));
     assert!(matches!(error("commit", "term"), TestError::Unknown(text) if text.contains("commit")));
 }
+
+#[test]
+#[should_panic(expected = "invalid oracle `all`")]
+fn a_test_must_name_each_oracle() {
+    error("all", "term");
+}
