@@ -19,6 +19,8 @@ pub(crate) struct Tolerances {
     ignored_reads: BTreeSet<String>,
     /// Whether a list of names and values counts as an object, as in RESP2.
     has_flat_maps: bool,
+    /// The operations that return a Redis hash, whose field names need not look like names.
+    hash_reads: BTreeSet<String>,
 }
 
 impl Tolerances {
@@ -44,6 +46,12 @@ impl Tolerances {
         for text in &file.check.sort {
             tolerances.sort.push(parse("check.sort", text)?);
         }
+
+        for (name, entry) in &file.operations {
+            if tolerances.has_flat_maps && returns_hash(entry.get_ref()) {
+                tolerances.hash_reads.insert(name.clone());
+            }
+        }
         Ok(tolerances)
     }
 
@@ -66,6 +74,7 @@ impl Tolerances {
             ignored: select("check.ignore", &self.ignore, &input)?,
             unordered: select("check.sort", &self.sort, &input)?,
             has_flat_maps: self.has_flat_maps,
+            is_hash: self.hash_reads.contains(&**operation),
         };
 
         // The read would count as compared, although nothing is left of it.
@@ -96,6 +105,13 @@ impl Tolerances {
     }
 }
 
+/// Returns whether an operation's result is the unfiltered reply to `HGETALL`.
+fn returns_hash(operation: &toml::Value) -> bool {
+    let request = operation.get("request").and_then(toml::Value::as_str);
+    request.is_some_and(|request| request.to_uppercase().starts_with("HGETALL "))
+        && operation.get("result").is_none()
+}
+
 type Paths = BTreeSet<Vec<String>>;
 
 fn select(key: &str, filters: &[PathFilter], input: &Value) -> Result<Paths, String> {
@@ -112,6 +128,7 @@ struct Selection {
     ignored: Paths,
     unordered: Paths,
     has_flat_maps: bool,
+    is_hash: bool,
 }
 
 impl Selection {
@@ -134,7 +151,10 @@ impl Selection {
                     let item = self.apply(&path, index.to_string(), item);
                     kept.push(item.unwrap_or(Value::NIL));
                 }
-                if is_unordered {
+                if is_unordered && self.is_hash {
+                    let (fields, _) = kept.as_chunks_mut();
+                    fields.sort_by_cached_key(|[name, _]| name.to_string());
+                } else if is_unordered {
                     kept.sort_by_cached_key(Value::to_string);
                 }
                 Value::Seq(kept)
@@ -250,6 +270,25 @@ mod tests {
             r#"{"foo":1,"bar":2}"#,
             r#"{"foo":2,"bar":1}"#
         ));
+    }
+
+    #[test]
+    fn sorting_does_not_mix_the_fields_of_a_redis_hash() {
+        let text = r#"
+            server.command = ["true"]
+            client.protocol = "redis"
+            check = { replicas = true, sort = [".[]"] }
+            operations.hash = { request = "hgetall k", compare = true }
+            operations.set = { request = "SMEMBERS k", compare = true }
+        "#;
+        let file = ClusterFile::from_text(text, ".".as_ref()).unwrap();
+        let sorted = |operation: &'static str, answer| {
+            let (tolerances, answer) = (&file.plans.tolerances, parse_json(answer).unwrap());
+            to_json(&tolerances.normalise(&operation.into(), answer).unwrap()).to_string()
+        };
+
+        assert_eq!(sorted("hash", "[4,1,2,3]"), "[2,3,4,1]");
+        assert_eq!(sorted("set", "[4,1,2,3]"), "[1,2,3,4]");
     }
 
     fn normalised_equally(sort: &[&str], one: &str, other: &str) -> bool {
