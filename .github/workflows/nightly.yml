@@ -34,7 +34,7 @@ jobs:
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
-      - run: .ci/setup tlc
+      - run: .ci/setup tlc quint
       - run: .ci/public-specs
   targets:
     runs-on: ubuntu-latest
