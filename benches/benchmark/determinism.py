@@ -1,8 +1,8 @@
 """Checks that server executions do not depend on the user, the directory or the load.
 
-  sudo benches/bench.py determinism targets/servers/etcd/cluster.toml --runs=1000
+  sudo benches/bench.py determinism targets/servers/etcd/cluster.toml --runs=50
 
-Runs the same random schedules twice, the second time as `nobody`, in a different directory and
+Runs `check-target` twice, the second time as `nobody`, in a different directory and
 environment, and alongside a busy process. Both runs must produce the same events, results and
 system call hashes.
 """
@@ -14,14 +14,11 @@ import shutil
 import subprocess
 import sys
 import tempfile
-from collections import Counter
 from pathlib import Path
 
 from . import project
 from .binaries import binary_of
 from .project import Error
-
-HEADER = "modelfuzz check-target run "
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -44,15 +41,12 @@ def run(args: argparse.Namespace) -> bool:
         first = observe(program, one, args.runs)
         second = observe_as_stranger(program, other, args.runs)
 
-    pairs = enumerate(zip(first, second, strict=True))
-    different = [number for number, (one, other) in pairs if one != other]
+    if first != second:
+        print(f"error: the executions differ: hash {first}, then {second}", file=sys.stderr)
+        return False
 
-    print("choices:", count(r"^choice: (?!no effect)([a-z-]+)", first))
-    print("failures:", count(r"^failure: (.*)", first))
-    print(f"{len(first) - len(different)} of {len(first)} schedules are equal")
-    if different:
-        print(f"error: these schedules differ: {different}", file=sys.stderr)
-    return not different
+    print(f"{args.runs} executions have the hash {first} in both runs")
+    return True
 
 
 def copy_cluster(cluster: Path, directory: Path) -> Path:
@@ -61,20 +55,20 @@ def copy_cluster(cluster: Path, directory: Path) -> Path:
     return directory / cluster.name
 
 
-def observe(program: str, cluster: Path, runs: int, **settings) -> list[str]:
-    """Runs the schedules, and returns the text of each execution."""
-    command = [program, "check-target", "--print-observations", f"--cluster={cluster.name}"]
-    output = project.run(
-        [*command, f"--runs={runs}", "--max-choices=60"], cwd=cluster.parent, **settings
-    )
+def observe(program: str, cluster: Path, runs: int, **settings) -> str:
+    """Runs the schedules, and returns the hash of their executions."""
+    command = [program, "check-target", f"--cluster={cluster.name}", f"--runs={runs}"]
 
-    executions = output.split(HEADER)[1:]
-    if not executions or len(executions) != runs:
-        raise Error(f"expected {runs} executions, found {len(executions)}")
-    return executions
+    # Neither a bug in the server (1) nor the verdict "unknown" (5) matters here.
+    output = project.run(command, codes=(0, 1, 5), cwd=cluster.parent, **settings)
+
+    found = re.search(rf"^ok +other process: {runs} schedules .*\(hash (\w+)\)", output, re.M)
+    if not found:
+        raise Error(f"expected the hash of {runs} executions in this output:\n{output}")
+    return found[1]
 
 
-def observe_as_stranger(program: str, cluster: Path, runs: int) -> list[str]:
+def observe_as_stranger(program: str, cluster: Path, runs: int) -> str:
     """Runs the schedules as another user, with another environment, on a busy machine."""
     environment = {"PATH": os.environ["PATH"], "HOME": "/", "LANG": "de_DE", "TZ": "Asia/Tokyo"}
     user = {"user": "nobody", "group": 65534, "extra_groups": [], "umask": 0o77}
@@ -84,9 +78,3 @@ def observe_as_stranger(program: str, cluster: Path, runs: int) -> list[str]:
             return observe(program, cluster, runs, env=environment, **user)
         finally:
             load.kill()
-
-
-def count(pattern: str, executions: list[str]) -> str:
-    """Summarises how often each match of a pattern occurs."""
-    texts = Counter(re.findall(pattern, "".join(executions), re.MULTILINE))
-    return ", ".join(f"{number} {text}" for text, number in texts.most_common()) or "none"

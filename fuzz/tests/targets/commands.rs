@@ -63,6 +63,22 @@ fn check_target_accepts_good_targets() {
     }
 }
 
+/// `bench.py determinism` compares this line.
+#[test]
+fn check_target_prints_a_hash_of_its_executions() {
+    let line = |seed: u64| {
+        let command = format!("check-target --runs=10 --seed={seed}");
+        lines(
+            &Directory::new().canary(&command, SUCCESS),
+            "ok      other process",
+        )
+        .concat()
+    };
+
+    assert_eq!(line(1), line(1));
+    assert_ne!(line(1), line(2));
+}
+
 #[test]
 fn check_target_finds_all_kinds_of_nondeterminism() {
     for (bug, check) in [

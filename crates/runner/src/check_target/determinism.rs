@@ -6,6 +6,7 @@ use modelfuzz_core::system::System;
 use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::totals::Totals;
+use sha1::{Digest as _, Sha1};
 
 use super::{CheckResult, Severity, run_logged};
 use crate::child::{Message, Task, TaskRunner, executions, send};
@@ -235,6 +236,15 @@ pub(crate) fn send_observations(
     Ok(())
 }
 
+/// Returns a short hash with which to compare the executions of different users or machines.
+fn hash_of(observations: &[Observations]) -> String {
+    let mut hasher = Sha1::new();
+    for (kind, text) in observations.iter().flat_map(|it| &it.lines) {
+        hasher.update(format!("{kind}: {text}\n"));
+    }
+    format!("{:.12x}", hasher.finalize())
+}
+
 /// Reruns all schedules in another process, where addresses and hash seeds differ.
 pub(super) fn check_other_process(
     target: &dyn Target,
@@ -243,8 +253,9 @@ pub(super) fn check_other_process(
     observations: &[Observations],
 ) -> Result<CheckResult, CommandError> {
     let checked = format!(
-        "{} schedules ran again in another process",
-        observations.len()
+        "{} schedules ran again in another process (hash {})",
+        observations.len(),
+        hash_of(observations)
     );
     let mut result = CheckResult::new("other process", checked);
     let _activity = Activity::start("checking determinism across processes");
