@@ -268,7 +268,12 @@ def test_a_bug_without_any_find_is_a_tie():
     assert speedup(pairs) == pytest.approx(3)
 
 
-def test_the_list_of_findings_has_each_stored_failure():
+def test_each_stored_server_failure_is_replayed():
+    listed = {bug.schedule for name in bugs.LISTS for bug in bugs.read(name)}
     for target, entries in project.read_toml(signatures.LIST).items():
-        files = (project.ROOT / "targets/servers" / target / "findings").glob("*.txt")
-        assert {file.stem for file in files} == set(entries)
+        listed |= {f"targets/servers/{target}/findings/{name}.txt" for name in entries}
+
+    for file in project.ROOT.glob("targets/servers/*/findings/*.txt"):
+        # .ci/redisraft replays its own.
+        if "redisraft_server" not in file.parts:
+            assert str(file.relative_to(project.ROOT)) in listed
