@@ -324,7 +324,7 @@ fn a_corpus_may_have_fifty_thousand_files() {
         .prints("states");
     directory
         .canary("minimize corpus --runs=1", SUCCESS)
-        .prints("0 signatures;");
+        .prints("0 bugs;");
     assert!(
         files.iter().map(read).eq(before),
         "a file of the corpus has changed"

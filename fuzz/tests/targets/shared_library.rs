@@ -227,12 +227,12 @@ fn fuzzing_keeps_inputs_that_crash_or_hang() {
     }
 }
 
-/// libFuzzer cannot write the input if its handler interrupts an allocation. Most attempts interrupt
+/// libFuzzer cannot write the input if its handler interrupts an allocation. Some attempts interrupt
 /// one, because a C library runs on libFuzzer's own thread.
 #[test]
 #[ignore = "slow"]
 fn a_timeout_that_libfuzzer_cannot_report() {
-    for _ in 0..8 {
+    for _ in 0..50 {
         let (directory, output) = run("ALLOCATES", "-runs=100000 -seed=1 -timeout=1", TIMEOUT);
         if output.stderr.contains("libFuzzer: timeout") {
             continue;

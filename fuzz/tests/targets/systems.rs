@@ -14,7 +14,9 @@ use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::schedule::text::TextFormat;
 
-use crate::runner::{CRASH, Directory, FAILURE, Output, RANDOM, SUCCESS, USAGE, repository};
+use crate::runner::{
+    CRASH, Directory, FAILURE, Output, RANDOM, SUCCESS, UNKNOWN, USAGE, repository,
+};
 
 /// Options for all checks that do not need the spec.
 const WITHOUT_SPEC: &str = "--no-model --oracles=all";
@@ -36,7 +38,11 @@ fn check_with_choices(target: &str, options: &str, choices: usize) {
         "-runs=100 --nodes=5 --max-choices=120",
         &format!("-runs=20 --max-choices={choices} --compare-evaluators"),
     ] {
-        directory.run(target, &format!("{RANDOM} {arguments} {options}"), SUCCESS);
+        short_run(
+            &directory,
+            target,
+            &format!("{RANDOM} {arguments} {options}"),
+        );
     }
     directory.run(
         target,
@@ -67,17 +73,23 @@ fn check_corpus(target: &str, options: &str) {
     let unchecked = format!("{} --oracles=none", others.join(" "));
     let count = directory.files("corpus").len();
     directory.create("drawn");
-    directory.run(
+    short_run(
+        &directory,
         target,
         &format!("-runs={count} -seed=1 drawn {unchecked}"),
-        SUCCESS,
     );
 
-    let [stored, drawn] = [("corpus", options), ("drawn", &unchecked)].map(|(name, options)| {
-        let output = directory.run(target, &format!("-runs=0 {name} {options}"), SUCCESS);
-        output.statistics().features
-    });
+    let stored = directory.run(target, &format!("-runs=0 corpus {options}"), SUCCESS);
+    let drawn = short_run(&directory, target, &format!("-runs=0 drawn {unchecked}"));
+    let [stored, drawn] = [stored, drawn].map(|output| output.statistics().features);
     assert!(stored > drawn, "{stored} and {drawn}: see corpus/README.md");
+}
+
+/// Runs a search that must find no failure, but may be too short to try all of a target's settings.
+fn short_run(directory: &Directory, target: &str, arguments: &str) -> Output {
+    let output = Output::of(&mut directory.command(target, arguments));
+    let is_too_short = output.stderr.contains("too short to check `setting/");
+    output.with_code(if is_too_short { UNKNOWN } else { SUCCESS })
 }
 
 /// Returns the name of the oracle that finds an injected bug first in random schedules.
@@ -351,14 +363,15 @@ fn raft_rs_bugs_are_found_by_fuzzing() {
     let directory = Directory::new();
     let output = directory.run("raft_rs", "-runs=300000 -seed=1 -verbosity=0", CRASH);
     assert!(output.failure().contains("next > match"), "{output:#?}");
-    directory.run(
-        "raft_rs",
-        &format!(
-            "replay {} {RAFT_RS_BUGS}",
-            directory.schedule(".", "crash-")
-        ),
-        SUCCESS,
+
+    // Allowing a bug does not count as fixing it.
+    let replay = format!(
+        "replay {} {RAFT_RS_BUGS}",
+        directory.schedule(".", "crash-")
     );
+    directory
+        .run("raft_rs", &replay, UNKNOWN)
+        .prints("no failure");
 }
 
 #[cfg(feature = "etcd_raft")]

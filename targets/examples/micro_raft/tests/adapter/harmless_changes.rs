@@ -226,6 +226,10 @@ impl System for Wrapper {
         self.inner.status()
     }
 
+    fn accepts_call(&self, node: NodeId, operation: &str) -> bool {
+        self.inner.accepts_call(node, operation)
+    }
+
     fn pending(&self, links: &mut PendingLinks) {
         for (&(from, to), queue) in &self.queues {
             if !queue.is_empty() && !self.is_cut(from, to) {
