@@ -105,11 +105,19 @@ impl Tolerances {
     }
 }
 
-/// Returns whether an operation's result is the unfiltered reply to `HGETALL`.
+/// Returns whether an operation's result is the unfiltered reply to `HGETALL` or `CONFIG GET`.
 fn returns_hash(operation: &toml::Value) -> bool {
-    let request = operation.get("request").and_then(toml::Value::as_str);
-    request.is_some_and(|request| request.to_uppercase().starts_with("HGETALL "))
-        && operation.get("result").is_none()
+    let request = match operation.get("request") {
+        Some(toml::Value::Array(requests)) => requests.last(),
+        other => other,
+    };
+    let Some(text) = request.and_then(|it| it.get("send").unwrap_or(it).as_str()) else {
+        return false;
+    };
+
+    // A node name may precede the command.
+    let text = text.to_uppercase();
+    (text.contains("HGETALL ") || text.contains("CONFIG GET ")) && operation.get("result").is_none()
 }
 
 type Paths = BTreeSet<Vec<String>>;
@@ -279,6 +287,8 @@ mod tests {
             client.protocol = "redis"
             check = { replicas = true, sort = [".[]"] }
             operations.hash = { request = "hgetall k", compare = true }
+            operations.last = { request = ["PING", { send = "HGETALL k" }], compare = true }
+            operations.config = { request = "CONFIG GET *", compare = true }
             operations.set = { request = "SMEMBERS k", compare = true }
         "#;
         let file = ClusterFile::from_text(text, ".".as_ref()).unwrap();
@@ -287,7 +297,9 @@ mod tests {
             to_json(&tolerances.normalise(&operation.into(), answer).unwrap()).to_string()
         };
 
-        assert_eq!(sorted("hash", "[4,1,2,3]"), "[2,3,4,1]");
+        for operation in ["hash", "last", "config"] {
+            assert_eq!(sorted(operation, "[4,1,2,3]"), "[2,3,4,1]", "{operation}");
+        }
         assert_eq!(sorted("set", "[4,1,2,3]"), "[1,2,3,4]");
     }
 
