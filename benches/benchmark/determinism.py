@@ -43,6 +43,7 @@ def run(args: argparse.Namespace) -> bool:
 
     if first != second:
         print(f"error: the executions differ: hash {first}, then {second}", file=sys.stderr)
+        print("help: lower --runs to find the first schedule that differs", file=sys.stderr)
         return False
 
     print(f"{args.runs} executions have the hash {first} in both runs")
@@ -61,6 +62,12 @@ def observe(program: str, cluster: Path, runs: int, **settings) -> str:
 
     # Neither a bug in the server (1) nor the verdict "unknown" (5) matters here.
     output = project.run(command, codes=(0, 1, 5), cwd=cluster.parent, **settings)
+
+    # Executions that all end at once would agree without having tested anything.
+    executions = re.search(r"^\w+ +executions: (.*)", output, re.M)
+    if not executions or executions[1].startswith(f"{runs} of {runs} "):
+        raise Error(f"expected an execution without a failure in this output:\n{output}")
+    print(executions[1])
 
     found = re.search(rf"^ok +other process: {runs} schedules .*\(hash (\w+)\)", output, re.M)
     if not found:
