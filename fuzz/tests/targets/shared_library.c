@@ -1,6 +1,8 @@
 /* A system with one bug, which the macro BUG selects. Most bugs appear when a client writes. The
  * bugs from CALLS on have other operations. */
+#include <pthread.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -54,6 +56,11 @@ mf_system *mf_create(const mf_config *config) {
     return BUG == CREATE ? NULL : (mf_system *)calloc(1, sizeof(mf_system));
 }
 
+static void *lock_stderr(void *unused) {
+    flockfile(stderr);
+    return unused;
+}
+
 static int32_t trigger_bug(mf_system *s, uint64_t value) {
     size_t start = mf_event(&s->out, 0, 0);
     mf_int(&s->out, (int64_t)value);
@@ -85,15 +92,12 @@ static int32_t trigger_bug(mf_system *s, uint64_t value) {
     case LOOP:
         for (volatile int i = 0;; i++) {
         }
-    case ALLOCATES:
-        /* These blocks are too large for the allocator's per-thread cache, so it takes its lock. */
-        for (;;) {
-            void *volatile blocks[64];
-            for (int i = 0; i < 64; i++)
-                blocks[i] = malloc(2000 + 100 * i);
-            for (int i = 0; i < 64; i++)
-                free(blocks[i * 7 % 64]);
-        }
+    case DEADLOCK: {
+        pthread_t thread;
+        pthread_create(&thread, NULL, lock_stderr, NULL);
+        for (;;)
+            pause();
+    }
     case APPLY:
         s->failed = 1;
         return -1;

@@ -8,7 +8,7 @@ use crate::runner::{
 };
 
 /// The bugs in `shared_library.c`. Each is a macro defined as its index.
-const BUGS: &str = "NONE VERSION NO_SCHEMA SCHEMA CREATE ABORT SEGFAULT LOOP ALLOCATES APPLY \
+const BUGS: &str = "NONE VERSION NO_SCHEMA SCHEMA CREATE ABORT SEGFAULT LOOP DEADLOCK APPLY \
                     JUNK CUT NAME OTHER_NODE DEEP NULL_WORDS CHECK EXIT TO_NOBODY TO_ITSELF \
                     DIGEST FLAKY SILENT INTERRUPTS DECLARATION CALLS WRONG_NAME WRONG_KIND DROP_ABORTS \
                     DROP_KILLS NO_CALLS USES_SIGNALS ASSERTS";
@@ -31,6 +31,7 @@ pub fn compile(directory: &Directory, source: &str, macros: &[String]) {
     command.args([
         "-shared",
         "-fPIC",
+        "-pthread",
         "-O1",
         "-Wall",
         "-Wextra",
@@ -227,26 +228,19 @@ fn fuzzing_keeps_inputs_that_crash_or_hang() {
     }
 }
 
-/// libFuzzer cannot write the input if its handler interrupts an allocation. Some attempts interrupt
-/// one, because a C library runs on libFuzzer's own thread.
+/// libFuzzer's handler deadlocks if the system holds a lock that it needs. That is usually the
+/// allocator's lock, but a test can hold the lock of standard error reliably.
 #[test]
 #[ignore = "slow"]
 fn a_timeout_that_libfuzzer_cannot_report() {
-    for _ in 0..50 {
-        let (directory, output) = run("ALLOCATES", "-runs=100000 -seed=1 -timeout=1", TIMEOUT);
-        if output.stderr.contains("libFuzzer: timeout") {
-            continue;
-        }
-        output.reports("libFuzzer could not write the input to a file");
+    let (directory, output) = run("DEADLOCK", "-runs=100000 -seed=1 -timeout=1", TIMEOUT);
+    output.reports("libFuzzer could not write the input to a file");
 
-        compile_with_bug(&directory, "NONE");
-        let arguments = "-runs=100 -seed=1 --library=libsystem.so --spec=Any.tla";
-        directory
-            .run("shared_library", arguments, SUCCESS)
-            .reports("the input may be the cause: killed-");
-        return;
-    }
-    panic!("no attempt interrupted an allocation");
+    compile_with_bug(&directory, "NONE");
+    let arguments = "-runs=100 -seed=1 --library=libsystem.so --spec=Any.tla";
+    directory
+        .run("shared_library", arguments, SUCCESS)
+        .reports("the input may be the cause: killed-");
 }
 
 #[test]
