@@ -36,14 +36,14 @@ fn check_with_choices(target: &str, options: &str, choices: usize) {
         &format!("-runs=500 --max-choices={choices}"),
         "-runs=100 --nodes=4 --max-choices=120",
         "-runs=100 --nodes=5 --max-choices=120",
-        &format!("-runs=20 --max-choices={choices} --compare-evaluators"),
     ] {
-        short_run(
-            &directory,
-            target,
-            &format!("{RANDOM} {arguments} {options}"),
-        );
+        directory.run(target, &format!("{RANDOM} {arguments} {options}"), SUCCESS);
     }
+    short_run(
+        &directory,
+        target,
+        &format!("{RANDOM} -runs=20 --max-choices={choices} --compare-evaluators {options}"),
+    );
     directory.run(
         target,
         &format!("check-target --runs=30 {options}"),
@@ -88,8 +88,15 @@ fn check_corpus(target: &str, options: &str) {
 /// Runs a search that must find no failure, but may be too short to try all of a target's settings.
 fn short_run(directory: &Directory, target: &str, arguments: &str) -> Output {
     let output = Output::of(&mut directory.command(target, arguments));
-    let is_too_short = output.stderr.contains("too short to check `setting/");
-    output.with_code(if is_too_short { UNKNOWN } else { SUCCESS })
+
+    let mut code = SUCCESS;
+    for line in output.stderr.lines() {
+        if line.starts_with("unknown:") {
+            assert!(line.contains("too short to check `setting/"), "{output:#?}");
+            code = UNKNOWN;
+        }
+    }
+    output.with_code(code)
 }
 
 /// Returns the name of the oracle that finds an injected bug first in random schedules.
