@@ -224,8 +224,9 @@ pub fn wait_until(mut condition: impl FnMut() -> bool) {
 }
 
 pub fn send(signal: &str, process: u32) {
-    let status = Command::new("kill")
-        .args([&format!("-{signal}"), &process.to_string()])
+    // A minimal system has only the shell's built-in `kill`.
+    let status = Command::new("sh")
+        .args(["-c", &format!("kill -{signal} {process}")])
         .status();
     assert!(status.unwrap().success());
 }
@@ -604,7 +605,7 @@ fn a_log_that_reaches_the_file_size_limit() {
 #[test]
 fn a_read_only_corpus_can_be_run_but_not_fuzzed() {
     let corpus = Corpus::new();
-    let script = r#"cp -r corpus found mounted; mount -o remount,ro mounted
+    let script = r#"cp -r corpus found mounted; mount -o remount,bind,ro mounted
         "$0" mounted/corpus -artifact_prefix=found/ -runs=0 2>ran || exit 9
         "$0" corpus mounted/corpus -artifact_prefix=found/ -seed=1 -runs=100 2>ran || exit 8
         "$0" mounted/corpus -artifact_prefix=found/ -runs=100 2>first-error && exit 7

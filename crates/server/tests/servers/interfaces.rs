@@ -1,10 +1,15 @@
 //! Tests `eth0`: how a server learns its address, and how other nodes reach it there.
 
 use crate::python::python;
+use crate::runtimes::is_installed;
 use crate::{assert_contains, output};
 
 #[test]
 fn the_usual_ways_to_find_a_private_address_agree() {
+    if !is_installed("ip", "-V") {
+        return;
+    }
+
     let code = "
         def read():
             probe = socket.socket(type=socket.SOCK_DGRAM)

@@ -1,6 +1,7 @@
 //! Tests the features of sockets and pipes that the differential test cannot compare.
 
 use crate::python::python;
+use crate::runtimes::is_installed;
 use crate::{assert_contains, output};
 
 /// Returns the output of the function `write` in the code.
@@ -59,6 +60,10 @@ fn a_unix_socket_knows_the_process_at_its_other_end() {
 
 #[test]
 fn ss_lists_the_sockets_with_their_inodes() {
+    if !is_installed("ss", "-V") {
+        return;
+    }
+
     let code = "
         def write():
             sockets = []
