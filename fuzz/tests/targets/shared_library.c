@@ -56,6 +56,7 @@ mf_system *mf_create(const mf_config *config) {
     return BUG == CREATE ? NULL : (mf_system *)calloc(1, sizeof(mf_system));
 }
 
+/* The thread exits with the lock held, so every later write to stderr blocks. */
 static void *lock_stderr(void *unused) {
     flockfile(stderr);
     return unused;

@@ -4,12 +4,15 @@
 //! selects the parts, so an entry that matches nothing leaves the whole answer to be compared.
 
 use std::collections::BTreeSet;
+use std::rc::Rc;
 
 use modelfuzz_core::trace::{Text, Value};
 use modelfuzz_jq::{PathFilter, constant_path};
 
 use super::protocol::Protocol;
+use super::{Plan, Transport};
 use crate::config::ClusterFile;
+use crate::config::template::Part;
 
 #[derive(Debug, Default)]
 pub(crate) struct Tolerances {
@@ -24,7 +27,7 @@ pub(crate) struct Tolerances {
 }
 
 impl Tolerances {
-    pub(super) fn read(file: &ClusterFile) -> Result<Tolerances, String> {
+    pub(super) fn read(file: &ClusterFile, calls: &[Rc<Plan>]) -> Result<Tolerances, String> {
         let mut tolerances = Tolerances {
             has_flat_maps: file.client.protocol == Protocol::Redis
                 && file.client.command.is_empty(),
@@ -47,9 +50,9 @@ impl Tolerances {
             tolerances.sort.push(parse("check.sort", text)?);
         }
 
-        for (name, entry) in &file.operations {
-            if tolerances.has_flat_maps && returns_hash(entry.get_ref()) {
-                tolerances.hash_reads.insert(name.clone());
+        for plan in calls {
+            if tolerances.has_flat_maps && returns_hash(plan) {
+                tolerances.hash_reads.insert(plan.name.clone());
             }
         }
         Ok(tolerances)
@@ -106,18 +109,20 @@ impl Tolerances {
 }
 
 /// Returns whether an operation's result is the unfiltered reply to `HGETALL` or `CONFIG GET`.
-fn returns_hash(operation: &toml::Value) -> bool {
-    let request = match operation.get("request") {
-        Some(toml::Value::Array(requests)) => requests.last(),
-        other => other,
-    };
-    let Some(text) = request.and_then(|it| it.get("send").unwrap_or(it).as_str()) else {
+fn returns_hash(plan: &Plan) -> bool {
+    let Some(step) = plan.steps.last() else {
         return false;
     };
+    if step.transport != Transport::BuiltIn || plan.result.is_some() {
+        return false;
+    }
 
-    // A node name may precede the command.
-    let text = text.to_uppercase();
-    (text.contains("HGETALL ") || text.contains("CONFIG GET ")) && operation.get("result").is_none()
+    // With a grammar, the template lists all alternatives, so the command need not come first.
+    let text = String::from_iter(step.request.parts.iter().map(Part::source)).to_uppercase();
+    let words = Vec::from_iter(text.split_whitespace());
+    words
+        .windows(2)
+        .any(|pair| matches!(pair, ["HGETALL", _] | ["CONFIG", "GET"]))
 }
 
 type Paths = BTreeSet<Vec<String>>;
@@ -289,7 +294,10 @@ mod tests {
             operations.hash = { request = "hgetall k", compare = true }
             operations.last = { request = ["PING", { send = "HGETALL k" }], compare = true }
             operations.config = { request = "CONFIG GET *", compare = true }
+            operations.node = { request = "n1 HGETALL {key}", compare = true }
             operations.set = { request = "SMEMBERS k", compare = true }
+            operations.shell = { request = "$ redis-cli HGETALL k | names", compare = true }
+            operations.filter = { request = "HGETALL k", result = ".[1:]", compare = true }
         "#;
         let file = ClusterFile::from_text(text, ".".as_ref()).unwrap();
         let sorted = |operation: &'static str, answer| {
@@ -297,10 +305,12 @@ mod tests {
             to_json(&tolerances.normalise(&operation.into(), answer).unwrap()).to_string()
         };
 
-        for operation in ["hash", "last", "config"] {
+        for operation in ["hash", "last", "config", "node"] {
             assert_eq!(sorted(operation, "[4,1,2,3]"), "[2,3,4,1]", "{operation}");
         }
-        assert_eq!(sorted("set", "[4,1,2,3]"), "[1,2,3,4]");
+        for operation in ["set", "shell", "filter"] {
+            assert_eq!(sorted(operation, "[4,1,2,3]"), "[1,2,3,4]", "{operation}");
+        }
     }
 
     fn normalised_equally(sort: &[&str], one: &str, other: &str) -> bool {

@@ -67,7 +67,7 @@ impl Plans {
             services: reader.services,
             transports: [reader.transport].into(),
             value_rules,
-            tolerances: Tolerances::read(file)?,
+            tolerances: Tolerances::read(file, &calls)?,
             has_api: file.check.api.is_some(),
             operations,
             calls,
