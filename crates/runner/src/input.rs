@@ -4,7 +4,7 @@ use std::path::Path;
 
 use modelfuzz_core::schedule::codec::CHOICE_BYTES;
 use modelfuzz_core::schedule::text::TextFormat;
-use modelfuzz_core::schedule::{Choice, ChoiceKind, Schedule};
+use modelfuzz_core::schedule::{ChoiceKind, Schedule};
 use modelfuzz_core::{Options, Target};
 use modelfuzz_engine::failure::{KnownFailures, SPEC, Signature};
 use modelfuzz_report::{join_options, printable, quoted_or};
@@ -229,23 +229,14 @@ fn parse_head(
 /// Returns the text file beside a libFuzzer input, if both have the same schedule.
 fn text_beside(path: &str, bytes: &[u8], format: &TextFormat) -> Option<ReproFile> {
     let recorded = read_repro_file(&text_path(Path::new(path)), format)?;
-    let choices = Schedule::from_bytes(bytes, usize::MAX).0;
 
     // The text omits choices beyond `--max-choices`, so compare prefixes. An empty schedule would
     // be a prefix of anything, so it matches only an empty input.
-    let prefix = &recorded.schedule.0;
-    if prefix.len() > choices.len() || prefix.is_empty() != choices.is_empty() {
-        return None;
-    }
+    let mut prefix = Schedule::from_bytes(bytes, usize::MAX);
+    prefix.0.truncate(recorded.schedule.0.len().max(1));
 
-    // An ambiguous grammar has several encodings of one request.
-    let show = |choice: &Choice| format.show(*choice).to_string();
-    let is_same = |(one, other)| one == other || show(one) == show(other);
-    if prefix.iter().zip(&choices).all(is_same) {
-        Some(recorded)
-    } else {
-        None
-    }
+    let is_same = format.are_equivalent(&recorded.schedule, &prefix);
+    is_same.then_some(recorded)
 }
 
 /// Returns the header of the text file next to a binary schedule, if the schedule contains calls.

@@ -264,8 +264,9 @@ pub(crate) fn has_text_name(path: &str) -> bool {
 
 /// Writes a schedule as text. An existing file with the same schedule is left untouched.
 pub(crate) fn write_repro_file(path: &Path, file: &ReproFile) -> Result<(), CommandError> {
-    if read_repro_file(path, &file.text_format)
-        .is_some_and(|existing| existing.schedule == file.schedule)
+    let format = &file.text_format;
+    if let Some(existing) = read_repro_file(path, format)
+        && format.are_equivalent(&existing.schedule, &file.schedule)
     {
         return Ok(());
     }

@@ -66,7 +66,8 @@ pub(crate) fn follow(
     };
 
     // A failure that the options cut off is not fixed.
-    if input.schedule != file.schedule || input.disabled.is_some() {
+    let format = &input.text_format;
+    if !format.are_equivalent(&input.schedule, &file.schedule) || input.disabled.is_some() {
         return Ok(None);
     }
 

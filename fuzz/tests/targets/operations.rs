@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::runner::{CRASH, Directory, FAILURE, Output, RANDOM, SUCCESS, USAGE, repository};
+use crate::runner::{CRASH, Directory, FAILURE, Output, RANDOM, SUCCESS, USAGE, bytes, repository};
 use crate::shared_library::{CONFIG, SPEC, compile, library};
 
 /// Options that make the guide's store serve reads from its replicas.
@@ -198,6 +198,22 @@ fn a_text_file_survives_a_new_operation_before_the_others() {
     output.reports(&format!(
         "if you have changed the operations since then, use {file}.txt"
     ));
+}
+
+#[test]
+fn an_input_matches_its_text_file_however_it_encodes_a_call() {
+    let directory = store();
+
+    // Both calls use key 0, and have an argument byte that their operation ignores.
+    let schedule = "call 1 n1 0 2 9\ntimeout n1\ncall 2 n2 1 4 9";
+    directory.write("input", bytes(schedule));
+    run(&directory, &format!("input {STALE}"), CRASH);
+
+    let output = run(&directory, &format!("replay input {STALE}"), FAILURE);
+    output.reports("still fails");
+
+    let output = run(&directory, &format!("input {STALE}"), CRASH);
+    assert!(!output.stderr.contains("already exists"), "{output:#?}");
 }
 
 #[test]

@@ -30,8 +30,9 @@
 //! # Ok::<(), modelfuzz_core::schedule::text::TextError>(())
 //! ```
 //!
-//! Operands are printed as stored, so the text round-trips exactly. A three-node schedule may
-//! therefore contain `n14->n3`, which [`LinkRef::resolve`] maps to an actual link.
+//! Operands are printed as stored. A three-node schedule may therefore contain `n14->n3`, which
+//! [`LinkRef::resolve`] maps to an actual link. The text round-trips exactly, except for named
+//! calls: see [`TextFormat::are_equivalent`].
 
 use std::collections::BTreeSet;
 use std::error::Error;
@@ -103,6 +104,14 @@ impl TextFormat {
     /// Formats a schedule, one choice per line.
     pub fn show_schedule(&self, schedule: &Schedule) -> String {
         Vec::from_iter(schedule.0.iter().map(|choice| self.show(*choice))).join("\n")
+    }
+
+    /// Returns whether two schedules have the same text, and therefore the same effect.
+    ///
+    /// Use this instead of `==` if only one of them was read from text. A call has many encodings,
+    /// because indices wrap around, spare bytes are ignored, and a grammar can be ambiguous.
+    pub fn are_equivalent(&self, one: &Schedule, other: &Schedule) -> bool {
+        one == other || self.show_schedule(one) == self.show_schedule(other)
     }
 
     /// Returns the names of the faults and operations in `choices`, such as `partition` and `put`.

@@ -155,10 +155,12 @@ impl Files<'_> {
     fn is_fresh(&mut self, failure: &StoredFailure) -> bool {
         let recent = self.state.recent.get(&failure.signature);
         let is_current = !self.state.is_outdated && recent.is_some_and(|it| it.count > 0);
+
+        let format = &self.campaign.format;
         let is_untouched = failure.failing.turns == 0
-            && self
-                .read(failure)
-                .is_some_and(|file| file.schedule == failure.failing.schedule());
+            && self.read(failure).is_some_and(|file| {
+                format.are_equivalent(&file.schedule, &failure.failing.schedule())
+            });
 
         is_current
             && is_untouched
