@@ -214,6 +214,10 @@ fn an_input_matches_its_text_file_however_it_encodes_a_call() {
 
     let output = run(&directory, &format!("input {STALE}"), CRASH);
     assert!(!output.stderr.contains("already exists"), "{output:#?}");
+
+    // The fix makes replicas read the primary's copy.
+    change_store(&directory, "node[step->node].memory", "node[PRIMARY].disk");
+    run(&directory, &format!("replay input {STALE}"), SUCCESS).reports("fixed: ");
 }
 
 #[test]
