@@ -71,10 +71,19 @@ impl Cluster {
 
     /// Records an error if the client program can no longer answer calls. Otherwise all later calls
     /// would have unknown outcomes, and the execution would check nothing.
-    pub(crate) fn check_client_program(&self) {
+    pub(crate) fn check_client_program(&mut self) {
         let Some(id) = self.client_program() else {
             return;
         };
+
+        // A wrong result is the most likely one to break the client, and would go unchecked.
+        if let Some(report) = self.output.dead_thread(id) {
+            return self.setup_errors.add_error(format!(
+                "a thread of the client program ended with an uncaught error{report}\n\
+                 help: the client program must report every reply, even an unexpected one. If this \
+                 thread handles no calls, add a known failure with an `exception` pattern"
+            ));
+        }
 
         let node = &self.nodes[id.index()];
         let problem = if self.clients.has_lost_program() {

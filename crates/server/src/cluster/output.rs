@@ -62,6 +62,8 @@ struct Text {
     process_start: usize,
     /// The signature of the crash that the current process has begun to report.
     crash: Option<String>,
+    /// Whether the client program has reported a dead thread since the last check.
+    has_dead_thread: bool,
     /// The log templates that the current process has printed in this execution.
     kinds: BTreeSet<u64>,
 }
@@ -144,6 +146,11 @@ impl Output {
                 self.tolerated.extend(entry);
                 entry.is_some()
             });
+        }
+
+        if self.machines[id.index()].role.kind == RoleKind::Client {
+            let printed = String::from_utf8_lossy(&lines);
+            text.has_dead_thread |= printed.lines().any(crash_report::is_thread_death);
         }
 
         self.observe(id, &lines, trace);
@@ -266,6 +273,29 @@ impl Output {
     /// Returns whether the current process of a server has begun to report a crash.
     pub(crate) fn has_crash_report(&self, id: NodeId) -> bool {
         self.texts.get(&id).is_some_and(|text| text.crash.is_some())
+    }
+
+    /// Quotes the first uncaught error in a client thread that no known failure allows.
+    pub(crate) fn dead_thread(&mut self, id: NodeId) -> Option<String> {
+        if !std::mem::take(&mut self.texts.get_mut(&id)?.has_dead_thread) {
+            return None;
+        }
+
+        let printed = self.text_of_process(id).into_owned();
+        let lines = filled_lines(&printed);
+        let start = lines
+            .iter()
+            .position(|line| crash_report::is_thread_death(line))?;
+
+        // Python names the exception only after the stack trace.
+        for report in lines[start..].chunk_by(|_, next| !crash_report::is_thread_death(next)) {
+            let find = |line: &&str| self.suppressions.find(Symptom::Exception, line);
+            let Some(entry) = report.iter().find_map(find) else {
+                return Some(self.quote_around(id, report, 0));
+            };
+            self.tolerated.insert(entry);
+        }
+        None
     }
 
     /// Returns whether a known failure allows a server to terminate like this, and counts it if so.

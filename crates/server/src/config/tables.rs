@@ -587,7 +587,7 @@ pub(crate) struct KnownFailureTable {
     pub abort_after: Option<String>,
 
     /// A regular expression for an uncaught Java exception, or for the line that names its thread.
-    /// The execution continues.
+    /// It also applies to an uncaught error in a client program's thread. The execution continues.
     ///
     /// Example: `exception = "InterruptedException"`
     pub exception: Option<String>,

@@ -115,6 +115,15 @@ pub(crate) fn find(
     None
 }
 
+/// Returns whether a line begins a runtime's report that an uncaught error has ended a thread or
+/// task. This covers Python, the JVM, Rust and Ruby, whose processes survive such an error.
+pub(crate) fn is_thread_death(line: &str) -> bool {
+    line.starts_with("Exception in thread ")
+        || line.contains("Task exception was never retrieved")
+        || line.starts_with("thread '") && line.contains(" panicked at ")
+        || line.starts_with("#<Thread:") && line.contains(" terminated with exception")
+}
+
 /// Returns a message without the parts that differ between executions.
 fn stable(message: &str) -> String {
     // In a line of JSON, other fields follow the message.
@@ -561,5 +570,23 @@ mod tests {
              # An error report file with more information is saved as:",
             "JVM crash: SIGSEGV (0xb) in [libjvm.so+#] Unsafe_PutInt+#",
         );
+    }
+
+    #[test]
+    fn a_dead_thread_differs_from_a_logged_error() {
+        for line in [
+            "Exception in thread Thread-2 (handle):",
+            "Exception in thread \"pool-1\" java.lang.NullPointerException",
+            "ERROR:asyncio:Task exception was never retrieved",
+            "thread '<unnamed>' (12) panicked at src/main.rs:4:5:",
+            "#<Thread:0x01 a.rb:1 run> terminated with exception (report_on_exception is true):",
+        ] {
+            assert!(is_thread_death(line), "{line}");
+        }
+
+        assert!(!is_thread_death("Traceback (most recent call last):"));
+        assert!(!is_thread_death(
+            "the server said: thread 'a' panicked at b"
+        ));
     }
 }

@@ -39,6 +39,8 @@ for line in sys.stdin:
     threading.Thread(target=handle, args=[call]).start()
 ";
 
+const KILL_THREAD: &str = "threading.Thread(target=int, args=['NONE']).start()";
+
 fn with_client(misbehaviour: &str, client: &str) -> Setup {
     let lines = format!(
         r#"client.command = ['python3', '-S', '{{here}}/client.py', "{misbehaviour}"]
@@ -85,6 +87,7 @@ fn a_program_that_misbehaves_is_an_error_not_a_failure() {
             "1 / 0",
             "the client program exited with code 1: ZeroDivisionError",
         ),
+        (KILL_THREAD, "ValueError: invalid literal"),
         ("sys.exit()", "the client program exited with code 0"),
         (
             "print('connected', flush=True)",
@@ -116,6 +119,20 @@ fn a_program_that_misbehaves_is_an_error_not_a_failure() {
         assert_contains(&error, expected);
         assert_contains(&error, "\nhelp: ");
         assert!(system.check().is_ok());
+    }
+}
+
+#[test]
+fn a_known_failure_allows_only_its_own_exception_in_a_client_thread() {
+    for (pattern, is_allowed) in [("ValueError", true), ("KeyError", false)] {
+        let setup = with_client(KILL_THREAD, CLIENT);
+        let cluster = std::fs::read_to_string(setup.path("cluster.toml")).unwrap();
+        let known = format!("known_failures.a = {{ exception = '{pattern}', reason = 'a test' }}");
+        setup.write("cluster.toml", format!("{known}\n{cluster}"));
+
+        let mut system = setup.start();
+        outcomes(&setup, &mut *system, "call 99 n1 echo key=key1 to=n1");
+        assert_eq!(system.setup_error().is_none(), is_allowed, "{pattern}");
     }
 }
 
