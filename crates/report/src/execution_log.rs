@@ -1,9 +1,12 @@
 //! Records an execution's observable behaviour, so that two executions can be compared.
 
+use std::collections::BTreeSet;
+
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::system::Applied;
-use modelfuzz_core::trace::Event;
+use modelfuzz_core::trace::{Event, OBSERVATION};
 use modelfuzz_engine::execution::{Observer, Visit};
+use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::regression::reported_fields;
 use modelfuzz_tla::hash::{stable64, stable128};
 use modelfuzz_tla::shorten;
@@ -24,8 +27,10 @@ pub struct LoggedStep {
     pub choice: Option<Choice>,
     /// The events, one line each.
     pub events: Vec<String>,
-    /// The [`reported_fields`] of these events.
+    /// The [`reported_fields`] of these events, and the names of those that the spec has accepted.
     pub reported: Vec<String>,
+    /// The action that the last event names, until the spec accepts it.
+    pub pending_action: Option<String>,
     /// The view fingerprints of the matching spec states.
     pub states: Vec<u64>,
 }
@@ -45,6 +50,20 @@ impl ExecutionLog {
             .iter()
             .flat_map(|step| &step.events)
             .map(String::as_str)
+    }
+
+    /// Lists the state fields and events through which the spec saw a failure, in sorted order.
+    pub(crate) fn reported(&self, failure: &Failure) -> BTreeSet<&String> {
+        let mut names = BTreeSet::from_iter(self.steps.iter().flat_map(|step| &step.reported));
+
+        // The spec has either rejected or ignored an action that is still pending. A failure names
+        // its event with or without the fields.
+        if let Some(step) = self.steps.last()
+            && step.pending_action.as_deref() == failure.event.split('(').next()
+        {
+            names.extend(&step.pending_action);
+        }
+        names
     }
 
     /// Returns a hash of the whole log, which is the same in all processes and versions.
@@ -110,13 +129,21 @@ impl Observer for ExecutionLog {
     }
 
     fn event(&mut self, event: &Event) {
-        self.current_step().reported.extend(reported_fields(event));
+        let step = self.current_step();
         let line = event.to_string().replace(['\n', '\r'], " ");
-        self.current_step().events.push(line);
+        step.events.push(line);
+        step.reported.extend(reported_fields(event));
+
+        let is_action = event.report.is_none() && !event.name.starts_with(OBSERVATION);
+        step.pending_action = is_action.then(|| event.name.to_string());
     }
 
     fn visit(&mut self, visit: Visit<'_>) {
-        self.current_step().states.push(visit.to);
+        let step = self.current_step();
+        step.states.push(visit.to);
+
+        let accepted = step.pending_action.take_if(|name| name == visit.action);
+        step.reported.extend(accepted);
     }
 }
 

@@ -193,11 +193,8 @@ impl ReproFile {
         }
 
         let mut reported = Vec::new();
-        if failure.is_some_and(|failure| failure.signature.depends_on_spec_state()) {
-            let fields = log.steps.iter().flat_map(|step| &step.reported);
-            reported.extend(fields.map(|field| one_line(field)));
-            reported.sort_unstable();
-            reported.dedup();
+        if let Some(failure) = failure.filter(|it| it.signature.depends_on_spec_state()) {
+            reported.extend(log.reported(failure).iter().map(|name| one_line(name)));
         }
 
         ReproFile {

@@ -5,11 +5,12 @@
 //!
 //! 1. the schedule as it is written;
 //! 2. following its [`Script`], which identifies messages by their contents;
-//! 3. following variations of the script.
+//! 3. following variations of the script;
+//! 4. random schedules, if the spec has not yet seen all recorded events again.
 //!
 //! If nothing fails, "fixed" still needs evidence: the recorded check has run and held with the
 //! recorded settings, and the scenario has taken place, with operations that still succeed and nodes that
-//! still report the same fields.
+//! still report the same fields and events.
 
 mod follower;
 mod observed;
@@ -19,7 +20,7 @@ mod similarity;
 mod unrecorded;
 mod variations;
 
-use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::schedule::{Rng, Schedule};
 use modelfuzz_core::{Runtime, without_numbers};
 
 pub use observed::reported_fields;
@@ -30,6 +31,7 @@ pub use unrecorded::Unrecorded;
 use crate::execution::SetUpError;
 use crate::failure::{CRASH, Failure, KnownFailures, Signature};
 use crate::runner::Runner;
+use crate::scheduler::Factory;
 use follower::{Attempt, Gap, Manner, Missing, follow};
 use observed::Observed;
 
@@ -51,7 +53,7 @@ pub struct StoredFailure<'a> {
     pub setup: RecordedSetup,
     /// The calls that succeeded, as the index of their choice and the name of their operation.
     pub successes: Vec<(usize, &'a str)>,
-    /// The [`reported_fields`] of the execution, if the spec found the failure.
+    /// The [`reported_fields`] and the names of the checked events, if the spec found the failure.
     pub reported: &'a [String],
     /// The 1-based number of the choice that, according to the user, a fix has made impossible.
     pub fixed_at: Option<usize>,
@@ -122,7 +124,7 @@ pub fn check(runner: &mut Runner<'_>, stored: StoredFailure<'_>) -> Result<Outco
         );
     }
 
-    let lost_field = check.lost_field();
+    let lost_report = check.lost_report();
     let (runner, stored) = (check.runner, check.stored);
     runner.allow_choices(outcome.schedule.0.len());
     if outcome.verdict == Verdict::Fixed
@@ -130,7 +132,7 @@ pub fn check(runner: &mut Runner<'_>, stored: StoredFailure<'_>) -> Result<Outco
             .evidence(&outcome.schedule)?
             .unknown_replay(stored.signature, stored.obligation)
             .or_else(|| stored.setup.change(runner, stored.schedule))
-            .or(lost_field)
+            .or(lost_report)
     {
         (outcome.verdict, outcome.text) = (Verdict::Unchecked, text.trim_end().to_owned());
     }
@@ -184,6 +186,10 @@ impl Check<'_, '_> {
             ));
         }
 
+        if let Some(attempt) = self.look_for_lost_actions(count)? {
+            return Ok(still_fails(attempt, "in a random schedule"));
+        }
+
         let progress = |attempt: &Attempt| attempt.gap.as_ref().map_or(usize::MAX, |gap| gap.index);
         let closest = followed.into_iter().max_by_key(progress).unwrap_or(plain);
         Ok(self.conclude(closest, count))
@@ -206,6 +212,36 @@ impl Check<'_, '_> {
             let attempt = follow(self.runner, script, manner, &mut self.observed)?;
             if self.reproduces(&attempt) {
                 return Ok(Some(attempt));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Runs random schedules until every recorded event has been checked again, because a fix often
+    /// prevents the rejected event in the whole scenario. Returns one that reproduces the failure.
+    fn look_for_lost_actions(&mut self, count: usize) -> Result<Option<Attempt>, SetUpError> {
+        let description = self.runner.target().description();
+        let factory = Factory::new(&description, self.runner.execution().profile());
+        let rng = &mut Rng::new(0);
+
+        for _ in 0..count {
+            if self.lost_report().is_none() {
+                break;
+            }
+
+            let schedule = factory.random_schedule(rng, self.runner.options().max_choices);
+            let mut observed = Observed::default();
+            let failure = self.runner.run(&schedule, &mut observed)?;
+            self.observed.actions.extend(observed.actions);
+
+            // Other failures are unrelated to the scenario, and are left to the next search.
+            let failure = failure.filter(|it| has_signature(it, self.stored.signature));
+            if failure.is_some() {
+                return Ok(Some(Attempt {
+                    schedule,
+                    failure,
+                    gap: None,
+                }));
             }
         }
         Ok(None)
@@ -281,14 +317,16 @@ impl Check<'_, '_> {
         })
     }
 
-    /// Describes a recorded state field that no attempt has reported. The spec cannot reject what it
-    /// no longer sees.
-    fn lost_field(&self) -> Option<String> {
+    /// Describes a recorded state field or event that has not reached the spec in any attempt. The
+    /// spec cannot reject what it no longer sees.
+    fn lost_report(&self) -> Option<String> {
+        let (fields, actions) = (&self.observed.fields, &self.observed.actions);
         let mut recorded = self.stored.reported.iter();
-        let field = recorded.find(|field| !self.observed.fields.contains(*field))?;
+        let name = recorded.find(|name| !fields.contains(*name) && !actions.contains(*name))?;
 
         Some(format!(
-            "unknown: the recorded failure does not occur, but `{field}` is no longer reported\n\
+            "unknown: the recorded failure does not occur, but `{name}` is no longer reported \
+             to the spec\n\
              help: report it again, or accept the change by removing it from the file's \
              `# reported` line"
         ))

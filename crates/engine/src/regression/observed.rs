@@ -1,10 +1,10 @@
-//! Finds the operations that succeed, and the state fields that the nodes report.
+//! Finds the operations that succeed, the reported state fields, and the actions that the spec takes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use modelfuzz_core::trace::{Event, Value, call_number};
 
-use crate::observer::Observer;
+use crate::observer::{Observer, Visit};
 
 /// An observer that can watch any number of executions.
 #[derive(Debug, Default)]
@@ -15,6 +15,8 @@ pub(super) struct Observed {
     pub operations: BTreeSet<String>,
     /// The [`reported_fields`] of all events.
     pub fields: BTreeSet<String>,
+    /// The actions that the spec has taken.
+    pub actions: BTreeSet<String>,
 }
 
 /// Lists the fields of an event's state report, as in `n2.term`.
@@ -41,5 +43,9 @@ impl Observer for Observed {
             ("observe Returned", _) => self.operations.extend(self.called.remove(&number())),
             _ => {}
         }
+    }
+
+    fn visit(&mut self, visit: Visit<'_>) {
+        self.actions.insert(visit.action.to_owned());
     }
 }

@@ -8,7 +8,9 @@ use modelfuzz_engine::minimize::{self, FailedRun};
 use modelfuzz_engine::observer::Observer;
 use modelfuzz_engine::regression::Recorder;
 use modelfuzz_engine::runner::Runner;
-use modelfuzz_report::{Explanation, Recording, ReproFile, Subject, file_name, html, text};
+use modelfuzz_report::{
+    ExecutionLog, Explanation, Recording, ReproFile, Subject, file_name, html, text,
+};
 
 use super::determinism::DETERMINISM_HELP;
 use super::{TestError, stored};
@@ -39,7 +41,8 @@ pub fn report_new(
         .map_or(found.schedule, |minimized| &minimized.schedule);
 
     let mut recorder = Recorder::default();
-    let explanation = explain(runner, schedule, &mut recorder)?;
+    let mut log = ExecutionLog::default();
+    let explanation = explain(runner, schedule, &mut (&mut log, &mut recorder))?;
     let failure = explanation.failure.as_ref().unwrap_or(&found.failure);
     let mut report = format!(
         "modelfuzz found a failure in {} on run {}",
@@ -66,11 +69,11 @@ pub fn report_new(
     }
 
     if let Some(directory) = directory {
-        // Omit the events, because fixing the bug will change them.
         let mut file = ReproFile::new(runner.target(), runner.options(), schedule);
         file.nodes = Some(runner.execution().nodes().to_string());
         if explanation.failure.is_some() {
             file.script = Some(recorder.into_script(schedule));
+            file = file.with_execution(&log, Some(failure));
         }
         report += &store(directory, &file.with_signature(&failure.signature));
     }

@@ -1,11 +1,13 @@
 //! Events and state reports that do not fit the spec, and how they are reported.
 
 use std::collections::BTreeMap;
+use std::fs;
 
 use modelfuzz::{
     ChoiceKind, Context, Event, Node, NodeId, Simulation, SpecFiles, Summary, TestError,
 };
 use serde::Serialize;
+use tempfile::TempDir;
 
 const SPEC: &str = r"---- MODULE Tiny ----
 EXTENDS Naturals
@@ -190,4 +192,89 @@ fn a_report_shows_the_inferred_steps_and_the_rejected_change() {
         " reports count = 1\n",
     ];
     assert_failure(&tiny(None, &[0, 2, 1], ""), &expected);
+}
+
+#[test]
+fn a_bug_is_not_fixed_by_hiding_it_from_the_spec() {
+    let cases = [
+        (Some(event("Answer")), &[][..], "", "Answer"),
+        (Some(event("Add")), &[], "INVARIANT Even", "Add"),
+        (None, &[0, 1, 0], "", "n1.count"),
+    ];
+
+    for (event, counts, checks, name) in cases {
+        let directory = tempfile::tempdir().unwrap();
+        let error = |simulation: Simulation<Tiny>, runs| {
+            let test = modelfuzz::test(&simulation).failures(directory.path());
+            test.runs(runs).try_run().unwrap_err().to_string()
+        };
+        error(tiny(event, counts, checks), 20);
+
+        let text = error(tiny(None, &[], checks), 0);
+        let expected = format!("`{name}` is no longer reported");
+        assert!(text.contains(&expected), "{text}");
+    }
+}
+
+/// Prepares on a tick, and commits on a timeout.
+struct Eager {
+    may_commit: bool,
+}
+
+impl Node for Eager {
+    type Message = ();
+
+    const HAS_TICKS: bool = true;
+
+    fn tick(&mut self, cx: &mut Context<'_, Self>) {
+        self.may_commit = true;
+        cx.emit(Event::new("Prepare"));
+    }
+
+    fn timeout(&mut self, cx: &mut Context<'_, Self>) {
+        if self.may_commit {
+            cx.emit(Event::new("Commit"));
+        }
+    }
+
+    fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
+}
+
+const EAGER_SPEC: &str = r"---- MODULE Eager ----
+VARIABLES prepared, committed
+Init == prepared = FALSE /\ committed = FALSE
+Prepare == prepared' = TRUE /\ UNCHANGED committed
+Commit == prepared /\ committed' = TRUE /\ UNCHANGED prepared
+Next == Prepare \/ Commit
+Open == ~committed
+====";
+
+fn run_eager(may_commit: bool, checks: &str, failures: &TempDir) -> Result<Summary, TestError> {
+    let config = ("Eager.cfg", &*format!("INIT Init NEXT Next {checks}"));
+    let spec = SpecFiles::new([("Eager.tla", EAGER_SPEC)], "Eager.tla", config);
+    let simulation = Simulation::new("eager", move |_| Eager { may_commit })
+        .disable(&[ChoiceKind::Crash])
+        .spec(spec);
+
+    let test = modelfuzz::test(&simulation).failures(failures.path());
+    test.runs(20).try_run()
+}
+
+#[test]
+fn a_fix_may_prevent_the_rejected_event_in_the_recorded_scenario() {
+    let failures = tempfile::tempdir().unwrap();
+    let text = run_eager(true, "", &failures).unwrap_err().to_string();
+    assert!(text.contains("Commit needs prepared"), "{text}");
+
+    assert_eq!(run_eager(false, "", &failures).unwrap().fixed.len(), 1);
+}
+
+#[test]
+fn a_stored_failure_also_needs_the_events_that_led_to_it() {
+    let failures = tempfile::tempdir().unwrap();
+    run_eager(false, "INVARIANT Open", &failures).unwrap_err();
+
+    let file = fs::read_dir(&failures).unwrap().next().unwrap().unwrap();
+    let text = fs::read_to_string(file.path()).unwrap();
+    assert!(text.contains("# reported Commit Prepare\n"), "{text}");
 }
