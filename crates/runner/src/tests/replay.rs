@@ -131,6 +131,14 @@ fn text_files_contain_their_options_and_show_later_changes() {
         .unwrap()
         .replace("--inject=bad", "")
         .replace("# spec 1:", "# spec 1:f");
+
+    // This fix removes the event `Bad` altogether, which the user must confirm.
+    let unconfirmed = directory.file("unconfirmed", fixed.as_bytes());
+    let (_, err, exit) = run_line(&format!("replay {unconfirmed}"));
+    assert!(err.contains("`Bad` is no longer reported"), "{err}");
+    assert_eq!(exit, Exit::Unknown);
+
+    let fixed = fixed.replace("# reported Add Bad", "# reported Add");
     let fixed = directory.file("fixed", fixed.as_bytes());
     let (_, err, exit) = run_line(&format!("replay {fixed}"));
     let notes = "note: the spec has changed since the schedule was recorded
