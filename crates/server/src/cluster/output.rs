@@ -136,9 +136,9 @@ impl Output {
             None => return,
         };
         let lines = rest[..length].to_vec();
+        let printed = String::from_utf8_lossy(&lines);
         text.line_start += length;
-        text.kinds
-            .extend(String::from_utf8_lossy(&lines).lines().map(log_template));
+        text.kinds.extend(printed.lines().map(log_template));
 
         if self.machines[id.index()].is_server() && text.crash.is_none() {
             text.look_for_crash(length, &mut |line| {
@@ -149,11 +149,10 @@ impl Output {
         }
 
         if self.machines[id.index()].role.kind == RoleKind::Client {
-            let printed = String::from_utf8_lossy(&lines);
             text.has_dead_thread |= printed.lines().any(crash_report::is_thread_death);
         }
 
-        self.observe(id, &lines, trace);
+        self.observe(id, &printed, trace);
         if let Some(recorded) = &mut self.recorded {
             recorded.push((id, lines));
         }
@@ -194,7 +193,7 @@ impl Output {
     }
 
     /// Appends the events in a node's log lines.
-    fn observe(&mut self, id: NodeId, lines: &[u8], trace: &mut Trace) {
+    fn observe(&mut self, id: NodeId, printed: &str, trace: &mut Trace) {
         let Some(reader) = &self.reader else {
             return;
         };
@@ -204,7 +203,7 @@ impl Output {
             RoleKind::Job => return,
         };
 
-        for line in String::from_utf8_lossy(lines).lines() {
+        for line in printed.lines() {
             match reader.event(line, &node) {
                 Ok(event) => trace.extend(event),
                 // Libraries log errors to the client program's standard error.
@@ -287,10 +286,10 @@ impl Output {
             .iter()
             .position(|line| crash_report::is_thread_death(line))?;
 
-        // Python names the exception only after the stack trace.
         for report in lines[start..].chunk_by(|_, next| !crash_report::is_thread_death(next)) {
-            let find = |line: &&str| self.suppressions.find(Symptom::Exception, line);
-            let Some(entry) = report.iter().find_map(find) else {
+            let find = |line| self.suppressions.find(Symptom::Exception, line);
+            let error = crash_report::thread_error(report);
+            let Some(entry) = find(report[0]).or(error.and_then(find)) else {
                 return Some(self.quote_around(id, report, 0));
             };
             self.tolerated.insert(entry);

@@ -124,6 +124,29 @@ pub(crate) fn is_thread_death(line: &str) -> bool {
         || line.starts_with("#<Thread:") && line.contains(" terminated with exception")
 }
 
+/// Returns the line that names the error, given non-empty lines that begin with a
+/// [thread death](is_thread_death). Unrelated log lines may follow the report.
+pub(crate) fn thread_error<'a>(lines: &[&'a str]) -> Option<&'a str> {
+    // The JVM names the exception in the title.
+    if lines[0].starts_with("Exception in thread \"") {
+        return Some(lines[0]);
+    }
+
+    // Python names it after an indented traceback. In a chain, the last exception is the uncaught one.
+    let links = ["During handling of the above", "The above exception was"];
+    let is_link = |line: &str| links.iter().any(|link| line.starts_with(link));
+    let is_traceback = |line: &str| line.starts_with(' ') || line.starts_with("Traceback (");
+    let is_task = |line: &str| line.starts_with("future: ");
+
+    let rest = lines[1..].iter().copied();
+    let mut rest = rest.filter(|line| !is_traceback(line) && !is_task(line));
+    let mut error = rest.next()?;
+    while rest.next().is_some_and(is_link) {
+        error = rest.next()?;
+    }
+    Some(error)
+}
+
 /// Returns a message without the parts that differ between executions.
 fn stable(message: &str) -> String {
     // In a line of JSON, other fields follow the message.
@@ -588,5 +611,24 @@ mod tests {
         assert!(!is_thread_death(
             "the server said: thread 'a' panicked at b"
         ));
+    }
+
+    #[test]
+    fn the_error_of_a_dead_thread_is_neither_its_cause_nor_a_later_line() {
+        let traceback = "Traceback (most recent call last):\n  File \"a.py\", line 1\n    f()";
+        let link = "During handling of the above exception, another exception occurred:";
+
+        for report in [
+            &format!("Exception in thread a:\n{traceback}\nFatal"),
+            &format!("Exception in thread a:\n{traceback}\nCause\n{link}\n{traceback}\nFatal"),
+            &format!("Task exception was never retrieved\nfuture: <Task>\n{traceback}\nFatal"),
+            "Exception in thread \"a\" Fatal\n\tat A.run(A.java:1)\nCaused by: Cause",
+            "thread 'a' panicked at src/main.rs:4:5:\nFatal",
+            "#<Thread:0x01 a.rb:1 run> terminated with exception:\na.rb:1:in 'f': no (Fatal)",
+        ] {
+            let text = format!("{report}\nretrying\n{traceback}\nLogged");
+            let error = thread_error(&Vec::from_iter(text.lines())).unwrap();
+            assert!(error.contains("Fatal"), "{error} in {report}");
+        }
     }
 }

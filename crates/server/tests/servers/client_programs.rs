@@ -124,8 +124,11 @@ fn a_program_that_misbehaves_is_an_error_not_a_failure() {
 
 #[test]
 fn a_known_failure_allows_only_its_own_exception_in_a_client_thread() {
-    for (pattern, is_allowed) in [("ValueError", true), ("KeyError", false)] {
-        let setup = with_client(KILL_THREAD, CLIENT);
+    let misbehaviour = "t = threading.Thread(name='reaper', target=int, args=['NONE']); \
+        t.start(); t.join(); print('KeyError: retrying', file=sys.stderr)";
+
+    for (pattern, is_allowed) in [("ValueError", true), ("reaper", true), ("KeyError", false)] {
+        let setup = with_client(misbehaviour, CLIENT);
         let cluster = std::fs::read_to_string(setup.path("cluster.toml")).unwrap();
         let known = format!("known_failures.a = {{ exception = '{pattern}', reason = 'a test' }}");
         setup.write("cluster.toml", format!("{known}\n{cluster}"));
