@@ -20,7 +20,7 @@ mod similarity;
 mod unrecorded;
 mod variations;
 
-use modelfuzz_core::schedule::{Rng, Schedule};
+use modelfuzz_core::schedule::{Choice, Rng, Schedule};
 use modelfuzz_core::{Runtime, without_numbers};
 
 pub use observed::reported_fields;
@@ -229,19 +229,25 @@ impl Check<'_, '_> {
                 break;
             }
 
-            let schedule = factory.random_schedule(rng, self.runner.options().max_choices);
+            // The event may depend on an option that varies between schedules.
+            let length = self.runner.options().max_choices;
+            let mut schedule = factory.random_schedule(rng, length);
+            if let Some(&configure @ Choice::Configure(_)) = self.stored.schedule.0.first() {
+                schedule.0.insert(0, configure);
+                schedule.0.truncate(length);
+            }
+
             let mut observed = Observed::default();
             let failure = self.runner.run(&schedule, &mut observed)?;
             self.observed.actions.extend(observed.actions);
 
-            // Other failures are unrelated to the scenario, and are left to the next search.
-            let failure = failure.filter(|it| has_signature(it, self.stored.signature));
-            if failure.is_some() {
-                return Ok(Some(Attempt {
-                    schedule,
-                    failure,
-                    gap: None,
-                }));
+            let attempt = Attempt {
+                schedule,
+                failure,
+                gap: None,
+            };
+            if self.reproduces(&attempt) {
+                return Ok(Some(attempt));
             }
         }
         Ok(None)

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use modelfuzz::{
-    ChoiceKind, Context, Event, Node, NodeId, Simulation, SpecFiles, Summary, TestError,
+    ChoiceKind, Context, Event, Node, NodeId, Options, Simulation, SpecFiles, Summary,
+    TargetOption, TestError,
 };
 use serde::Serialize;
 use tempfile::TempDir;
@@ -219,6 +220,7 @@ fn a_bug_is_not_fixed_by_hiding_it_from_the_spec() {
 /// Prepares on a tick, and commits on a timeout.
 struct Eager {
     may_commit: bool,
+    is_enabled: bool,
 }
 
 impl Node for Eager {
@@ -232,7 +234,7 @@ impl Node for Eager {
     }
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
-        if self.may_commit {
+        if self.is_enabled && self.may_commit {
             cx.emit(Event::new("Commit"));
         }
     }
@@ -250,14 +252,25 @@ Open == ~committed
 ====";
 
 fn run_eager(may_commit: bool, checks: &str, failures: &TempDir) -> Result<Summary, TestError> {
+    let simulation = Simulation::new("eager", move |_| Eager {
+        may_commit,
+        is_enabled: true,
+    });
+    check_eager(simulation, checks, failures, 20)
+}
+
+fn check_eager(
+    simulation: Simulation<Eager>,
+    checks: &str,
+    failures: &TempDir,
+    runs: u64,
+) -> Result<Summary, TestError> {
     let config = ("Eager.cfg", &*format!("INIT Init NEXT Next {checks}"));
     let spec = SpecFiles::new([("Eager.tla", EAGER_SPEC)], "Eager.tla", config);
-    let simulation = Simulation::new("eager", move |_| Eager { may_commit })
-        .disable(&[ChoiceKind::Crash])
-        .spec(spec);
+    let simulation = simulation.disable(&[ChoiceKind::Crash]).spec(spec);
 
     let test = modelfuzz::test(&simulation).failures(failures.path());
-    test.runs(20).try_run()
+    test.runs(runs).try_run()
 }
 
 #[test]
@@ -267,6 +280,32 @@ fn a_fix_may_prevent_the_rejected_event_in_the_recorded_scenario() {
     assert!(text.contains("Commit needs prepared"), "{text}");
 
     assert_eq!(run_eager(false, "", &failures).unwrap().fixed.len(), 1);
+}
+
+#[test]
+fn a_prevented_event_is_looked_for_in_the_recorded_configuration() {
+    let failures = tempfile::tempdir().unwrap();
+    let run = |may_commit| {
+        let settings = |options: &Options| options.is_on("commits");
+        let simulation = Simulation::from_options("eager", settings, move |&is_enabled, _| Eager {
+            may_commit,
+            is_enabled,
+        });
+        let option = TargetOption::varying("commits", &["off", "on"], "commit on a timeout");
+        check_eager(simulation.options([option]), "", &failures, 200)
+    };
+
+    run(true).unwrap_err();
+    assert_eq!(run(false).unwrap().fixed.len(), 1);
+}
+
+#[test]
+fn a_failure_while_looking_for_a_prevented_event_is_reported() {
+    let failures = tempfile::tempdir().unwrap();
+    run_eager(true, "", &failures).unwrap_err();
+
+    let error = run_eager(false, "INVARIANT Open", &failures).unwrap_err();
+    assert!(error.to_string().contains("fails differently"), "{error}");
 }
 
 #[test]
