@@ -19,6 +19,10 @@ use crate::{CommandError, MinimizeLimits, Runner, Settings};
 /// The signals that usually come from another process.
 const EXTERNAL_SIGNALS: [i32; 4] = [libc::SIGHUP, libc::SIGINT, libc::SIGKILL, libc::SIGTERM];
 
+/// The number of choices after which a child gets no further schedule. The time for reading its task
+/// counts towards the startup timeout, so it must not grow with the corpus.
+const BATCH_CHOICES: usize = 20_000;
+
 /// Carries out [`Task::Execute`] in the child process.
 pub(super) fn send_all(
     target: &dyn Target,
@@ -92,13 +96,12 @@ impl ChildRunner {
 
         // After a crash, a new process continues with the next schedule.
         while all.len() < schedules.len() {
-            let rest = &schedules[all.len()..];
-            let child = self
-                .0
-                .run(Task::Execute(rest.iter().map(Schedule::to_bytes).collect()))?;
+            let batch = first_batch(&schedules[all.len()..]);
+            let task = Task::Execute(batch.iter().map(Schedule::to_bytes).collect());
+            let child = self.0.run(task)?;
 
             // The child could not set up the system, which is not the schedule's fault.
-            let outcomes = outcomes(&child, rest);
+            let outcomes = outcomes(&child, batch);
             if outcomes.is_empty() {
                 return Err(CommandError::usage(format!(
                     "the system did not start in a child process: {}\n{}",
@@ -115,6 +118,18 @@ impl ChildRunner {
     pub(crate) fn run(&self, schedule: &Schedule) -> Result<ChildOutcome, CommandError> {
         Ok(self.run_all(std::slice::from_ref(schedule))?.remove(0))
     }
+}
+
+/// Returns the schedules for the next child. They include the first one, however long it is.
+fn first_batch(schedules: &[Schedule]) -> &[Schedule] {
+    let mut choices = 0;
+    for (index, schedule) in schedules.iter().enumerate() {
+        choices += schedule.0.len();
+        if choices >= BATCH_CHOICES {
+            return &schedules[..=index];
+        }
+    }
+    schedules
 }
 
 /// Returns the outcome of each execution that a child has begun.
@@ -208,6 +223,14 @@ mod tests {
     use modelfuzz_core::schedule::NodeRef;
 
     use super::*;
+
+    #[test]
+    fn a_batch_is_bounded_but_never_empty() {
+        for (choices, expected) in [(0, 5), (BATCH_CHOICES / 2, 2), (2 * BATCH_CHOICES, 1)] {
+            let schedules = vec![Schedule(vec![Choice::Heal; choices]); 5];
+            assert_eq!(first_batch(&schedules).len(), expected, "{choices} choices");
+        }
+    }
 
     #[test]
     fn the_messages_show_how_far_each_execution_got() {
