@@ -64,8 +64,7 @@ pub fn report_new(
         .as_ref()
         .is_some_and(|minimized| !minimized.complete)
     {
-        report += "note: the minimiser reached its limit; `modelfuzz minimize` can continue
-";
+        report += "note: the minimiser reached its limit; `modelfuzz minimize` can continue\n";
     }
 
     if let Some(directory) = directory {
