@@ -23,6 +23,8 @@ pub struct Obligation {
 /// How soon an obligation should hold in a working setup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Need {
+    /// Within a few executions, and no execution may leave it undecided.
+    Always,
     /// Within a few executions.
     Soon,
     /// At some point in a long search.

@@ -6,6 +6,7 @@
 #![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 
 mod campaigns;
+mod client_programs;
 mod controls;
 #[cfg(feature = "shared_library")]
 mod libraries;

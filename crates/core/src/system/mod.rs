@@ -16,6 +16,7 @@ pub use pending::{Pending, PendingLinks};
 pub use stable_check::{CHECKED, Patience, Progress, StableCheck};
 
 use crate::node::{NodeId, NodeSet};
+use crate::obligation::Checked;
 use crate::schedule::{Choice, Configuration};
 use crate::trace::{Trace, Value};
 use crate::{CheckError, TargetError};
@@ -269,6 +270,11 @@ pub trait Processes {
         _: &mut Trace,
     ) -> Progress {
         Progress::Done(Vec::new())
+    }
+
+    /// Lists what became of the obligations that need the whole execution, after it has passed.
+    fn check_at_end(&mut self) -> Vec<(String, Checked)> {
+        Vec::new()
     }
 
     /// Lists the negative controls that the setup's checks should notice.

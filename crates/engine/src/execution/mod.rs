@@ -292,6 +292,12 @@ impl Execution {
         observer.before_stop(&mut *self.system);
         let stable_choices = stable_choices?;
 
+        if let Some(processes) = self.system.processes() {
+            for (obligation, checked) in processes.check_at_end() {
+                observer.checked(&obligation, &checked);
+            }
+        }
+
         self.system.stop();
         self.check_recorded_assertions(observer)
             .map_err(|failure| Failure {

@@ -60,8 +60,7 @@ impl Totals {
         }
     }
 
-    /// Records a mismatch that may or may not be a bug. Its obligation never holds, so that other
-    /// executions cannot outvote it.
+    /// Records a mismatch that may or may not be a bug. Other executions cannot outvote it.
     pub(super) fn record_undecided(&mut self, failure: &Failure) {
         let (FailureKind::Undecided(doubt), Some(name)) =
             (&failure.kind, failure.obligation.as_deref())
@@ -71,7 +70,7 @@ impl Totals {
 
         let claim = "every mismatch is decided";
         self.ledger
-            .declare(Obligation::new(name, Need::Eventually, claim, &doubt.help));
+            .declare(Obligation::new(name, Need::Always, claim, &doubt.help));
 
         let undecided = Checked::Undecided(doubt.limit.clone().into());
         self.ledger.record(name, &undecided);

@@ -45,7 +45,7 @@ impl Ledger {
             let mut help = first.obligation.help.clone();
 
             text += &if first.undecided > 0 {
-                if !first.obligation.name.starts_with(UNDECIDED_PREFIX) {
+                if first.obligation.need != Need::Always {
                     help =
                         "use shorter schedules, for example with a lower --max-choices".to_owned();
                 }

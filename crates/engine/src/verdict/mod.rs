@@ -34,7 +34,8 @@ pub enum Scope {
 pub enum Verdict {
     /// An execution has failed.
     Violated,
-    /// The obligation never held, or was undecided at least as often as it held.
+    /// The obligation never held, or was undecided at least as often as it held. For
+    /// [`Need::Always`], once is enough.
     Unknown,
     /// The same, for an optional obligation.
     NeverHeld,
@@ -68,9 +69,11 @@ pub struct Tally {
 impl Tally {
     /// Judges the counts.
     pub fn verdict(&self) -> Verdict {
+        let has_doubt = self.obligation.need == Need::Always && self.undecided > 0;
+
         if self.violated > 0 {
             Verdict::Violated
-        } else if self.held > self.undecided {
+        } else if self.held > self.undecided && !has_doubt {
             Verdict::Passed
         } else if self.waiver.is_some() {
             Verdict::Waived
@@ -84,7 +87,7 @@ impl Tally {
     /// Returns whether a longer run is unlikely to provide the evidence.
     fn is_beyond_setup(&self, executions: u64) -> bool {
         let enough = match self.obligation.need {
-            Need::Soon => SOON,
+            Need::Always | Need::Soon => SOON,
             Need::Eventually | Need::Optional => EVENTUALLY,
         };
         self.obligation.obstacle.is_some() || self.undecided > 0 || executions >= enough

@@ -43,6 +43,12 @@ fn each_scope_is_held_to_its_own_promise() {
             vec![Checked::Held, Checked::Held, UNDECIDED],
             [true, false, false],
         ),
+        (Need::Always, vec![Checked::Held], [false; 3]),
+        (
+            Need::Always,
+            vec![Checked::Held, Checked::Held, UNDECIDED],
+            [true; 3],
+        ),
     ] {
         let verdicts = |waivers| {
             let ledger = ledger(need, &outcomes, waivers);

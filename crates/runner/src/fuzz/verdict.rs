@@ -111,6 +111,7 @@ struct ObligationFields {
 #[derive(Serialize, Deserialize)]
 #[serde(remote = "Need")]
 enum NeedNames {
+    Always,
     Soon,
     Eventually,
     Optional,

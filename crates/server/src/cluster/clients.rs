@@ -179,7 +179,7 @@ impl Cluster {
     }
 
     /// Removes all client delays, and returns whether there were any.
-    pub(crate) fn heal_clients(&mut self) -> bool {
+    pub(super) fn heal_clients(&mut self) -> bool {
         self.clients.heal() | !std::mem::take(&mut self.network.delayed).is_empty()
     }
 }

@@ -522,6 +522,20 @@ impl Cluster {
         self.processes.0[id.index()] = None;
     }
 
+    /// Ends every fault except crashes and lost data. Returns whether there were any.
+    pub(crate) fn heal(&mut self, trace: &mut Trace) -> bool {
+        let mut has_effect = self.network.heal() | self.heal_clients();
+        for id in self.ids() {
+            let faults = &mut self.nodes[id.index()].faults;
+            if faults.repair_disk() | faults.end_pauses() {
+                // A thread may be blocked in a slow sync or in a pause.
+                self.run(id, [], trace);
+                has_effect = true;
+            }
+        }
+        has_effect | self.remove_skew(trace)
+    }
+
     /// Kills a process of a running node. `index` must be less than the number of its children.
     pub(crate) fn kill(&mut self, id: NodeId, index: u16, trace: &mut Trace) {
         self.run(id, [Command::Kill { index }], trace);

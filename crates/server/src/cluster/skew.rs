@@ -24,7 +24,7 @@ impl Cluster {
     ///
     /// The clocks catch up with the one that was furthest ahead. Setting a clock back would be a
     /// new fault: servers would wait for hours for the deadlines that they have already computed.
-    pub(crate) fn remove_skew(&mut self, trace: &mut Trace) -> bool {
+    pub(super) fn remove_skew(&mut self, trace: &mut Trace) -> bool {
         let offset = self.max_wall_offset;
         let mut behind = Vec::from_iter(self.machines.iter().map(|machine| machine.id));
         behind.retain(|id| self.nodes[id.index()].wall_offset != offset);

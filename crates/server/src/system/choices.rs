@@ -22,7 +22,7 @@ impl Servers {
             Choice::Tick { node, count } => self.tick(node, count, trace),
             Choice::Call { node, call } => self.call(node, call, trace),
             Choice::Partition { side } => self.partition(side),
-            Choice::Heal => self.heal(trace),
+            Choice::Heal => self.cluster.heal(trace).then_some(Choice::Heal),
             // The cluster was bootstrapped with these settings.
             Choice::Configure(_) => None,
             Choice::Crash { node, unsynced } => {
@@ -224,19 +224,5 @@ impl Servers {
 
         self.cluster.network.partition = Some(side);
         Some(Choice::Partition { side })
-    }
-
-    fn heal(&mut self, trace: &mut Trace) -> Option<Choice> {
-        let mut has_effect = self.cluster.network.heal() | self.cluster.heal_clients();
-        for id in self.cluster.ids() {
-            if self.faults(id).repair_disk() | self.faults(id).end_pauses() {
-                // A thread may be blocked in a slow sync or in a pause.
-                self.cluster.run(id, [], trace);
-                has_effect = true;
-            }
-        }
-        has_effect |= self.cluster.remove_skew(trace);
-
-        if has_effect { Some(Choice::Heal) } else { None }
     }
 }

@@ -7,6 +7,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use modelfuzz_core::node::NodeId;
+use modelfuzz_core::obligation::Checked;
 use modelfuzz_core::schedule::{Choice, Configuration};
 use modelfuzz_core::system::{
     Applied, Control, FunctionCoverage, Movement, Patience, PendingLinks, Processes, Progress,
@@ -27,7 +28,9 @@ use crate::system::comparison::FirstAnswers;
 use crate::system::configurations::Configurations;
 use crate::system::start::Start;
 use crate::system::trial_requests::check_requests;
+use crate::workload::Transport;
 
+mod answers;
 mod bootstrap;
 mod choices;
 mod comparison;
@@ -303,6 +306,20 @@ impl Processes for Servers {
             StableCheck::Availability => self.continue_availability_check(patience, serving, trace),
             StableCheck::Test => self.continue_tests(patience, trace),
             StableCheck::Restart => self.continue_restart_check(patience, trace),
+        }
+    }
+
+    fn check_at_end(&mut self) -> Vec<(String, Checked)> {
+        if !self.file.plans.uses(Transport::Program) {
+            return Vec::new();
+        }
+
+        match self.check_answers() {
+            Ok(checked) => vec![(obligations::ANSWERS.to_owned(), checked)],
+            Err(error) => {
+                self.setup_errors.add_lost_control(error);
+                Vec::new()
+            }
         }
     }
 

@@ -4,13 +4,20 @@ use std::collections::BTreeMap;
 
 use modelfuzz_core::Options;
 use modelfuzz_core::node::NodeId;
-use modelfuzz_core::obligation::Need::{Eventually, Optional, Soon};
+use modelfuzz_core::obligation::Need::{Always, Eventually, Optional, Soon};
 use modelfuzz_core::obligation::Obligation;
 use modelfuzz_core::oracle::OracleKind;
 use modelfuzz_core::system::StableCheck;
 
 use crate::config::{ClusterFile, Role};
+use crate::workload::Transport;
 use crate::workload::test_directory::TestCommand;
+
+pub(super) const ANSWERS: &str = "answers";
+
+pub(super) fn answers_to(operation: &str) -> String {
+    format!("{ANSWERS}/{operation}")
+}
 
 pub(super) fn read(check: StableCheck, read: &str) -> String {
     format!("{}/{read}", check.name())
@@ -70,6 +77,10 @@ pub(crate) fn of(file: &ClusterFile, options: &Options) -> Result<Vec<Obligation
             obligation.obstacle = Some("the options turn off the stable phase".to_owned());
             obligation.help = "add `liveness` to --oracles".to_owned();
         }
+    }
+
+    if file.plans.uses(Transport::Program) {
+        all.extend(of_answers(file));
     }
 
     if file.has_upgrade() && !file.faults.disable.iter().any(|word| word == "upgrade") {
@@ -181,6 +192,22 @@ fn of_availability(file: &ClusterFile, nodes: &[NodeId]) -> Vec<Obligation> {
         .map(|plan| availability_after(&plan.name));
     for name in nodes.iter().copied().map(availability).chain(operations) {
         if file.allows_silence(&name) {
+            all.push(Obligation::new(name, Optional, claim, help));
+        }
+    }
+    all
+}
+
+fn of_answers(file: &ClusterFile) -> Vec<Obligation> {
+    let claim = "the client program answers every call";
+    let help = "report every reply and every error, and check that no thread pool hides an \
+                exception; if an operation may block for ever, waive `answers/OPERATION`";
+    let mut all = vec![Obligation::new(ANSWERS, Always, claim, help)];
+
+    // These parts exist to be waived.
+    for plan in &file.plans.calls {
+        let name = answers_to(&plan.name);
+        if file.waivers().any(|waiver| waiver.covers(&name)) {
             all.push(Obligation::new(name, Optional, claim, help));
         }
     }

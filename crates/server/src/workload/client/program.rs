@@ -5,6 +5,8 @@
 //! {"id":1,"result":{"revision":5}}
 //! ```
 
+use std::collections::BTreeMap;
+
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::trace::{Text, Trace, Value};
 use modelfuzz_loader::protocol::MAX_REPLY_BYTES;
@@ -38,6 +40,8 @@ pub(super) struct Program {
     /// The task of each line that the program has received, and whether the line has an outcome.
     /// The `id` of a line is its position, starting at 1.
     calls: Vec<(TaskId, bool)>,
+    /// The newest task for which each node has returned a result.
+    last_success: BTreeMap<NodeId, TaskId>,
 }
 
 impl Program {
@@ -48,6 +52,7 @@ impl Program {
             recent_bytes: 0,
             has_closed: false,
             calls: Vec::new(),
+            last_success: BTreeMap::new(),
         }
     }
 
@@ -59,6 +64,32 @@ impl Program {
 }
 
 impl Clients {
+    /// Lists the calls that the program has not answered, although their node has served a later
+    /// request.
+    pub(crate) fn overtaken_calls(&self) -> Vec<TaskId> {
+        let mut calls = Vec::new();
+        for (&id, task) in &self.tasks {
+            let last_success = self.program.last_success.get(&task.node);
+            if matches!(task.purpose, Purpose::Call(_))
+                && last_success.is_some_and(|last| *last > id)
+                && self.is_open(id)
+            {
+                calls.push(id);
+            }
+        }
+        calls
+    }
+
+    /// Returns whether the program owes a task an outcome.
+    pub(crate) fn is_open(&self, task: TaskId) -> bool {
+        self.program.calls.contains(&(task, false))
+    }
+
+    /// Returns the operation of an open call.
+    pub(crate) fn operation_of(&self, task: TaskId) -> &str {
+        &self.tasks[&task].plan.name
+    }
+
     pub(super) fn send_to_program(
         &mut self,
         task: TaskId,
@@ -126,6 +157,10 @@ impl Clients {
 
         match answer.content {
             Content::Result(value) => {
+                let node = self.tasks[&id].node;
+                let last = self.program.last_success.entry(node).or_default();
+                *last = id.max(*last);
+
                 self.handle_reply(id, Reply::new(value), answer.client, trace)
             }
             Content::Failed(error) if self.tasks[&id].purpose == Purpose::Read => {

@@ -1,0 +1,81 @@
+//! Detects calls that the client program has dropped.
+//!
+//! ```python
+//! pool.submit(lambda: answer(call, result=int(reply)))
+//! ```
+//!
+//! If a server replies with something unexpected, the future keeps the exception and the call stays
+//! open. That would count as an unknown outcome, so the API spec would never see the wrong reply.
+//!
+//! A correct program can also leave a call open, for example on a half-open connection after a power
+//! failure. It differs in that a connection reset ends the call.
+
+use std::io;
+
+use modelfuzz_core::obligation::Checked;
+use modelfuzz_core::trace::Trace;
+use modelfuzz_loader::protocol::SECOND;
+
+use super::{Servers, obligations};
+use crate::cluster::Cluster;
+use crate::workload::client::{ClientFault, TaskId};
+
+/// The time within which the program must end another call after the reset, in seconds.
+const ANSWER_SECONDS: i64 = 60;
+
+impl Servers {
+    /// Checks that the client program has dropped no call in an execution that is over.
+    pub(super) fn check_answers(&mut self) -> io::Result<Checked> {
+        let clients = &self.cluster.clients;
+        let mut calls = clients.overtaken_calls();
+        calls.retain(|call| {
+            let name = obligations::answers_to(clients.operation_of(*call));
+            !self.file.waivers().any(|waiver| waiver.covers(&name))
+        });
+        if calls.is_empty() {
+            return Ok(Checked::Held);
+        }
+
+        // A correct program may wait until the cluster serves it again.
+        if self.control.is_some() || self.cluster.ids().any(|id| self.cluster.is_down(id)) {
+            return Ok(Checked::Skipped("a server is unavailable".into()));
+        }
+
+        // The copy keeps this check out of the execution's output and core dumps.
+        let mut copy = self.cluster.copy()?;
+        let open = open_after_reset(&mut copy, calls);
+        if copy.failure.is_some() {
+            return Ok(Checked::Skipped("a server is unavailable".into()));
+        }
+
+        let Some(&call) = open.first() else {
+            return Ok(Checked::Held);
+        };
+        let reason = format!(
+            "the client program did not answer a call of `{}`, even {ANSWER_SECONDS} seconds \
+             after a connection reset",
+            self.cluster.clients.operation_of(call)
+        );
+        Ok(Checked::Undecided(reason.into()))
+    }
+}
+
+/// Heals a cluster and resets the client program's connections. Returns the calls that stay open.
+fn open_after_reset(cluster: &mut Cluster, mut calls: Vec<TaskId>) -> Vec<TaskId> {
+    let trace = &mut Trace::new();
+    cluster.heal(trace);
+    for id in cluster.ids() {
+        cluster.add_client_fault(id, ClientFault::Break, trace);
+    }
+
+    // A program may queue its calls, so each answer extends the wait.
+    while !calls.is_empty() {
+        let has_answer = |now: &Cluster| calls.iter().any(|call| !now.clients.is_open(*call));
+        cluster.operate_until(ANSWER_SECONDS * SECOND, has_answer, trace);
+        if !has_answer(cluster) {
+            break;
+        }
+        calls.retain(|call| cluster.clients.is_open(*call));
+    }
+    calls
+}

@@ -1,0 +1,76 @@
+//! Client programs that leave calls open, with and without a good reason.
+
+use super::*;
+
+/// A client whose thread pool hides every exception. It parses values with `PARSE`.
+const CLIENT: &str = r"
+import json, socket, sys, time
+from concurrent.futures import ThreadPoolExecutor
+
+def send(call):
+    path = '/'.join(['', call['operation'], *map(str, call['arguments'].values())])
+    if path == '/set/key1/99':
+        path = '/events'
+    with socket.create_connection(('127.0.0.1', call['port'])) as server:
+        server.sendall(f'GET {path} HTTP/1.1\r\n\r\n'.encode())
+        body = server.recv(999).split(b'\r\n\r\n')[1]
+    return PARSE(body) if call['operation'] == 'get' else None
+
+def handle(call):
+    try:
+        outcome = {'result': send(call)}
+    except (OSError, IndexError) as error:
+        ON_ERROR
+        outcome = {'unknown': str(error)}
+    print(json.dumps({'id': call['id'], **outcome}) + '\n', end='', flush=True)
+
+pool = ThreadPoolExecutor(99)
+for line in sys.stdin:
+    pool.submit(handle, json.loads(line))
+";
+
+fn with_client(words: &str, parse: &str, on_error: &str) -> Project {
+    let project = Project::store(words, &[]);
+    let client = CLIENT.replace("PARSE", parse).replace("ON_ERROR", on_error);
+    project.write("client.py", &client);
+
+    let cluster = format!(
+        "nodes = 1
+        server.command = ['{{here}}/store', '{{port}}', '1', '{words}']
+        client.command = ['/usr/bin/python3', '-S', '{{here}}/client.py']
+        check = {{ api = 'KeyValue', stable_calls = ['set'] }}
+        operations.set = {{ arguments = ['key', 'value'] }}
+        operations.get = {{ arguments = ['key'] }}"
+    );
+    project.write("base.toml", &cluster);
+    project
+}
+
+#[test]
+fn a_dropped_reply_does_not_hide_a_lost_write() {
+    with_client("forget", "json.loads", "").replay(LOST_WRITE, FAILED, "linearizability");
+
+    // `int` cannot parse `null`.
+    let project = with_client("forget", "int", "");
+    project.replay(LOST_WRITE, UNKNOWN, "did not answer a call of `get`");
+    project.search(LOST_WRITE, UNKNOWN, "no thread pool hides an exception");
+
+    for (operation, code) in [("set", UNKNOWN), ("get", PASSED)] {
+        project.configure(&[&format!("waivers.'answers/{operation}' = 'a test'")]);
+        project.replay(LOST_WRITE, code, "");
+    }
+}
+
+#[test]
+fn an_open_call_passes_if_a_connection_reset_ends_it() {
+    // The store never answers this request, and the client has no timeout.
+    let schedule = "call 99 n1 set key=key1";
+
+    for (on_error, code, part) in [
+        ("", PASSED, ""),
+        ("time.sleep(50)", PASSED, ""),
+        ("raise", UNKNOWN, "did not answer a call of `set`"),
+    ] {
+        with_client("", "json.loads", on_error).replay(schedule, code, part);
+    }
+}
