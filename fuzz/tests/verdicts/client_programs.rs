@@ -7,9 +7,12 @@ const CLIENT: &str = r"
 import json, socket, sys, time
 from concurrent.futures import ThreadPoolExecutor
 
+def is_blocking(call):
+    return call['arguments'].get('value') in (98, 99)
+
 def send(call):
     path = '/'.join(['', call['operation'], *map(str, call['arguments'].values())])
-    if path == '/set/key1/99':
+    if is_blocking(call):
         path = '/events'
     with socket.create_connection(('127.0.0.1', call['port'])) as server:
         server.sendall(f'GET {path} HTTP/1.1\r\n\r\n'.encode())
@@ -24,9 +27,9 @@ def handle(call):
         outcome = {'unknown': str(error)}
     print(json.dumps({'id': call['id'], **outcome}) + '\n', end='', flush=True)
 
-pool = ThreadPoolExecutor(99)
-for line in sys.stdin:
-    pool.submit(handle, json.loads(line))
+pool, queue = ThreadPoolExecutor(99), ThreadPoolExecutor(1)
+for call in map(json.loads, sys.stdin):
+    (queue if is_blocking(call) else pool).submit(handle, call)
 ";
 
 fn with_client(words: &str, parse: &str, on_error: &str) -> Project {
@@ -63,8 +66,9 @@ fn a_dropped_reply_does_not_hide_a_lost_write() {
 
 #[test]
 fn an_open_call_passes_if_a_connection_reset_ends_it() {
-    // The store never answers this request, and the client has no timeout.
-    let schedule = "call 99 n1 set key=key1";
+    // The store never answers these requests, and the client has no timeout. It sends the second
+    // only once the first has ended.
+    let schedule = "call 98 n1 set key=key1; call 99 n1 set key=key1";
 
     for (on_error, code, part) in [
         ("", PASSED, ""),

@@ -20,17 +20,17 @@ use super::{Servers, obligations};
 use crate::cluster::Cluster;
 use crate::workload::client::{ClientFault, TaskId};
 
-/// The time within which the program must end another call after the reset, in seconds.
+/// The time within which the program must answer a call after a reset, in seconds.
 const ANSWER_SECONDS: i64 = 60;
 
 impl Servers {
     /// Checks that the client program has dropped no call in an execution that is over.
     pub(super) fn check_answers(&mut self) -> io::Result<Checked> {
         let clients = &self.cluster.clients;
-        let mut calls = clients.overtaken_calls();
-        calls.retain(|call| {
-            let name = obligations::answers_to(clients.operation_of(*call));
-            !self.file.waivers().any(|waiver| waiver.covers(&name))
+        let mut calls = clients.open_calls();
+        calls.retain(|&call| {
+            let name = obligations::answers_to(clients.operation_of(call));
+            clients.is_overtaken(call) && !self.file.waivers().any(|waiver| waiver.covers(&name))
         });
         if calls.is_empty() {
             return Ok(Checked::Held);
@@ -43,12 +43,12 @@ impl Servers {
 
         // The copy keeps this check out of the execution's output and core dumps.
         let mut copy = self.cluster.copy()?;
-        let open = open_after_reset(&mut copy, calls);
+        let dropped = find_dropped(&mut copy, &calls);
         if copy.failure.is_some() {
             return Ok(Checked::Skipped("a server is unavailable".into()));
         }
 
-        let Some(&call) = open.first() else {
+        let Some(call) = dropped else {
             return Ok(Checked::Held);
         };
         let reason = format!(
@@ -60,22 +60,25 @@ impl Servers {
     }
 }
 
-/// Heals a cluster and resets the client program's connections. Returns the calls that stay open.
-fn open_after_reset(cluster: &mut Cluster, mut calls: Vec<TaskId>) -> Vec<TaskId> {
+/// Heals a cluster, and resets the client program's connections until it has answered these calls.
+/// Returns one that stays open.
+fn find_dropped(cluster: &mut Cluster, calls: &[TaskId]) -> Option<TaskId> {
     let trace = &mut Trace::new();
     cluster.heal(trace);
-    for id in cluster.ids() {
-        cluster.add_client_fault(id, ClientFault::Break, trace);
-    }
 
-    // A program may queue its calls, so each answer extends the wait.
-    while !calls.is_empty() {
-        let has_answer = |now: &Cluster| calls.iter().any(|call| !now.clients.is_open(*call));
+    // Any answer may start a queued call, which can block in turn or take a lock that others need.
+    loop {
+        let open = cluster.clients.open_calls();
+        let suspect = *calls.iter().find(|call| open.contains(call))?;
+
+        for id in cluster.ids() {
+            cluster.add_client_fault(id, ClientFault::Break, trace);
+        }
+
+        let has_answer = |now: &Cluster| open.iter().any(|call| !now.clients.is_open(*call));
         cluster.operate_until(ANSWER_SECONDS * SECOND, has_answer, trace);
         if !has_answer(cluster) {
-            break;
+            return Some(suspect);
         }
-        calls.retain(|call| cluster.clients.is_open(*call));
     }
-    calls
 }

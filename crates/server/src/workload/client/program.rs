@@ -64,20 +64,21 @@ impl Program {
 }
 
 impl Clients {
-    /// Lists the calls that the program has not answered, although their node has served a later
-    /// request.
-    pub(crate) fn overtaken_calls(&self) -> Vec<TaskId> {
+    /// Lists the calls that the program has not answered.
+    pub(crate) fn open_calls(&self) -> Vec<TaskId> {
         let mut calls = Vec::new();
         for (&id, task) in &self.tasks {
-            let last_success = self.program.last_success.get(&task.node);
-            if matches!(task.purpose, Purpose::Call(_))
-                && last_success.is_some_and(|last| *last > id)
-                && self.is_open(id)
-            {
+            if matches!(task.purpose, Purpose::Call(_)) && self.is_open(id) {
                 calls.push(id);
             }
         }
         calls
+    }
+
+    /// Returns whether the node of an open call has served a later request.
+    pub(crate) fn is_overtaken(&self, call: TaskId) -> bool {
+        let last_success = self.program.last_success.get(&self.tasks[&call].node);
+        last_success.is_some_and(|last| *last > call)
     }
 
     /// Returns whether the program owes a task an outcome.
