@@ -32,14 +32,17 @@ for call in map(json.loads, sys.stdin):
     (queue if is_blocking(call) else pool).submit(handle, call)
 ";
 
+fn client(parse: &str, on_error: &str) -> String {
+    CLIENT.replace("PARSE", parse).replace("ON_ERROR", on_error)
+}
+
 fn with_client(words: &str, parse: &str, on_error: &str) -> Project {
     let project = Project::store(words, &[]);
-    let client = CLIENT.replace("PARSE", parse).replace("ON_ERROR", on_error);
-    project.write("client.py", &client);
+    project.write("client.py", &client(parse, on_error));
 
     let cluster = format!(
         "nodes = 1
-        server.command = ['{{here}}/store', '{{port}}', '1', '{words}']
+        server.command = ['{{here}}/store', '{{port}}', '1', '{words}', '{{env.WORDS}}']
         client.command = ['/usr/bin/python3', '-S', '{{here}}/client.py']
         check = {{ api = 'KeyValue', stable_calls = ['set'] }}
         operations.set = {{ arguments = ['key', 'value'] }}
@@ -62,6 +65,21 @@ fn a_dropped_reply_does_not_hide_a_lost_write() {
         project.configure(&[&format!("waivers.'answers/{operation}' = 'a test'")]);
         project.replay(LOST_WRITE, code, "");
     }
+}
+
+#[test]
+fn a_dropped_reply_is_not_a_fix() {
+    // Without stable calls, no later request shows that the node is available.
+    let mut project = with_client("", "json.loads", "");
+    project.configure(&["check.stable_calls = []"]);
+    project.words = "forget";
+    project.record(LOST_WRITE, "");
+
+    project.write("client.py", &client("int", ""));
+    project.revisit("", UNKNOWN, "`answers` was not checked");
+
+    project.words = "";
+    project.revisit("", PASSED, "fixed: ");
 }
 
 #[test]

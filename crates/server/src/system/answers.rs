@@ -28,48 +28,56 @@ impl Servers {
     pub(super) fn check_answers(&mut self) -> io::Result<Checked> {
         let clients = &self.cluster.clients;
         let mut calls = clients.open_calls();
-        calls.retain(|&call| {
-            let name = obligations::answers_to(clients.operation_of(call));
-            clients.is_overtaken(call) && !self.file.waivers().any(|waiver| waiver.covers(&name))
-        });
+        calls.retain(|&call| !obligations::may_block(&self.file, clients.operation_of(call)));
         if calls.is_empty() {
             return Ok(Checked::Held);
         }
-
-        // A correct program may wait until the cluster serves it again.
-        if self.control.is_some() || self.cluster.ids().any(|id| self.cluster.is_down(id)) {
-            return Ok(Checked::Skipped("a server is unavailable".into()));
+        if self.control.is_some() {
+            return Ok(Checked::Skipped("a negative control is active".into()));
         }
 
         // The copy keeps this check out of the execution's output and core dumps.
         let mut copy = self.cluster.copy()?;
-        let dropped = find_dropped(&mut copy, &calls);
-        if copy.failure.is_some() {
-            return Ok(Checked::Skipped("a server is unavailable".into()));
-        }
-
-        let Some(call) = dropped else {
+        let unanswered = reset_until_answered(&mut copy, calls);
+        let Some(&first) = unanswered.first() else {
             return Ok(Checked::Held);
         };
-        let reason = format!(
-            "the client program did not answer a call of `{}`, even {ANSWER_SECONDS} seconds \
-             after a connection reset",
-            self.cluster.clients.operation_of(call)
-        );
-        Ok(Checked::Undecided(reason.into()))
+
+        let clients = &self.cluster.clients;
+        let describe = |call| {
+            format!(
+                "the client program did not answer a call of `{}`, even {ANSWER_SECONDS} seconds \
+                 after a connection reset",
+                clients.operation_of(call)
+            )
+        };
+
+        // A correct program may wait until the cluster serves it again.
+        let is_up = copy.failure.is_none() && !copy.ids().any(|id| copy.is_down(id));
+        for &call in &unanswered {
+            if is_up && clients.is_overtaken(call) {
+                return Ok(Checked::Undecided(describe(call).into()));
+            }
+        }
+
+        let reason = format!("{}, but its node may be unavailable", describe(first));
+        Ok(Checked::Skipped(reason.into()))
     }
 }
 
 /// Heals a cluster, and resets the client program's connections until it has answered these calls.
-/// Returns one that stays open.
-fn find_dropped(cluster: &mut Cluster, calls: &[TaskId]) -> Option<TaskId> {
+/// Returns those that stay open.
+fn reset_until_answered(cluster: &mut Cluster, mut calls: Vec<TaskId>) -> Vec<TaskId> {
     let trace = &mut Trace::new();
     cluster.heal(trace);
 
     // Any answer may start a queued call, which can block in turn or take a lock that others need.
     loop {
         let open = cluster.clients.open_calls();
-        let suspect = *calls.iter().find(|call| open.contains(call))?;
+        calls.retain(|call| open.contains(call));
+        if calls.is_empty() {
+            return calls;
+        }
 
         for id in cluster.ids() {
             cluster.add_client_fault(id, ClientFault::Break, trace);
@@ -78,7 +86,7 @@ fn find_dropped(cluster: &mut Cluster, calls: &[TaskId]) -> Option<TaskId> {
         let has_answer = |now: &Cluster| open.iter().any(|call| !now.clients.is_open(*call));
         cluster.operate_until(ANSWER_SECONDS * SECOND, has_answer, trace);
         if !has_answer(cluster) {
-            return Some(suspect);
+            return calls;
         }
     }
 }

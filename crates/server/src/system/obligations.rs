@@ -15,8 +15,14 @@ use crate::workload::test_directory::TestCommand;
 
 pub(super) const ANSWERS: &str = "answers";
 
-pub(super) fn answers_to(operation: &str) -> String {
+fn answers_to(operation: &str) -> String {
     format!("{ANSWERS}/{operation}")
+}
+
+/// Returns whether a waiver allows the client program to leave calls of this operation open.
+pub(super) fn may_block(file: &ClusterFile, operation: &str) -> bool {
+    let name = answers_to(operation);
+    file.waivers().any(|waiver| waiver.covers(&name))
 }
 
 pub(super) fn read(check: StableCheck, read: &str) -> String {
@@ -206,8 +212,8 @@ fn of_answers(file: &ClusterFile) -> Vec<Obligation> {
 
     // These parts exist to be waived.
     for plan in &file.plans.calls {
-        let name = answers_to(&plan.name);
-        if file.waivers().any(|waiver| waiver.covers(&name)) {
+        if may_block(file, &plan.name) {
+            let name = answers_to(&plan.name);
             all.push(Obligation::new(name, Optional, claim, help));
         }
     }
