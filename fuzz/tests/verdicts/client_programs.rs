@@ -19,6 +19,10 @@ def send(call):
         body = server.recv(999).split(b'\r\n\r\n')[1]
     return PARSE(body) if call['operation'] == 'get' else None
 
+def await_server(call):
+    while socket.socket().connect_ex(('127.0.0.1', call['port'])):
+        time.sleep(1)
+
 def handle(call):
     try:
         outcome = {'result': send(call)}
@@ -68,15 +72,43 @@ fn a_dropped_reply_does_not_hide_a_lost_write() {
 }
 
 #[test]
+fn a_dropped_reply_is_noticed_however_the_schedule_ends() {
+    let project = with_client("forget", "int", "");
+    project.configure(&["check.stable_calls = []"]);
+
+    for end in ["", "; crash n1 keep", "; crash n1 lose"] {
+        let schedule = format!("{LOST_WRITE}; tick{end}");
+        project.replay(&schedule, UNKNOWN, "did not answer a call of `get`");
+    }
+}
+
+#[test]
+fn other_executions_do_not_excuse_a_client_that_hangs() {
+    let project = with_client("forget", "int", "");
+    project.configure(&["check.stable_calls = []"]);
+
+    // The only worker hangs on a missing value, so no later call reaches the store.
+    let parse = "(lambda body: int(body) if body.isdigit() else time.sleep(1e6))";
+    project.write("client.py", &client(parse, "").replace("(99)", "(1)"));
+
+    project.write_schedule("seeds/lost.txt", LOST_WRITE);
+    project.write_schedule("seeds/kept.txt", &format!("{WRITE}; call n1 get key=key2"));
+    project.expect(
+        "-seed_inputs=seeds/lost.txt,seeds/kept.txt -seed=1 -runs=6 --max-choices=6",
+        UNKNOWN,
+        "did not answer a call of `get`",
+    );
+}
+
+#[test]
 fn a_dropped_reply_is_not_a_fix() {
-    // Without stable calls, no later request shows that the node is available.
     let mut project = with_client("", "json.loads", "");
     project.configure(&["check.stable_calls = []"]);
     project.words = "forget";
     project.record(LOST_WRITE, "");
 
     project.write("client.py", &client("int", ""));
-    project.revisit("", UNKNOWN, "`answers` was not checked");
+    project.revisit("", UNKNOWN, "did not answer a call of `get`");
 
     project.words = "";
     project.revisit("", PASSED, "fixed: ");
@@ -95,4 +127,23 @@ fn an_open_call_passes_if_a_connection_reset_ends_it() {
     ] {
         with_client("", "json.loads", on_error).replay(schedule, code, part);
     }
+}
+
+#[test]
+fn an_open_call_may_wait_for_a_server_that_is_down() {
+    let project = with_client("", "json.loads", "await_server(call)");
+    project.configure(&["check.stable_calls = []"]);
+
+    for crash in ["keep", "lose"] {
+        let schedule = format!("call 98 n1 set key=key1; crash n1 {crash}");
+        project.replay(&schedule, PASSED, "");
+    }
+}
+
+#[test]
+fn an_open_call_may_outlast_its_server() {
+    // After the reset, the client makes the store exit, and answers a little later.
+    let on_error = "pool.submit(send, {**call, 'operation': 'compact', 'arguments': {}}); \
+                    time.sleep(5)";
+    with_client("exit", "json.loads", on_error).replay("call 98 n1 set key=key1", PASSED, "");
 }

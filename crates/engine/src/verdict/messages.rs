@@ -102,7 +102,7 @@ impl Ledger {
     }
 
     /// Like [`Ledger::unknown`], for a single schedule that once failed. The check behind its signature
-    /// must have held, and so must the failure's further obligation and those that are always needed.
+    /// must have held, and so must the failure's further obligation.
     pub(crate) fn unknown_replay(
         &self,
         signature: &str,
@@ -113,23 +113,16 @@ impl Ledger {
             None => signature.to_owned(),
         };
 
+        // The spec cannot reject what a node no longer reports.
         let is_of_spec = check == CONFORMANCE || check.starts_with("property/");
-        let mut needed = vec![&*check];
-        needed.extend(obligation);
+        let gaps = self
+            .gaps(Scope::Search)
+            .into_iter()
+            .map(|gap| &*gap.obligation.name);
+        let silent = gaps.filter(|name| is_of_spec && name.starts_with(STATE_PREFIX));
 
-        for gap in self.gaps(Scope::Search) {
-            // The spec cannot reject what a node no longer reports.
-            let is_silent = is_of_spec && gap.obligation.name.starts_with(STATE_PREFIX);
-
-            // For example, a call that stays open may hide the reply that revealed the failure.
-            let is_skipped = gap.obligation.need == Need::Always && gap.undecided == 0;
-
-            if is_silent || is_skipped {
-                needed.push(&gap.obligation.name);
-            }
-        }
-
-        let Some(name) = needed.into_iter().find(|name| !self.has_passed(name)) else {
+        let mut needed = [&*check].into_iter().chain(obligation).chain(silent);
+        let Some(name) = needed.find(|name| !self.has_passed(name)) else {
             return self.unknown(Scope::Schedules);
         };
 

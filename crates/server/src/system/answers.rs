@@ -8,7 +8,8 @@
 //! open. That would count as an unknown outcome, so the API spec would never see the wrong reply.
 //!
 //! A correct program can also leave a call open, for example on a half-open connection after a power
-//! failure. It differs in that a connection reset ends the call.
+//! failure. It differs in that a connection reset, or the server's restart, ends the call. A call that
+//! survives both is undecided, because we cannot tell whether its reply has arrived.
 
 use std::io;
 
@@ -38,39 +39,40 @@ impl Servers {
 
         // The copy keeps this check out of the execution's output and core dumps.
         let mut copy = self.cluster.copy()?;
-        let unanswered = reset_until_answered(&mut copy, calls);
-        let Some(&first) = unanswered.first() else {
-            return Ok(Checked::Held);
-        };
+        let trace = &mut Trace::new();
+        copy.heal(trace);
+        calls = reset_until_answered(&mut copy, calls, trace);
 
-        let clients = &self.cluster.clients;
-        let describe = |call| {
-            format!(
-                "the client program did not answer a call of `{}`, even {ANSWER_SECONDS} seconds \
-                 after a connection reset",
-                clients.operation_of(call)
-            )
-        };
-
-        // A correct program may wait until the cluster serves it again.
-        let is_up = copy.failure.is_none() && !copy.ids().any(|id| copy.is_down(id));
-        for &call in &unanswered {
-            if is_up && clients.is_overtaken(call) {
-                return Ok(Checked::Undecided(describe(call).into()));
+        // Some client libraries wait for a connection indefinitely.
+        if !calls.is_empty() {
+            for id in copy.ids() {
+                if copy.is_down(id) {
+                    let is_cold = copy.machine(id).role.server.cold_restart;
+                    copy.restart(id, &mut self.start.restarts, is_cold, trace)?;
+                }
             }
+            calls = reset_until_answered(&mut copy, calls, trace);
         }
 
-        let reason = format!("{}, but its node may be unavailable", describe(first));
-        Ok(Checked::Skipped(reason.into()))
+        let Some(&call) = calls.first() else {
+            return Ok(Checked::Held);
+        };
+        let reason = format!(
+            "the client program did not answer a call of `{}`, even {ANSWER_SECONDS} seconds \
+             after a connection reset",
+            self.cluster.clients.operation_of(call)
+        );
+        Ok(Checked::Undecided(reason.into()))
     }
 }
 
-/// Heals a cluster, and resets the client program's connections until it has answered these calls.
-/// Returns those that stay open.
-fn reset_until_answered(cluster: &mut Cluster, mut calls: Vec<TaskId>) -> Vec<TaskId> {
-    let trace = &mut Trace::new();
-    cluster.heal(trace);
-
+/// Resets the client program's connections until it has answered these calls. Returns those that stay
+/// open.
+fn reset_until_answered(
+    cluster: &mut Cluster,
+    mut calls: Vec<TaskId>,
+    trace: &mut Trace,
+) -> Vec<TaskId> {
     // Any answer may start a queued call, which can block in turn or take a lock that others need.
     loop {
         let open = cluster.clients.open_calls();
@@ -85,7 +87,10 @@ fn reset_until_answered(cluster: &mut Cluster, mut calls: Vec<TaskId>) -> Vec<Ta
 
         let has_answer = |now: &Cluster| open.iter().any(|call| !now.clients.is_open(*call));
         cluster.operate_until(ANSWER_SECONDS * SECOND, has_answer, trace);
-        if !has_answer(cluster) {
+
+        // A server's failure cuts the wait short. It lies beyond the schedule, so it is not reported.
+        let was_interrupted = cluster.failure.take().is_some();
+        if !was_interrupted && !has_answer(cluster) {
             return calls;
         }
     }

@@ -207,7 +207,8 @@ fn of_availability(file: &ClusterFile, nodes: &[NodeId]) -> Vec<Obligation> {
 fn of_answers(file: &ClusterFile) -> Vec<Obligation> {
     let claim = "the client program answers every call";
     let help = "report every reply and every error, and check that no thread pool hides an \
-                exception; if an operation may block for ever, waive `answers/OPERATION`";
+                exception; if an operation may block for ever, add a timeout or waive \
+                `answers/OPERATION`";
     let mut all = vec![Obligation::new(ANSWERS, Always, claim, help)];
 
     // These parts exist to be waived.

@@ -5,8 +5,6 @@
 //! {"id":1,"result":{"revision":5}}
 //! ```
 
-use std::collections::BTreeMap;
-
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::trace::{Text, Trace, Value};
 use modelfuzz_loader::protocol::MAX_REPLY_BYTES;
@@ -40,8 +38,6 @@ pub(super) struct Program {
     /// The task of each line that the program has received, and whether the line has an outcome.
     /// The `id` of a line is its position, starting at 1.
     calls: Vec<(TaskId, bool)>,
-    /// The newest task for which each node has returned a result.
-    last_success: BTreeMap<NodeId, TaskId>,
 }
 
 impl Program {
@@ -52,7 +48,6 @@ impl Program {
             recent_bytes: 0,
             has_closed: false,
             calls: Vec::new(),
-            last_success: BTreeMap::new(),
         }
     }
 
@@ -73,12 +68,6 @@ impl Clients {
             }
         }
         calls
-    }
-
-    /// Returns whether the node of an open call has served a later request.
-    pub(crate) fn is_overtaken(&self, call: TaskId) -> bool {
-        let last_success = self.program.last_success.get(&self.tasks[&call].node);
-        last_success.is_some_and(|last| *last > call)
     }
 
     /// Returns whether the program owes a task an outcome.
@@ -158,10 +147,6 @@ impl Clients {
 
         match answer.content {
             Content::Result(value) => {
-                let node = self.tasks[&id].node;
-                let last = self.program.last_success.entry(node).or_default();
-                *last = id.max(*last);
-
                 self.handle_reply(id, Reply::new(value), answer.client, trace)
             }
             Content::Failed(error) if self.tasks[&id].purpose == Purpose::Read => {
