@@ -72,6 +72,15 @@ fn a_dropped_reply_does_not_hide_a_lost_write() {
 }
 
 #[test]
+fn a_waived_check_is_not_listed_as_passed() {
+    let project = with_client("forget", "int", "");
+    project.configure(&["waivers.answers = 'a test'"]);
+
+    project.replay(LOST_WRITE, PASSED, "");
+    project.expect("coverage schedule.txt", PASSED, "| waived | answers |");
+}
+
+#[test]
 fn a_dropped_reply_is_noticed_however_the_schedule_ends() {
     let project = with_client("forget", "int", "");
     project.configure(&["check.stable_calls = []"]);

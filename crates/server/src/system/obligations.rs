@@ -19,10 +19,12 @@ fn answers_to(operation: &str) -> String {
     format!("{ANSWERS}/{operation}")
 }
 
-/// Returns whether a waiver allows the client program to leave calls of this operation open.
+/// Returns whether a waiver allows the client program to leave calls of this operation open. A waiver
+/// for the whole check exempts no call, or the check would hold without examining any.
 pub(super) fn may_block(file: &ClusterFile, operation: &str) -> bool {
     let name = answers_to(operation);
-    file.waivers().any(|waiver| waiver.covers(&name))
+    file.waivers()
+        .any(|waiver| waiver.covers(&name) && !waiver.covers(ANSWERS))
 }
 
 pub(super) fn read(check: StableCheck, read: &str) -> String {
