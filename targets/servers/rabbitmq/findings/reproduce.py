@@ -201,8 +201,31 @@ def stuck_message(disk):
         return message is None
 
 
+def lost_requeue(disk):
+    with cluster(disk, 3) as [n1, n2, _]:
+        channel = n1.connect()
+        leader, follower = (f"{{'%2F_test', {node.name}}}" for node in [n1, n2])
+
+        # Delay the leader, so that it handles the subscription just before the transfer.
+        n1.evaluate(
+            f"sys:suspend({leader}),"
+            f"timer:apply_after(1000, ra, transfer_leadership, [{leader}, {follower}]),"
+            f"timer:apply_after(2000, sys, resume, [{leader}])"
+        )
+        consumer = channel.consume("test", inactivity_timeout=80)
+        delivery, _, message = next(consumer)
+        print("the consumer on n1 requeues:", message)
+        channel.basic_reject(delivery.delivery_tag, requeue=True)
+
+        _, _, message = next(consumer)
+        print("the leader is:", n1.evaluate(f"element(3, ra:members({leader}))"))
+        print("the consumer on n1 gets:", message)
+        return message is None
+
+
 BUGS = {
-    bug.__name__: bug for bug in [empty_metadata, early_deletion, removed_leader, stuck_message]
+    bug.__name__: bug
+    for bug in [empty_metadata, early_deletion, removed_leader, stuck_message, lost_requeue]
 }
 
 if len(sys.argv) not in (3, 4) or sys.argv[1] not in BUGS:
