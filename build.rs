@@ -36,11 +36,15 @@ fn main() -> io::Result<()> {
 fn sources() -> io::Result<String> {
     // A registry package lacks these directories, in which case projects also use the registry.
     let mut roots = Vec::new();
-    if Path::new("crates/modelfuzz").is_dir() {
+    if Path::new("crates/fuzzer/modelfuzz").is_dir() {
         roots.extend(["Cargo.toml", "LICENSE-APACHE", "LICENSE-MIT"].map(PathBuf::from));
-        for entry in fs::read_dir("crates")? {
-            let directory = entry?.path();
-            roots.extend(["Cargo.toml", "build.rs", "src"].map(|part| directory.join(part)));
+
+        // The library does not depend on the server simulator.
+        for layer in ["crates/fuzzer", "crates/tla"] {
+            for entry in fs::read_dir(layer)? {
+                let directory = entry?.path();
+                roots.extend(["Cargo.toml", "build.rs", "src"].map(|part| directory.join(part)));
+            }
         }
     }
 

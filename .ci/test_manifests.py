@@ -94,7 +94,7 @@ def test_the_first_run_reuses_the_runner_that_the_cli_has_compiled():
 
 def test_cargo_refuses_two_copies_of_the_assertion_crate(tmp_path):
     workspace = tomllib.loads((ROOT / "Cargo.toml").read_text())["workspace"]
-    original = ROOT / "crates/assert"
+    original = ROOT / "crates/fuzzer/assert"
     shutil.copytree(original, tmp_path / "assert")
 
     # The copy inherits its metadata from this workspace, and so gets another version.

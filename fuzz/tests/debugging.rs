@@ -28,7 +28,7 @@ impl Project {
     fn compile(&self, flag: &str) {
         let source = concat!(
             env!("CARGO_MANIFEST_DIR"),
-            "/../crates/server/tests/programs/fail.c"
+            "/../crates/servers/server/tests/programs/fail.c"
         );
         let status = Command::new("cc")
             .args([flag, source])

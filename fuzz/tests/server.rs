@@ -10,7 +10,7 @@ fn an_uncontrolled_call_stops_each_command_without_a_verdict() {
     let directory = tempfile::tempdir().unwrap();
     let source = concat!(
         env!("CARGO_MANIFEST_DIR"),
-        "/../crates/server/tests/programs/misbehave.c"
+        "/../crates/servers/server/tests/programs/misbehave.c"
     );
     let compiled = Command::new("cc")
         .arg(source)

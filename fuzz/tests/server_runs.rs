@@ -47,7 +47,7 @@ impl Cluster {
     fn of(program: &str) -> Cluster {
         let directory = tempfile::tempdir().unwrap();
         let root = env!("CARGO_MANIFEST_DIR");
-        let source = format!("{root}/../crates/server/tests/programs/{program}");
+        let source = format!("{root}/../crates/servers/server/tests/programs/{program}");
         let compiled = Command::new("cc")
             .arg(source)
             .current_dir(&directory)

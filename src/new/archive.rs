@@ -20,7 +20,7 @@ pub const DIRECTORY: &str = "third_party/modelfuzz";
 const SOURCES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/library_sources.rs"));
 
 /// The crate that every build script depends on.
-const INSTRUMENTATION: &str = "crates/instrumentation";
+const INSTRUMENTATION: &str = "crates/fuzzer/instrumentation";
 
 /// Keeps a vendored file out of the user's compiler warnings and `cargo fmt --all`.
 const VENDORED_ATTRIBUTES: &str = "#![allow(warnings)]\n#![cfg_attr(rustfmt, rustfmt::skip)]\n\n";
@@ -65,11 +65,11 @@ pub fn files() -> Vec<(String, String)> {
             continue;
         }
 
-        manifest["package"]["build"] = value("../../build.rs");
-        let dependency = InlineTable::from_iter([("path", format!("../../{INSTRUMENTATION}"))]);
+        manifest["package"]["build"] = value("../../../build.rs");
+        let dependency = InlineTable::from_iter([("path", format!("../../../{INSTRUMENTATION}"))]);
         manifest["build-dependencies"]["modelfuzz-instrumentation"] = value(dependency);
 
-        let library = "[lib]\npath = \"../../lib.rs\"\ntest = false\ndoctest = false\n";
+        let library = "[lib]\npath = \"../../../lib.rs\"\ntest = false\ndoctest = false\n";
         let text = format!("{manifest}\n{library}");
         files.push((format!("{directory}/Cargo.toml"), text));
     }
@@ -151,7 +151,7 @@ fn resolve_dependencies(parent: &mut Item, workspace: &Item) -> Vec<String> {
 
             // The shared path is relative to the workspace root.
             if let Some(directory) = shared.get("path").and_then(Item::as_str) {
-                entry.insert("path", format!("../../{directory}").into());
+                entry.insert("path", format!("../../../{directory}").into());
                 directories.push(directory.to_owned());
             }
             resolved.insert(name, value(entry));
@@ -191,7 +191,7 @@ mod tests {
     fn a_manifest_gets_the_values_of_the_workspace() {
         let workspace: DocumentMut = r#"
             package.version = "1.2.3"
-            dependencies.near = { version = "1.2.3", path = "crates/near", features = ["a"] }
+            dependencies.near = { version = "1.2.3", path = "crates/tla/near", features = ["a"] }
             dependencies.far = "4"
         "#
         .parse()
@@ -212,14 +212,14 @@ mod tests {
         .unwrap();
 
         let directories = make_standalone(&mut manifest, workspace.as_item());
-        assert_eq!(directories, ["crates/near"]);
+        assert_eq!(directories, ["crates/tla/near"]);
 
         let manifest = manifest.to_string();
         assert!(!manifest.contains("workspace"), "{manifest}");
         assert!(!manifest.contains("missing"), "{manifest}");
         for part in [
             r#"version = "1.2.3""#,
-            r#"path = "../../crates/near", features = ["a", "b"], optional = true }"#,
+            r#"path = "../../../crates/tla/near", features = ["a", "b"], optional = true }"#,
             "[target.'cfg(unix)'.dependencies]\nfar = { version = \"4\" }",
         ] {
             assert!(manifest.contains(part), "{part}: {manifest}");
@@ -238,7 +238,10 @@ mod tests {
         let expected = source(&format!("{LIBRARY}/build.rs")).unwrap();
 
         // The assertion crate's script is empty, and only permits a `links` key.
-        for directory in manifests().keys().filter(|name| *name != "crates/assert") {
+        for directory in manifests()
+            .keys()
+            .filter(|name| *name != "crates/fuzzer/assert")
+        {
             if let Some(script) = source(&format!("{directory}/build.rs")) {
                 assert_eq!(script, expected, "{directory}");
             }

@@ -13,7 +13,7 @@ use super::paths::{real, relative};
 use super::remote::Remote;
 
 /// The library's path within a modelfuzz checkout or the archive directory.
-pub const LIBRARY: &str = "crates/modelfuzz";
+pub const LIBRARY: &str = "crates/fuzzer/modelfuzz";
 
 /// The source of the library.
 #[derive(Clone, Debug)]

@@ -33,9 +33,11 @@ fn an_empty_directory_becomes_a_project_without_absolute_paths() {
 
     assert_eq!(members(&project, "Cargo.toml").len(), 1);
     assert_eq!(members(&project, "fuzz/Cargo.toml").len(), 3);
-    for entry in fs::read_dir(project.path("third_party/modelfuzz/crates")).unwrap() {
-        let manifest = entry.unwrap().path().join("Cargo.toml");
-        assert_eq!(members(&project, manifest.to_str().unwrap()).len(), 1);
+    for layer in fs::read_dir(project.path("third_party/modelfuzz/crates")).unwrap() {
+        for entry in fs::read_dir(layer.unwrap().path()).unwrap() {
+            let manifest = entry.unwrap().path().join("Cargo.toml");
+            assert_eq!(members(&project, manifest.to_str().unwrap()).len(), 1);
+        }
     }
 
     let root = project.path("");
@@ -147,11 +149,11 @@ fn the_library_can_come_from_git_a_version_or_a_directory() {
         ),
         (
             "--modelfuzz=@/sources",
-            r#"{ path = "sources/crates/modelfuzz" }"#,
-            r#"{ path = "../sources/crates/modelfuzz", features"#,
+            r#"{ path = "sources/crates/fuzzer/modelfuzz" }"#,
+            r#"{ path = "../sources/crates/fuzzer/modelfuzz", features"#,
         ),
     ] {
-        let project = Project::with(&[("sources/crates/modelfuzz/README.md", "")]);
+        let project = Project::with(&[("sources/crates/fuzzer/modelfuzz/README.md", "")]);
         project.new_in("", &format!("a {option}")).unwrap();
         assert!(project.read("Cargo.toml").contains(in_package), "{option}");
 

@@ -1,7 +1,0 @@
-module program
-
-go 1.26.0
-
-require modelfuzz v0.0.0
-
-replace modelfuzz => ../../../../sdk/go
