@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use modelfuzz_tla::checker::VisitedStep;
+use modelfuzz_checker::VisitedStep;
 use modelfuzz_tla::{Spec, shorten};
 
 /// Values are truncated to this many bytes.

@@ -14,12 +14,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum, value_parser};
-use modelfuzz_runner::{
-    Activity, CommandError, Console, Exit, Stream, creatable, positive, print_message,
-};
-use modelfuzz_tla::checker::{
+use modelfuzz_checker::{
     CheckLimits, CheckResult, Limit, Progress, Simulation, Verdict, Workers, check_with,
     liveness_error, simulate, visit_steps,
+};
+use modelfuzz_runner::{
+    Activity, CommandError, Console, Exit, Stream, creatable, positive, print_message,
 };
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::{LoadError, Spec, itf};

@@ -8,8 +8,8 @@
 use std::sync::{Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
+use modelfuzz_checker::{Limit, Progress, Stage};
 use modelfuzz_runner::Progress as StatusLine;
-use modelfuzz_tla::checker::{Limit, Progress, Stage};
 
 /// The interval between progress lines when not on a terminal.
 const LOG_INTERVAL: Duration = Duration::from_secs(5);

@@ -2,8 +2,8 @@
 
 use std::io::{self, Write};
 
+use modelfuzz_checker::{CheckResult, Limit, Verdict};
 use modelfuzz_engine::model::failures::describe_culprit;
-use modelfuzz_tla::checker::{CheckResult, Limit, Verdict};
 use modelfuzz_tla::diagnostic::{Diagnostic, floor_char_boundary};
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{Evaluator, Spec, State, changes, itf, shorten};

@@ -1,7 +1,7 @@
 //! Shared by the TLA+ fuzz targets: checks a spec like `modelfuzz check`, with limits that keep
 //! executions short.
 
-use modelfuzz_tla::checker::{CheckLimits, check};
+use modelfuzz_checker::{CheckLimits, check};
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_tla::{Limits, Spec};
 
@@ -39,7 +39,7 @@ pub(crate) fn explore(spec: &str, config: &str) -> bool {
     };
 
     let found = check(&spec, limits);
-    if let modelfuzz_tla::checker::Verdict::Error { error, .. } = &found.verdict {
+    if let modelfuzz_checker::Verdict::Error { error, .. } = &found.verdict {
         std::hint::black_box(error.to_diagnostic().render(spec.sources()));
     }
     found.generated > 0

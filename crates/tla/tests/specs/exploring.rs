@@ -1,7 +1,7 @@
 //! Breadth-first exploration.
 
 use super::spec;
-use modelfuzz_tla::checker::{CheckLimits, CheckResult, Limit, Verdict, check};
+use modelfuzz_checker::{CheckLimits, CheckResult, Limit, Verdict, check};
 
 const COUNTER: &str = "EXTENDS Naturals\n\
     CONSTANT N\n\

@@ -1,7 +1,7 @@
 //! Randomly mutated specs must never cause a panic.
 
 use super::files;
-use modelfuzz_tla::checker::{CheckLimits, check};
+use modelfuzz_checker::{CheckLimits, check};
 use modelfuzz_tla::{Limits, Spec};
 
 const BODY: &str = r#"EXTENDS Naturals, Sequences, FiniteSets, TLC

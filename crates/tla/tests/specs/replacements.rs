@@ -1,8 +1,8 @@
 //! Replacements in configurations apply to every use of a definition.
 
 use super::{initial, load_errors, spec};
+use modelfuzz_checker::{CheckLimits, Verdict, check};
 use modelfuzz_tla::Evaluator;
-use modelfuzz_tla::checker::{CheckLimits, Verdict, check};
 
 const BODY: &str = r"EXTENDS Naturals
     VARIABLE x

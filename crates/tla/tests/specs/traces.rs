@@ -2,7 +2,7 @@
 //! match TLC's.
 
 use super::*;
-use modelfuzz_tla::checker::{LineCounter, TraceResult, TraceVerdict, check_trace};
+use modelfuzz_checker::{LineCounter, TraceResult, TraceVerdict, check_trace};
 use modelfuzz_tla::inputs::Inputs;
 
 const TRACE: &str = r#"EXTENDS Naturals, Sequences, Json, IOUtils, TLC
@@ -112,8 +112,7 @@ fn a_trace_spec_needs_a_goal_or_a_counter() {
 #[test]
 fn errors_in_a_log_name_its_line() {
     let result = check_log("PROPERTY Reached", "{\"sum\": 2}\n{\"sum\"\n");
-    let TraceVerdict::Stopped(modelfuzz_tla::checker::Verdict::Error { error, .. }) =
-        result.verdict
+    let TraceVerdict::Stopped(modelfuzz_checker::Verdict::Error { error, .. }) = result.verdict
     else {
         panic!()
     };

@@ -1,10 +1,8 @@
 //! Specs whose verdicts are wrong if the checker reuses or skips too much work.
 
 use super::spec_of;
+use modelfuzz_checker::{CheckLimits, Simulation, Verdict, Workers, check, simulate, visit_steps};
 use modelfuzz_tla::Spec;
-use modelfuzz_tla::checker::{
-    CheckLimits, Simulation, Verdict, Workers, check, simulate, visit_steps,
-};
 
 const GUARDED: &str = r"---- MODULE Guarded ----
 CONSTANT c

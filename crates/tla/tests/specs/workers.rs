@@ -4,9 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::{files, spec};
-use modelfuzz_tla::checker::{
-    CheckLimits, CheckResult, Limit, Progress, Verdict, Workers, check_with,
-};
+use modelfuzz_checker::{CheckLimits, CheckResult, Limit, Progress, Verdict, Workers, check_with};
 use modelfuzz_tla::{Interrupt, Spec, State};
 
 /// Three nodes that count and send messages. The levels have many sizes, and many paths lead to
@@ -288,9 +286,8 @@ fn an_interrupt_that_never_stops_changes_nothing() {
 #[test]
 fn the_progress_callback_can_stop_the_search() {
     let spec = spec(TOKENS, CONSTANTS);
-    let stop = |progress: &modelfuzz_tla::checker::Progress| {
-        (progress.distinct > 500).then_some(Limit::Time)
-    };
+    let stop =
+        |progress: &modelfuzz_checker::Progress| (progress.distinct > 500).then_some(Limit::Time);
 
     for workers in [1, 4] {
         let load = || Spec::load(&files(TOKENS, CONSTANTS, &[]), "M.tla", "M.cfg").ok();

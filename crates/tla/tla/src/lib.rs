@@ -1,7 +1,8 @@
-//! TLA+ for Rust: a parser, an evaluator and a model checker for TLA+ specifications.
+//! TLA+ for Rust: a parser and two evaluators for TLA+ specifications.
 //!
 //! The crate reads the same modules and `.cfg` files as TLC, including the CommunityModules that
-//! specs use most. The parser lives in [`modelfuzz_syntax`]; no other modelfuzz crate is needed.
+//! specs use most. The parser lives in [`modelfuzz_syntax`], and the model checker in
+//! `modelfuzz-checker`.
 //!
 //! # Evaluate a spec
 //!
@@ -40,47 +41,11 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! # Check a spec
-//!
-//! [`checker::check`] visits all reachable states in breadth-first order and checks invariants,
-//! properties and deadlocks. A violation comes with a shortest path from an initial state:
-//!
-//! ```
-//! use modelfuzz_tla::Spec;
-//! use modelfuzz_tla::checker::{CheckLimits, Verdict, check};
-//! use modelfuzz_tla::loader::Memory;
-//!
-//! let module = r"
-//! ---- MODULE Counter ----
-//! EXTENDS Naturals
-//! VARIABLE count
-//! Init == count = 0
-//! Next == count' = (count + 1) % 10
-//! Small == count < 3
-//! ====";
-//! let config = "INIT Init NEXT Next INVARIANT Small";
-//! let files = Memory::new(vec![
-//!     ("Counter.tla".to_owned(), module.to_owned()),
-//!     ("Counter.cfg".to_owned(), config.to_owned()),
-//! ]);
-//! let spec = Spec::load(&files, "Counter.tla", "Counter.cfg")?;
-//!
-//! match check(&spec, CheckLimits::default()).verdict {
-//!     Verdict::Invariant { name, path } => {
-//!         assert_eq!(&*name, "Small");
-//!         assert_eq!(format!("{path:?}"), "[[0], [1], [2], [3]]");
-//!     }
-//!     other => panic!("{other:?}"),
-//! }
-//! # Ok::<(), modelfuzz_tla::LoadError>(())
-//! ```
-//!
 //! # Parse a module or an expression
 //!
 //! [`parse_module`] and [`parse_expression`] return syntax trees ([`ast`]), and [`pretty`] prints
 //! them. The documentation of [`modelfuzz_syntax`] has examples.
 
-pub mod checker;
 mod compile;
 mod difference;
 mod eval;
@@ -98,7 +63,9 @@ pub use compile::{
     Footprint, Formula, NextAction, Occurrence, Output, OutputAction, RecordField, Requirement,
 };
 pub use difference::{Comparison, changes, state_changes};
-pub use eval::{Culprit, EvalError, Evaluator, FailedCondition, Interrupt, Limits, SearchStats};
+pub use eval::{
+    Culprit, EvalError, Evaluator, FailedCondition, Interrupt, Limits, Registers, SearchStats,
+};
 pub use modelfuzz_syntax::{ast, cfg, diagnostic, hash, level, loader, origin, pretty, source};
 pub use modelfuzz_syntax::{
     is_standard, load_modules, nearest, parse_config, parse_expression, parse_module, shorten,
@@ -110,8 +77,3 @@ pub use spec::{
 pub use state::State;
 
 use modelfuzz_syntax::resolve;
-
-/// Compiles the examples in the README.
-#[cfg(doctest)]
-#[doc = include_str!("../README.md")]
-struct Readme;

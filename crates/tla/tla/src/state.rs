@@ -40,7 +40,7 @@ impl State {
 
     /// Combines value fingerprints into a state fingerprint.
     #[inline]
-    pub(crate) fn fingerprint_of(fingerprints: impl Iterator<Item = u64>) -> u64 {
+    pub fn fingerprint_of(fingerprints: impl Iterator<Item = u64>) -> u64 {
         let mut hash = 0x9e37_79b9_7f4a_7c15_u64;
         for fingerprint in fingerprints {
             // These are the first steps of the SplitMix64 finaliser. The order of the variables

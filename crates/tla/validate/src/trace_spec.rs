@@ -6,11 +6,9 @@
 use std::fs;
 use std::path::Path;
 
+use modelfuzz_checker::{LastState, LineCounter, TraceVerdict, Verdict as Stopped, check_trace};
 use modelfuzz_core::trace::Event;
 use modelfuzz_engine::model::failures;
-use modelfuzz_tla::checker::{
-    LastState, LineCounter, TraceVerdict, Verdict as Stopped, check_trace,
-};
 use modelfuzz_tla::source::FileId;
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{FailedCondition, Spec, State, state_changes};

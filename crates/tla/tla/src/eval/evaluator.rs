@@ -115,12 +115,12 @@ impl Evaluator {
     }
 
     /// Returns the `TLCSet` registers. Clones share their values.
-    pub(crate) fn registers(&self) -> Registers {
+    pub fn registers(&self) -> Registers {
         self.scratch.registers.clone()
     }
 
     /// Uses the registers of another evaluator.
-    pub(crate) fn share_registers(&mut self, registers: Registers) {
+    pub fn share_registers(&mut self, registers: Registers) {
         self.scratch.registers = registers;
     }
 

@@ -36,8 +36,7 @@ use frames::{Next, Slot};
 pub use culprit::Culprit;
 pub use evaluator::Evaluator;
 pub use explain::FailedCondition;
-pub(crate) use registers::Registers;
-pub use registers::SearchStats;
+pub use registers::{Registers, SearchStats};
 
 /// Bounds on one evaluation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -35,9 +35,9 @@ pub struct SearchStats {
     pub simulation: Option<(u64, u64)>,
 }
 
-/// The registers and the statistics. Clones share them.
+/// The registers of `TLCSet` and the statistics of `TLCGet`. Clones share them.
 #[derive(Clone, Default)]
-pub(crate) struct Registers {
+pub struct Registers {
     values: Rc<RefCell<Map<i64, Value>>>,
     /// `None` if there is no search.
     progress: Rc<Cell<Option<SearchStats>>>,
@@ -91,6 +91,7 @@ impl Registers {
         values
     }
 
+    /// Sets a register, as `TLCSet` does.
     pub fn set(&self, register: i64, value: Value) {
         self.values.borrow_mut().insert(register, value);
     }

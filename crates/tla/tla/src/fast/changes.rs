@@ -6,7 +6,7 @@ use crate::value::fingerprint;
 
 /// The fingerprint of a state, and the variables that a step to this state has changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Changes {
+pub struct Changes {
     /// The [fingerprint of all values](fingerprint_of_values).
     pub fingerprint: u64,
     /// The [bits](bit) of the changed variables.
@@ -30,7 +30,7 @@ pub fn bit(variable: usize) -> u64 {
 
 /// Combines value fingerprints into a state fingerprint. The result is the same as fingerprinting
 /// these values as a sequence.
-pub(crate) fn fingerprint_of_values(values: impl Iterator<Item = u64>) -> u64 {
+pub fn fingerprint_of_values(values: impl Iterator<Item = u64>) -> u64 {
     let terms = values
         .enumerate()
         .map(|(at, value)| fingerprint::at(at as u64 + 1, value));
@@ -52,7 +52,7 @@ impl FastEvaluator {
     }
 
     /// Returns the [fingerprint of all values](fingerprint_of_values) of a state.
-    pub(crate) fn fingerprint_of_values(&self, state: StateRef) -> u64 {
+    pub fn fingerprint_of_values(&self, state: StateRef) -> u64 {
         fingerprint_of_values(
             self.values(state)
                 .iter()
@@ -62,7 +62,7 @@ impl FastEvaluator {
 
     /// Returns the changes that lead to an initial state, in which every variable counts as
     /// changed.
-    pub(crate) fn all_changes(&self, state: StateRef) -> Changes {
+    pub fn all_changes(&self, state: StateRef) -> Changes {
         Changes {
             fingerprint: self.fingerprint_of_values(state),
             variables: u64::MAX,
@@ -70,7 +70,8 @@ impl FastEvaluator {
     }
 
     /// Returns the changes made by a step. `fingerprint` is that of all values before the step.
-    pub(crate) fn changes(&self, before: StateRef, fingerprint: u64, after: StateRef) -> Changes {
+    #[inline]
+    pub fn changes(&self, before: StateRef, fingerprint: u64, after: StateRef) -> Changes {
         let mut changes = Changes {
             fingerprint,
             variables: 0,

@@ -47,8 +47,7 @@ use code::{BACKTRACK, Reg};
 use machine::Machine;
 use translate::{Constants, Entry, MAX_HEIGHT, Translator};
 
-pub use changes::bit;
-pub(crate) use changes::{Changes, fingerprint_of_values};
+pub use changes::{Changes, bit, fingerprint_of_values};
 pub use coverage::BranchCounts;
 pub use memory::SharedValues;
 pub use packed::PackedState;

@@ -15,7 +15,7 @@ pub struct PackedState(Box<[Word]>);
 impl FastEvaluator {
     /// Copies a state. Returns `None` if a variable has a rare value that only the complete
     /// evaluator understands.
-    pub(crate) fn pack(&mut self, state: StateRef) -> Option<PackedState> {
+    pub fn pack(&mut self, state: StateRef) -> Option<PackedState> {
         let heap = &self.machine.heap;
         let packed = &mut self.machine.scratch.values;
 
@@ -28,7 +28,8 @@ impl FastEvaluator {
 
     /// Resets the memory and adds a state. [`FastEvaluator::prepare`] must not have been called
     /// since it was packed.
-    pub(crate) fn load(&mut self, state: &PackedState) -> StateRef {
+    #[inline]
+    pub fn load(&mut self, state: &PackedState) -> StateRef {
         self.reset();
         self.add_state(&state.0)
     }

@@ -52,7 +52,7 @@ impl FastEvaluator {
 
     /// Returns whether a condition is true for the step from `before` to `after`. Returns `None` if
     /// only the complete evaluator can decide this.
-    pub(crate) fn holds_for_step(
+    pub fn holds_for_step(
         &mut self,
         condition: ExprId,
         before: StateRef,

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use super::Spec;
+use crate::compile::ir::{self, ExprId, Kind, PathAccess};
 use crate::hash::{Map, Set};
 use crate::level::Level;
 use crate::resolve::tree::{
@@ -11,6 +12,7 @@ use crate::resolve::tree::{
     Pattern, Quantifier,
 };
 use crate::source::{FileId, Span};
+use crate::value::Value;
 
 impl Spec {
     /// Returns the initial predicate as a TLA+ expression that the root module can evaluate.
@@ -110,6 +112,12 @@ impl Spec {
             Body::Expr(body) | Body::Function(_, body) => Some(body.span),
             _ => None,
         }
+    }
+
+    /// Returns whether an expression only consists of variables, their parts, tuples and records. If
+    /// so, a permutation of the state has the same effect on its value.
+    pub fn only_copies_values(&self, expression: ExprId) -> bool {
+        copies_values(&self.program.expressions[expression.0 as usize].code)
     }
 
     /// Returns the index of the variable in which PlusCal keeps each process's label.
@@ -366,5 +374,21 @@ impl<'s> ParameterFinder<'s> {
         }
 
         self.visit(body);
+    }
+}
+
+fn copies_values(expr: &ir::Expr) -> bool {
+    match &expr.kind {
+        Kind::Var(_) => true,
+        Kind::Const(value) => matches!(value, Value::Int(_) | Value::Str(_) | Value::Bool(_)),
+        Kind::Tuple(parts) | Kind::Record(_, parts) => parts.iter().all(copies_values),
+        Kind::Path(path) => {
+            let is_copied = |step: &PathAccess| match step {
+                PathAccess::Field(..) => true,
+                PathAccess::Index(key, _) => copies_values(key),
+            };
+            copies_values(&path.root) && path.steps.iter().all(is_copied)
+        }
+        _ => false,
     }
 }

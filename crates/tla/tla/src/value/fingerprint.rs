@@ -23,13 +23,13 @@ const ELEMENT: u64 = 0x9b05_688c_2b3e_6c1f;
 const KEY: u64 = 0x1f83_d9ab_fb41_bd6b;
 
 /// The fingerprint of the empty set.
-pub(crate) const SET: u64 = 0x5be0_cd19_137e_2179;
+pub const SET: u64 = 0x5be0_cd19_137e_2179;
 /// The fingerprint of the empty sequence.
-pub(crate) const SEQ: u64 = 0xcbbb_9d5d_c105_9ed9;
+pub const SEQ: u64 = 0xcbbb_9d5d_c105_9ed9;
 /// The initial value for record fingerprints.
-pub(crate) const RECORD: u64 = 0x629a_292a_367c_d507;
+pub const RECORD: u64 = 0x629a_292a_367c_d507;
 /// The initial value for function fingerprints.
-pub(crate) const FUNCTION: u64 = 0x9159_015a_3070_dd17;
+pub const FUNCTION: u64 = 0x9159_015a_3070_dd17;
 /// The initial value for the fingerprint of a lazy set that cannot be enumerated.
 pub(crate) const LAZY: u64 = 0x152f_ecd8_f70e_5939;
 
@@ -68,18 +68,18 @@ pub(super) const fn replace(sum: u64, old: u64, new: u64) -> u64 {
 
 /// Returns the term for an element of a set.
 #[inline]
-pub(crate) const fn element(element: u64) -> u64 {
+pub const fn element(element: u64) -> u64 {
     mix(element ^ ELEMENT)
 }
 
 /// Returns the term for an argument of a function and its value.
 #[inline]
-pub(crate) const fn entry(key: u64, value: u64) -> u64 {
+pub const fn entry(key: u64, value: u64) -> u64 {
     mix(key.rotate_left(32).wrapping_mul(KEY) ^ value)
 }
 
 /// Returns the term for an element of a sequence. Positions count from 1.
 #[inline]
-pub(crate) const fn at(position: u64, value: u64) -> u64 {
+pub const fn at(position: u64, value: u64) -> u64 {
     entry(position.wrapping_mul(ELEMENT), value)
 }

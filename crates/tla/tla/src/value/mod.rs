@@ -21,7 +21,7 @@ mod block;
 mod canonical;
 mod display;
 mod error;
-pub(crate) mod fingerprint;
+pub mod fingerprint;
 mod function;
 mod lazy;
 mod order;

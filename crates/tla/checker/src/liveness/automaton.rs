@@ -5,7 +5,7 @@
 //! steps satisfy the next state's formulas. `<>F` is either satisfied now or postponed. A behaviour
 //! is accepted if no formula is postponed forever.
 
-use crate::hash::Map;
+use modelfuzz_tla::hash::Map;
 
 use super::normal::{Normal, Test, index_of};
 

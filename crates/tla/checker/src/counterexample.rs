@@ -6,9 +6,7 @@
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::eval::{EvalError, Evaluator, Registers};
-use crate::spec::Spec;
-use crate::state::State;
+use modelfuzz_tla::{EvalError, Evaluator, Registers, Spec, State};
 
 use super::invariants::InvariantChecker;
 use super::search::{Level, Outcome, Search, SearchLog};

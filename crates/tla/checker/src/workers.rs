@@ -5,10 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::thread;
 
-use crate::eval::{Evaluator, Registers};
-use crate::spec::Spec;
-use crate::state::State;
-use crate::value::{Interner, read_canonical};
+use modelfuzz_tla::value::{Interner, read_canonical};
+use modelfuzz_tla::{Evaluator, Registers, Spec, State};
 
 use super::counterexample::StopEvent;
 use super::invariants::InvariantChecker;

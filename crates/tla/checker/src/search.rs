@@ -3,8 +3,8 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
-use crate::eval::{Registers, SearchStats};
-use crate::value::{Interner, read_canonical};
+use modelfuzz_tla::value::{Interner, read_canonical};
+use modelfuzz_tla::{Registers, SearchStats};
 
 use super::counterexample::{StopEvent, StopReason};
 use super::coverage::{ActionCounts, ActionNames};

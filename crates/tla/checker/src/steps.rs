@@ -2,10 +2,8 @@
 
 use std::collections::VecDeque;
 
-use crate::eval::{EvalError, SearchStats};
-use crate::hash::Map;
-use crate::spec::Spec;
-use crate::state::State;
+use modelfuzz_tla::hash::Map;
+use modelfuzz_tla::{EvalError, SearchStats, Spec, State};
 
 use super::invariants::InvariantChecker;
 use super::successors::{Successor, visit_successors};

@@ -6,9 +6,9 @@ use std::thread;
 use std::time::Duration;
 
 use super::*;
-use crate::fast::FastEvaluator;
-use crate::loader::Memory;
-use crate::value::Value;
+use modelfuzz_tla::fast::FastEvaluator;
+use modelfuzz_tla::loader::Memory;
+use modelfuzz_tla::value::Value;
 
 /// A queue that accepts parcels with one or two items.
 const QUEUE: &str = r"

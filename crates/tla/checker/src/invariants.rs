@@ -3,14 +3,12 @@
 use std::cell::Cell;
 use std::rc::Rc;
 
-use crate::compile::ir::ExprId;
-use crate::eval::{EvalError, Evaluator, Registers};
-use crate::fast::FastEvaluator;
-use crate::spec::Spec;
+use modelfuzz_tla::fast::FastEvaluator;
+use modelfuzz_tla::{EvalError, Evaluator, ExprId, Registers, Spec};
 
 use super::counterexample::StopReason;
 use super::successors::Successor;
-use super::symmetry::{Symmetry, copies_values};
+use super::symmetry::Symmetry;
 
 /// Returns all expressions that are evaluated for each state or step.
 fn conditions(spec: &Spec) -> impl Iterator<Item = ExprId> {
@@ -172,11 +170,10 @@ impl<'s> InvariantChecker<'s> {
         state: &mut Successor<'_>,
     ) -> Result<u64, EvalError> {
         // If the view only copies values, no permuted state has to be created.
-        let code = &self.spec.program().expressions[view.0 as usize].code;
         if let Successor::Fast {
             evaluator, state, ..
         } = state
-            && copies_values(code)
+            && self.spec.only_copies_values(view)
         {
             return evaluator.eval(self.spec, view, *state, |evaluator, view| {
                 symmetry.fingerprint_of_view(evaluator, *state, view)

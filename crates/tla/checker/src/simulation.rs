@@ -11,9 +11,7 @@ use rand::Rng;
 use rand_pcg::Pcg64Mcg;
 use rand_pcg::rand_core::SeedableRng;
 
-use crate::eval::{EvalError, SearchStats};
-use crate::spec::Spec;
-use crate::state::State;
+use modelfuzz_tla::{EvalError, SearchStats, Spec, State};
 
 use super::counterexample::{StopReason, violation};
 use super::invariants::InvariantChecker;
@@ -62,7 +60,7 @@ impl Shared<'_> {
 ///
 /// ```
 /// use modelfuzz_tla::Spec;
-/// use modelfuzz_tla::checker::{CheckLimits, Simulation, Verdict, Workers, simulate};
+/// use modelfuzz_checker::{CheckLimits, Simulation, Verdict, Workers, simulate};
 /// use modelfuzz_tla::loader::Memory;
 ///
 /// let module = r"
@@ -245,8 +243,9 @@ impl<'s> Walker<'s> {
 
     /// Creates the behaviour with this number.
     fn walk(&mut self, number: u64, simulation: &Simulation) {
-        let seed =
-            crate::hash::stable64(&[simulation.seed.to_le_bytes(), number.to_le_bytes()].concat());
+        let seed = modelfuzz_tla::hash::stable64(
+            &[simulation.seed.to_le_bytes(), number.to_le_bytes()].concat(),
+        );
         let mut random = Pcg64Mcg::seed_from_u64(seed);
 
         self.path.clear();

@@ -2,8 +2,8 @@
 
 use std::sync::Mutex;
 
-use crate::hash::Map;
-use crate::spec::Spec;
+use modelfuzz_tla::Spec;
+use modelfuzz_tla::hash::Map;
 
 use super::sync::lock;
 

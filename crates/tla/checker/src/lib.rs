@@ -1,5 +1,38 @@
 //! A breadth-first model checker that can use several threads and counts states as TLC does.
 //!
+//! [`check`] visits all reachable states in breadth-first order and checks invariants,
+//! properties and deadlocks. A violation comes with a shortest path from an initial state:
+//!
+//! ```
+//! use modelfuzz_tla::Spec;
+//! use modelfuzz_checker::{CheckLimits, Verdict, check};
+//! use modelfuzz_tla::loader::Memory;
+//!
+//! let module = r"
+//! ---- MODULE Counter ----
+//! EXTENDS Naturals
+//! VARIABLE count
+//! Init == count = 0
+//! Next == count' = (count + 1) % 10
+//! Small == count < 3
+//! ====";
+//! let config = "INIT Init NEXT Next INVARIANT Small";
+//! let files = Memory::new(vec![
+//!     ("Counter.tla".to_owned(), module.to_owned()),
+//!     ("Counter.cfg".to_owned(), config.to_owned()),
+//! ]);
+//! let spec = Spec::load(&files, "Counter.tla", "Counter.cfg")?;
+//!
+//! match check(&spec, CheckLimits::default()).verdict {
+//!     Verdict::Invariant { name, path } => {
+//!         assert_eq!(&*name, "Small");
+//!         assert_eq!(format!("{path:?}"), "[[0], [1], [2], [3]]");
+//!     }
+//!     other => panic!("{other:?}"),
+//! }
+//! # Ok::<(), modelfuzz_tla::LoadError>(())
+//! ```
+//!
 //! The search proceeds level by level: a level holds the states that are at the same distance from
 //! the initial states. The workers share the fingerprints of all states. The states themselves
 //! belong to the worker that found them, because values cannot be shared between threads. A worker
@@ -32,10 +65,8 @@ mod workers;
 
 use std::rc::Rc;
 
-use crate::diagnostic::Diagnostic;
-use crate::eval::{EvalError, Evaluator, Interrupt, Limits, SearchStats};
-use crate::spec::Spec;
-use crate::state::State;
+use modelfuzz_tla::diagnostic::Diagnostic;
+use modelfuzz_tla::{EvalError, Evaluator, Interrupt, Limits, SearchStats, Spec, State};
 
 use coverage::ActionNames;
 use search::Search;
@@ -185,7 +216,7 @@ pub enum Verdict {
 
 impl Verdict {
     /// Returns the invariant that is false, and the state in which it is false.
-    pub fn false_invariant(&self, spec: &Spec) -> Option<(crate::ExprId, &State)> {
+    pub fn false_invariant(&self, spec: &Spec) -> Option<(modelfuzz_tla::ExprId, &State)> {
         let Verdict::Invariant { name, path } = self else {
             return None;
         };
@@ -306,7 +337,7 @@ impl Workers<'_> {
 ///
 /// ```
 /// use modelfuzz_tla::Spec;
-/// use modelfuzz_tla::checker::{CheckLimits, Verdict, check};
+/// use modelfuzz_checker::{CheckLimits, Verdict, check};
 /// use modelfuzz_tla::loader::Memory;
 ///
 /// let module = r"

@@ -3,10 +3,8 @@
 use std::cell::Cell;
 use std::collections::VecDeque;
 
-use crate::eval::{EvalError, Evaluator, SearchStats};
-use crate::hash::{Map, Set};
-use crate::spec::Spec;
-use crate::state::State;
+use modelfuzz_tla::hash::{Map, Set};
+use modelfuzz_tla::{EvalError, Evaluator, SearchStats, Spec, State};
 
 use super::super::invariants::InvariantChecker;
 use super::super::successors::{Generator, Successor};

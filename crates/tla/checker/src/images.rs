@@ -3,9 +3,9 @@
 //! No permuted value is created. A value's fingerprint is a sum with one term per part, so the
 //! permuted value's fingerprint can be derived from its permuted parts.
 
-use crate::fast::{FastEvaluator, Kind, Word};
-use crate::hash::Map;
-use crate::value::{Permutation, Value, fingerprint};
+use modelfuzz_tla::fast::{FastEvaluator, Kind, Word};
+use modelfuzz_tla::hash::Map;
+use modelfuzz_tla::value::{Permutation, Value, fingerprint};
 
 /// The maximum number of fingerprints in the cache.
 const MAX_CACHED: usize = 1 << 20;

@@ -82,7 +82,7 @@ pub(super) struct FingerprintHasher(u64);
 
 impl Hasher for FingerprintHasher {
     fn write(&mut self, bytes: &[u8]) {
-        self.0 = crate::hash::stable64(bytes);
+        self.0 = modelfuzz_tla::hash::stable64(bytes);
     }
 
     fn write_u64(&mut self, fingerprint: u64) {

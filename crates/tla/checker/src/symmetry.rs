@@ -2,12 +2,9 @@
 
 use std::cell::RefCell;
 
-use crate::compile::ir::{Expr, Kind, PathAccess};
-use crate::eval::{EvalError, Evaluator};
-use crate::fast::{FastEvaluator, StateRef, Word};
-use crate::spec::Spec;
-use crate::state::State;
-use crate::value::{Permutation, Value};
+use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
+use modelfuzz_tla::value::{Permutation, Value};
+use modelfuzz_tla::{EvalError, Evaluator, Spec, State};
 
 use super::images::Images;
 use super::successors::Successor;
@@ -117,29 +114,11 @@ impl Symmetry {
     }
 }
 
-/// Returns whether an expression only consists of variables, their parts, tuples and records. If
-/// so, a permutation of the state has the same effect on the value.
-pub(super) fn copies_values(expr: &Expr) -> bool {
-    match &expr.kind {
-        Kind::Var(_) => true,
-        Kind::Const(value) => matches!(value, Value::Int(_) | Value::Str(_) | Value::Bool(_)),
-        Kind::Tuple(parts) | Kind::Record(_, parts) => parts.iter().all(copies_values),
-        Kind::Path(path) => {
-            let is_copied = |step: &PathAccess| match step {
-                PathAccess::Field(..) => true,
-                PathAccess::Index(key, _) => copies_values(key),
-            };
-            copies_values(&path.root) && path.steps.iter().all(is_copied)
-        }
-        _ => false,
-    }
-}
-
 /// Returns all compositions of some permutations, without the identity. Returns `None` if there are
 /// too many.
 fn generate_group(given: &[Permutation]) -> Option<Vec<Permutation>> {
     let mut all: Vec<Permutation> = Vec::new();
-    let mut known = crate::hash::Set::default();
+    let mut known = modelfuzz_tla::hash::Set::default();
     let mut open: Vec<Permutation> = given.to_vec();
 
     while let Some(next) = open.pop() {
@@ -166,7 +145,7 @@ mod tests {
             .iter()
             .map(|(key, value)| (Value::model(key), Value::model(value)))
             .unzip();
-        let domain = crate::value::Set::new(keys);
+        let domain = modelfuzz_tla::value::Set::new(keys);
         Permutation::of(&Value::function(domain, values)).unwrap()
     }
 
@@ -186,7 +165,7 @@ mod tests {
             ("M.tla", "---- MODULE M ----\nVARIABLES x, y, z\n===="),
             ("M.cfg", ""),
         ];
-        let files = crate::loader::Memory::new(
+        let files = modelfuzz_tla::loader::Memory::new(
             files
                 .map(|(name, text)| (name.to_owned(), text.to_owned()))
                 .to_vec(),
@@ -203,7 +182,7 @@ mod tests {
             let pair = |first: &Value, second: &Value| {
                 Value::seq(vec![first.clone(), Value::Int(7), second.clone()])
             };
-            let domain = crate::value::Set::new(vec![x.clone(), y.clone(), z.clone()]);
+            let domain = modelfuzz_tla::value::Set::new(vec![x.clone(), y.clone(), z.clone()]);
             let number = |key: &Value| Value::Int(i64::from(key == x) + 2 * i64::from(key == y));
             let numbers = domain.iter().map(number).collect();
             let field = ("f".into(), Value::set(vec![x.clone(), d.clone()]));

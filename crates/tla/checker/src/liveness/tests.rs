@@ -1,9 +1,9 @@
 //! Compares the checker with the definition of temporal formulas, for random graphs and formulas.
 
 use super::super::{CheckLimits, Verdict, check};
-use crate::Spec;
-use crate::loader::Memory;
-use crate::value::Value;
+use modelfuzz_tla::Spec;
+use modelfuzz_tla::loader::Memory;
+use modelfuzz_tla::value::Value;
 
 /// The states of the random graphs are `0..STATES`.
 const STATES: usize = 3;

@@ -18,11 +18,8 @@ mod tests;
 
 use std::rc::Rc;
 
-use crate::compile::Formula;
-use crate::diagnostic::Diagnostic;
-use crate::eval::{EvalError, Evaluator};
-use crate::spec::Spec;
-use crate::state::State;
+use modelfuzz_tla::diagnostic::Diagnostic;
+use modelfuzz_tla::{EvalError, Evaluator, Formula, Spec, State};
 
 use super::invariants::InvariantChecker;
 use super::successors::{Successor, visit_successors};

@@ -7,7 +7,7 @@
 use std::collections::VecDeque;
 use std::collections::hash_map::Entry;
 
-use crate::hash::Map;
+use modelfuzz_tla::hash::Map;
 
 use super::automaton::{Automaton, Transition};
 use super::graph::{Graph, path_from_root};

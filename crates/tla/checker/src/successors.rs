@@ -3,12 +3,9 @@
 use std::rc::Rc;
 use std::sync::atomic::Ordering;
 
-use crate::compile::ir::ExprId;
-use crate::eval::{EvalError, Evaluator};
-use crate::fast::{Changes, FastEvaluator, PackedState, StateRef, fingerprint_of_values};
-use crate::spec::Spec;
-use crate::state::State;
-use crate::value::Value;
+use modelfuzz_tla::fast::{Changes, FastEvaluator, PackedState, StateRef, fingerprint_of_values};
+use modelfuzz_tla::value::Value;
+use modelfuzz_tla::{EvalError, Evaluator, ExprId, Spec, State};
 
 use super::Limit;
 use super::counterexample::{StopEvent, StopReason};

@@ -8,11 +8,9 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use crate::eval::{EvalError, Evaluator, FailedCondition, Limits, SearchStats};
-use crate::hash::Set;
-use crate::spec::Spec;
-use crate::state::State;
-use crate::value::Value;
+use modelfuzz_tla::hash::Set;
+use modelfuzz_tla::value::Value;
+use modelfuzz_tla::{EvalError, Evaluator, FailedCondition, Limits, SearchStats, Spec, State};
 
 use super::counterexample::{StopReason, check_postconditions, violation};
 use super::invariants::InvariantChecker;
