@@ -8,7 +8,7 @@ use clap::{Arg, Subcommand};
 use modelfuzz_runner::{CommandError, Console, TargetCommand, help};
 
 use crate::project::{FuzzProject, current_directory, similar_target};
-use crate::{Ended, built_in, new};
+use crate::{Ended, built_in};
 
 const PROJECT_TARGETS: &str = "\
 Targets in your project can add options and change these defaults. Once a target
@@ -155,15 +155,6 @@ impl Binary {
                 root: PathBuf::new(),
             });
         };
-
-        if new::update_dependencies(&directory.join(&project.root), name)? {
-            let manifest = project.manifest();
-            writeln!(
-                console.err,
-                "note: updated the dependencies in {}",
-                manifest.display()
-            )?;
-        }
 
         let command = if !is_built_in {
             Command::new(project.build(name)?)

@@ -1,10 +1,12 @@
 //! The dependencies of a Rust target.
 //!
 //! The user declares them once, in the package manifest. The cargo-fuzz package builds the same
-//! file as a binary, but cargo cannot share dependencies between packages, so modelfuzz maintains
-//! marked copies in its manifest.
+//! file as a binary, but cargo cannot share dependencies between workspaces, so modelfuzz maintains
+//! marked copies of the dependencies and patches in its manifest, and copies the locked versions.
+//! The package's build script stops `cargo fuzz` when the versions differ.
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::path::Path;
 
 use modelfuzz_runner::CommandError;
@@ -12,8 +14,9 @@ use toml_edit::{Array, DocumentMut, InlineTable, Item, TableLike, Value};
 
 use super::changes::{Changes, exists};
 use super::destination::{Destination, manifest_in};
-use super::package;
 use super::paths::{real, relative};
+use super::template::fill;
+use super::{lock_file, package};
 
 /// The trailing comment that marks a copied entry. All other entries belong to the user.
 const MARK: &str = "# from ../Cargo.toml";
@@ -33,10 +36,42 @@ pub fn update(destination: &Destination, changes: &mut Changes) -> Result<(), Co
     }
 
     let entries = of_tests(destination, changes);
+    let is_workspace = changes
+        .manifest(&path)
+        .is_some_and(|manifest| manifest.contains_key("workspace"));
+
     changes.edit_manifest(path, "", |manifest| {
         add_features_of_library(manifest, &entries);
-        replace_copies(manifest, entries)
-    })
+        replace_copies(manifest, entries)?;
+
+        // A member of the project's workspace shares its patches and its lock file.
+        if is_workspace {
+            replace_patches(manifest, destination)?;
+        }
+        Ok(())
+    })?;
+
+    if is_workspace {
+        lock_file::update(destination, changes)?;
+    }
+
+    let top = [("top", relative(&destination.fuzz(), destination.top()))];
+    let script = fill(include_str!("templates/version_check.rs.txt"), &top);
+    changes.create_if_missing(destination.fuzz().join("build.rs"), &script);
+    Ok(())
+}
+
+/// Returns whether the cargo-fuzz package compares its versions with the project's. It does not if it
+/// already had a build script.
+pub fn has_version_check(destination: &Destination) -> bool {
+    let manifest = manifest_in(&destination.fuzz());
+    let has_other_script = manifest.is_some_and(|manifest| {
+        let package = manifest.get("package");
+        package.is_some_and(|package| package.get("build").is_some())
+    });
+
+    let script = fs::read_to_string(destination.fuzz().join("build.rs"));
+    !has_other_script && script.is_ok_and(|script| script.contains("`modelfuzz new`"))
 }
 
 /// Lets the project's tests derive `Serialize`, with the version of serde that it already uses.
@@ -125,7 +160,7 @@ fn of_tests(destination: &Destination, changes: &Changes) -> Entries {
 
 /// Returns a dependency of the project as an entry for the `fuzz` directory.
 fn resolve(destination: &Destination, name: &str, item: &Item) -> Option<InlineTable> {
-    let (mut entry, directory): (_, &Path) = if item.get("workspace").is_some() {
+    let (entry, directory): (_, &Path) = if item.get("workspace").is_some() {
         let top = manifest_in(destination.top())?;
         let shared = top.get("workspace")?.get("dependencies")?.get(name)?;
         (inherit(shared, item)?, destination.top())
@@ -133,11 +168,16 @@ fn resolve(destination: &Destination, name: &str, item: &Item) -> Option<InlineT
         (as_entry(item)?, &destination.root)
     };
 
+    Some(relocated(entry, directory, destination))
+}
+
+/// Adapts an entry of the manifest in `directory` to the `fuzz` directory.
+fn relocated(mut entry: InlineTable, directory: &Path, destination: &Destination) -> InlineTable {
     if let Some(path) = entry.get("path").and_then(Value::as_str) {
         let path = relative(&destination.fuzz(), &real(&directory.join(path)));
         entry.insert("path", path.into());
     }
-    Some(entry)
+    entry
 }
 
 /// Returns the names of the features and dependencies that the default features enable.
@@ -180,12 +220,55 @@ fn replace_copies(manifest: &mut DocumentMut, mut entries: Entries) -> Result<()
         table_of(manifest, platform.as_deref())?.remove(&name);
     }
 
-    for ((platform, name), mut entry) in entries {
-        *entry.decor_mut() = toml_edit::Decor::new(" ", format!(" {MARK}"));
-        let table = table_of(manifest, platform.as_deref())?;
-        *table.entry(&name).or_insert(Item::None) = Item::Value(entry.into());
+    for ((platform, name), entry) in entries {
+        insert_copy(table_of(manifest, platform.as_deref())?, &name, entry);
     }
     Ok(())
+}
+
+/// Replaces a manifest's marked patches with those of the project's workspace.
+fn replace_patches(manifest: &mut DocumentMut, destination: &Destination) -> Result<(), String> {
+    let top = manifest_in(destination.top()).unwrap_or_default();
+
+    let mut wanted = BTreeMap::new();
+    for (registry, patches) in children(top.get("patch")) {
+        for (name, item) in children(Some(patches)) {
+            if let Some(mut entry) = as_entry(item) {
+                entry.fmt();
+                let entry = relocated(entry, destination.top(), destination);
+                wanted.insert((registry.to_owned(), name.to_owned()), entry);
+            }
+        }
+    }
+
+    let mut outdated = Vec::new();
+    for (registry, patches) in children(manifest.get("patch")) {
+        for (name, item) in children(Some(patches)) {
+            let key = (registry.to_owned(), name.to_owned());
+            if !is_copy(item) {
+                wanted.remove(&key);
+            } else if !wanted.contains_key(&key) {
+                outdated.push(key);
+            }
+        }
+    }
+
+    for (registry, name) in outdated {
+        package::table(manifest, &["patch", &registry])?.remove(&name);
+    }
+    for ((registry, name), entry) in wanted {
+        insert_copy(
+            package::table(manifest, &["patch", &registry])?,
+            &name,
+            entry,
+        );
+    }
+    Ok(())
+}
+
+fn insert_copy(table: &mut dyn TableLike, name: &str, mut entry: InlineTable) {
+    *entry.decor_mut() = toml_edit::Decor::new(" ", format!(" {MARK}"));
+    *table.entry(name).or_insert(Item::None) = Item::Value(entry.into());
 }
 
 fn is_copy(item: &Item) -> bool {

@@ -21,6 +21,7 @@ mod go_files;
     target_env = "gnu"
 ))]
 mod import;
+mod lock_file;
 mod mapping;
 mod names;
 mod outline;
@@ -95,25 +96,6 @@ fn parse_name(name: &str) -> Result<String, String> {
 pub fn run(args: &NewArgs, console: &mut Console<'_>) -> Ended {
     let _activity = Activity::start("creating the target");
     run_in(&current_directory()?, args, console)
-}
-
-/// Copies a project's dependencies to its cargo-fuzz package if `name` is one of its tests. Returns
-/// whether that package's manifest changed.
-///
-/// # Errors
-///
-/// Returns an error if that manifest cannot be read or written.
-pub fn update_dependencies(project: &Path, name: &str) -> Result<bool, CommandError> {
-    let destination = Destination::around(project);
-    let target = TargetFiles::find(&destination, name);
-    if target.is_none_or(|target| target.system != System::Rust) {
-        return Ok(false);
-    }
-
-    let _lock = write::lock(destination.top());
-    let mut changes = Changes::default();
-    dependencies::update(&destination, &mut changes)?;
-    Ok(!changes.apply()?.is_empty())
 }
 
 fn run_in(directory: &Path, args: &NewArgs, console: &mut Console<'_>) -> Ended {

@@ -1,18 +1,15 @@
 //! Edits a project's package, workspace and cargo-fuzz manifests, preserving everything else in
 //! them.
 
-use std::path::Path;
-
 use toml_edit::{
     Array, ArrayOfTables, DocumentMut, InlineTable, Item, Table, TableLike, Value, value,
 };
 
 use super::crate_files::crate_name;
 use super::destination::is_excluded;
-use super::paths::{real, relative};
 
-/// modelfuzz's own lock file. If the project has none, the fuzz package starts from these tested
-/// versions, and cargo drops the entries it does not need.
+/// modelfuzz's own lock file. The fuzz package of a C or Go target starts from these tested versions,
+/// and cargo drops the entries it does not need.
 pub const LOCK: &str = include_str!("../../Cargo.lock");
 
 /// The packages that compile and run Go programs. They are too slow with assertions.
@@ -24,18 +21,23 @@ const GO_RUNTIME: [&str; 5] = [
     "wasmtime",
 ];
 
-/// The packages of the library that a test compiles.
-const LIBRARY: [&str; 9] = [
+/// The packages that do the work of a search.
+const SEARCH: [&str; 7] = [
     "modelfuzz",
     "modelfuzz-bridge",
     "modelfuzz-core",
     "modelfuzz-engine",
     "modelfuzz-history",
-    "modelfuzz-report",
     "modelfuzz-simulator",
-    "modelfuzz-syntax",
     "modelfuzz-tla",
 ];
+
+/// The library's dependencies that are slow without optimisation. The user's code may share them, and
+/// `modelfuzz run` cannot optimise them without compiling the library again.
+const SHARED: [&str; 3] = ["memchr", "serde_json", "xxhash-rust"];
+
+/// The parts of the library that run only at the start or after a failure.
+const UNOPTIMISED: [&str; 2] = ["modelfuzz-report", "modelfuzz-syntax"];
 
 /// Adds the library as a dev-dependency.
 pub fn add_test_dependency(manifest: &mut DocumentMut, library: InlineTable) -> Result<(), String> {
@@ -57,16 +59,31 @@ pub fn add_test_dependency(manifest: &mut DocumentMut, library: InlineTable) -> 
 /// Makes `cargo test` run an optimised library, without affecting the user's own code. Pass the
 /// workspace manifest if there is one.
 pub fn optimize_library_in_tests(manifest: &mut DocumentMut) -> Result<(), String> {
-    let mut settings = InlineTable::from_iter([("opt-level", 2), ("codegen-units", 1)]);
+    let packages = ["profile", "dev", "package"];
 
-    // The library never changes, and these would only slow down its build.
-    for key in ["debug", "debug-assertions", "incremental"] {
-        settings.insert(key, false.into());
+    for package in SEARCH {
+        let mut settings = InlineTable::from_iter([("opt-level", 2), ("codegen-units", 1)]);
+        for key in [
+            "debug",
+            "debug-assertions",
+            "overflow-checks",
+            "incremental",
+        ] {
+            settings.insert(key, false.into());
+        }
+        set_if_missing(manifest, &packages, package, settings)?;
     }
 
-    for package in LIBRARY {
-        let packages = ["profile", "dev", "package"];
-        set_if_missing(manifest, &packages, package, settings.clone())?;
+    // The library never changes, and these would only slow down its build.
+    for package in UNOPTIMISED {
+        let settings = InlineTable::from_iter([("debug", false), ("incremental", false)]);
+        set_if_missing(manifest, &packages, package, settings)?;
+    }
+
+    for package in SHARED {
+        let mut settings = InlineTable::from_iter([("opt-level", 2)]);
+        settings.insert("debug", false.into());
+        set_if_missing(manifest, &packages, package, settings)?;
     }
     Ok(())
 }
@@ -159,34 +176,6 @@ pub fn speed_up_go(manifest: &mut DocumentMut) -> Result<(), String> {
     settings.insert("opt-level", 1.into());
     set_if_missing(manifest, &["profile", "dev", "package"], "*", settings)?;
     Ok(())
-}
-
-/// Copies a workspace's patches so that the fuzz package builds the same code. `from` and `to` are
-/// the two manifests' directories.
-pub fn copy_patches(workspace: &DocumentMut, from: &Path, manifest: &mut DocumentMut, to: &Path) {
-    let Some(registries) = workspace.get("patch").and_then(Item::as_table_like) else {
-        return;
-    };
-
-    for (registry, patches) in registries.iter() {
-        for (name, patch) in patches
-            .as_table_like()
-            .iter()
-            .flat_map(|table| table.iter())
-        {
-            // Cargo reports a patch that is not a table.
-            let Ok(Value::InlineTable(mut patch)) = patch.clone().into_value() else {
-                continue;
-            };
-            if let Some(path) = patch.get("path").and_then(Value::as_str) {
-                patch.insert("path", relative(to, &real(&from.join(path))).into());
-            }
-
-            patch.decor_mut().clear();
-            set_if_missing(manifest, &["patch", registry], name, patch)
-                .expect("the new manifest has only these patches");
-        }
-    }
 }
 
 fn has_package(manifest: &DocumentMut) -> bool {

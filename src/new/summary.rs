@@ -9,7 +9,7 @@ use super::paths::relative;
 use super::source::Source;
 use super::state::StateOutline;
 use super::target_files::{System, TargetFiles};
-use super::{archive, mapping};
+use super::{archive, dependencies, mapping};
 
 pub struct Summary<'a> {
     pub target: &'a TargetFiles<'a>,
@@ -45,12 +45,23 @@ impl Summary<'_> {
                  build takes a few minutes; existing entries are unchanged"
             )?;
         }
-        if self.is_new && self.target.shares_profile() {
+        if self.is_new && self.target.system != System::Rust && self.target.shares_profile() {
             writeln!(
                 out,
                 "note: the `fuzz` package uses your workspace's release profile\n\
                  help: set `debug-assertions = true` there, or `modelfuzz run` skips \
                  `debug_assert!`"
+            )?;
+        }
+        if self.target.system == System::Rust
+            && !dependencies::has_version_check(self.target.destination)
+        {
+            writeln!(
+                out,
+                "warning: the `fuzz` package has its own build script, so `cargo fuzz` will not \
+                 notice if its dependency versions differ from your tests'\n\
+                 help: run `modelfuzz new {}` after every change to your dependencies",
+                self.target.name
             )?;
         }
         if self.conflicts.is_empty() {

@@ -229,10 +229,10 @@ impl<'a> TargetFiles<'a> {
                 exclude(destination, &fuzz, changes)?;
             }
 
-            // With the same lock file, the fuzz target tests the same versions as `cargo test`.
-            let lock = fs::read_to_string(destination.top().join("Cargo.lock"));
-            let lock = lock.as_deref().unwrap_or(package::LOCK);
-            changes.create_if_missing(fuzz.join("Cargo.lock"), lock);
+            // A Rust target gets the versions of the project's tests instead.
+            if self.system != System::Rust {
+                changes.create_if_missing(fuzz.join("Cargo.lock"), package::LOCK);
+            }
 
             let ignored = "artifacts\ncorpus\ncoverage\ntarget\n";
             changes.create_if_missing(fuzz.join(".gitignore"), ignored);
@@ -245,9 +245,6 @@ impl<'a> TargetFiles<'a> {
         let new_manifest = fill(include_str!("templates/package.toml.txt"), &values);
         changes.edit_manifest(path, &new_manifest, |manifest| {
             package::prepare_fuzz_package(manifest, source.entry(&fuzz, Some("libfuzzer")))?;
-            if is_new && let Some(top) = manifest_in(destination.top()) {
-                package::copy_patches(&top, destination.top(), manifest, &fuzz);
-            }
             edit(manifest)
         })
     }
@@ -263,7 +260,7 @@ impl<'a> TargetFiles<'a> {
     }
 
     /// Returns whether the cargo-fuzz package is a member of the user's workspace, in which case it
-    /// cannot enable assertions in its own profile.
+    /// has no profiles of its own.
     pub fn shares_profile(&self) -> bool {
         let manifest = manifest_in(&self.destination.fuzz());
         manifest.is_some_and(|manifest| !manifest.contains_key("workspace"))

@@ -1,7 +1,6 @@
 //! Tests of the dependencies that the cargo-fuzz package gets from the project.
 
 use super::{LOCK, PACKAGE, Project};
-use crate::new::update_dependencies;
 
 /// Returns the copied entries of a manifest, without their mark.
 fn copies(manifest: &str) -> Vec<&str> {
@@ -88,13 +87,11 @@ fn the_copies_follow_the_project_and_other_entries_stay() {
     ]);
     project.run("lock").unwrap();
 
-    let update = |name| update_dependencies(&project.path(""), name).unwrap();
-    assert!(!update("lock"));
+    assert!(project.run("lock").is_err());
 
     let package = project.read("Cargo.toml").replace("old", "new");
     project.write("Cargo.toml", &package.replace("'1'", "'2'"));
-    assert!(!update("no_test"));
-    assert!(update("lock"));
+    project.run("lock").unwrap();
 
     let fuzz = project.read("fuzz/Cargo.toml");
     let expected = [
@@ -125,7 +122,6 @@ fn the_fuzz_package_gets_the_features_of_the_library() {
     let project = Project::with(&[("Cargo.toml", &package)]);
     project.run("lock").unwrap();
 
-    assert!(!update_dependencies(&project.path(""), "lock").unwrap());
     let fuzz = project.read("fuzz/Cargo.toml");
     assert!(fuzz.contains(r#"["libfuzzer", "tokio"]"#), "{fuzz}");
 }

@@ -3,6 +3,7 @@
 mod dependencies;
 mod generated_code;
 mod projects;
+mod versions;
 
 use std::fs;
 use std::path::PathBuf;

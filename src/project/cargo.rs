@@ -1,0 +1,222 @@
+//! Runs cargo and reads its output.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::{fs, io};
+
+use modelfuzz_runner::CommandError;
+use serde_json::Value;
+
+/// A package and its workspace, as `cargo metadata` describes them.
+///
+/// The `cargo_metadata` crate would add several seconds to every CLI build.
+pub struct Package {
+    pub manifest: PathBuf,
+    pub workspace_root: PathBuf,
+    pub target_directory: PathBuf,
+    targets: Vec<Value>,
+}
+
+/// A binary or a test in a package.
+#[derive(Debug)]
+pub struct CargoTarget<'a> {
+    pub name: &'a str,
+    pub source: &'a Path,
+    pub required_features: Vec<&'a str>,
+}
+
+impl Package {
+    /// Asks cargo for the package that a manifest defines. Returns `None` for a virtual manifest.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if cargo cannot read the manifest.
+    pub fn read(manifest: &Path) -> Result<Option<Package>, CommandError> {
+        let metadata = read_metadata(manifest)?;
+        let path =
+            |key: &str| PathBuf::from(metadata[key].as_str().expect("cargo prints this path"));
+
+        // Package paths may contain symlinks.
+        let wanted = manifest.canonicalize()?;
+        for package in list(&metadata["packages"]) {
+            if let Some(own) = package["manifest_path"].as_str()
+                && fs::canonicalize(own)? == wanted
+            {
+                return Ok(Some(Package {
+                    manifest: manifest.to_owned(),
+                    workspace_root: path("workspace_root"),
+                    target_directory: path("target_directory"),
+                    targets: list(&package["targets"]).to_vec(),
+                }));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the targets of one kind, such as `bin` or `test`.
+    pub fn targets(&self, kind: &str) -> Vec<CargoTarget<'_>> {
+        let mut targets = Vec::new();
+        for target in &self.targets {
+            if texts(&target["kind"]).contains(&kind) {
+                targets.push(CargoTarget {
+                    name: target["name"].as_str().expect("a target has a name"),
+                    source: Path::new(target["src_path"].as_str().expect("a target has a file")),
+                    required_features: texts(&target["required-features"]),
+                });
+            }
+        }
+        targets
+    }
+
+    /// Returns a cargo command for this package.
+    pub fn cargo(&self, subcommand: &str) -> Command {
+        let mut cargo = Command::new("cargo");
+        cargo.args([subcommand, "--manifest-path"]);
+        cargo.arg(&self.manifest);
+        cargo
+    }
+}
+
+/// Asks cargo for the packages in the workspace of a manifest.
+#[cfg(test)]
+pub fn read_packages(manifest: &Path) -> Result<Vec<Value>, CommandError> {
+    Ok(list(&read_metadata(manifest)?["packages"]).to_vec())
+}
+
+fn read_metadata(manifest: &Path) -> Result<Value, CommandError> {
+    let output = Command::new("cargo")
+        .args(["metadata", "--format-version=1", "--no-deps"])
+        .arg("--manifest-path")
+        .arg(manifest)
+        .output()
+        .map_err(|error| no_cargo(&error))?;
+    if !output.status.success() {
+        return Err(CommandError::usage(format!(
+            "cargo could not read {}: {}",
+            manifest.display(),
+            String::from_utf8_lossy(&output.stderr).trim_end()
+        )));
+    }
+
+    serde_json::from_slice(&output.stdout).map_err(|error| {
+        CommandError::usage(format!("`cargo metadata` printed invalid JSON: {error}"))
+    })
+}
+
+/// The packages that a build links, each with its direct dependencies. All versions of a package
+/// count as one, as they do in a profile.
+pub struct Dependencies {
+    pub root: String,
+    direct: BTreeMap<String, BTreeSet<String>>,
+}
+
+impl Dependencies {
+    /// Runs a `cargo tree` command for the build of the target `name`.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if cargo cannot resolve the dependencies.
+    pub fn read(mut tree: Command, name: &str) -> Result<Dependencies, CommandError> {
+        tree.args(["--prefix=depth", "--format= {p}", "--color=never"]);
+        Ok(Dependencies::parse(&run(&mut tree, name)?))
+    }
+
+    /// Reads lines such as `2 serde v1.0.0`, which start with the depth in the tree.
+    pub(super) fn parse(tree: &str) -> Dependencies {
+        let mut direct: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+        let mut ancestors: Vec<&str> = Vec::new();
+
+        for line in tree.lines() {
+            let mut words = line.split(' ');
+            let (Some(Ok(depth)), Some(name)) = (words.next().map(str::parse), words.next()) else {
+                continue;
+            };
+
+            ancestors.truncate(depth);
+            if let Some(parent) = ancestors.last() {
+                let siblings = direct.entry((*parent).to_owned()).or_default();
+                siblings.insert(name.to_owned());
+            }
+            ancestors.push(name);
+        }
+
+        let root = ancestors.first().expect("a tree has a root");
+        Dependencies {
+            root: (*root).to_owned(),
+            direct,
+        }
+    }
+
+    /// Returns some packages with everything that they depend on, without passing through `except`.
+    pub fn closure<'a>(&'a self, roots: &[&'a str], except: &[&str]) -> BTreeSet<&'a str> {
+        let mut found = BTreeSet::new();
+        let mut open = roots.to_vec();
+
+        while let Some(name) = open.pop() {
+            if !except.contains(&name) && found.insert(name) {
+                let direct = self.direct.get(name).into_iter().flatten();
+                open.extend(direct.map(String::as_str));
+            }
+        }
+        found
+    }
+}
+
+/// The option that makes a build print the messages that [`build`] reads.
+pub const JSON_MESSAGES: &str = "--message-format=json-render-diagnostics";
+
+/// Runs a build command with [`JSON_MESSAGES`], and returns the path of a target's executable.
+///
+/// # Errors
+///
+/// Returns an error if the target does not build.
+pub fn build(cargo: &mut Command, target: &CargoTarget<'_>) -> Result<PathBuf, CommandError> {
+    for line in run(cargo, target.name)?.lines() {
+        // Procedural macros can print other lines, and a test may share its name with a binary.
+        if let Ok(message) = serde_json::from_str::<Value>(line)
+            && message["target"]["name"] == target.name
+            && message["target"]["src_path"].as_str() == target.source.to_str()
+            && let Some(path) = message["executable"].as_str()
+        {
+            return Ok(path.into());
+        }
+    }
+
+    Err(CommandError::Internal(format!(
+        "cargo did not report the path of the binary {}",
+        target.name
+    )))
+}
+
+/// Runs a command for the build of the target `name`, and returns its standard output. The user sees
+/// its standard error.
+fn run(cargo: &mut Command, name: &str) -> Result<String, CommandError> {
+    let output = cargo
+        .stderr(Stdio::inherit())
+        .output()
+        .map_err(|error| no_cargo(&error))?;
+
+    if !output.status.success() {
+        return Err(CommandError::usage(format!(
+            "could not build the `{name}` target; see cargo's output above"
+        )));
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+/// Creates the error for when cargo cannot be started.
+fn no_cargo(error: &io::Error) -> CommandError {
+    CommandError::usage(format!(
+        "could not run cargo, which is needed to build targets: {error}\n\
+         help: install Rust, or add cargo to your PATH"
+    ))
+}
+
+fn list(array: &Value) -> &[Value] {
+    array.as_array().map_or(&[], Vec::as_slice)
+}
+
+fn texts(array: &Value) -> Vec<&str> {
+    list(array).iter().filter_map(Value::as_str).collect()
+}
