@@ -48,6 +48,86 @@ fn value_profiles_are_turned_off() {
     assert_eq!(count, features("").0);
 }
 
+/// Runs `canary` with the environment that `cargo fuzz` gives it.
+fn under_cargo_fuzz(directory: &Directory, arguments: &str) -> Output {
+    let mut command = directory.command("canary", arguments);
+    command.env("RUSTFLAGS", " -Cpasses=sancov-module --cfg fuzzing");
+    Output::of(command.env("CARGO_MANIFEST_DIR", "fuzz"))
+}
+
+/// Returns the rest of the last line that starts with `start`.
+fn printed<'a>(output: &'a Output, start: &str) -> &'a str {
+    let mut lines = output.stderr.lines().rev();
+    let rest = lines.find_map(|line| line.strip_prefix(start));
+    rest.unwrap_or_else(|| panic!("no line starts with {start:?}: {output:#?}"))
+}
+
+#[test]
+fn the_binary_that_finds_a_failure_minimises_reports_and_replays_it() {
+    for flags in [
+        "--inject=forbidden",
+        "--inject=panic",
+        "--inject=forbidden -fork=1",
+    ] {
+        let directory = Directory::new();
+        let output = under_cargo_fuzz(&directory, &format!("{flags} -seed=1")).with_code(CRASH);
+        output.reports("  minimised from ");
+
+        // cargo-fuzz takes every new file in this directory for a failing input.
+        let input = directory.schedule(".", "crash-");
+        assert_eq!(directory.files("."), [input, "text".to_owned()]);
+        assert!(
+            directory
+                .text(printed(&output, "  report: "))
+                .contains("<html")
+        );
+
+        // The CLI is on the `PATH`, but it would compile the target again.
+        let (program, arguments) = printed(&output, "  replay: ").split_once(' ').unwrap();
+        assert_eq!(program, binary("canary").to_str().unwrap());
+        assert_eq!(
+            directory.canary(arguments, FAILURE).failure(),
+            output.failure()
+        );
+    }
+}
+
+#[test]
+fn tmin_saves_and_names_one_result() {
+    let directory = Directory::new();
+    directory.write("input", bytes(&FAILING_SCHEDULE.repeat(2)));
+
+    let arguments = "--inject=panic -minimize_crash=1 -runs=100 -seed=1 input";
+    let output = under_cargo_fuzz(&directory, arguments).with_code(SUCCESS);
+
+    let result = directory.schedule(".", "minimized-from-");
+    assert_eq!(directory.files("."), ["input", &result, "text"]);
+    assert_eq!(
+        directory.files("text"),
+        ["input.txt".to_owned(), format!("{result}.txt")]
+    );
+
+    let last = output.stderr.lines().last().unwrap();
+    assert_eq!(
+        last,
+        format!("modelfuzz: minimised from 20 to 6 choices: {result}")
+    );
+    assert!(!output.stderr.contains("CRASH_MIN"), "{output:#?}");
+
+    // The text file supplies `--inject`.
+    assert_eq!(directory.canary(&result, CRASH).failure(), output.failure());
+}
+
+#[test]
+fn tmin_fails_for_an_input_that_passes() {
+    let directory = Directory::new();
+    directory.write("input", bytes("heal\nheal"));
+
+    let output = directory.canary("-minimize_crash=1 -runs=10 input", FAILURE);
+    output.reports("did not crash");
+    assert_eq!(directory.files("."), ["input"]);
+}
+
 /// Moves a failure's text file to where a cargo-fuzz binary would write it.
 fn move_text_file(directory: &Directory, file: &str) {
     directory.create("text");
@@ -95,8 +175,7 @@ fn libfuzzer_preserves_the_signature_while_minimising() {
     for minimized in minimized {
         let file = minimized.strip_suffix(".short.txt").unwrap();
         let flags = format!("-minimize_crash=1 -runs=300 -exact_artifact_path={file}.small");
-        let output = directory.canary(&format!("{options} {flags} {file}"), SUCCESS);
-        assert!(!output.stderr.contains("mismatch"), "{output:#?}");
+        directory.canary(&format!("{options} {flags} {file}"), SUCCESS);
 
         let replay = |file| directory.canary(&format!("replay {file} --inject=two-bugs"), FAILURE);
         let small = format!("{file}.small");

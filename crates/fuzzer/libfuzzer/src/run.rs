@@ -12,7 +12,7 @@ use modelfuzz_report::{join_options, split_options};
 use modelfuzz_runner::child::{self, has_parent};
 use modelfuzz_runner::fuzz::flags::{CommandLine, OPTIONS_VARIABLE, Parsed, timeout_seconds};
 use modelfuzz_runner::fuzz::text_seeds::TextSeeds;
-use modelfuzz_runner::fuzz::{follow_up, recorded_input, supervised};
+use modelfuzz_runner::fuzz::{follow_up, minimize_crash, recorded_input, supervised};
 use modelfuzz_runner::log::Log;
 use modelfuzz_runner::{
     CommandError, Console, Settings, Stream, directory, is_test_panic_requested, not_there,
@@ -86,7 +86,8 @@ fn dispatch(
 
     if let Some(first) = arguments.get(1).and_then(|first| first.to_str()) {
         if first == follow_up::ARGUMENT {
-            return follow_up::run(target, &to_utf8(&arguments[2..])?);
+            // LeakSanitizer's exit handler could replace the run's exit code.
+            signals::exit(follow_up::run(target, &to_utf8(&arguments[2..])?)?);
         }
         if modelfuzz_runner::is_command(first) {
             return run_command(target, &arguments[1..], console);
@@ -112,6 +113,9 @@ fn dispatch(
     if !has_parent() {
         if let Some(file) = &line.options_file {
             print_message(file);
+        }
+        if minimize_crash::is_requested(&line) {
+            return minimize_crash::run(target, &line);
         }
         if line.jobs > 1 || line.keep_going {
             choose_seed(&mut line);

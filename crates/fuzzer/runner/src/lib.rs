@@ -36,6 +36,7 @@ mod arguments;
 pub mod bugs;
 #[cfg(target_os = "linux")]
 mod campaign;
+mod cargo_fuzz;
 mod causality;
 #[cfg(target_os = "linux")]
 mod check_target;

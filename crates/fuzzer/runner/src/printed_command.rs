@@ -5,21 +5,23 @@
 //! ./target/release/raft_rs replay crash-1f3a    otherwise
 //! ```
 //!
-//! The CLI is the better choice, because it rebuilds the target after a fix.
+//! The CLI is the better choice, because it rebuilds the target after a fix. A user of cargo-fuzz gets
+//! the binary anyway, because the CLI would make a second build before it shows anything.
 
 use std::env;
 use std::sync::OnceLock;
 
 use modelfuzz_report::quoted;
 
-use crate::BUILT_IN_VARIABLE;
+use crate::{BUILT_IN_VARIABLE, cargo_fuzz};
 
 const CLI: &str = "modelfuzz";
 
-/// The path of this target binary, if the CLI is not installed.
+/// The path of this target binary, if the commands name it.
 static OWN_PATH: OnceLock<String> = OnceLock::new();
 
-/// Makes printed commands name this target binary if the CLI is not on the `PATH`.
+/// Makes printed commands name this target binary if the CLI is not on the `PATH`, or if
+/// cargo-fuzz has built it.
 #[expect(
     clippy::disallowed_methods,
     reason = "shells find programs through the environment"
@@ -27,7 +29,7 @@ static OWN_PATH: OnceLock<String> = OnceLock::new();
 pub fn detect_cli() {
     let path = env::var_os("PATH").unwrap_or_default();
     let is_installed = env::split_paths(&path).any(|directory| directory.join(CLI).is_file());
-    if is_installed || env::var_os(BUILT_IN_VARIABLE).is_some() {
+    if is_installed && !cargo_fuzz::is_in_use() || env::var_os(BUILT_IN_VARIABLE).is_some() {
         return;
     }
 

@@ -11,7 +11,7 @@ use modelfuzz_core::schedule::text::{TextError, TextFormat};
 use modelfuzz_report::file_name;
 
 use crate::output::not_created;
-use crate::{CommandError, ReproFile, files, warn};
+use crate::{CommandError, ReproFile, cargo_fuzz, files, warn};
 
 /// The maximum size of a schedule file.
 const MAX_BYTES: u64 = 16 << 20;
@@ -186,7 +186,7 @@ fn is_description(file: &Path) -> bool {
 /// Returns the path of the text file that describes a libFuzzer input.
 pub(crate) fn text_path(path: &Path) -> PathBuf {
     let in_subdirectory = text_path_for_cargo_fuzz(path);
-    if cfg!(fuzzing) || in_subdirectory.is_file() {
+    if cargo_fuzz::is_in_use() || in_subdirectory.is_file() {
         return in_subdirectory;
     }
 
@@ -243,7 +243,7 @@ pub(crate) fn has_other_recording(input: &Path, file: &ReproFile) -> bool {
 pub fn write_text_beside(path: &Path, file: &ReproFile) -> Result<PathBuf, CommandError> {
     let is_stale = has_other_recording(path, file);
     let path = text_path(path);
-    if cfg!(fuzzing) {
+    if cargo_fuzz::is_in_use() {
         files::create_directory(files::directory(&path))?;
     }
 

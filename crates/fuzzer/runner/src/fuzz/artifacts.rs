@@ -88,6 +88,30 @@ impl Artifacts {
         Ok(path)
     }
 
+    /// Saves the result of minimising `original` under libFuzzer's name for it, and returns the path.
+    pub(crate) fn store_minimized(
+        &self,
+        original: &[u8],
+        result: &[u8],
+    ) -> Result<String, CommandError> {
+        let path = match &self.exact {
+            Some(exact) => relative(exact),
+            None => {
+                let name = input_name(original);
+                let mut path = relative(&format!("{}minimized-from-{name}", self.prefix));
+                while std::fs::read(&path).is_ok_and(|bytes| bytes != result) {
+                    path += "-new";
+                }
+                path
+            }
+        };
+
+        // cargo-fuzz names the file that has changed last, so rewrite it even if it is identical.
+        std::fs::write(&path, result)
+            .map_err(|error| CommandError::unwritable(Path::new(&path), error))?;
+        Ok(path)
+    }
+
     /// Saves a failing schedule under a free name, along with its text file, and returns its path.
     pub(crate) fn add(&self, file: &ReproFile) -> Result<String, CommandError> {
         self.add_as("crash", file)

@@ -1,12 +1,12 @@
-//! What `modelfuzz run` does after a failure: minimise briefly, write the HTML report, and print the
-//! replay command.
+//! What `modelfuzz run` and `cargo fuzz run` do after a failure: minimise briefly, write the HTML
+//! report, and print the replay command.
 //!
 //! The failure has already been stored and printed, so nothing here can lose it or change the exit
 //! code.
 
 use std::io;
 use std::os::unix::process::CommandExt;
-use std::process::{Command, ExitCode};
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 use modelfuzz_core::Target;
@@ -65,12 +65,12 @@ pub fn exec(
         .exec()
 }
 
-/// Follows up on a failure, given the arguments after [`ARGUMENT`].
+/// Follows up on a failure, given the arguments after [`ARGUMENT`]. Returns the run's exit code.
 ///
 /// # Errors
 ///
 /// Fails if the arguments did not come from [`exec`].
-pub fn run(target: &dyn Target, arguments: &[String]) -> Result<ExitCode, CommandError> {
+pub fn run(target: &dyn Target, arguments: &[String]) -> Result<i32, CommandError> {
     let misused = || CommandError::usage(format!("'{ARGUMENT}' is for internal use"));
     let [exit_code, signature, original, options @ ..] = arguments else {
         return Err(misused());
@@ -93,7 +93,7 @@ pub fn run(target: &dyn Target, arguments: &[String]) -> Result<ExitCode, Comman
         warn(format_args!("gave up minimising: {error}"));
         print_message(next_commands(target.name(), original, &replay_options));
     }
-    Ok(ExitCode::from(exit_code as u8))
+    Ok(exit_code)
 }
 
 #[expect(clippy::disallowed_methods, reason = "a time limit needs a clock")]
@@ -105,7 +105,7 @@ fn minimize(
 ) -> Result<(), CommandError> {
     let schedule = Schedule::from_bytes(&read_bytes(path)?, settings.options.max_choices);
 
-    // The user is waiting, so the schedule gets only the turn that needs no search to earn it.
+    // The user is waiting, so the minimiser gets only its smallest budget.
     let mut budget = Budget {
         searched: Some(0),
         deadline: Some(Instant::now() + TIMEOUT),

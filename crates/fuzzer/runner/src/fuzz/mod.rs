@@ -7,6 +7,7 @@ pub mod follow_up;
 pub mod jobs;
 pub mod journal;
 pub mod keep_going;
+pub mod minimize_crash;
 pub mod options_file;
 pub mod recorded_input;
 pub mod shutdown;

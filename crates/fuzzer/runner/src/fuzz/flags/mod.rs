@@ -20,7 +20,7 @@ use crate::fuzz::options_file::{OptionsFile, add_options_of_input};
 use crate::fuzz::text_seeds;
 use crate::options::add_own_options;
 use crate::schedule_files::{has_failed_before, has_text_name, parse_text, read_bytes};
-use crate::{CommandError, FuzzArgs, SearchArgs, Settings, files, help, parse_options};
+use crate::{CommandError, FuzzArgs, SearchArgs, Settings, cargo_fuzz, files, help, parse_options};
 
 /// The environment variable that passes options to child processes. libFuzzer forwards only its own
 /// flags when it spawns them for `-jobs`, `-fork`, `-merge` and `-minimize_crash`. Command-line
@@ -51,7 +51,8 @@ pub struct CommandLine {
     /// Whether the run continues after a failure.
     pub keep_going: bool,
     /// Whether failures are minimised and get an HTML report. Only a search started by
-    /// `modelfuzz run` does this: other drivers, such as cargo-fuzz, expect an immediate exit.
+    /// `modelfuzz run` or `cargo fuzz run` does this: other drivers, such as ClusterFuzz, expect an
+    /// immediate exit.
     pub follows_up: bool,
     /// The hashes of the inputs that have killed this job's predecessors.
     pub fatal_inputs: Vec<String>,
@@ -151,10 +152,13 @@ impl CommandLine {
         check_binary_files(target, &artifacts)?;
 
         let directories = Directories::from_arguments(&flags, &artifacts);
+
+        // With `-fork -ignore_crashes`, the search would minimise the same failure again and again.
+        let is_interactive = args.project.is_some()
+            || cargo_fuzz::is_caller() && !is_flag_on(&flags, "ignore_crashes");
+
         Ok(Parsed::Run(Box::new(CommandLine {
-            follows_up: args.project.is_some()
-                && directories.is_some()
-                && artifacts.exact().is_none(),
+            follows_up: is_interactive && directories.is_some() && artifacts.exact().is_none(),
             scope: scope(&flags, directories.is_some(), args.project.is_some()),
             seeds: text_seeds::sources(&flags)?,
             directories,
