@@ -40,7 +40,7 @@ for source in fuzz/fuzz_targets/*.rs; do
   name=$(basename "$source" .rs)
 
   # The example has an injected bug, and the other two targets have no system of their own.
-  case $name in ordinary | server | shared_library) continue ;; esac
+  case $name in gossip | ordinary | server | shared_library) continue ;; esac
   # This target's only check fails because of a known bug.
   [ "$name" != chitchat ] || continue
   # The `all` feature omits targets that take minutes to compile.

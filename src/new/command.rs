@@ -17,16 +17,16 @@ pub struct NewCommand {
     /// Copy a ready-made example into a new directory
     #[arg(long, value_name = "EXAMPLE", value_enum, exclusive = true)]
     example: Option<Example>,
-    /// Write GitHub Actions workflows that fuzz this project's targets (experimental)
+    /// Write GitHub Actions workflows that fuzz this project's targets
     #[arg(long, exclusive = true)]
     ci: bool,
-    /// Write the workload of the cluster file NAME.toml from an API description (experimental)
+    /// Write the workload of the cluster file NAME.toml from an API description
     ///
     /// The description is an OpenAPI document, a protobuf descriptor set, the executable of a Go
     /// server that speaks gRPC, `redis` or `sql`.
     #[arg(long, value_name = "API", requires = "name", conflicts_with_all = ["spec", "system", "modelfuzz"])]
     import: Option<String>,
-    /// Draft the cluster file NAME.toml from the services of a Compose file (experimental)
+    /// Draft the cluster file NAME.toml from the services of a Compose file
     ///
     /// modelfuzz does not pull images. It tells you where to save them, and then runs them once.
     #[arg(long, value_name = "FILE", requires = "name")]

@@ -88,9 +88,9 @@
 //!
 //! # Stability
 //!
-//! Everything documented here and in `modelfuzz-assert` follows semantic versioning. The other
-//! `modelfuzz-*` libraries are internal, as are items marked `#[doc(hidden)]`, and may change in any
-//! release.
+//! Everything documented here and in `modelfuzz-assert` follows semantic versioning, except for the
+//! support for C and Go nodes, which is a preview. The other `modelfuzz-*` libraries are internal, as
+//! are items marked `#[doc(hidden)]`, and may change in any release.
 
 #[cfg(all(feature = "tokio", not(all(target_os = "linux", target_env = "gnu"))))]
 compile_error!("modelfuzz's `tokio` feature requires Linux with glibc");

@@ -14,7 +14,7 @@ pub enum Engine {
     Local,
     /// A Slurm job array for each round
     Slurm,
-    /// Only write Kubernetes manifests, and a script that applies them (experimental)
+    /// Only write Kubernetes manifests, and a script that applies them
     Kubernetes,
 }
 

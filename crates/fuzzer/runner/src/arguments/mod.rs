@@ -22,7 +22,7 @@ pub enum TargetCommand {
     /// Shrink a failing schedule, or triage a directory of failures
     #[command(visible_alias = "minimise")]
     Minimize(MinimizeArgs),
-    /// Show the choice after which a failure became likely (experimental)
+    /// Show the choice after which a failure became likely
     Causality(CausalityArgs),
     /// Report which spec actions, branches and states a corpus reaches
     Coverage(CoverageArgs),
