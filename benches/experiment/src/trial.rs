@@ -58,7 +58,7 @@ impl Trial {
 
         Ok(Trial {
             contender,
-            factory: Factory::new(&target.description(), runner.execution().profile()),
+            factory: Factory::new(target, runner.execution().profile()),
             runner,
             search,
             measure: Measure::start(executions),

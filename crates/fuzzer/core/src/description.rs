@@ -195,8 +195,6 @@ impl Runtime {
     }
 
     /// Returns whether a tick lets the whole cluster run and exchange messages.
-    ///
-    /// If so, the search draws more ticks, and lets crashes and partitions last longer.
     pub fn ticks_deliver_messages(self) -> bool {
         self == Runtime::Processes
     }

@@ -29,6 +29,7 @@ mod profile;
 pub mod running_filter;
 pub mod schedule;
 mod scoped_target;
+pub mod search;
 mod serialize;
 mod signature;
 mod spec_files;

@@ -82,4 +82,9 @@ impl Profile {
         kinds.extend(&self.disabled.kinds);
         kinds
     }
+
+    /// Returns whether schedulers draw calls.
+    pub fn draws_calls(&self) -> bool {
+        !self.operations.is_empty() && !self.not_drawn().contains(&ChoiceKind::Call)
+    }
 }

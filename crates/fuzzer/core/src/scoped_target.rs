@@ -6,6 +6,7 @@ use std::mem::ManuallyDrop;
 
 use crate::node::NodeId;
 use crate::schedule::{Choice, Configuration};
+use crate::search::SearchPolicy;
 use crate::system::{Applied, Movement, PendingLinks, Processes, Status, System};
 use crate::trace::Trace;
 use crate::{CheckError, Description, Options, Owner, Profile, SpecFiles, Target, TargetError};
@@ -46,6 +47,11 @@ impl Target for ScopedTarget<'_> {
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         self.owner().run(|| self.target.spec(options))
+    }
+
+    fn search_policy(&self, profile: &Profile) -> Option<Box<dyn SearchPolicy>> {
+        // Only modelfuzz's own targets have a policy.
+        self.target.search_policy(profile)
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {

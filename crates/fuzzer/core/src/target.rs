@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::oracle::Selection;
+use crate::search::SearchPolicy;
 use crate::system::System;
 use crate::{Description, Profile, SpecFiles, TargetError};
 
@@ -125,6 +126,12 @@ pub trait Target {
     ///
     /// Fails if there is no system for these options.
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError>;
+
+    /// Returns the schedulers, features and search settings for a profile, or `None` to use the
+    /// engine's defaults.
+    fn search_policy(&self, _: &Profile) -> Option<Box<dyn SearchPolicy>> {
+        None
+    }
 
     /// Returns the default options. To change them, override the description instead.
     fn defaults(&self) -> Options {

@@ -317,7 +317,7 @@ fn the_search_stops_extending_a_prefix_that_has_an_ignored_failure() {
         }
     }
 
-    // Each prefix would otherwise get four tails in a row.
+    // Each prefix would otherwise get six tails in a row.
     let total: usize = tails.values().sum();
     assert!(
         tails.len() > 10 && total < 2 * tails.len(),

@@ -27,7 +27,7 @@ impl RandomSchedules {
         let description = target.description();
         Ok(RandomSchedules {
             seed,
-            factory: Factory::new(&description, &profile),
+            factory: Factory::new(target, &profile),
             options: options.clone(),
             varying: profile.varying_options(&description),
         })

@@ -36,6 +36,7 @@
 //! | `process` | starts, copies and ends the process of one server |
 //! | `cluster` | connects the processes with a simulated network, clocks and disks |
 //! | `system` | forms the cluster, and applies the choices of schedules |
+//! | `search` | supplies the schedulers, features and search settings for servers |
 //! | `functions` | lists the functions of executables, for function coverage |
 //! | `draft` | runs a command once, and proposes a cluster file |
 //! | `debug` | explains why a server has crashed, and writes its stacks and files |
@@ -50,11 +51,13 @@ mod debug;
 mod draft;
 mod functions;
 mod process;
+mod search;
 mod system;
 mod workload;
 
 use modelfuzz_core::observation::declared;
 use modelfuzz_core::schedule::ChoiceKind;
+use modelfuzz_core::search::SearchPolicy;
 use modelfuzz_core::system::System;
 use modelfuzz_core::{
     Description, Options, Owner, Profile, Runtime, SpecFiles, Target, TargetError, TargetOption,
@@ -66,6 +69,7 @@ pub use config::roles::is_role_name;
 pub use config::schema::{SCHEMA, SCHEMA_FILE};
 use config::{ClusterFile, disabled};
 pub use draft::{Container, Containers, Draft, DraftError, literal_array, literal_string};
+use search::ServerPolicy;
 use system::{Servers, obligations};
 pub use workload::test_directory::MOUNT as TEST_DIRECTORY;
 
@@ -167,6 +171,10 @@ impl Target for Server {
         let nodes = file.node_count(options.nodes)?;
 
         Ok(Box::new(Servers::start(file, nodes)?))
+    }
+
+    fn search_policy(&self, profile: &Profile) -> Option<Box<dyn SearchPolicy>> {
+        Some(Box::new(ServerPolicy::new(profile)))
     }
 }
 

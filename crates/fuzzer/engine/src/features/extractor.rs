@@ -4,7 +4,8 @@ use modelfuzz_core::assertion::Assertion;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::schedule::fault::FaultTable;
-use modelfuzz_core::system::{Applied, Movement, log_template};
+use modelfuzz_core::search::FeatureSource;
+use modelfuzz_core::system::{Applied, Movement};
 use modelfuzz_core::trace::Event;
 use modelfuzz_tla::hash::{Map, stable64};
 use modelfuzz_tla::types::Types;
@@ -12,11 +13,10 @@ use modelfuzz_tla::types::Types;
 use super::api::ApiFeatures;
 use super::pairs::{RelationSet, Round, Table};
 use super::relations::{Group, NumberBuffer};
-use super::replies::Replies;
 use super::scalar::Units;
 use super::state::StateReader;
 use super::traffic::Traffic;
-use super::{CoverageSource, Feature, Magnitude, Place, Sink, Vocabulary};
+use super::{CoverageSource, Feature, Magnitude, Place, Sink};
 use crate::model::Model;
 use crate::observer::{ApiVisit, ModelState, Observer, Visit};
 
@@ -26,9 +26,6 @@ const MAX_TABLE_SIZE: usize = 1 << 12;
 
 /// How many of each link's oldest messages contribute features.
 const MESSAGES_PER_LINK: usize = 4;
-
-/// The number of log templates that always count. All of a server's lines form a single source.
-const TEMPLATE_ALLOWANCE: usize = 2048;
 
 /// Kinds for the non-message tables.
 const NODES: u64 = 1;
@@ -52,11 +49,11 @@ pub(crate) struct Extractor {
     hashes: Vec<u64>,
     /// The views since the last report, if they are the only source.
     pub views: Vec<u64>,
-    /// The log templates seen since the last report, with the nodes that printed them.
+    /// The features of the lines since the last report, with the nodes that printed them.
     lines: Vec<(NodeId, u64)>,
-    templates: Vocabulary,
     api: ApiFeatures,
-    replies: Option<Replies>,
+    /// The target's own source of features.
+    extra: Option<Box<dyn FeatureSource>>,
 
     /// Each node's scalars. The last group has the scalars that belong to no node.
     groups: Vec<Group>,
@@ -107,9 +104,8 @@ impl Extractor {
             hashes: Vec::new(),
             views: Vec::new(),
             lines: Vec::new(),
-            templates: Vocabulary::new(TEMPLATE_ALLOWANCE),
             api: ApiFeatures::default(),
-            replies: None,
+            extra: None,
             groups: vec![Group::default(); nodes + 1],
             previous: vec![Group::default(); nodes + 1],
             own: vec![RelationSet::default(); nodes],
@@ -123,9 +119,9 @@ impl Extractor {
         }
     }
 
-    /// Makes each new kind of reply a feature.
-    pub fn watch_replies(&mut self) {
-        self.replies = Some(Replies::new());
+    /// Adds the features of a target's own source, if it has one.
+    pub fn with_extra(self, extra: Option<Box<dyn FeatureSource>>) -> Extractor {
+        Extractor { extra, ..self }
     }
 
     /// Starts an execution. If `is_complete`, the execution also reports common features.
@@ -369,9 +365,10 @@ impl Observer for Extractor {
             return;
         }
 
-        let template = log_template(line);
-        if self.templates.admits(template, self.round.number) {
-            self.lines.push((node, template));
+        if let Some(extra) = &mut self.extra
+            && let Some(feature) = extra.line(line, self.round.number)
+        {
+            self.lines.push((node, feature));
         }
     }
 
@@ -395,8 +392,8 @@ impl Observer for Extractor {
             return;
         }
 
-        if let Some(replies) = &mut self.replies {
-            replies.observe(event, self.round.number, &mut self.hashes);
+        if let Some(extra) = &mut self.extra {
+            extra.event(event, self.round.number, &mut self.hashes);
         }
 
         // The corpus should cover every action, even one that changes no relation.

@@ -16,8 +16,8 @@
 //! 4. [`Counters`] exposes the features to libFuzzer.
 //!
 //! Relations cannot tell 2 from 20, so each `magnitude` in the state is a feature too, as is the hash of
-//! the spec's `VIEW`. Further features come from the API spec's state (`api`), and from servers' log
-//! templates and `replies`.
+//! the spec's `VIEW`. Further features come from the API spec's state (`api`), and from the target's
+//! own [source](modelfuzz_core::search::FeatureSource), if it has one.
 //!
 //! A schedule's features are the same in every process, so corpora can be merged. The exception is a
 //! source that finds something new in most executions, which `vocabulary` mutes.
@@ -28,7 +28,6 @@ mod extractor;
 mod magnitude;
 mod pairs;
 mod relations;
-mod replies;
 mod scalar;
 mod source;
 mod state;
@@ -37,23 +36,14 @@ mod tests;
 mod traffic;
 mod vocabulary;
 
-use modelfuzz_core::node::NodeId;
-
 pub use counters::{COUNTERS, Counters, Feature, SIZE};
 pub(crate) use extractor::Extractor;
 pub(crate) use magnitude::Magnitude;
-pub(crate) use scalar::mix;
+pub use modelfuzz_core::search::Place;
+pub use scalar::mix;
 pub use source::CoverageSource;
-pub(crate) use vocabulary::{MAX_REJECTED, Vocabulary};
-
-/// The node or message that a feature belongs to.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Place {
-    /// The node, or the receiver of the message.
-    pub node: NodeId,
-    /// The sender, if the feature belongs to a message.
-    pub sender: Option<NodeId>,
-}
+pub(crate) use vocabulary::MAX_REJECTED;
+pub use vocabulary::Vocabulary;
 
 /// A receiver of features.
 pub(crate) trait Sink {

@@ -295,7 +295,7 @@ fn late_features(observe: impl Fn(&mut Extractor, String)) -> usize {
 }
 
 #[test]
-fn random_words_in_messages_events_and_log_lines_stop_counting() {
+fn random_words_in_messages_and_events_stop_counting() {
     let (from, to) = (NodeId(0), NodeId(1));
 
     let send = |extractor: &mut Extractor, word: String| {
@@ -314,11 +314,7 @@ fn random_words_in_messages_events_and_log_lines_stop_counting() {
     let emit = |extractor: &mut Extractor, word: String| {
         extractor.event(&Event::new("Ping").with("id", word));
     };
-    let print = |extractor: &mut Extractor, word: String| {
-        extractor.output(from, &format!("request {word} done"));
-    };
 
     assert_eq!(late_features(send), 0);
     assert_eq!(late_features(emit), 0);
-    assert_eq!(late_features(print), 0);
 }

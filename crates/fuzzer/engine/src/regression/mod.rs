@@ -220,8 +220,7 @@ impl Check<'_, '_> {
     /// Runs random schedules until every recorded event has been checked again, because a fix often
     /// prevents the rejected event in the whole scenario. Returns one that reproduces the failure.
     fn look_for_lost_actions(&mut self, count: usize) -> Result<Option<Attempt>, SetUpError> {
-        let description = self.runner.target().description();
-        let factory = Factory::new(&description, self.runner.execution().profile());
+        let factory = Factory::new(self.runner.target(), self.runner.execution().profile());
         let rng = &mut Rng::new(0);
 
         for _ in 0..count {

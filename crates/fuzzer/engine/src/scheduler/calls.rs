@@ -8,13 +8,13 @@
 //! Schedulers decide when and where clients act, for example just before a crash. [`Calls`] decides
 //! what they ask for.
 
-use modelfuzz_core::operation::{Domain, Operation, Operations};
+use std::collections::BTreeSet;
+
+use modelfuzz_core::operation::{Domain, Operation, Operations, OptionalPart};
 use modelfuzz_core::schedule::{Call, Choice, NodeRef, Rng};
 use modelfuzz_core::system::System;
 
 use super::arguments::Arguments;
-use super::groups::Groups;
-use super::refusals::Refusals;
 use super::sessions::{STATEMENTS_PER_CALL, Sessions, is_end};
 use super::{Effect, Scheduler, one_of};
 use crate::features::Place;
@@ -34,55 +34,94 @@ const MAX_SUBSET: usize = 4;
 /// The percentage of later calls in a burst that go to a random node.
 const OTHER_NODE_PERCENT: u8 = 50;
 
+/// Lists the optional parts that requests should avoid, given the position of their operation.
+pub type AvoidedParts = Box<dyn Fn(usize) -> BTreeSet<OptionalPart>>;
+
 /// Fills in a scheduler's [placeholder calls](Choice::calls).
-#[derive(Clone, Debug)]
+///
+/// [`Calls::add_to`] suits most targets. The other methods are for a policy that steers the calls.
 pub struct Calls {
     operations: Operations,
     /// The cluster size.
     nodes: u8,
     /// The weight of each operation in the current execution.
     weights: Vec<u32>,
-    groups: Option<Groups>,
     sessions: Option<Sessions>,
     arguments: Arguments,
-    /// Present if an operation has a grammar.
-    refusals: Option<Refusals>,
+    /// Whether an argument is part of an earlier result.
+    needs_results: bool,
+    avoided: Option<AvoidedParts>,
+    /// The remaining calls of a burst, in reverse order.
+    rest: Vec<Choice>,
 }
 
 impl Calls {
     /// Prepares calls of these operations.
     pub fn new(operations: Operations) -> Calls {
-        let has_grammar = operations
-            .iter()
-            .any(|operation| operation.grammar().is_some());
         Calls {
-            refusals: has_grammar.then(Refusals::default),
-            groups: Groups::of(&operations),
             sessions: Sessions::of(&operations),
+            needs_results: operations.iter().any(Operation::needs_result),
             operations,
             nodes: 1,
             weights: Vec::new(),
             arguments: Arguments::default(),
+            avoided: None,
+            rest: Vec::new(),
         }
     }
 
     /// Wraps a scheduler so that its calls are filled in.
-    pub fn add_to(&self, inner: Box<dyn Scheduler>) -> Box<dyn Scheduler> {
-        Box::new(WithCalls {
-            inner,
-            calls: self.clone(),
-            needs_results: self.operations.iter().any(Operation::needs_result),
-            rest: Vec::new(),
-        })
+    pub fn add_to(self, inner: Box<dyn Scheduler>) -> Box<dyn Scheduler> {
+        Box::new(WithCalls { inner, calls: self })
     }
 
-    /// Returns whether a call's operation has zero weight.
-    pub(super) fn is_turned_off(&self, call: Call) -> bool {
-        let position = self.operations.position_of(call);
-        position.is_some_and(|position| self.operations[position].weight == 0)
+    /// Makes requests from a grammar avoid some of their optional parts.
+    pub fn avoid(&mut self, parts: AvoidedParts) {
+        self.avoided = Some(parts);
     }
 
-    fn draw_weights(&mut self, rng: &mut Rng) {
+    /// Prepares an execution. Its weights must be drawn or set before the first call.
+    pub fn begin(&mut self, rng: &mut Rng) {
+        self.rest.clear();
+        self.arguments = Arguments::new(rng);
+        self.sessions = Sessions::of(&self.operations);
+    }
+
+    /// Returns a scheduler's next choice, with the operation and arguments if it is a call.
+    pub fn next(
+        &mut self,
+        scheduler: &mut dyn Scheduler,
+        system: &dyn System,
+        rng: &mut Rng,
+    ) -> Choice {
+        if self.rest.is_empty() {
+            let choice = scheduler.next(system, rng);
+            self.nodes = system.nodes();
+
+            let mut rest = std::mem::take(&mut self.rest);
+            self.push(&mut rest, choice, rng);
+            rest.reverse();
+            self.rest = rest;
+        }
+        self.rest.pop().expect("each choice has a replacement")
+    }
+
+    /// Notes which calls have returned, so that later calls can use their results.
+    pub fn observe(&mut self, effect: Effect<'_>) {
+        if let Effect::Event(event) = effect
+            && self.needs_results
+        {
+            self.arguments.observe(event);
+        }
+    }
+
+    /// Sets each operation's weight in this execution. At least one must be positive.
+    pub fn set_weights(&mut self, weights: Vec<u32>) {
+        self.weights = weights;
+    }
+
+    /// Draws each operation's weight in this execution.
+    pub fn draw_weights(&mut self, rng: &mut Rng) {
         let mut candidates = Vec::from_iter(0..self.operations.len());
         candidates.retain(|position| self.operations[*position].weight > 0);
         if candidates.len() > MAX_SUBSET && rng.percent(SUBSET_PERCENT) {
@@ -190,8 +229,8 @@ impl Calls {
         let position = rng.weighted(self.weights.iter().copied());
         let position = position.expect("an operation has a weight");
 
-        if let Some(refusals) = &self.refusals {
-            self.arguments.habits.avoided = refusals.avoided(position);
+        if let Some(avoided) = &self.avoided {
+            self.arguments.habits.avoided = avoided(position);
         }
 
         let mut call = Call::of(position);
@@ -205,62 +244,23 @@ impl Calls {
 struct WithCalls {
     inner: Box<dyn Scheduler>,
     calls: Calls,
-    /// Whether an argument is part of an earlier result.
-    needs_results: bool,
-    /// The remaining calls of a burst, in reverse order.
-    rest: Vec<Choice>,
 }
 
 // A method that is not forwarded would silently fall back to its default.
 #[deny(clippy::missing_trait_methods)]
 impl Scheduler for WithCalls {
     fn begin(&mut self, choices: usize, focus: Option<Place>, rng: &mut Rng) {
-        self.rest.clear();
-        match &mut self.calls.groups {
-            Some(groups) => groups.begin(),
-            None => self.calls.draw_weights(rng),
-        }
-        if let Some(refusals) = &mut self.calls.refusals {
-            refusals.begin();
-        }
-
-        self.calls.arguments = Arguments::new(rng);
-        self.calls.sessions = Sessions::of(&self.calls.operations);
+        self.calls.draw_weights(rng);
+        self.calls.begin(rng);
         self.inner.begin(choices, focus, rng);
     }
 
     fn next(&mut self, system: &dyn System, rng: &mut Rng) -> Choice {
-        // The groups depend on the prefix, which runs after `begin`.
-        if let Some(groups) = &mut self.calls.groups
-            && let Some(weights) = groups.draw_once(system, rng)
-        {
-            self.calls.weights = weights;
-        }
-
-        if self.rest.is_empty() {
-            let choice = self.inner.next(system, rng);
-            self.calls.nodes = system.nodes();
-            self.calls.push(&mut self.rest, choice, rng);
-            self.rest.reverse();
-        }
-
-        let choice = self.rest.pop().expect("each choice has a replacement");
-        if let (Choice::Call { call, .. }, Some(refusals)) = (choice, &mut self.calls.refusals) {
-            refusals.next_call = Some(call);
-        }
-        choice
+        self.calls.next(&mut *self.inner, system, rng)
     }
 
     fn observe(&mut self, effect: Effect<'_>) {
-        if let (Effect::Event(event), Some(refusals)) = (effect, &mut self.calls.refusals) {
-            refusals.observe(event, &self.calls.operations);
-        }
-
-        match (effect, &mut self.calls.groups) {
-            (Effect::Event(event), _) if self.needs_results => self.calls.arguments.observe(event),
-            (Effect::Prefix(choices), Some(groups)) => groups.continue_after(choices),
-            _ => {}
-        }
+        self.calls.observe(effect);
         self.inner.observe(effect);
     }
 
@@ -271,15 +271,12 @@ impl Scheduler for WithCalls {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-
     use modelfuzz_core::schedule::ChoiceKind;
     use modelfuzz_core::schedule::text::TextFormat;
 
     use super::*;
-    use crate::scheduler::outages::Outages;
     use crate::scheduler::toy::Relay;
-    use crate::scheduler::{Kinds, Random};
+    use crate::scheduler::{Kinds, Random, Swarm};
 
     #[test]
     fn schedulers_draw_each_operation_with_each_argument_on_each_node() {
@@ -289,14 +286,13 @@ mod tests {
             Operation::new("follow").with("leader", Domain::Node),
         ])
         .unwrap();
-        let calls = Calls::new(operations.clone());
 
         let schedulers: [Box<dyn Scheduler>; 2] = [
             Box::new(Random::with_macros(10)),
-            Box::new(Outages::new(&Kinds::default())),
+            Box::new(Swarm::new(3, &Kinds::default())),
         ];
         let drawn = schedulers.map(|scheduler| {
-            let mut scheduler = calls.add_to(scheduler);
+            let mut scheduler = Calls::new(operations.clone()).add_to(scheduler);
             let mut choices = Vec::new();
             for seed in 0..50 {
                 let rng = &mut Rng::new(seed);

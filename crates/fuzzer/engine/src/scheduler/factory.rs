@@ -1,98 +1,78 @@
 //! Creates the schedulers for a target.
 
-use modelfuzz_core::schedule::{Choice, ChoiceKind, Rng, Schedule};
+use modelfuzz_core::operation::Operations;
+use modelfuzz_core::schedule::fault::FaultTable;
+use modelfuzz_core::schedule::{Call, Choice, Rng, Schedule};
+use modelfuzz_core::search::{FeatureSource, Mix, SearchPolicy, WeightedScheduler};
 use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::Trace;
-use modelfuzz_core::{Description, Disabled, Profile};
+use modelfuzz_core::{Disabled, Profile, Target};
 
-use super::aimed::Aimed;
 use super::allowed::Allowed;
-use super::bursts::Bursts;
-use super::calls::Calls;
-use super::outages::Outages;
-use super::recovery::{Recovery, end_with_repair};
-use super::rounds::Rounds;
-use super::swarm::Swarm;
-use super::{Kinds, Random, Scheduler};
+use super::{DefaultPolicy, Kinds, Scheduler};
 
-/// The percentage of draws that are macros in [`Algorithm::Random`].
-const MACRO_PERCENT: u8 = 10;
-
-/// How a scheduler makes its choices.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Algorithm {
-    /// Independent choices and macros.
-    Random,
-    /// Phases in which only some faults and some links are used.
-    Swarm,
-    /// Rounds in which one node acts, and a group of nodes exchanges the resulting messages.
-    Rounds,
-    /// A few choices, and then a tick in which the whole cluster runs.
-    Outages,
-    /// Faults timed to coincide with calls and rare log lines.
-    Aimed,
-    /// Many calls and few faults.
-    Bursts,
-}
-
-/// Creates schedulers that draw a target's calls and faults, excluding disabled choices.
-#[derive(Clone, Debug)]
+/// Creates the schedulers of a target's search policy, and keeps them from drawing disabled choices.
+#[derive(Debug)]
 pub struct Factory {
+    policy: Box<dyn SearchPolicy>,
     kinds: Kinds,
-    calls: Option<Calls>,
-    /// Whether schedulers repair the cluster and wait for replies, so that more calls succeed.
-    recovers: bool,
+    /// The operations, if schedulers draw calls.
+    operations: Option<Operations>,
     disabled: Disabled,
 }
 
 impl Factory {
     /// Prepares the schedulers for a target.
-    pub fn new(description: &Description, profile: &Profile) -> Factory {
-        let unused = profile.not_drawn();
-        let has_calls = !profile.operations.is_empty() && !unused.contains(&ChoiceKind::Call);
+    pub fn new(target: &dyn Target, profile: &Profile) -> Factory {
+        let faults = target.description().faults;
+        Factory::with_policy(target.search_policy(profile), faults, profile)
+    }
 
+    /// Prepares the schedulers of a policy, or of the default policy.
+    pub(crate) fn with_policy(
+        policy: Option<Box<dyn SearchPolicy>>,
+        faults: FaultTable,
+        profile: &Profile,
+    ) -> Factory {
         Factory {
-            kinds: Kinds::new(description.faults, &unused),
-            calls: has_calls.then(|| Calls::new(profile.operations.clone())),
-            recovers: has_calls && description.runtime.ticks_deliver_messages(),
+            policy: policy.unwrap_or_else(|| Box::new(DefaultPolicy::new(faults, profile))),
+            kinds: Kinds::new(faults, &profile.not_drawn()),
+            operations: profile.draws_calls().then(|| profile.operations.clone()),
             disabled: profile.disabled.clone(),
         }
     }
 
-    /// Creates a scheduler for a cluster of `nodes` nodes.
-    pub fn create(&self, algorithm: Algorithm, nodes: u8) -> Box<dyn Scheduler> {
-        let kinds = &self.kinds;
-        let mut scheduler: Box<dyn Scheduler> = match algorithm {
-            Algorithm::Random => Box::new(Random::with_macros(MACRO_PERCENT).with_faults(kinds)),
-            Algorithm::Swarm => Box::new(Swarm::new(nodes, kinds)),
-            Algorithm::Rounds => Box::new(Rounds::new(nodes, kinds)),
-            Algorithm::Outages => Box::new(Outages::new(kinds)),
-            Algorithm::Aimed => Box::new(Aimed::new(nodes, kinds)),
-            Algorithm::Bursts => Box::new(Bursts::new(kinds)),
-        };
+    /// Creates the search's schedulers and settings for a cluster of `nodes` nodes.
+    pub fn mix(&self, nodes: u8) -> Mix {
+        let mut mix = self.policy.mix(nodes);
+        for entry in std::mem::take(&mut mix.schedulers) {
+            let scheduler = self.without_disabled(entry.scheduler);
+            mix.schedulers
+                .push(WeightedScheduler { scheduler, ..entry });
+        }
+        mix
+    }
 
-        if let Some(calls) = &self.calls {
-            scheduler = calls.add_to(scheduler);
+    /// Creates the policy's own source of features, if it has one.
+    pub(crate) fn features(&self) -> Option<Box<dyn FeatureSource>> {
+        self.policy.features()
+    }
+
+    fn without_disabled(&self, inner: Box<dyn Scheduler>) -> Box<dyn Scheduler> {
+        if self.disabled.is_empty() {
+            return inner;
         }
-        // These two plan their own repairs.
-        if self.recovers && !matches!(algorithm, Algorithm::Aimed | Algorithm::Bursts) {
-            scheduler = Box::new(Recovery::new(scheduler));
-        }
-        if !self.disabled.is_empty() {
-            scheduler = Box::new(Allowed {
-                inner: scheduler,
-                disabled: self.disabled.clone(),
-            });
-        }
-        scheduler
+
+        let disabled = self.disabled.clone();
+        Box::new(Allowed { inner, disabled })
     }
 
     /// Returns whether a choice may appear only in hand-written schedules. The system need not
     /// survive a disabled optional fault or a zero-weight operation.
     pub(crate) fn is_turned_off(&self, choice: Choice) -> bool {
-        match (choice, &self.calls) {
+        match (choice, &self.operations) {
             (Choice::Fault(fault), _) => self.kinds.is_turned_off(fault),
-            (Choice::Call { call, .. }, Some(calls)) => calls.is_turned_off(call),
+            (Choice::Call { call, .. }, Some(operations)) => has_no_weight(call, operations),
             _ => self.disabled.contains(choice),
         }
     }
@@ -102,31 +82,20 @@ impl Factory {
         self.is_turned_off(choice) && !self.disabled.contains(choice)
     }
 
-    /// Returns the cost of one of an algorithm's choices relative to an ordinary choice. The search
-    /// shortens the algorithm's schedules by this factor.
-    pub(crate) fn relative_cost(&self, algorithm: Algorithm) -> usize {
-        // Each tick of an outage runs every node many times. Calls are cheap, and take the place of
-        // many other choices.
-        match algorithm {
-            Algorithm::Outages if self.calls.is_some() => 2,
-            Algorithm::Outages => 4,
-            Algorithm::Aimed if self.calls.is_none() => 4,
-            _ => 1,
-        }
-    }
-
-    /// Draws a whole schedule with [`Algorithm::Random`]. No system runs.
+    /// Draws a whole schedule of independent choices and macros. No system runs.
     pub fn random_schedule(&self, rng: &mut Rng, length: usize) -> Schedule {
-        let mut scheduler = self.create(Algorithm::Random, UnknownSystem.nodes());
+        let mut scheduler = self.without_disabled(self.policy.random_scheduler());
         scheduler.begin(length, None, rng);
         let mut choices = Vec::from_iter((0..length).map(|_| scheduler.next(&UnknownSystem, rng)));
 
-        // The scheduler has seen no events, so it cannot tell whether calls are pending.
-        if self.recovers {
-            end_with_repair(&mut choices, rng);
-        }
+        self.policy.end_random_schedule(&mut choices, rng);
         Schedule(choices)
     }
+}
+
+fn has_no_weight(call: Call, operations: &Operations) -> bool {
+    let position = operations.position_of(call);
+    position.is_some_and(|position| operations[position].weight == 0)
 }
 
 /// A placeholder system for drawing schedules ahead of time.
@@ -147,9 +116,8 @@ impl System for UnknownSystem {
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_core::operation::{Operation, Operations};
-    use modelfuzz_core::schedule::Unsynced;
-    use modelfuzz_core::{Runtime, Variant};
+    use modelfuzz_core::Variant;
+    use modelfuzz_core::schedule::{ChoiceKind, Unsynced};
 
     use super::*;
     use crate::scheduler::toy::Relay;
@@ -164,17 +132,10 @@ mod tests {
             },
             ..Profile::default()
         };
-        let factory = Factory::new(&Description::default(), &profile);
+        let factory = Factory::with_policy(None, FaultTable::default(), &profile);
 
-        for algorithm in [
-            Algorithm::Random,
-            Algorithm::Swarm,
-            Algorithm::Rounds,
-            Algorithm::Outages,
-            Algorithm::Aimed,
-            Algorithm::Bursts,
-        ] {
-            let mut scheduler = factory.create(algorithm, 3);
+        for (index, entry) in factory.mix(3).schedulers.into_iter().enumerate() {
+            let mut scheduler = entry.scheduler;
             let rng = &mut Rng::new(1);
 
             let mut text = String::new();
@@ -188,32 +149,11 @@ mod tests {
                 }
             }
 
-            assert!(text.contains(" keep"), "{algorithm:?}");
-            assert!(
-                !text.contains(" lose") && !text.contains("drop"),
-                "{algorithm:?}"
-            );
+            assert!(text.contains(" keep"), "{index}");
+            assert!(!text.contains(" lose") && !text.contains("drop"), "{index}");
         }
-    }
 
-    #[test]
-    fn a_random_schedule_for_servers_has_calls_and_ends_with_a_repair() {
-        let description = Description {
-            runtime: Runtime::Processes,
-            ..Description::default()
-        };
-        let profile = Profile {
-            operations: Operations::new([Operation::new("get")]).unwrap(),
-            ..Profile::default()
-        };
-
-        let schedule = Factory::new(&description, &profile).random_schedule(&mut Rng::new(1), 100);
-
-        let kinds = Vec::from_iter(schedule.0.iter().map(|choice| choice.kind()));
-        assert!(kinds.contains(&ChoiceKind::Call));
-        assert_eq!(
-            kinds[97..],
-            [ChoiceKind::Heal, ChoiceKind::Restart, ChoiceKind::Tick]
-        );
+        let text = factory.random_schedule(&mut Rng::new(1), 1800).to_string();
+        assert!(text.contains(" keep") && !text.contains(" lose") && !text.contains("drop"));
     }
 }

@@ -57,17 +57,17 @@ impl Kinds {
     }
 
     /// Lists the faults that replace no other choice.
-    pub(super) fn additional_faults(&self) -> &[u8] {
+    pub fn additional_faults(&self) -> &[u8] {
         &self.additional
     }
 
     /// Lists the faults that replace restarts, with their weights.
-    pub(super) fn restart_faults(&self) -> &[(u8, u32)] {
+    pub fn restart_faults(&self) -> &[(u8, u32)] {
         &self.restarts
     }
 
     /// Returns the choice that waits at most `count` ticks for a line, if the target has this choice.
-    pub(super) fn wait_for_line(&self, node: NodeRef, count: u8) -> Option<Choice> {
+    pub fn wait_for_line(&self, node: NodeRef, count: u8) -> Option<Choice> {
         Some(Choice::Fault(Fault {
             kind: self.wait?,
             node,
@@ -83,7 +83,7 @@ impl Kinds {
     }
 
     /// Returns whether a kind only replaces crashes, restarts or ticks.
-    pub(super) fn is_replacement(&self, kind: ChoiceKind) -> bool {
+    pub fn is_replacement(&self, kind: ChoiceKind) -> bool {
         matches!(kind, ChoiceKind::Fault(position) if !self.additional.contains(&position))
     }
 
@@ -91,7 +91,7 @@ impl Kinds {
     /// its operands here, and may come with other choices.
     ///
     /// Consumes no randomness if the target has no faults of its own.
-    pub(super) fn push(&self, choices: &mut Vec<Choice>, choice: Choice, rng: &mut Rng) {
+    pub fn push(&self, choices: &mut Vec<Choice>, choice: Choice, rng: &mut Rng) {
         let fault = match choice {
             Choice::Crash { node, .. } => replacement(&self.crashes, rng).zip(Some(node)),
             Choice::Restart { node } => replacement(&self.restarts, rng).zip(Some(node)),
@@ -111,7 +111,7 @@ impl Kinds {
     }
 
     /// Like [`Kinds::push`], for a list whose last choice runs first.
-    pub(super) fn push_reversed(&self, rest: &mut Vec<Choice>, choice: Choice, rng: &mut Rng) {
+    pub fn push_reversed(&self, rest: &mut Vec<Choice>, choice: Choice, rng: &mut Rng) {
         let start = rest.len();
         self.push(rest, choice, rng);
         rest[start..].reverse();

@@ -1,72 +1,36 @@
 //! Schedulers generate the choices in new schedules.
 //!
 //! A [`Scheduler`] makes one choice at a time, so it can base each choice on the current state of
-//! the system. The [`Factory`] creates the schedulers for a target.
+//! the system. The [`Factory`] creates a target's schedulers from its
+//! [search policy](modelfuzz_core::Target::search_policy), or else from the [`DefaultPolicy`].
 
-mod aimed;
 mod allowed;
 mod arguments;
-mod bursts;
 mod calls;
 mod factory;
-mod groups;
 mod kinds;
 pub mod macros;
-mod outages;
+mod policy;
 mod random;
-mod rare_lines;
-mod recovery;
-mod refusals;
 mod rounds;
 mod sessions;
 mod swarm;
 #[cfg(test)]
 mod toy;
 
-pub use factory::{Algorithm, Factory};
+pub use calls::{AvoidedParts, Calls};
+pub use factory::Factory;
 pub use kinds::Kinds;
+pub use modelfuzz_core::search::{Effect, Scheduler};
+pub use policy::DefaultPolicy;
 pub use random::Random;
+pub use swarm::Swarm;
 
-use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, Rng};
-use modelfuzz_core::system::{Applied, System};
-use modelfuzz_core::trace::Event;
-
-use crate::features::Place;
-
-/// Makes choices while an execution runs.
-pub trait Scheduler {
-    /// Prepares to make `choices` choices. If the prefix reached a rare feature, `focus` is its
-    /// location.
-    fn begin(&mut self, choices: usize, focus: Option<Place>, rng: &mut Rng);
-
-    /// Returns the next choice for the current state of the system.
-    fn next(&mut self, system: &dyn System, rng: &mut Rng) -> Choice;
-
-    /// Reports an effect of the last choice.
-    fn observe(&mut self, _: Effect<'_>) {}
-
-    /// Returns whether the scheduler needs [`Effect::Line`], which takes time.
-    fn watches_lines(&self) -> bool {
-        false
-    }
-}
-
-/// An effect of a choice.
-#[derive(Clone, Copy, Debug)]
-pub enum Effect<'a> {
-    /// The execution starts with these choices.
-    Prefix(&'a [Choice]),
-    /// The choice had no effect. The next choice replaces it.
-    Skipped,
-    /// The system reported an event.
-    Event(&'a Event),
-    /// A node printed a line.
-    Line(NodeId, &'a str),
-}
+use modelfuzz_core::system::Applied;
 
 /// Picks a value at random.
-pub(crate) fn one_of<T: Copy, const N: usize>(values: [T; N], rng: &mut Rng) -> T {
+pub fn one_of<T: Copy, const N: usize>(values: [T; N], rng: &mut Rng) -> T {
     values[rng.below(N)]
 }
 
@@ -93,6 +57,7 @@ pub(crate) fn choose_effective(
 
 #[cfg(test)]
 mod tests {
+    use modelfuzz_core::system::System;
     use modelfuzz_core::trace::Trace;
 
     use super::*;

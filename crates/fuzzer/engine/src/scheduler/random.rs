@@ -6,6 +6,9 @@ use crate::scheduler::macros::Macro;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, Rng, Schedule};
 use modelfuzz_core::system::System;
 
+/// The percentage of draws that are macros in [`Random::of`].
+const MACRO_PERCENT: u8 = 10;
+
 /// The percentage of draws taken from the target's fault table, if it has one.
 const FAULT_PERCENT: u8 = 4;
 
@@ -40,6 +43,12 @@ pub struct Random {
 }
 
 impl Random {
+    /// Creates the scheduler for a target's random schedules, with macros and the faults among these
+    /// kinds.
+    pub fn of(kinds: &Kinds) -> Random {
+        Random::with_macros(MACRO_PERCENT).with_faults(kinds)
+    }
+
     /// Creates a scheduler without macros.
     pub fn choices() -> Random {
         Random::default()

@@ -302,7 +302,7 @@ impl Feedback {
             });
         self.spend(Work::Hit, hits);
 
-        // Users cannot change the view of the built-in spec for servers.
+        // Users cannot change the view of a generic spec.
         if !run.execution.profile().has_generic_spec
             && let Some(model) = run.execution.model_mut()
             && let Some(warning) = self.views.diagnose(model)

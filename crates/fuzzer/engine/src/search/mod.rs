@@ -41,12 +41,13 @@ mod views;
 use std::ops::Range;
 
 use modelfuzz_core::schedule::{Choice, Configuration, Rng, Schedule};
-use modelfuzz_core::{Options, Runtime, Target, TargetOption};
+use modelfuzz_core::search::Mix;
+use modelfuzz_core::{Options, Target, TargetOption};
 
 use crate::execution::{Execution, Observer};
 use crate::failure::Failure;
 use crate::features::{CoverageSource, Extractor, Feature, Place};
-use crate::scheduler::{Algorithm, Effect, Factory, Scheduler, one_of};
+use crate::scheduler::{Effect, Factory, one_of};
 use crate::totals::Totals;
 use budget::{Budget, Strategy};
 use feedback::{Feedback, Run, Tail};
@@ -62,46 +63,6 @@ const MUTATION_PERCENT: u8 = 20;
 
 /// The percentage of new schedules that start with a dictionary entry, if any. Half of them mutate it.
 const DICTIONARY_PERCENT: u8 = 25;
-
-/// The distributions from which a plan's length and scheduler are drawn.
-#[derive(Clone, Copy, Debug)]
-struct Mix {
-    /// The number of consecutive tails that extend one prefix and share its cost.
-    tails_per_prefix: usize,
-    /// The lengths of tails, in choices. Short tails try more prefixes, and long tails reach bugs
-    /// whose last steps have no rare features.
-    tail_lengths: [usize; 4],
-    algorithms: &'static [Algorithm],
-    /// The weights of these algorithms for tails.
-    tail_schedulers: &'static [u32],
-    /// The same weights for new schedules.
-    new_schedulers: &'static [u32],
-}
-
-/// Most plans use rounds, which reach rare states more often than the other schedulers do.
-const MIX_WITH_ROUNDS: Mix = Mix {
-    tails_per_prefix: 6,
-    tail_lengths: [64, 96, 160, 160],
-    algorithms: &[Algorithm::Swarm, Algorithm::Rounds],
-    tail_schedulers: &[20, 80],
-    new_schedulers: &[20, 80],
-};
-
-const MIX_WITH_OUTAGES: Mix = Mix {
-    tails_per_prefix: 4,
-    tail_lengths: [20, 28, 40, 100],
-    algorithms: &[Algorithm::Swarm, Algorithm::Outages, Algorithm::Aimed],
-    tail_schedulers: &[30, 25, 45],
-    new_schedulers: &[15, 30, 55],
-};
-
-/// The bugs of a large API mostly need many calls and few faults.
-const MIX_WITH_BURSTS: Mix = Mix {
-    algorithms: &[Algorithm::Bursts, Algorithm::Outages, Algorithm::Aimed],
-    tail_schedulers: &[60, 15, 25],
-    new_schedulers: &[80, 5, 15],
-    ..MIX_WITH_OUTAGES
-};
 
 /// A callback that receives each choice and its index before it is applied, so that the schedule is
 /// known even if the system terminates the process.
@@ -168,9 +129,6 @@ impl Plan {
 /// [`Execution`].
 pub struct Search {
     feedback: Feedback,
-    schedulers: Vec<Box<dyn Scheduler>>,
-    /// The [relative cost](Factory::relative_cost) of each scheduler.
-    costs: Vec<usize>,
     mix: Mix,
     options: Options,
     /// The options that a schedule can choose.
@@ -230,42 +188,23 @@ impl Search {
         let nodes = execution.system().nodes();
         let description = target.description();
         let (runtime, faults) = (description.runtime, description.faults);
-        let mut extractor = Extractor::new(coverage, execution.model(), nodes, faults);
-        if runtime == Runtime::Processes {
-            extractor.watch_replies();
-        }
+        let factory = Factory::new(target, execution.profile());
+
+        let extractor = Extractor::new(coverage, execution.model(), nodes, faults)
+            .with_extra(factory.features());
         let budget = Budget::new(coverage != CoverageSource::None, runtime.is_slow());
         let has_costly_features = extractor.uses_relations() && !runtime.is_slow();
-
-        let factory = Factory::new(&description, execution.profile());
-        let mix = if !runtime.ticks_deliver_messages() {
-            MIX_WITH_ROUNDS
-        } else if execution.operations().have_groups() {
-            MIX_WITH_BURSTS
-        } else {
-            MIX_WITH_OUTAGES
-        };
 
         let views = Views::new(coverage);
         let mut feedback = Feedback::new(extractor, views, budget, has_costly_features);
 
-        // The built-in spec for servers only follows their faults.
+        // A generic spec only follows the faults.
         feedback.counts_states =
             coverage == CoverageSource::Model && !execution.profile().has_generic_spec;
 
         Search {
             feedback,
-            schedulers: mix
-                .algorithms
-                .iter()
-                .map(|algorithm| factory.create(*algorithm, nodes))
-                .collect(),
-            costs: mix
-                .algorithms
-                .iter()
-                .map(|algorithm| factory.relative_cost(*algorithm))
-                .collect(),
-            mix,
+            mix: factory.mix(nodes),
             options: options.clone(),
             varying: execution.text_format().varying.clone(),
             mutator: Mutator::new(factory),
@@ -378,14 +317,8 @@ impl Search {
             return Plan::fixed(repeated, choices, self.strategy, rng);
         }
 
-        let weights = if repeated > 0 {
-            self.mix.tail_schedulers
-        } else {
-            self.mix.new_schedulers
-        };
-        let scheduler = rng.weighted(weights.iter().copied());
-        let scheduler = scheduler.expect("the weights are positive");
-        let tail = tail.div_ceil(self.costs[scheduler]);
+        let scheduler = self.draw_scheduler(repeated > 0, &mut rng);
+        let tail = tail.div_ceil(self.mix.schedulers[scheduler].cost);
 
         // Only the first choice can configure the nodes, so each tail keeps the configuration of its
         // prefix.
@@ -411,11 +344,10 @@ impl Search {
     /// one prefix share its checkpoint.
     pub fn branch(&mut self, prefix: &[Choice], length: usize, seed: u64) -> Plan {
         let mut rng = Rng::new(seed);
-        let scheduler = rng.weighted(self.mix.tail_schedulers.iter().copied());
-        let scheduler = scheduler.expect("the weights are positive");
+        let scheduler = self.draw_scheduler(true, &mut rng);
 
         let mut choices = prefix.to_vec();
-        let length = length.div_ceil(self.costs[scheduler]);
+        let length = length.div_ceil(self.mix.schedulers[scheduler].cost);
         choices.resize(prefix.len() + length, Choice::Heal);
 
         Plan {
@@ -427,6 +359,18 @@ impl Search {
             needs_stable_phase: true,
             rng,
         }
+    }
+
+    /// Draws the index of the scheduler for a tail or for a new schedule.
+    fn draw_scheduler(&self, is_tail: bool, rng: &mut Rng) -> usize {
+        let weights = self.mix.schedulers.iter().map(|entry| {
+            if is_tail {
+                entry.tail_weight
+            } else {
+                entry.new_weight
+            }
+        });
+        rng.weighted(weights).expect("the weights are positive")
     }
 
     /// Draws the start of a new schedule: its configuration and sometimes a dictionary entry.
@@ -495,7 +439,7 @@ impl Search {
             self.used_prefix = plan.repeated;
         }
 
-        let scheduler = &mut *self.schedulers[plan.scheduler];
+        let scheduler = &mut *self.mix.schedulers[plan.scheduler].scheduler;
         let tail_length = plan.schedule.0.len() - plan.decided;
         if tail_length > 0 {
             scheduler.begin(tail_length, self.place, &mut plan.rng);

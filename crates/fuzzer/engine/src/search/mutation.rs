@@ -177,17 +177,21 @@ fn insert(choices: &mut Vec<Choice>, new: &[Choice], rng: &mut Rng) {
 
 #[cfg(test)]
 mod tests {
+    use modelfuzz_core::Profile;
     use modelfuzz_core::operation::{Operation, Operations};
     use modelfuzz_core::schedule::ChoiceKind;
     use modelfuzz_core::schedule::fault::{FaultKind, FaultTable};
-    use modelfuzz_core::{Description, Profile};
 
     use super::*;
 
     /// Applies a mutation to the schedule `tick n1` to `tick n6` 100 times, and returns the results
     /// as text.
     fn results(mutation: Mutation) -> Vec<Vec<String>> {
-        let mut mutator = Mutator::new(Factory::new(&Description::default(), &Profile::default()));
+        let mut mutator = Mutator::new(Factory::with_policy(
+            None,
+            FaultTable::default(),
+            &Profile::default(),
+        ));
         mutator.dictionary = vec!["timeout n1\ntimeout n2".parse().unwrap()];
         mutator.other_input = "restart n1\nrestart n2".parse().unwrap();
         mutator.mutate_bytes = Some(|buffer, size| {
@@ -261,7 +265,7 @@ mod tests {
         let mut profile = Profile::default();
         profile.disabled.kinds.push(ChoiceKind::Timeout);
 
-        let mut mutator = Mutator::new(Factory::new(&Description::default(), &profile));
+        let mut mutator = Mutator::new(Factory::with_policy(None, FaultTable::default(), &profile));
         mutator.mutate_bytes = Some(|buffer, size| {
             buffer[..size].copy_from_slice(&Choice::from_parts(ChoiceKind::Timeout, 0, 0).encode());
             size
@@ -276,10 +280,6 @@ mod tests {
     fn no_mutation_adds_a_fault_or_an_operation_that_is_turned_off() {
         const FAULTS: FaultTable = FaultTable(&[FaultKind::new("on"), FaultKind::new("off")]);
         let operations = [Operation::new("on"), Operation::new("off").with_weight(0)];
-        let description = Description {
-            faults: FAULTS,
-            ..Description::default()
-        };
         let profile = Profile {
             operations: Operations::new(operations).unwrap(),
             unused: vec![ChoiceKind::Fault(1)],
@@ -287,7 +287,7 @@ mod tests {
         };
 
         // These bytes select the fault and the operation.
-        let mut mutator = Mutator::new(Factory::new(&description, &profile));
+        let mut mutator = Mutator::new(Factory::with_policy(None, FAULTS, &profile));
         mutator.mutate_bytes = Some(|buffer, size| {
             buffer[2..4].fill(1);
             size

@@ -8,6 +8,7 @@ use modelfuzz_core::{CheckError, Description, Runtime, SpecFiles, TargetError};
 
 use super::*;
 use crate::features::Sink;
+use crate::scheduler::Scheduler;
 
 const SPEC: &str = r"---- MODULE Sum ----
 EXTENDS Naturals
@@ -271,7 +272,7 @@ impl Scheduler for Script {
 fn run_tail(search: &mut Search, execution: &mut Execution, tail: &[&str]) -> Option<Place> {
     let schedule: Schedule = format!("call n1 0\n{}", tail.join("\n")).parse().unwrap();
     let focus = Rc::default();
-    search.schedulers[0] = Box::new(Script {
+    search.mix.schedulers[0].scheduler = Box::new(Script {
         choices: Vec::from(&schedule.0[1..]).into_iter(),
         focus: Rc::clone(&focus),
     });

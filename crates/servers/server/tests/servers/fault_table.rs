@@ -8,6 +8,7 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, NodeRef, Rng, Schedule};
+use modelfuzz_core::search::SearchPolicy;
 use modelfuzz_core::system::{Applied, Status, System, Time};
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_core::{
@@ -16,7 +17,7 @@ use modelfuzz_core::{
 use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::minimize::{AppliedChoices, FailedRun, Runner, minimize};
-use modelfuzz_engine::scheduler::{Algorithm, Factory, Kinds, Scheduler};
+use modelfuzz_engine::scheduler::{DefaultPolicy, Factory, Kinds, Scheduler};
 use modelfuzz_engine::search::Search;
 
 const NODES: u8 = 3;
@@ -231,6 +232,10 @@ impl Target for Servers {
     fn system(&self, _: &Options) -> Result<Box<dyn System>, TargetError> {
         Ok(Box::new(self.clone()))
     }
+
+    fn search_policy(&self, profile: &Profile) -> Option<Box<dyn SearchPolicy>> {
+        modelfuzz_server::Server.search_policy(profile)
+    }
 }
 
 fn servers(bug: Bug, optional: &[&'static str]) -> Servers {
@@ -277,19 +282,18 @@ fn drawn(optional: &[&'static str]) -> Vec<Vec<Choice>> {
 fn drawn_in(schedules: usize, optional: &[&'static str]) -> Vec<Vec<Choice>> {
     let target = servers(Bug::None, optional);
     let profile = target.profile(&target.defaults()).unwrap();
-    let factory = Factory::new(&target.description(), &profile);
+    let factory = Factory::new(&target, &profile);
 
     let rng = &mut Rng::new(1);
     let random = (0..schedules).flat_map(|_| factory.random_schedule(rng, 60).0);
     let mut drawn = vec![random.collect()];
 
-    for algorithm in [
-        Algorithm::Swarm,
-        Algorithm::Outages,
-        Algorithm::Rounds,
-        Algorithm::Aimed,
-    ] {
-        let mut scheduler = factory.create(algorithm, NODES);
+    // The engine's own schedulers must handle any fault table, too.
+    let mut schedulers = DefaultPolicy::new(table(), &profile).mix(NODES).schedulers;
+    schedulers.extend(factory.mix(NODES).schedulers);
+
+    for entry in schedulers {
+        let mut scheduler = entry.scheduler;
         drawn.push(
             (0..schedules)
                 .flat_map(|_| run(&mut *scheduler, rng))

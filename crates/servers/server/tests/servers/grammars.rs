@@ -5,7 +5,7 @@ use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::schedule::{Choice, Rng};
 use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::minimize::minimize;
-use modelfuzz_engine::scheduler::{Algorithm, Effect, Factory};
+use modelfuzz_engine::scheduler::{Effect, Factory};
 use modelfuzz_server::Server;
 
 use crate::fault_table::ServersRunner;
@@ -77,13 +77,17 @@ fn a_schedule_can_have_hundreds_of_operations_calls_and_many_arguments() {
 #[test]
 fn decisions_that_always_fail_become_rare() {
     let lines = "client.definite_errors = 'invalid|^start( harmless)?$'
-        operations.say = 'echo start {(invalid)?50} {(needed)?50} {(harmless)?50}'";
+        operations.say.group = 'words'
+        operations.say.request = 'echo start {(invalid)?50} {(needed)?50} {(harmless)?50}'";
     let setup = store("lines", lines);
     let mut system = setup.start();
     system.reset(&mut Vec::new());
 
     let profile = Server.profile(&setup.options).unwrap();
-    let mut scheduler = Factory::new(&Server.description(), &profile).create(Algorithm::Bursts, 2);
+
+    // If operations have groups, the first scheduler makes bursts of calls.
+    let mut mix = Factory::new(&Server, &profile).mix(2);
+    let scheduler = &mut mix.schedulers[0].scheduler;
     let rng = &mut Rng::new(1);
 
     let mut calls = Vec::new();

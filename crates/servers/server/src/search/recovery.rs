@@ -19,11 +19,10 @@
 use std::collections::BTreeSet;
 
 use modelfuzz_core::schedule::{Choice, NodeRef, Rng};
+use modelfuzz_core::search::{Effect, Place, Scheduler};
 use modelfuzz_core::system::System;
 use modelfuzz_core::trace::{Event, OBSERVATION, call_number};
-
-use super::{Effect, Scheduler, one_of};
-use crate::features::Place;
+use modelfuzz_engine::scheduler::one_of;
 
 /// The possible numbers of consecutive unsuccessful calls that trigger recovery. Some executions
 /// recover only at the end, because some bugs need a long outage.
@@ -36,8 +35,7 @@ const INSTANT_PERCENTS: [u8; 4] = [0, 50, 90, 100];
 /// The number of choices in a repair.
 const REPAIR_LENGTH: usize = 3;
 
-/// A scheduler that adds ticks and repairs to the choices of another scheduler. The target's ticks
-/// must [deliver messages](modelfuzz_core::Runtime::ticks_deliver_messages).
+/// A scheduler that adds ticks and repairs to the choices of another scheduler.
 pub(super) struct Recovery {
     inner: Box<dyn Scheduler>,
     limit: usize,
@@ -195,10 +193,10 @@ impl Scheduler for Recovery {
 mod tests {
     use modelfuzz_core::operation::{Operation, Operations};
     use modelfuzz_core::schedule::ChoiceKind;
+    use modelfuzz_engine::scheduler::Calls;
 
     use super::*;
-    use crate::scheduler::calls::Calls;
-    use crate::scheduler::toy::Relay;
+    use crate::search::toy::Idle;
 
     fn calls() -> Calls {
         let operations = Operations::new([Operation::new("get")]).unwrap();
@@ -224,7 +222,7 @@ mod tests {
 
         let mut letters = String::new();
         while letters.len() < 14 {
-            let choice = scheduler.next(&Relay::new(3), rng);
+            let choice = scheduler.next(&Idle, rng);
             if choice.kind() == ChoiceKind::Restart {
                 scheduler.observe(Effect::Skipped);
                 continue;

@@ -12,16 +12,15 @@
 //! ```
 //!
 //! Independent choices rarely hit these moments, and rarely keep a fault in place long enough for
-//! other nodes to notice. The target's ticks must [deliver
-//! messages](modelfuzz_core::Runtime::ticks_deliver_messages).
+//! other nodes to notice.
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, NodeRef, Rng};
+use modelfuzz_core::search::{Effect, Place, Scheduler};
 use modelfuzz_core::system::System;
+use modelfuzz_engine::scheduler::{Kinds, one_of};
 
 use super::rare_lines::RareLines;
-use super::{Effect, Kinds, Scheduler, one_of};
-use crate::features::Place;
 
 /// The percentage of faults that end before the next fault begins.
 const REPAIR_PERCENT: u8 = 75;
@@ -66,7 +65,7 @@ enum Step {
 
 /// A scheduler that repeats calls, a fault, a wait and a repair.
 #[derive(Debug)]
-pub struct Aimed {
+pub(super) struct Aimed {
     nodes: u8,
     kinds: Kinds,
     /// The disruptions with their weights in this execution.
@@ -289,7 +288,7 @@ impl Scheduler for Aimed {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scheduler::toy::Relay;
+    use crate::search::toy::Idle;
 
     /// Returns the node of a crash, or the node that a partition cuts off.
     fn victim(choice: Choice) -> Option<u8> {
@@ -309,7 +308,7 @@ mod tests {
         for (number, choices) in schedules.iter_mut().enumerate() {
             scheduler.begin(30, None, rng);
             for _ in 0..30 {
-                choices.push(scheduler.next(&Relay::new(3), rng));
+                choices.push(scheduler.next(&Idle, rng));
                 if choices.ends_with(&[Choice::Heal]) {
                     scheduler.observe(Effect::Line(NodeId(2), line(number)));
                 }

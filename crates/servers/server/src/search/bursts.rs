@@ -9,14 +9,12 @@
 //! ```
 //!
 //! In a large API, most bugs need a particular sequence of calls and few faults, if any. The other
-//! schedulers spend most of their choices on faults. The target's ticks must [deliver
-//! messages](modelfuzz_core::Runtime::ticks_deliver_messages).
+//! schedulers spend most of their choices on faults.
 
 use modelfuzz_core::schedule::{Choice, ChoiceKind, NodeRef, Rng};
+use modelfuzz_core::search::{Place, Scheduler};
 use modelfuzz_core::system::System;
-
-use super::{Kinds, Scheduler, one_of};
-use crate::features::Place;
+use modelfuzz_engine::scheduler::{Kinds, one_of};
 
 /// The possible numbers of calls between two deliveries of all messages.
 const BURST_LENGTHS: [u8; 4] = [1, 2, 4, 8];

@@ -1,21 +1,21 @@
 //! Schedules with outages: faults begin or end, and then the whole cluster runs for a while.
 //!
 //! For example, the primary crashes, a client writes, and two seconds pass before the restart.
-//! Servers need that long to notice a failure, and the other schedulers repair most faults sooner.
-//! They also isolate nodes by leaving messages in flight, which has no effect if ticks [deliver
-//! messages](modelfuzz_core::Runtime::ticks_deliver_messages).
+//! Servers need that long to notice a failure, and the engine's schedulers repair most faults sooner.
+//! They also isolate nodes by leaving messages in flight, which has no effect because a tick
+//! delivers them.
 
-use super::{Kinds, Scheduler, one_of};
-use crate::features::Place;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, Rng};
+use modelfuzz_core::search::{Place, Scheduler};
 use modelfuzz_core::system::System;
+use modelfuzz_engine::scheduler::{Kinds, one_of};
 
 /// The maximum number of choices between two ticks.
 const MAX_CHOICES: usize = 5;
 
 /// A scheduler that alternates between a few random choices and a tick.
 #[derive(Clone, Debug)]
-pub struct Outages {
+pub(super) struct Outages {
     kinds: Kinds,
     /// The weight of each supported kind, redrawn for every execution as in swarm testing.
     weights: Vec<u32>,
@@ -81,7 +81,7 @@ impl Scheduler for Outages {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scheduler::toy::Relay;
+    use crate::search::toy::Idle;
 
     #[test]
     fn time_passes_after_most_crashes_and_before_the_restart() {
@@ -91,7 +91,7 @@ mod tests {
         let mut kinds = Vec::new();
         for _ in 0..50 {
             outages.begin(100, None, rng);
-            kinds.extend((0..100).map(|_| outages.next(&Relay::new(3), rng).kind()));
+            kinds.extend((0..100).map(|_| outages.next(&Idle, rng).kind()));
         }
         kinds.retain(|kind| {
             matches!(

@@ -10,10 +10,8 @@
 //! and tries the next step from there.
 
 use modelfuzz_core::trace::{Event, OBSERVATION, Value, call_number};
+use modelfuzz_engine::features::{Vocabulary, mix};
 use modelfuzz_tla::hash::{Map, stable64};
-
-use super::Vocabulary;
-use super::scalar::mix;
 
 /// The number of kinds of reply that always count.
 const ALLOWANCE: usize = 4096;

@@ -10,8 +10,7 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::Operations;
 use modelfuzz_core::schedule::{Choice, Rng};
 use modelfuzz_core::system::System;
-
-use super::one_of;
+use modelfuzz_engine::scheduler::one_of;
 
 /// The possible numbers of groups in an execution.
 const COUNTS: [usize; 3] = [1, 2, 2];
@@ -124,7 +123,7 @@ mod tests {
     use modelfuzz_core::schedule::{Call, NodeRef};
 
     use super::*;
-    use crate::scheduler::toy::Relay;
+    use crate::search::toy::Idle;
 
     /// Returns the groups that each of 300 executions uses. There are 20 groups of 10 operations, and
     /// the last operation, which has no group, counts as group 20.
@@ -139,7 +138,7 @@ mod tests {
         let draw = |_| {
             groups.begin();
             groups.continue_after(prefix);
-            let weights = groups.draw_once(&Relay::new(3), rng).unwrap();
+            let weights = groups.draw_once(&Idle, rng).unwrap();
             let used = (0..=200).filter(|position| weights[*position] > 0);
             used.map(|position| position / 10).collect()
         };

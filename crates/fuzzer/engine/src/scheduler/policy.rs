@@ -1,0 +1,59 @@
+//! The search policy for targets that supply none, which includes all libraries.
+
+use modelfuzz_core::Profile;
+use modelfuzz_core::operation::Operations;
+use modelfuzz_core::schedule::fault::FaultTable;
+use modelfuzz_core::search::{Mix, SearchPolicy, WeightedScheduler};
+
+use super::rounds::Rounds;
+use super::{Calls, Kinds, Random, Scheduler, Swarm};
+
+/// Creates schedulers for nodes that exchange messages only when a choice delivers them.
+#[derive(Debug)]
+pub struct DefaultPolicy {
+    kinds: Kinds,
+    /// The operations, if schedulers draw calls.
+    operations: Option<Operations>,
+}
+
+impl DefaultPolicy {
+    /// Prepares schedulers that draw a target's faults and calls.
+    pub fn new(faults: FaultTable, profile: &Profile) -> DefaultPolicy {
+        DefaultPolicy {
+            kinds: Kinds::new(faults, &profile.not_drawn()),
+            operations: profile.draws_calls().then(|| profile.operations.clone()),
+        }
+    }
+
+    fn with_calls(&self, scheduler: Box<dyn Scheduler>) -> Box<dyn Scheduler> {
+        match &self.operations {
+            Some(operations) => Calls::new(operations.clone()).add_to(scheduler),
+            None => scheduler,
+        }
+    }
+}
+
+impl SearchPolicy for DefaultPolicy {
+    fn mix(&self, nodes: u8) -> Mix {
+        let weighted = |scheduler, weight| WeightedScheduler {
+            scheduler: self.with_calls(scheduler),
+            tail_weight: weight,
+            new_weight: weight,
+            cost: 1,
+        };
+
+        // Most plans use rounds, which reach rare states more often than the other schedulers do.
+        Mix {
+            tails_per_prefix: 6,
+            tail_lengths: [64, 96, 160, 160],
+            schedulers: vec![
+                weighted(Box::new(Swarm::new(nodes, &self.kinds)), 20),
+                weighted(Box::new(Rounds::new(nodes, &self.kinds)), 80),
+            ],
+        }
+    }
+
+    fn random_scheduler(&self) -> Box<dyn Scheduler> {
+        self.with_calls(Box::new(Random::of(&self.kinds)))
+    }
+}
