@@ -328,6 +328,13 @@ pub trait Processes {
         None
     }
 
+    /// Explains how the type of a result differs from that of the operation's
+    /// [healthy results](Processes::healthy_results), if it does.
+    fn type_mismatch(&self, operation: &str, result: &Value) -> Option<String> {
+        let _ = (operation, result);
+        None
+    }
+
     /// Lists the known failures that the current execution has tolerated, as indices into the
     /// profile's `known_failures`.
     fn tolerated_failures(&self) -> Vec<usize> {

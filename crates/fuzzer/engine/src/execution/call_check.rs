@@ -4,19 +4,16 @@
 //! Calls are linearizable if each call takes effect at some time between its start and its return
 //! (Herlihy and Wing, 1990).
 
-use std::collections::BTreeMap;
-
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::observation::Observation;
 use modelfuzz_core::operation::Operation;
 use modelfuzz_core::oracle::OracleKind;
-use modelfuzz_core::system::Processes;
+use modelfuzz_core::system::System;
 use modelfuzz_core::trace::Event;
-use modelfuzz_core::{Api, Consistency};
+use modelfuzz_core::{Api, ApiSpec, Consistency};
 use modelfuzz_history::{ApiError, Call, Checker, Explanation, History, Monitor, Outcome, Verdict};
 use modelfuzz_tla::shorten;
 
-use super::result_types::ResultTypes;
 use crate::failure::{Failure, ISOLATION, SEQUENTIAL, Signature};
 use crate::observer::Observer;
 
@@ -39,8 +36,7 @@ pub(crate) struct CallCheck {
     /// Whether a search of this execution has reached its limit.
     pub is_undecided: bool,
     consistency: Consistency,
-    /// Each operation's result types on the healthy cluster.
-    healthy_types: BTreeMap<String, ResultTypes>,
+    has_built_in_spec: bool,
 }
 
 impl CallCheck {
@@ -64,17 +60,8 @@ impl CallCheck {
             explanation: None,
             is_undecided: false,
             consistency: api.consistency,
-            healthy_types: BTreeMap::new(),
+            has_built_in_spec: matches!(api.spec, ApiSpec::BuiltIn(_)),
         })
-    }
-
-    /// Learns the operations' result types, so that other types are failures instead of setup errors.
-    pub fn learn_types(&mut self, operations: &[Operation], processes: &dyn Processes) {
-        for Operation { name, .. } in operations {
-            let results = processes.healthy_results(name).unwrap_or_default();
-            self.healthy_types
-                .insert(name.to_string(), ResultTypes::of(results));
-        }
     }
 
     /// Resets for a new execution.
@@ -92,6 +79,7 @@ impl CallCheck {
         &mut self,
         observation: &Observation,
         event: &Event,
+        system: &mut dyn System,
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
         if let Observation::Failed { call, .. } | Observation::Unknown { call, .. } = observation {
@@ -114,7 +102,7 @@ impl CallCheck {
                 return Err(self.reject(explanation, observation, event));
             }
             Err(error) => {
-                let failure = self.wrong_type(&self.history.calls[index], &error, event);
+                let failure = self.wrong_type(&self.history.calls[index], &error, event, system);
                 return Err(failure.unwrap_or_else(|| Failure::from_setup_error(error.to_string())));
             }
         }
@@ -122,25 +110,28 @@ impl CallCheck {
     }
 
     /// Returns a failure if the type of a call's result explains an error.
-    fn wrong_type(&self, call: &Call, error: &ApiError, event: &Event) -> Option<Failure> {
+    fn wrong_type(
+        &self,
+        call: &Call,
+        error: &ApiError,
+        event: &Event,
+        system: &mut dyn System,
+    ) -> Option<Failure> {
         let Outcome::Success(result) = &call.outcome else {
             return None;
         };
-        if error.call != Some(call.number) {
+
+        // In the user's own spec, an evaluation error may be the spec's fault.
+        if !self.has_built_in_spec || error.call != Some(call.number) {
             return None;
         }
-        let mismatch = self.healthy_types.get(&*call.operation)?.mismatch(result)?;
+        let mismatch = system.processes()?.type_mismatch(&call.operation, result)?;
 
         let signature = Signature {
             oracle: oracle_name(self.consistency),
             detail: format!("{} returned a result of the wrong type", call.operation),
         };
-        let reason = format!(
-            "{}\n{mismatch}\n\
-             help: if this reply is legitimate, convert it with `result`, or match it with \
-             `indefinite_errors`",
-            shorten(&call.to_string())
-        );
+        let reason = format!("{}\n{mismatch}", shorten(&call.to_string()));
         Some(Failure::new(signature, event.to_string(), reason))
     }
 
@@ -235,6 +226,7 @@ mod tests {
     use modelfuzz_core::trace::Value;
 
     use super::*;
+    use crate::scheduler::toy::Relay;
 
     fn called(call: u64, operation: &'static str) -> Event {
         Event::new("observe Called")
@@ -252,7 +244,7 @@ mod tests {
         for event in events {
             let mut observations = Vec::new();
             declared(event, &mut observations).unwrap();
-            check.observe(&observations[0], event, &mut ())?;
+            check.observe(&observations[0], event, &mut Relay::new(1), &mut ())?;
         }
         Ok(())
     }

@@ -3,7 +3,6 @@
 mod assertions;
 mod call_check;
 mod checkpoint;
-mod result_types;
 mod stable_phase;
 #[cfg(test)]
 mod tests;
@@ -30,7 +29,7 @@ use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::schedule::{Choice, Configuration, Schedule};
 use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::{Event, Trace, Value};
-use modelfuzz_core::{ApiSpec, Options, Owner, Profile, Runtime, Target, TargetError};
+use modelfuzz_core::{Options, Owner, Profile, Runtime, Target, TargetError};
 use modelfuzz_history::{Explanation, History};
 use modelfuzz_tla::LoadError;
 use modelfuzz_tla::value::Symbol;
@@ -160,7 +159,7 @@ impl Execution {
     ///
     /// Fails if the options are invalid for the target or the spec has errors.
     pub fn new(target: &dyn Target, options: &Options) -> Result<Execution, SetUpError> {
-        let mut system = target.system(options)?;
+        let system = target.system(options)?;
 
         // A system may override the node count in the options, as a cluster file does.
         let mut options = options.clone();
@@ -197,13 +196,8 @@ impl Execution {
         if let Some(api) = &profile.api
             && api.is_checked(options.oracles)
         {
-            let mut check = CallCheck::new(api, &profile.operations)
+            let check = CallCheck::new(api, &profile.operations)
                 .map_err(|error| SetUpError::Options(error.to_string()))?;
-
-            // In the user's own spec, an evaluation error may be the spec's fault.
-            if let (ApiSpec::BuiltIn(_), Some(processes)) = (&api.spec, system.processes()) {
-                check.learn_types(&profile.operations, processes);
-            }
             calls = Some(check);
         }
         let needs_observations = calls.is_some() || !oracles.is_empty();
@@ -631,7 +625,7 @@ impl Execution {
         for observation in &self.observations {
             self.oracles.observe(observation, event)?;
             if let Some(calls) = &mut self.calls {
-                calls.observe(observation, event, observer)?;
+                calls.observe(observation, event, &mut *self.system, observer)?;
             }
         }
         Ok(())

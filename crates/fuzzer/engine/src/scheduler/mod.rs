@@ -16,7 +16,7 @@ mod rounds;
 mod sessions;
 mod swarm;
 #[cfg(test)]
-mod toy;
+pub(crate) mod toy;
 
 pub use calls::{AvoidedParts, Calls};
 pub use factory::Factory;

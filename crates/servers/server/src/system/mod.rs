@@ -26,6 +26,7 @@ use crate::process::affinity::Affinity;
 use crate::process::dependencies::Dependencies;
 use crate::system::comparison::FirstAnswers;
 use crate::system::configurations::Configurations;
+use crate::system::result_types::ResultTypes;
 use crate::system::start::Start;
 use crate::system::trial_requests::check_requests;
 use crate::workload::Transport;
@@ -39,6 +40,7 @@ mod controls;
 mod fault_draws;
 mod fault_table;
 pub(crate) mod obligations;
+mod result_types;
 pub(crate) mod start;
 mod start_order;
 mod test_commands;
@@ -343,6 +345,15 @@ impl Processes for Servers {
 
     fn healthy_results(&self, operation: &str) -> Option<&[Value]> {
         self.healthy_results.get(operation).map(Vec::as_slice)
+    }
+
+    fn type_mismatch(&self, operation: &str, result: &Value) -> Option<String> {
+        let mismatch = ResultTypes::of(self.healthy_results(operation)?).mismatch(result)?;
+        Some(format!(
+            "{mismatch}\n\
+             help: if this reply is legitimate, convert it with `result`, or match it with \
+             `indefinite_errors`"
+        ))
     }
 
     fn tolerated_failures(&self) -> Vec<usize> {
