@@ -2,7 +2,7 @@
 
 use crate::schedule::Configuration;
 use crate::schedule::fault::FaultTable;
-use crate::{Options, Owner};
+use crate::{Options, Owner, Watchdog};
 
 /// The result of [`Target::description`](crate::Target::description).
 #[derive(Clone, Debug, Default)]
@@ -20,6 +20,8 @@ pub struct Description {
     pub runtime: Runtime,
     /// Who is blamed for a panic in the target or its system.
     pub owner: Owner,
+    /// What keeps a hang or crash in the target's own code from being blamed on the system.
+    pub watchdog: Option<Watchdog>,
 }
 
 impl Description {

@@ -25,7 +25,6 @@ mod driver;
 mod edges;
 mod engine;
 mod exit_hook;
-mod filter_watchdog;
 mod fmt;
 mod input_recorder;
 mod leaks;
@@ -38,6 +37,7 @@ mod run;
 mod signals;
 mod signature;
 mod system_exit;
+mod target_watchdog;
 mod timeout_watchdog;
 
 pub use ordinary::execute;

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicPtr, Ordering};
 use std::time::UNIX_EPOCH;
 
 use modelfuzz_core::schedule::codec::CHOICE_BYTES;
-use modelfuzz_core::{Owner, Runtime, ScopedTarget, Target};
+use modelfuzz_core::{Owner, ScopedTarget, Target};
 use modelfuzz_report::{join_options, split_options};
 use modelfuzz_runner::child::{self, has_parent};
 use modelfuzz_runner::fuzz::flags::{CommandLine, OPTIONS_VARIABLE, Parsed, timeout_seconds};
@@ -21,7 +21,7 @@ use modelfuzz_runner::{
 
 use crate::driver::{self, Driver};
 use crate::panic_handlers;
-use crate::{engine, exit_hook, filter_watchdog, fmt, input_recorder, report, signals};
+use crate::{engine, exit_hook, fmt, input_recorder, report, signals, target_watchdog};
 
 /// Keeps the target reachable after `main` returns, so that LeakSanitizer does not report it.
 #[used]
@@ -78,9 +78,9 @@ fn dispatch(
     unsafe { child::connect() }?;
     modelfuzz_core::warning::redirect(|text| warn(text));
 
-    if target.description().runtime == Runtime::Processes {
-        filter_watchdog::install().map_err(|error| {
-            CommandError::Internal(format!("could not start the jq filter watchdog: {error}"))
+    if let Some(watchdog) = target.description().watchdog {
+        target_watchdog::install(watchdog).map_err(|error| {
+            CommandError::Internal(format!("could not start the target's watchdog: {error}"))
         })?;
     }
 

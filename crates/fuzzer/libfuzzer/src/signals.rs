@@ -19,7 +19,7 @@ use std::sync::atomic::{AtomicPtr, AtomicUsize, Ordering};
 
 use modelfuzz_runner::fuzz::signals::{check, current_action, write};
 
-use crate::{exit_hook, filter_watchdog};
+use crate::{exit_hook, target_watchdog};
 
 /// Crash signals and their messages.
 const CRASHES: [(libc::c_int, &str); 5] = [
@@ -105,10 +105,10 @@ fn install_stack() -> io::Result<()> {
     Ok(())
 }
 
-/// Reports crashes inside jq filters. Any other crash kills the process as usual.
-pub(crate) fn report_filter_crashes() -> io::Result<()> {
+/// Lets the target's watchdog report crashes. Any other crash kills the process as usual.
+pub(crate) fn report_target_crashes() -> io::Result<()> {
     extern "C" fn report(signal: libc::c_int) {
-        filter_watchdog::claim_crash();
+        target_watchdog::claim_crash();
         // SAFETY: the function has no preconditions, and signal handlers may call it.
         unsafe { libc::raise(signal) };
     }
@@ -180,14 +180,14 @@ fn handle(signal: libc::c_int, handler: libc::sighandler_t, flags: libc::c_int) 
 
 /// Handles a crash during a command.
 extern "C" fn report_exit(signal: libc::c_int, _: *mut libc::siginfo_t, _: *mut libc::c_void) {
-    filter_watchdog::claim_crash();
+    target_watchdog::claim_crash();
     write_message(signal);
     exit_hook::fail("the system terminated the process")
 }
 
 /// Handles a crash during a fuzz run.
 extern "C" fn report_crash(signal: libc::c_int, _: *mut libc::siginfo_t, _: *mut libc::c_void) {
-    filter_watchdog::claim_crash();
+    target_watchdog::claim_crash();
     write_message(signal);
     fail()
 }

@@ -18,6 +18,7 @@ mod library;
 mod output_limits;
 mod paths;
 mod regex;
+pub mod running_filter;
 mod syntax;
 #[cfg(test)]
 mod tests;
@@ -32,7 +33,6 @@ use jaq_core::load::parse::Def;
 use jaq_core::load::{Arena, File, Loader};
 use jaq_core::{Compiler, Ctx, DataT, Lut, Vars};
 use jaq_json::{Num, Val};
-use modelfuzz_core::running_filter;
 use modelfuzz_core::trace::Value;
 
 use output_limits::OutputSize;

@@ -40,6 +40,7 @@
 //! | `functions` | lists the functions of executables, for function coverage |
 //! | `draft` | runs a command once, and proposes a cluster file |
 //! | `debug` | explains why a server has crashed, and writes its stacks and files |
+//! | `filter_watchdog` | stops a jq filter that exhausts the stack, memory or time |
 //!
 //! This crate requires x86_64 Linux with glibc, and is empty on other platforms.
 
@@ -49,6 +50,7 @@ mod cluster;
 mod config;
 mod debug;
 mod draft;
+mod filter_watchdog;
 mod functions;
 mod process;
 mod search;
@@ -105,6 +107,7 @@ impl Target for Server {
             faults: system::fault_table(),
             runtime: Runtime::Processes,
             owner: Owner::Modelfuzz,
+            watchdog: Some(filter_watchdog::WATCHDOG),
         }
     }
 

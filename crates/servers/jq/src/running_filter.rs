@@ -18,7 +18,7 @@ pub struct RunningFilter {
 }
 
 /// Marks a filter as running until the guard is dropped.
-pub fn enter(text: Arc<str>) -> FilterScope {
+pub(crate) fn enter(text: Arc<str>) -> FilterScope {
     let evaluation = EVALUATIONS.fetch_add(1, Ordering::Relaxed);
     set(Some(RunningFilter { evaluation, text }));
     FilterScope(())
@@ -40,7 +40,7 @@ fn set(filter: Option<RunningFilter>) {
 /// The guard that [`enter`] returns.
 #[derive(Debug)]
 #[must_use]
-pub struct FilterScope(());
+pub(crate) struct FilterScope(());
 
 impl Drop for FilterScope {
     fn drop(&mut self) {

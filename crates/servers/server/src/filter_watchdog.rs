@@ -4,15 +4,11 @@
 //! would look like a crash, timeout or out-of-memory failure in the server.
 
 use std::mem::MaybeUninit;
+use std::thread;
 use std::time::Duration;
-use std::{io, thread};
 
-use modelfuzz_core::running_filter::{self, RunningFilter};
-use modelfuzz_runner::Exit;
-use modelfuzz_runner::child::send_error;
-use modelfuzz_runner::fuzz::signals::write;
-
-use crate::{panic_handlers, signals};
+use modelfuzz_core::{StopProcess, Watchdog};
+use modelfuzz_jq::running_filter::{self, RunningFilter};
 
 /// The CPU time for one evaluation. Wall time would depend on the machine's load.
 const MAX_TIME: Duration = Duration::from_secs(5);
@@ -22,24 +18,16 @@ const MAX_MEBIBYTES: libc::c_long = 256;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-const NOTICE: &str = "a jq filter in the cluster file ";
-const HELP: &str = "`\nhelp: simplify the filter; this is not a bug in the server\n";
+/// Watches all filters, once the target binary has installed it.
+pub(crate) const WATCHDOG: Watchdog = Watchdog { watch, claim_crash };
 
-/// Watches all filters from now on. Call this on the main thread.
-pub(crate) fn install() -> io::Result<()> {
-    signals::report_filter_crashes()?;
-    thread::Builder::new().spawn(watch)?;
-    Ok(())
-}
-
-/// Exits if a crash happened inside a filter, and returns otherwise.
-pub(crate) fn claim_crash() {
+fn claim_crash(stop: StopProcess) {
     if let Some(filter) = running_filter::current() {
-        stop(&filter, "overflowed the stack or ran out of memory");
+        blame(&filter, "overflowed the stack or ran out of memory", stop);
     }
 }
 
-fn watch() {
+fn watch(stop: StopProcess) -> ! {
     let mut evaluation = None;
     let mut start = Usage::now();
 
@@ -54,24 +42,21 @@ fn watch() {
             evaluation = Some(filter.evaluation);
             start = usage;
         } else if usage.time > start.time + MAX_TIME {
-            stop(&filter, &format!("ran for over {MAX_TIME:?}"));
+            blame(&filter, &format!("ran for over {MAX_TIME:?}"), stop);
         } else if usage.peak_mebibytes > start.peak_mebibytes + MAX_MEBIBYTES {
-            stop(&filter, &format!("used over {MAX_MEBIBYTES} MiB of memory"));
+            let problem = format!("used over {MAX_MEBIBYTES} MiB of memory");
+            blame(&filter, &problem, stop);
         }
     }
 }
 
 /// Does not allocate, because a crash may have interrupted the allocator.
-fn stop(filter: &RunningFilter, problem: &str) -> ! {
-    if !send_error(
-        Exit::Usage,
-        format_args!("{NOTICE}{problem}: `{}{HELP}", filter.text),
-    ) {
-        for text in ["\nerror: ", NOTICE, problem, ": `", &filter.text, HELP] {
-            write(text.as_bytes());
-        }
-    }
-    panic_handlers::exit_without_failure(Exit::Usage)
+fn blame(filter: &RunningFilter, problem: &str, stop: StopProcess) -> ! {
+    stop(format_args!(
+        "a jq filter in the cluster file {problem}: `{}`\n\
+         help: simplify the filter; this is not a bug in the server\n",
+        filter.text
+    ))
 }
 
 /// The resources that this process has used, excluding the servers.

@@ -1,0 +1,50 @@
+//! Runs a target's [`Watchdog`], which turns a hang or crash in the target's own code into a setup
+//! error.
+
+use std::fmt::{self, Write};
+use std::sync::OnceLock;
+use std::{io, thread};
+
+use modelfuzz_core::Watchdog;
+use modelfuzz_runner::Exit;
+use modelfuzz_runner::child::send_error;
+use modelfuzz_runner::fuzz::signals::write;
+
+use crate::{panic_handlers, signals};
+
+/// The watchdog, for the signal handlers.
+static WATCHDOG: OnceLock<Watchdog> = OnceLock::new();
+
+/// Starts the watchdog. Call this on the main thread.
+pub(crate) fn install(watchdog: Watchdog) -> io::Result<()> {
+    WATCHDOG.get_or_init(|| watchdog);
+    signals::report_target_crashes()?;
+    thread::Builder::new().spawn(move || (watchdog.watch)(stop))?;
+    Ok(())
+}
+
+/// Exits if a crash happened in the watched code, and returns otherwise.
+pub(crate) fn claim_crash() {
+    if let Some(watchdog) = WATCHDOG.get() {
+        (watchdog.claim_crash)(stop);
+    }
+}
+
+/// Does not allocate, because a crash may have interrupted the allocator.
+fn stop(message: fmt::Arguments<'_>) -> ! {
+    if !send_error(Exit::Usage, message) {
+        // Nothing could report an error here.
+        let _ = write!(RawStderr, "\nerror: {message}");
+    }
+    panic_handlers::exit_without_failure(Exit::Usage)
+}
+
+/// Standard error without its lock, which the crashed code may hold.
+struct RawStderr;
+
+impl Write for RawStderr {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        write(text.as_bytes());
+        Ok(())
+    }
+}
