@@ -72,6 +72,8 @@ impl ForeignCode for Program {
     /// The nodes receive their messages in order.
     const UNUSED: &[ChoiceKind] = &[ChoiceKind::Duplicate, ChoiceKind::Reorder];
 
+    const CALL_FILTER: &str = "Accepts";
+
     /// Runs the program's `init` functions and returns what they pass to `modelfuzz.Declare`.
     fn declaration(&self) -> Result<Declaration, TargetError> {
         Machine::new(self, 0)?.declaration()

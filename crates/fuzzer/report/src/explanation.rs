@@ -39,6 +39,17 @@ pub struct Subject {
     pub variables: Vec<Symbol>,
 }
 
+/// Where the reader of a report can see the steps that it omits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SeeAlso {
+    /// In `replay --format=verbose`, which shows all of them.
+    VerboseFormat,
+    /// In an HTML report, which shows the start and the end of a long stable phase.
+    HtmlReport,
+    /// Nowhere.
+    Nothing,
+}
+
 /// An execution, ready to be printed in different formats.
 #[derive(Debug)]
 pub struct Explanation {
@@ -56,6 +67,8 @@ pub struct Explanation {
     pub cone: Vec<bool>,
     /// The number of choices in the schedule.
     pub choices: usize,
+    /// Where reports send the reader for omitted steps. A test has no `--format` option.
+    pub see_also: SeeAlso,
     /// Why no order explains the calls, if this is the failure.
     pub(super) history: Option<history::Explanation>,
     pub(super) calls: Calls,
@@ -104,6 +117,7 @@ impl Explanation {
 
         Explanation {
             doubt: None,
+            see_also: SeeAlso::VerboseFormat,
             subject,
             calls: Calls::new(&steps),
             history: None,

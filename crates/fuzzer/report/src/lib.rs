@@ -29,7 +29,7 @@ mod trace_spec;
 
 pub use document::{Block, Document, TextRow, escape};
 pub use execution_log::{ExecutionLog, LoggedStep};
-pub use explanation::{Explanation, Subject};
+pub use explanation::{Explanation, SeeAlso, Subject};
 pub use history::history_html;
 pub use html::html;
 pub use output::{create, file_name, print_message};

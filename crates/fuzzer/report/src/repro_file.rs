@@ -289,6 +289,11 @@ impl ReproFile {
         bytes.starts_with(MAGIC.as_bytes())
     }
 
+    /// Returns the line that starts a file in this format.
+    pub fn first_line() -> String {
+        format!("{MAGIC}{FORMAT}")
+    }
+
     /// Parses the text of a file.
     ///
     /// # Errors
@@ -510,7 +515,7 @@ impl ReproFile {
 
     /// Returns the text of the file.
     pub fn text(&self) -> String {
-        let mut text = format!("{MAGIC}{FORMAT}\n");
+        let mut text = ReproFile::first_line() + "\n";
         let line = |words: &[String]| Some(join_options(words)).filter(|line| !line.is_empty());
         let head = [
             ("target", &self.target),

@@ -4,8 +4,10 @@
 use modelfuzz_core::system::Moved;
 use modelfuzz_tla::{shorten, state_changes};
 
-use super::explanation::Explanation;
+use super::explanation::{Explanation, SeeAlso};
 use super::recording::{RecordedEvent, ReplayStep, seconds};
+
+const VERBOSE_HINT: &str = "; --format=verbose shows all";
 
 /// Returns the steps of an execution and its failure as text.
 pub fn text(explanation: &Explanation) -> String {
@@ -62,9 +64,14 @@ fn add_stable_phase(
             Some(time) => format!(", until {}", seconds(time)),
             None => String::new(),
         };
+        let hint = match explanation.see_also {
+            SeeAlso::VerboseFormat => VERBOSE_HINT,
+            SeeAlso::HtmlReport => "; see the HTML report",
+            SeeAlso::Nothing => "",
+        };
         push_line!(
             text,
-            "the stable phase follows with {}{until}; --format=verbose shows all",
+            "the stable phase follows with {}{until}{hint}",
             counted(steps.len(), "choice")
         );
         return;
@@ -83,13 +90,18 @@ fn add_stable_phase(
         false,
         text,
     );
-    push_line!(text, "      {}", more_choices(omitted.len()));
+    push_line!(text, "      {}", more_choices(explanation));
     add_steps(explanation, &all[omitted.end..], false, text);
 }
 
 /// Returns the line that replaces the omitted steps.
-pub(super) fn more_choices(count: usize) -> String {
-    format!("({count} more choices; --format=verbose shows all)")
+pub(super) fn more_choices(explanation: &Explanation) -> String {
+    // The HTML report omits the same steps.
+    let hint = match explanation.see_also {
+        SeeAlso::VerboseFormat => VERBOSE_HINT,
+        SeeAlso::HtmlReport | SeeAlso::Nothing => "",
+    };
+    format!("({} more choices{hint})", explanation.omitted().len())
 }
 
 /// Returns a string such as `2 lines of output`.

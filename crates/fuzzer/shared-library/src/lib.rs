@@ -168,6 +168,7 @@ impl Target for SharedLibrary {
             operations: declaration.operations(),
             api,
             observe: Some(declared),
+            call_filter: Some(Library::CALL_FILTER),
             ignored_events: vec!["DropMessage", "DuplicateMessage"],
             ignored_fields: Some(items(options, "ignore-fields").map(str::to_owned).collect()),
             unused: choice_kinds(options, "unused")?,

@@ -139,6 +139,7 @@ impl Target for Server {
             unused: unused_choices(&file),
             has_generic_spec: file.check.spec.is_none(),
             needs_new_threads: false,
+            call_filter: None,
             assertions: None,
             required: file.check.require.clone(),
             obligations: obligations::of(&file, options)?,

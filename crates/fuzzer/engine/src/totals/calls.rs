@@ -40,6 +40,8 @@ pub(super) struct CallCounts {
     /// Whether the table says which checks have covered each operation. Only servers have
     /// checks that differ between operations.
     shows_checks: bool,
+    /// See [`Profile::call_filter`](modelfuzz_core::Profile::call_filter).
+    call_filter: Option<&'static str>,
 }
 
 /// The calls of one operation.
@@ -99,6 +101,7 @@ impl CallCounts {
             open: Map::default(),
             checks: BTreeSet::new(),
             shows_checks: execution.runtime == Runtime::Processes,
+            call_filter: profile.call_filter,
         }
     }
 
@@ -261,8 +264,9 @@ impl CallCounts {
             let names = Vec::from_iter(rare.iter().map(|counts| one_line(&counts.name)));
             return vec![format!(
                 "under {RARE_PERCENT} % of the calls to these operations succeeded, so the run says \
-                 little about them: {}",
-                names.join(", ")
+                 little about them: {}{}",
+                names.join(", "),
+                self.refusal_help(&rare)
             )];
         }
 
@@ -278,9 +282,21 @@ impl CallCounts {
             if let Some(error) = counts.most_frequent_error() {
                 warning += &format!("; its most frequent error is: {error}");
             }
-            warnings.push(warning);
+            warnings.push(warning + &self.refusal_help(&[counts]));
         }
         warnings
+    }
+
+    /// Returns advice for the end of a warning, if the nodes have refused most calls to one of these
+    /// operations and could avoid them.
+    fn refusal_help(&self, operations: &[&Counts]) -> String {
+        let is_refused = operations.iter().any(|it| 2 * it.failed > it.called);
+        match self.call_filter {
+            Some(name) if is_refused => format!(
+                "; if a node can tell that it would refuse a call, return false from `{name}`"
+            ),
+            _ => String::new(),
+        }
     }
 
     /// Returns a warning if schedulers draw operations that were never called.

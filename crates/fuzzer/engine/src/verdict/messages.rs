@@ -19,6 +19,9 @@ use crate::totals::{MIN_EXECUTIONS, percent};
 /// The number of obligations that one line names.
 const MAX_NAMES: usize = 6;
 
+const SHORTER_SCHEDULES: &str =
+    "use shorter schedules, with `.max_choices(n)` in a test or --max-choices in the CLI";
+
 const WAIVER_NOTE: &str = "note: to accept a gap, waive it: see docs/guides/verdicts.md\n";
 
 impl Ledger {
@@ -46,8 +49,7 @@ impl Ledger {
 
             text += &if first.undecided > 0 {
                 if first.obligation.need != Need::Always {
-                    help =
-                        "use shorter schedules, for example with a lower --max-choices".to_owned();
+                    help = SHORTER_SCHEDULES.to_owned();
                 }
                 format!("unknown: modelfuzz could not decide {names}\n")
             } else if first.is_beyond_setup(self.executions) {
@@ -182,9 +184,9 @@ impl Ledger {
             if tally.undecided > 0 && tally.verdict() == Verdict::Passed && !name.contains('/') {
                 let evidence = self.evidence(tally);
                 let help = if name == CONFORMANCE {
-                    ""
+                    String::new()
                 } else {
-                    "; lower --max-choices"
+                    format!("; {SHORTER_SCHEDULES}")
                 };
                 warnings.push(format!("`{name}` {evidence}{help}"));
             }

@@ -243,7 +243,8 @@ fn of_oracles(options: &Options, execution: &Execution) -> Vec<Obligation> {
         Eventually
     };
     for (kind, _) in execution.oracles.activity() {
-        let help = "report the observations that the oracle needs, or remove it from --oracles";
+        let help = "report the observations that the oracle needs, or remove it from `.observe` \
+                    or --oracles";
         all.push(Obligation::new(
             kind.name(),
             need,

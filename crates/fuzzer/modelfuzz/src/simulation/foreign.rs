@@ -76,6 +76,7 @@ impl<C: ForeignCode + 'static> Nodes for ForeignNodes<C> {
             api: declaration.api(&self.api_directory)?,
             observe: Some(declared),
             unused: C::UNUSED.to_vec(),
+            call_filter: Some(C::CALL_FILTER),
             ..Profile::default()
         })
     }

@@ -1,19 +1,20 @@
-//! Minimises, stores and explains test failures.
+//! Stores and explains test failures.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::failure::Failure;
-use modelfuzz_engine::minimize::{self, FailedRun};
 use modelfuzz_engine::observer::Observer;
 use modelfuzz_engine::regression::Recorder;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_report::{
-    ExecutionLog, Explanation, Recording, ReproFile, Subject, file_name, html, text,
+    ExecutionLog, Explanation, Recording, ReproFile, SeeAlso, Subject, html, quoted, text,
 };
 
 use super::determinism::DETERMINISM_HELP;
-use super::{TestError, stored};
+use super::progress::Activity;
+use super::reports::Kind;
+use super::{RunningTest, TestError, minimizer, stored};
 
 /// A failure found by the search.
 pub struct Found<'a> {
@@ -29,30 +30,44 @@ pub struct Found<'a> {
 ///
 /// Returns an error if the system cannot be started again.
 pub fn report_new(
+    test: &RunningTest,
     runner: &mut Runner<'_>,
     found: &Found<'_>,
     directory: Option<&Path>,
 ) -> Result<TestError, TestError> {
-    let format = runner.execution().text_format().clone();
-    let limit = minimize::default_limit(runner.target().description().runtime);
-    let minimized = minimize::minimize(&mut Minimizer { runner }, found.schedule, &format, limit)?;
+    let minimized = minimizer::minimize(test, runner, found.schedule)?;
+    let is_unfinished = minimized.as_ref().is_some_and(|it| !it.complete);
     let schedule = minimized
         .as_ref()
         .map_or(found.schedule, |minimized| &minimized.schedule);
 
+    test.progress.set(Activity::Reporting);
     let mut recorder = Recorder::default();
     let mut log = ExecutionLog::default();
     let explanation = explain(runner, schedule, &mut (&mut log, &mut recorder))?;
-    let failure = explanation.failure.as_ref().unwrap_or(&found.failure);
+    let is_reproduced = explanation.failure.is_some();
+    let failure = explanation
+        .failure
+        .as_ref()
+        .unwrap_or(&found.failure)
+        .clone();
+
+    let name = runner.target().name();
     let mut report = format!(
-        "modelfuzz found a failure in {} on run {}",
-        runner.target().name(),
+        "modelfuzz found a failure in {name} on run {}",
         found.executions
     );
-    if explanation.failure.is_some() {
-        let choices = schedule.0.len();
-        report += &format!(", and minimised its schedule to length {choices}:\n\n");
-        report += &describe(&explanation, schedule);
+    if is_reproduced {
+        let verb = if is_unfinished {
+            "partly minimised"
+        } else {
+            "minimised"
+        };
+        report += &format!(
+            ", and {verb} its schedule to length {}:\n\n",
+            schedule.0.len()
+        );
+        report += &describe(test, explanation);
     } else {
         report += &format!(
             ":\n\n{failure}\nThe failure did not reproduce, so the system is not deterministic.\n\
@@ -60,21 +75,33 @@ pub fn report_new(
         );
     }
 
-    if minimized
-        .as_ref()
-        .is_some_and(|minimized| !minimized.complete)
-    {
-        report += "note: the minimiser reached its limit; `modelfuzz minimize` can continue\n";
-    }
-
     if let Some(directory) = directory {
         let mut file = ReproFile::new(runner.target(), runner.options(), schedule);
         file.nodes = Some(runner.execution().nodes().to_string());
-        if explanation.failure.is_some() {
+        if is_reproduced {
             file.script = Some(recorder.into_script(schedule));
-            file = file.with_execution(&log, Some(failure));
+            file = file.with_execution(&log, Some(&failure));
         }
-        report += &store(directory, &file.with_signature(&failure.signature));
+        let file = file.with_signature(&failure.signature);
+
+        match stored::store(directory, &file) {
+            Ok(path) => {
+                report += &format!(
+                    "schedule: {} (commit this file to keep it as a regression test)",
+                    path.display()
+                );
+                if is_unfinished && is_reproduced {
+                    report += &how_to_continue(test, name, &path);
+                }
+            }
+            Err(error) => {
+                report += &format!(
+                    "could not store the schedule in {}: {error}\n{}",
+                    directory.display(),
+                    file.text()
+                );
+            }
+        }
     }
 
     Ok(TestError::Failure {
@@ -83,44 +110,57 @@ pub fn report_new(
     })
 }
 
-/// Describes a mismatch that may or may not be a bug. Its schedule is no regression test, so it is
-/// stored next to the test binary.
-pub fn report_undecided(runner: &Runner<'_>, (mismatch, schedule): &(Failure, Schedule)) -> String {
-    let file = ReproFile::new(runner.target(), runner.options(), schedule).text();
-    let place = match write_beside_binary(schedule, "txt", &file) {
-        Ok(path) => path.display().to_string(),
-        Err(_) => format!("\n{file}"),
+/// Explains how to finish minimising a stored schedule. Each line starts with a line break.
+fn how_to_continue(test: &RunningTest, target: &str, path: &Path) -> String {
+    let limit = match test.budget.minimizer_executions() {
+        Some(executions) => format!("its limit of {executions} executions"),
+        None => "the test's time limit".to_owned(),
     };
-    format!("\n{}\nschedule: {place}\n\n", mismatch.reason)
+
+    // The test may run in another directory than the user's shell.
+    let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+    format!(
+        "\nnote: the schedule is not fully minimised, because the minimiser reached {limit}\n\
+         help: delete the file and rerun the test with {}, which finds the same failure\n\
+         help: if the test is also a fuzz target, the CLI can continue from here: \
+         modelfuzz minimize {target} {}",
+        test.budget.larger_setting(test.timer.elapsed()),
+        quoted(&path.to_string_lossy())
+    )
 }
 
-/// Stores a schedule, and returns the report line that points to it.
-fn store(directory: &Path, file: &ReproFile) -> String {
-    match stored::store(directory, file) {
-        Ok(path) => format!(
-            "schedule: {} (commit this file to keep it as a regression test)",
+/// Describes a mismatch that may or may not be a bug. Its schedule is no regression test, so it goes
+/// with the reports.
+pub fn report_undecided(
+    test: &RunningTest,
+    runner: &Runner<'_>,
+    (mismatch, schedule): &(Failure, Schedule),
+) -> String {
+    let file = ReproFile::new(runner.target(), runner.options(), schedule).text();
+    let reports = test.reports.as_ref();
+
+    let place = match reports.map(|reports| reports.write(Kind::UndecidedSchedule, &file)) {
+        Some(Ok(path)) => format!(
+            "schedule: {} (not a regression test; the next run replaces it)",
             path.display()
         ),
-        Err(error) => format!(
-            "could not store the schedule in {}: {error}\n{}",
-            directory.display(),
-            file.text()
-        ),
-    }
+        Some(Err(error)) => format!("could not write the schedule: {error}\n{file}"),
+        None => format!("schedule:\n{file}"),
+    };
+    format!("\n{}\n{place}\n\n", mismatch.reason)
 }
 
 /// Reports a failing stored schedule. `verdict` is empty or ends with a line break.
 pub fn report_stored(
-    explanation: &Explanation,
-    schedule: &Schedule,
+    test: &RunningTest,
+    explanation: Explanation,
     verdict: &str,
     path: &Path,
 ) -> String {
+    let Subject { target, nodes, .. } = explanation.subject.clone();
     format!(
-        "a stored schedule for {} fails with {} nodes:\n\n{}{verdict}schedule: {}",
-        explanation.subject.target,
-        explanation.subject.nodes,
-        describe(explanation, schedule),
+        "a stored schedule for {target} fails with {nodes} nodes:\n\n{}{verdict}schedule: {}",
+        describe(test, explanation),
         path.display()
     )
 }
@@ -148,52 +188,25 @@ pub fn explain(
 
     // Test schedules are already minimised, so the HTML report must not grey out any step.
     explanation.cone.fill(true);
+    explanation.see_also = SeeAlso::Nothing;
     Ok(explanation)
 }
 
 /// Formats the steps and the failure, followed by the path of the HTML report.
-fn describe(explanation: &Explanation, schedule: &Schedule) -> String {
-    let mut description = text(explanation) + "\n";
+fn describe(test: &RunningTest, mut explanation: Explanation) -> String {
+    let reports = test.reports.as_ref();
 
     // The text report is enough on its own, so a read-only directory is not an error.
-    if let Ok(page) = write_beside_binary(schedule, "html", &html(explanation)) {
-        description += &format!("diagram: {}\n", page.display());
-    }
-    description
-}
+    let last_line = match reports.map(|reports| reports.write(Kind::Html, &html(&explanation))) {
+        Some(Ok(path)) => {
+            explanation.see_also = SeeAlso::HtmlReport;
 
-/// Writes a file about a schedule next to the test binary, where `cargo clean` will remove it.
-fn write_beside_binary(
-    schedule: &Schedule,
-    extension: &str,
-    text: &str,
-) -> std::io::Result<PathBuf> {
-    let name = format!(
-        "modelfuzz-{:.16}.{extension}",
-        file_name(&schedule.to_bytes())
-    );
-    let path = std::env::current_exe()?.with_file_name(name);
-
-    std::fs::write(&path, text)?;
-    Ok(path)
-}
-
-struct Minimizer<'r, 't> {
-    runner: &'r mut Runner<'t>,
-}
-
-impl minimize::Runner for Minimizer<'_, '_> {
-    type Error = TestError;
-
-    fn run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, TestError> {
-        Ok(self.runner.failed_run(schedule)?)
-    }
-
-    fn run_choices(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, TestError> {
-        Ok(self.runner.failed_choices(schedule)?)
-    }
-
-    fn max_choices(&self) -> usize {
-        self.runner.options().max_choices
-    }
+            // A browser needs the whole path.
+            let path = std::path::absolute(&path).unwrap_or(path);
+            format!("HTML report: {}\n", path.display())
+        }
+        Some(Err(error)) => format!("could not write the HTML report: {error}\n"),
+        None => String::new(),
+    };
+    format!("{}\n{last_line}", text(&explanation))
 }

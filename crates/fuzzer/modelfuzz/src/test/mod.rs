@@ -1,14 +1,19 @@
 //! Searches for failures under `cargo test`.
 
+mod budget;
 mod determinism;
 mod exit_guard;
 mod failure;
+mod minimizer;
+mod progress;
+mod reports;
 mod stored;
 mod summary;
 
 use std::fmt;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::thread;
+use std::time::Duration;
 
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::{Owner, ScopedTarget, Target};
@@ -20,6 +25,9 @@ use modelfuzz_engine::search::Search;
 use modelfuzz_engine::verdict::Scope;
 
 use crate::Simulation;
+use budget::{Budget, Timer};
+use progress::{Activity, Progress};
+use reports::Reports;
 pub use summary::{Calls, Summary};
 
 const DEFAULT_RUNS: u64 = 1000;
@@ -38,6 +46,10 @@ const FAILURES: &str = "modelfuzz-failures";
 /// The test first replays the schedules in your package's `modelfuzz-failures/NAME` directory, then
 /// searches for a new failure. If it finds one, it minimises the schedule and saves it there.
 /// Commit this directory: each schedule is a regression test that passes once its bug is fixed.
+/// HTML reports go into its `reports` subdirectory, which git ignores.
+///
+/// After three seconds, the test starts to print its progress to standard error, even without
+/// `--nocapture`.
 ///
 /// Given the same code, seed and number of runs, the result is always the same. These environment
 /// variables override the settings in your code:
@@ -73,10 +85,13 @@ pub struct Test<'a> {
     failures: Option<PathBuf>,
 }
 
-#[derive(Clone, Copy, Debug)]
-enum Budget {
-    Runs(u64),
-    Time(Duration),
+/// What the stages of a test share.
+struct RunningTest {
+    budget: Budget,
+    timer: Timer,
+    progress: Progress,
+    /// `None` if the test expects a failure, and therefore writes no files.
+    reports: Option<Reports>,
 }
 
 /// Why a test did not pass.
@@ -129,13 +144,21 @@ impl std::error::Error for TestError {}
 impl Test<'_> {
     /// Sets how many new schedules to try. The default is 1,000. Pass 0 to replay stored schedules
     /// without searching.
+    ///
+    /// Minimising a failure may take another five executions for each of these runs, or 1,000 if
+    /// that is more.
     pub fn runs(mut self, runs: u64) -> Self {
         self.budget = Budget::Runs(runs);
         self
     }
 
-    /// Limits the search by wall-clock time instead of runs, which makes the result depend on the
-    /// machine's speed.
+    /// Limits the whole test by wall-clock time instead of runs, which makes the result depend on
+    /// the machine's speed.
+    ///
+    /// If time runs out while a failure is being minimised, the test stores and reports the shortest
+    /// schedule so far. A failure that is found late still gets a tenth of `time` for minimising.
+    /// The test never interrupts an execution, replays all stored schedules, and tries at least one
+    /// new schedule unless `time` is zero.
     pub fn time(mut self, time: Duration) -> Self {
         self.budget = Budget::Time(time);
         self
@@ -147,7 +170,7 @@ impl Test<'_> {
         self
     }
 
-    /// Sets the directory where failures are stored. Under `cargo test`, relative paths are
+    /// Sets the directory for stored failures and their reports. Under `cargo test`, relative paths are
     /// resolved from the package root.
     pub fn failures(mut self, directory: impl Into<PathBuf>) -> Self {
         self.failures = Some(directory.into());
@@ -173,8 +196,8 @@ impl Test<'_> {
     /// Asserts that the search finds a failure whose [signature](TestError::Failure) contains
     /// `text`.
     ///
-    /// Use this to confirm that your checks catch an injected bug. It neither replays nor stores
-    /// schedules, and ignores the environment variables.
+    /// Use this to confirm that your checks catch an injected bug. It neither replays schedules nor
+    /// writes files, and ignores the environment variables.
     ///
     /// # Panics
     ///
@@ -205,15 +228,18 @@ impl Test<'_> {
     pub fn try_run(self) -> Result<Summary, TestError> {
         let _scope = Owner::Modelfuzz.enter();
         let _guard = exit_guard::ExitGuard::new();
+        let test = self.start();
 
         let replayed = match &self.failures {
-            Some(directory) => stored::replay_all(&self.target, directory)?,
+            Some(directory) => stored::replay_all(&test, &self.target, directory)?,
             None => stored::Replayed::default(),
         };
 
         // Only one system exists at a time, because nodes may own resources such as files.
+        test.progress.set(Activity::Starting);
         let mut runner = Runner::new(&self.target, &self.target.defaults())?;
-        let (search, undecided) = self.search(&mut runner)?;
+        let preparation = test.timer.elapsed();
+        let (search, undecided) = self.search(&test, &mut runner)?;
         let statistics = search.statistics();
 
         if replayed.count == 0 && statistics.executions == 0 {
@@ -222,17 +248,25 @@ impl Test<'_> {
             ));
         }
 
-        let summary = Summary::new(replayed, &search);
+        let mut summary = Summary::new(replayed, &search);
 
         // Stored schedules only check that their failures are gone.
         if statistics.executions == 0 {
             return Ok(summary);
         }
 
+        if matches!(self.budget, Budget::Time(limit) if preparation >= limit) {
+            summary.warnings.push(format!(
+                "starting the system and replaying stored schedules took {:.1} s, which left time \
+                 for only one new schedule; raise the time limit",
+                preparation.as_secs_f64()
+            ));
+        }
+
         match search.totals().ledger().unknown(Scope::Search) {
             Some(mut reason) => {
                 if let Some(found) = undecided {
-                    reason += &failure::report_undecided(&runner, &found);
+                    reason += &failure::report_undecided(&test, &runner, &found);
                 }
                 Err(TestError::Unknown(format!("{reason}{summary}")))
             }
@@ -240,13 +274,35 @@ impl Test<'_> {
         }
     }
 
+    /// Starts the timer and the progress lines, and removes the previous run's reports.
+    fn start(&self) -> RunningTest {
+        let timer = Timer::start();
+
+        // The test harness names each thread after its test.
+        let thread = thread::current();
+        let test_name = thread.name().unwrap_or("unnamed");
+        let label = format!("{} ({test_name})", self.target.name());
+
+        let failures = self.failures.as_deref();
+        let reports = failures.map(|directory| Reports::new(directory, test_name));
+        if let Some(reports) = &reports {
+            reports.remove_old();
+        }
+
+        RunningTest {
+            budget: self.budget,
+            timer,
+            progress: Progress::start(label, timer),
+            reports,
+        }
+    }
+
     /// Also returns the first mismatch that could not be decided.
-    #[expect(clippy::disallowed_methods, reason = "the user can limit the time")]
     fn search(
         &self,
+        test: &RunningTest,
         runner: &mut Runner<'_>,
     ) -> Result<(Search, Option<(Failure, Schedule)>), TestError> {
-        let start = Instant::now();
         let options = runner.options().clone();
         let mut search = runner.new_search(CoverageSource::default());
         let mut undecided = None;
@@ -254,13 +310,13 @@ impl Test<'_> {
         // Without this factor, seed 1 would repeat most schedules of seed 0.
         let first_seed = self.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
         for run in 0.. {
-            let is_done = match self.budget {
-                Budget::Runs(runs) => run >= runs,
-                Budget::Time(time) => start.elapsed() >= time,
-            };
-            if is_done {
+            if !self.budget.allows_run(run, test.timer.elapsed()) {
                 break;
             }
+            test.progress.set(Activity::Searching {
+                run: run + 1,
+                budget: self.budget,
+            });
 
             let mut plan = search.plan(&[], options.max_choices, first_seed.wrapping_add(run));
             let mut failure =
@@ -284,6 +340,7 @@ impl Test<'_> {
                     executions: run + 1,
                 };
                 return Err(failure::report_new(
+                    test,
                     runner,
                     &found,
                     self.failures.as_deref(),

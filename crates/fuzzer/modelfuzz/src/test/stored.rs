@@ -13,7 +13,17 @@ use modelfuzz_engine::verdict::Scope;
 use modelfuzz_report::{ReproFile, file_name, printable};
 
 use super::determinism::DETERMINISM_HELP;
-use super::{TestError, failure};
+use super::progress::Activity;
+use super::{RunningTest, TestError, failure, reports};
+
+/// The starts of header lines that change what a schedule tests, or what it takes to pass.
+const HEADER_LINES: [&str; 5] = [
+    "# modelfuzz schedule",
+    "# nodes ",
+    "# options ",
+    "# defaults ",
+    "# finding ",
+];
 
 /// Writes a schedule to a new file in a directory, and returns its path.
 pub fn store(directory: &Path, file: &ReproFile) -> io::Result<PathBuf> {
@@ -50,7 +60,11 @@ enum Status {
 ///
 /// Returns the first failure, or else all stored failures that no longer apply. Also fails if a
 /// file is not a schedule for this target.
-pub fn replay_all(target: &dyn Target, directory: &Path) -> Result<Replayed, TestError> {
+pub fn replay_all(
+    test: &RunningTest,
+    target: &dyn Target,
+    directory: &Path,
+) -> Result<Replayed, TestError> {
     let paths = files_in(directory).map_err(|error| {
         TestError::Setup(format!("could not read {}: {error}", directory.display()))
     })?;
@@ -60,8 +74,14 @@ pub fn replay_all(target: &dyn Target, directory: &Path) -> Result<Replayed, Tes
         ..Replayed::default()
     };
     let mut outdated = Vec::new();
-    for path in paths {
-        match replay(target, &path)? {
+    for (index, path) in paths.into_iter().enumerate() {
+        test.progress.set(Activity::Replaying {
+            path: path.clone(),
+            number: index + 1,
+            total: replayed.count,
+        });
+
+        match replay(test, target, &path)? {
             Status::AsExpected => {}
             Status::Fixed => replayed.fixed.push(path),
             Status::Unknown(text) => {
@@ -77,7 +97,7 @@ pub fn replay_all(target: &dyn Target, directory: &Path) -> Result<Replayed, Tes
     }
 }
 
-fn replay(target: &dyn Target, path: &Path) -> Result<Status, TestError> {
+fn replay(test: &RunningTest, target: &dyn Target, path: &Path) -> Result<Status, TestError> {
     let unusable =
         |error| TestError::Setup(format!("could not replay {}: {error}", path.display()));
     let (file, options) = read(target, path).map_err(unusable)?;
@@ -104,7 +124,7 @@ fn replay(target: &dyn Target, path: &Path) -> Result<Status, TestError> {
     {
         return Err(TestError::Failure {
             signature: failure.signature.to_string(),
-            explanation: failure::report_stored(&explanation, &schedule, &text, path),
+            explanation: failure::report_stored(test, explanation, &text, path),
         });
     }
 
@@ -138,7 +158,8 @@ fn replay(target: &dyn Target, path: &Path) -> Result<Status, TestError> {
     })
 }
 
-/// Lists a directory's files in name order, skipping hidden files such as `.gitattributes`.
+/// Lists a directory's files in name order, skipping the reports and hidden files such as
+/// `.gitattributes`.
 fn files_in(directory: &Path) -> io::Result<Vec<PathBuf>> {
     let entries = match fs::read_dir(directory) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
@@ -148,8 +169,10 @@ fn files_in(directory: &Path) -> io::Result<Vec<PathBuf>> {
     let mut paths = Vec::new();
     for entry in entries {
         let entry = entry?;
-        if !entry.file_name().to_string_lossy().starts_with('.') {
-            paths.push(entry.path());
+        let (name, path) = (entry.file_name(), entry.path());
+        let is_reports = name == reports::DIRECTORY && path.is_dir();
+        if !is_reports && !name.to_string_lossy().starts_with('.') {
+            paths.push(path);
         }
     }
 
@@ -165,14 +188,8 @@ fn read(target: &dyn Target, path: &Path) -> Result<(ReproFile, Options), String
     }
     let bytes = fs::read(path).map_err(|error| error.to_string())?;
 
-    // Any byte string is a valid libFuzzer input, so a corrupt file would silently decode as a
-    // different schedule.
     if !ReproFile::is_text(&bytes) {
-        return Err(
-            "expected a text schedule starting with `# modelfuzz schedule`\n\
-             help: if the failure came from a fuzz run, use its `.txt` file"
-                .to_owned(),
-        );
+        return read_choices(target, &bytes);
     }
     let text = String::from_utf8_lossy(&bytes);
     let file = ReproFile::parse_comments(&text).map_err(|error| error.to_string())?;
@@ -199,4 +216,41 @@ fn read(target: &dyn Target, path: &Path) -> Result<(ReproFile, Options), String
     let file = ReproFile::parse(&text, &format).map_err(|error| error.to_string())?;
     options.max_choices = options.max_choices.max(file.schedule.0.len());
     Ok((file, options))
+}
+
+/// Reads a hand-written schedule that has no header.
+fn read_choices(target: &dyn Target, bytes: &[u8]) -> Result<(ReproFile, Options), String> {
+    // Any byte string is a valid libFuzzer input, so a corrupt file would silently decode as a
+    // different schedule.
+    let is_binary = |text: &str| text.contains(|c: char| c.is_control() && !c.is_whitespace());
+    let Some(text) = str::from_utf8(bytes).ok().filter(|text| !is_binary(text)) else {
+        return Err("expected a text schedule, found a binary file\n\
+                    help: if the failure came from a fuzz run, use its `.txt` file"
+            .to_owned());
+    };
+
+    // As a mere comment, `# nodes 5` would let the schedule pass on a smaller cluster.
+    let lines = text.lines().map(str::trim);
+    let mut head = lines.take_while(|line| line.is_empty() || line.starts_with('#'));
+    let is_header = |line: &&str| HEADER_LINES.iter().any(|start| line.starts_with(start));
+    if let Some(line) = head.find(is_header) {
+        return Err(format!(
+            "the line `{}` would be ignored, because the file does not start with a header\n\
+             help: make this the first line of the file: {}",
+            printable(line),
+            ReproFile::first_line()
+        ));
+    }
+
+    let mut options = target.defaults();
+    let format = TextFormat::of(target, &options).map_err(|error| error.to_string())?;
+    let schedule = format.parse(text).map_err(|error| error.to_string())?;
+
+    // This may be all that is left of a stored failure.
+    if schedule.0.is_empty() {
+        return Err("the file contains no choices\nhelp: restore it, or delete it".to_owned());
+    }
+
+    options.max_choices = options.max_choices.max(schedule.0.len());
+    Ok((ReproFile::default().with_schedule(schedule), options))
 }

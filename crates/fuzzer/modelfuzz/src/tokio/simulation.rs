@@ -51,7 +51,11 @@ impl AsyncNodes {
 
 impl Nodes for AsyncNodes {
     fn profile(&self, options: &Options) -> Result<Profile, TargetError> {
-        self.nodes.profile(options)
+        Ok(Profile {
+            // An async node accepts every call once it has started.
+            call_filter: None,
+            ..self.nodes.profile(options)?
+        })
     }
 
     fn start(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {

@@ -313,7 +313,6 @@ fn a_stored_failure_also_needs_the_events_that_led_to_it() {
     let failures = tempfile::tempdir().unwrap();
     run_eager(false, "INVARIANT Open", &failures).unwrap_err();
 
-    let file = fs::read_dir(&failures).unwrap().next().unwrap().unwrap();
-    let text = fs::read_to_string(file.path()).unwrap();
+    let text = fs::read_to_string(&crate::files(&failures)[0]).unwrap();
     assert!(text.contains("# reported Commit Prepare\n"), "{text}");
 }

@@ -11,10 +11,24 @@ mod lock;
 mod observations;
 mod operations;
 mod options;
+mod reports;
 mod resources;
 mod situations;
+mod slow_tests;
 mod state;
 mod store;
 mod stored_failures;
 mod test_runner;
 mod timers;
+
+use std::path::{Path, PathBuf};
+
+/// Lists the files in a directory by name, without its subdirectories.
+fn files(directory: impl AsRef<Path>) -> Vec<PathBuf> {
+    let entries = directory.as_ref().read_dir().expect("the directory exists");
+    let mut paths = Vec::from_iter(entries.flatten().map(|entry| entry.path()));
+
+    paths.retain(|path| path.is_file());
+    paths.sort();
+    paths
+}

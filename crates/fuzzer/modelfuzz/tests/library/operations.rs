@@ -186,14 +186,7 @@ fn a_stored_schedule_names_its_calls_and_survives_a_new_operation() {
     let found = error(&simulation(list_operations()), directory.path()).to_string();
     assert!(found.contains("its schedule to length 4:"), "{found}");
 
-    let path = directory
-        .path()
-        .read_dir()
-        .unwrap()
-        .next()
-        .unwrap()
-        .unwrap();
-    let text = fs::read_to_string(path.path()).unwrap();
+    let text = fs::read_to_string(&crate::files(&directory)[0]).unwrap();
     assert!(text.contains(" drop position=@"), "{text}");
 
     let more = [Operation::new("refuse")]
@@ -292,4 +285,18 @@ fn the_summary_says_which_operation_never_succeeds() {
         panic!("expected one warning, found {:?}", summary.warnings);
     };
     assert!(warning.starts_with("only 0 of ") && warning.contains("error is: refused"));
+    assert!(warning.ends_with("from `Node::accepts_call`"), "{warning}");
+}
+
+#[test]
+fn calls_without_a_reply_are_not_taken_for_refused_ones() {
+    let push = Operation::new("push").with("value", Domain::Fresh);
+    let simulation = simulation([push, Operation::new("watch")]);
+
+    let directory = tempdir().unwrap();
+    let test = modelfuzz::test(&simulation).failures(directory.path());
+    let text = test.runs(50).try_run().unwrap().to_string();
+
+    assert!(text.contains("calls to `watch` succeeded"), "{text}");
+    assert!(!text.contains("accepts_call"), "{text}");
 }

@@ -88,8 +88,7 @@ impl Stored {
     }
 
     fn path(&self) -> PathBuf {
-        let mut entries = fs::read_dir(&self.0).unwrap();
-        entries.next().unwrap().unwrap().path()
+        crate::files(&self.0).remove(0)
     }
 
     fn append(&self, line: &str) {
@@ -138,4 +137,35 @@ fn an_edited_schedule_cannot_show_a_fix() {
     let stored = Stored::new();
     stored.append("heal");
     stored.expect_error(Version::Fixed, "remove the `# finding` line");
+}
+
+/// Returns a directory with one hand-written schedule.
+fn hand_written(text: &str) -> Stored {
+    let stored = Stored(tempdir().unwrap());
+    fs::write(stored.0.path().join("mine.txt"), text).unwrap();
+    stored
+}
+
+#[test]
+fn a_hand_written_schedule_needs_no_header() {
+    let text =
+        "# n2 answers.\n\ntimeout n1\r\ndeliver n1->n2\n# nodes n1 and n2 talk\ndeliver n2->n1";
+    let stored = hand_written(text);
+
+    stored.expect_error(Version::Original, "3. deliver n2->n1 1");
+    assert_eq!(stored.run(Version::Fixed, 0).unwrap().replayed, 1);
+}
+
+#[test]
+fn a_header_line_without_the_first_line_is_not_ignored() {
+    let help = "make this the first line of the file: # modelfuzz schedule, format 1";
+    for line in [
+        "# nodes 5",
+        "# options --nodes=5",
+        "# defaults batch=1",
+        "# finding crash: panic",
+        "\n# modelfuzz schedule, format 1",
+    ] {
+        hand_written(&format!("{line}\ntimeout n1")).expect_error(Version::Fixed, help);
+    }
 }

@@ -4,7 +4,7 @@
 
 use modelfuzz_core::Target;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -14,6 +14,8 @@ use modelfuzz::{
     SpecFiles, Summary, TestError,
 };
 use tempfile::tempdir;
+
+use crate::files;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Bug {
@@ -149,11 +151,6 @@ fn setup_error(result: Result<Summary, TestError>) -> String {
     }
 }
 
-fn files(directory: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(directory).unwrap();
-    entries.map(|entry| entry.unwrap().path()).collect()
-}
-
 #[test]
 fn a_correct_system_passes_and_stores_nothing() {
     let directory = tempdir().unwrap();
@@ -161,7 +158,7 @@ fn a_correct_system_passes_and_stores_nothing() {
 
     assert_eq!((summary.replayed, summary.executions), (0, 200));
     assert!(summary.features > 0);
-    assert_eq!(files(directory.path()).len(), 0);
+    assert_eq!(directory.path().read_dir().unwrap().count(), 0);
 }
 
 #[test]
@@ -180,7 +177,7 @@ fn a_failure_is_a_regression_test_that_passes_after_the_fix() {
 
     let page = found
         .lines()
-        .find_map(|line| line.strip_prefix("diagram: "));
+        .find_map(|line| line.strip_prefix("HTML report: "));
     assert!(fs::read_to_string(page.unwrap()).unwrap().contains("<svg"));
 
     let replayed = run(&buggy, directory.path(), 0).unwrap_err().to_string();
@@ -202,6 +199,17 @@ fn a_stored_schedule_keeps_its_nodes_and_all_its_choices() {
         .unwrap_err()
         .to_string();
     assert!(error.contains("3. deliver n4->n5 1"), "{error}");
+}
+
+#[test]
+fn a_schedule_without_a_header_keeps_all_its_choices() {
+    let directory = tempdir().unwrap();
+    let text = "call n1 write\ncall n2 write\ndeliver n1->n2 1\n";
+    fs::write(directory.path().join("mine.txt"), text).unwrap();
+
+    let simulation = simulation(Bug::GoesBack).max_choices(1);
+    let error = run(&simulation, directory.path(), 0).unwrap_err();
+    assert!(error.to_string().contains("3. deliver n1->n2 1"), "{error}");
 }
 
 #[test]
@@ -228,6 +236,7 @@ fn a_cluster_that_does_not_recover_is_a_failure() {
         "the stable phase follows with ",
         "failure: liveness: `all nodes agree` does not become true",
         "the values are [",
+        "; see the HTML report\n",
     ] {
         assert!(text.contains(part), "{part}: {text}");
     }
@@ -279,7 +288,7 @@ fn an_expected_failure_is_not_stored() {
     let test = modelfuzz::test(&simulation).failures(directory.path());
 
     test.expect_failure("values only grow");
-    assert_eq!(files(directory.path()).len(), 0);
+    assert_eq!(directory.path().read_dir().unwrap().count(), 0);
 }
 
 #[test]
@@ -369,7 +378,10 @@ fn a_test_that_checks_nothing_does_not_pass() {
 fn a_file_that_cannot_be_replayed_is_an_error() {
     let head = "# modelfuzz schedule, format 1\n";
     for (text, expected) in [
-        ("call n1 write".to_owned(), "expected a text schedule"),
+        ("\x01\x00\x02".to_owned(), "expected a text schedule"),
+        (String::new(), "contains no choices"),
+        ("# call n1 write\n".to_owned(), "contains no choices"),
+        ("call n1 write\ncal n2 write".to_owned(), "line 2"),
         (format!("{head}<<<<<<< HEAD\n"), "line 2"),
         (format!("{head}# nodes many\n"), "invalid value \"many\""),
         (

@@ -272,7 +272,7 @@ fn rows(explanation: &Explanation) -> Vec<Row> {
             (lines(explanation, position, step), folds(explanation, step))
         };
         if !omitted.is_empty() && position == omitted.start {
-            add_text(&mut lines, "skipped", &more_choices(omitted.len()));
+            add_text(&mut lines, "skipped", &more_choices(explanation));
         }
 
         let height = match lines.len() + folds.len() {

@@ -48,6 +48,10 @@ pub trait ForeignCode {
     #[doc(hidden)]
     const UNUSED: &[ChoiceKind];
 
+    /// This language's name for `Node::accepts_call`.
+    #[doc(hidden)]
+    const CALL_FILTER: &str;
+
     /// Returns the operations and the API spec that the code declares.
     ///
     /// # Errors
@@ -68,6 +72,7 @@ pub trait ForeignCode {
 impl ForeignCode for Library {
     const RUNTIME: Runtime = Runtime::Native;
     const UNUSED: &[ChoiceKind] = &[];
+    const CALL_FILTER: &str = "mf_accepts_call";
 
     fn declaration(&self) -> Result<Declaration, TargetError> {
         Ok(self.declaration.clone())

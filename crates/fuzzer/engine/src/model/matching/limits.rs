@@ -95,7 +95,8 @@ impl Search<'_, '_> {
         if let Some(variables) = belief.discarded {
             return Some(Doubt {
                 limit: "too many spec states fit the earlier reports".to_owned(),
-                help: self.advice(variables) + ", or raise --max-matching-states",
+                help: self.advice(variables)
+                    + "; the CLI can also raise the limit with --max-matching-states",
             });
         }
 

@@ -252,6 +252,30 @@ fn the_program_counter_needs_no_report_and_raises_no_doubt() {
 }
 
 #[test]
+fn an_undecided_schedule_is_kept_apart_from_stored_failures() {
+    let simulation = simulation(
+        Quirk::OnlyFirstNodeCounts,
+        include_str!("specs/Remote.tla"),
+        "Node = {n1, n2, n3} Source = n1",
+    );
+    let directory = tempfile::tempdir().expect("a temporary directory");
+
+    // The second run neither replays the schedule of the first nor keeps it.
+    for seed in [0, 1] {
+        let test = modelfuzz::test(&simulation).failures(directory.path());
+        let result = test.runs(30).seed(seed).try_run();
+        let text = result.expect_err("no verdict").to_string();
+
+        let [_gitignore, schedule] = &crate::files(directory.path().join("reports"))[..] else {
+            panic!("expected one schedule: {text}");
+        };
+        let line = format!("schedule: {} (not a regression test", schedule.display());
+        assert_has(&text, &["of 30 executions", ".undecided.txt", &line]);
+        assert_eq!(crate::files(&directory).len(), 0);
+    }
+}
+
+#[test]
 fn a_spec_that_reads_remote_state_is_not_blamed_on_the_code() {
     let remote = |quirk| {
         simulation(
