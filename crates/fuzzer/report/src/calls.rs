@@ -16,6 +16,12 @@ pub(crate) struct Calls(BTreeMap<u64, (String, Option<NodeId>)>);
 
 /// The meaning of an event for a call.
 pub(crate) struct CallEvent {
+    /// The call number.
+    pub number: u64,
+    /// A string such as `get(key = "a")`.
+    pub request: String,
+    /// A string such as `returns 5`, or `None` if the call begins.
+    pub outcome: Option<String>,
     /// A string such as `call 7: get(key = "a") on n1 returns 5`.
     pub text: String,
     /// The node that replied to the client.
@@ -39,23 +45,30 @@ impl Calls {
         let mut observations = Vec::new();
         declared(event, &mut observations).ok()?;
 
-        let (number, news, is_reply) = match observations.pop()? {
-            Observation::Called { call, .. } => (call, "begins".to_owned(), false),
-            Observation::Returned { call, result, .. } => (call, format!("returns {result}"), true),
-            Observation::Streamed { call, item } => (call, format!("streams {item}"), true),
-            Observation::Failed { call, error } => (call, format!("fails: {error}"), true),
+        let (number, outcome, is_reply) = match observations.pop()? {
+            Observation::Called { call, .. } => (call, None, false),
+            Observation::Returned { call, result, .. } => {
+                (call, Some(format!("returns {result}")), true)
+            }
+            Observation::Streamed { call, item } => (call, Some(format!("streams {item}")), true),
+            Observation::Failed { call, error } => (call, Some(format!("fails: {error}")), true),
             Observation::Unknown { call, error } => {
-                (call, format!("has an unknown outcome: {error}"), false)
+                let outcome = format!("has an unknown outcome: {error}");
+                (call, Some(outcome), false)
             }
             _ => return None,
         };
 
         let (request, node) = self.0.get(&number)?;
         let place = node.map_or(String::new(), |node| format!(" on {node}"));
+        let news = outcome.as_deref().unwrap_or("begins");
 
         // A newline in a server's error could be used to forge a report line.
         let text = format!("call {number}: {request}{place} {news}");
         Some(CallEvent {
+            number,
+            request: request.clone(),
+            outcome,
             text: printable(&text).replace('\n', " "),
             replier: node.filter(|_| is_reply),
         })

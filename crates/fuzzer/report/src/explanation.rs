@@ -77,6 +77,17 @@ pub struct Explanation {
     messages: Messages,
 }
 
+/// A step of the spec behaviour that matches the events.
+#[derive(Debug)]
+pub(super) struct FollowedStep<'a> {
+    /// The position of the choice in [`Explanation::steps`].
+    pub position: usize,
+    pub action: &'a str,
+    /// Whether an earlier choice caused the step, which then waited for a disk sync.
+    pub after_sync: bool,
+    pub step: &'a SpecStep,
+}
+
 impl Explanation {
     /// Combines the recording of an execution with its failure.
     pub fn new(
@@ -251,37 +262,12 @@ impl Explanation {
     pub fn followed(&self) -> (Vec<State>, Vec<String>) {
         // The states are collected from the last one to the first one.
         let (mut states, mut actions) = self.violating_states();
-        for recorded in self.steps.iter().flat_map(|step| &step.events).rev() {
-            for step in recorded.steps.iter().rev() {
-                if let Some((action, _)) = &step.inferred
-                    && states.last().is_none_or(|state| *state == step.after)
-                {
-                    prepend(step, &mut states);
-                    actions.push(action.clone());
-                }
+        for followed in self.followed_steps().into_iter().rev() {
+            if states.is_empty() {
+                states.push(followed.step.after.clone());
             }
-
-            // Going backwards, the step of the event comes first, then the internal steps before
-            // it.
-            let mut internal = false;
-            loop {
-                let leads_here = |step: &&SpecStep| {
-                    step.inferred.is_none()
-                        && step.internal == internal
-                        && states.last().is_none_or(|state| *state == step.after)
-                };
-                let Some(step) = recorded.steps.iter().find(leads_here) else {
-                    break;
-                };
-
-                prepend(step, &mut states);
-                actions.push(if internal {
-                    INTERNAL_ACTION.to_owned()
-                } else {
-                    recorded.event.name.to_string()
-                });
-                internal = true;
-            }
+            states.push(followed.step.before.clone());
+            actions.push(followed.action.to_owned());
         }
 
         // No event led to a step, so the behaviour is only an initial state.
@@ -293,6 +279,61 @@ impl Explanation {
         states.reverse();
         actions.reverse();
         (states, actions)
+    }
+
+    /// Returns the steps of that behaviour in order, without the step that violates an invariant.
+    pub(super) fn followed_steps(&self) -> Vec<FollowedStep<'_>> {
+        // Later events rule out some alternatives of earlier ones, so the search goes backwards.
+        let (violating, _) = self.violating_states();
+        let mut state = violating.last();
+        let mut followed = Vec::new();
+
+        for (position, replayed) in self.steps.iter().enumerate().rev() {
+            for recorded in replayed.events.iter().rev() {
+                let mut add = |step, action| {
+                    followed.push(FollowedStep {
+                        position,
+                        action,
+                        after_sync: recorded.event.after_sync,
+                        step,
+                    })
+                };
+
+                for step in recorded.steps.iter().rev() {
+                    if let Some((action, _)) = &step.inferred
+                        && state.is_none_or(|state| *state == step.after)
+                    {
+                        add(step, action);
+                        state = Some(&step.before);
+                    }
+                }
+
+                // Going backwards, the step of the event comes first, then the internal steps
+                // before it.
+                let mut internal = false;
+                loop {
+                    let leads_here = |step: &&SpecStep| {
+                        step.inferred.is_none()
+                            && step.internal == internal
+                            && state.is_none_or(|state| *state == step.after)
+                    };
+                    let Some(step) = recorded.steps.iter().find(leads_here) else {
+                        break;
+                    };
+
+                    if internal {
+                        add(step, INTERNAL_ACTION);
+                    } else {
+                        add(step, &recorded.event.name);
+                    }
+                    state = Some(&step.before);
+                    internal = true;
+                }
+            }
+        }
+
+        followed.reverse();
+        followed
     }
 
     /// Returns the state that violates an invariant or a property, then the state before it.
@@ -312,14 +353,6 @@ impl Explanation {
             None => (vec![after.clone()], Vec::new()),
         }
     }
-}
-
-/// Adds an earlier step to a behaviour whose states are in reverse order.
-fn prepend(step: &SpecStep, states: &mut Vec<State>) {
-    if states.is_empty() {
-        states.push(step.after.clone());
-    }
-    states.push(step.before.clone());
 }
 
 /// Returns the position of the step that failed.

@@ -18,6 +18,7 @@ mod execution_log;
 mod explanation;
 mod history;
 mod html;
+mod message_name;
 mod output;
 mod quote;
 mod recording;

@@ -15,6 +15,7 @@ use modelfuzz_engine::model::INTERNAL_ACTION;
 use modelfuzz_tla::State;
 use modelfuzz_tla::fast::SharedValues;
 
+use crate::message_name::message_name;
 use crate::printable;
 
 /// The maximum number of deliveries that reports list for a choice other than `deliver`.
@@ -363,6 +364,8 @@ pub struct Message {
     pub to: NodeId,
     /// The content as text.
     pub content: String,
+    /// The message's type, such as `VoteRequest`, or its content if it has no recognisable type.
+    pub name: String,
     /// The index of the step that sent the message or, for a duplicate, its original.
     pub sent: usize,
     /// For a copy, the number of the original and the position of the step that made the copy.
@@ -424,6 +427,7 @@ impl Messages {
             from: movement.from,
             to: movement.to,
             content: String::new(),
+            name: String::new(),
             sent: at,
             copied: None,
             waits: false,
@@ -437,12 +441,17 @@ impl Messages {
                 waits,
             } => {
                 message.content = label.clone().unwrap_or_else(|| content.to_string());
+                message.name = match message_name(content) {
+                    Some(name) if label.is_none() => name.to_owned(),
+                    _ => message.content.clone(),
+                };
                 message.waits = *waits;
                 self.0.push(message);
             }
             Moved::Copied { of } => {
                 if let Some(original) = self.get(*of) {
                     message.content = original.content.clone();
+                    message.name = original.name.clone();
                     message.sent = original.sent;
                 }
                 message.copied = Some((*of, at));

@@ -10,12 +10,18 @@ const step = (by, wanted) => {
 };
 const any = () => true;
 const related = (row) => row.classList.contains("in");
+const expand = document.getElementById("expand");
+expand.addEventListener("change", () => {
+  for (const records of document.querySelectorAll("details.text")) records.open = expand.checked;
+});
 const keys = {
   j: () => step(1, any),
   k: () => step(-1, any),
   n: () => step(1, related),
   p: () => step(-1, related),
   v: () => go(rows.find((row) => row.classList.contains("violation"))),
+  o: () => rows[current()]?.querySelector("summary")?.click(),
+  e: () => expand.click(),
   a: () => document.getElementById("all").click(),
 };
 document.addEventListener("keydown", (event) => {
