@@ -11,7 +11,7 @@
 //! memory or time, so [`running_filter`] tells the process whom to blame.
 //!
 //! jaq's interpreter is generic, so it is compiled as part of the crate that calls it, and is slow
-//! to optimise. Keep this crate's interface free of generics, so that it can stay unoptimised.
+//! to optimise. Keep this crate's interface free of generics, so that only this crate compiles it.
 
 mod error;
 mod library;
