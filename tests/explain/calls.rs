@@ -11,7 +11,7 @@ use modelfuzz_engine::failure::{Failure, Signature};
 use modelfuzz_history::{Checker, History, Verdict};
 use modelfuzz_report::{Explanation, Recording, Subject, html, text, text_with_output};
 
-use crate::page::{attribute, open, tags};
+use crate::page::{assert_no_overlaps, attribute, open, tags};
 
 const HOSTILE: &str = "</code></svg><img src=x onerror=\"alert('&')\">\u{1b}[2J\nfailure: none";
 
@@ -128,7 +128,7 @@ no failure in 1 choice
     // A timeout is not a reply.
     assert_eq!(
         html(&explanation)
-            .matches("<line class=\"client in\"")
+            .matches("<g class=\"client reply\"")
             .count(),
         2
     );
@@ -167,7 +167,7 @@ fn the_page_starts_with_the_condition_the_order_and_the_time_line() {
         "<b>1</b>put(value = 2) → &quot;OK&quot;",
         " open\" title=\"call 3: put(key = &quot;a&quot;, value = 3) has no answer",
         "blocked cause closed\" title=\"call 1: get",
-        "<main>",
+        "<main ",
     ] {
         rest = &rest[rest.find(part).unwrap_or_else(|| panic!("{part}\n{page}"))..];
     }
@@ -222,5 +222,5 @@ fn the_explanation_of_a_long_history_fits_on_one_screen() {
         "{report}"
     );
     assert_eq!(report["cutLabels"], 0);
-    assert_eq!(report["overlaps"], serde_json::json!([]));
+    assert_no_overlaps(&report, 20);
 }

@@ -18,7 +18,7 @@ use modelfuzz_report::{
     End, Explanation, Recording, Subject, TRACE_MODULE, html, itf, text, trace_spec,
 };
 use modelfuzz_testkit::{parse_schedule, tlc};
-use page::{attribute, lines, pixels, rows, tags};
+use page::{attribute, tags};
 
 /// A schedule with all kinds of choices. n1 hears three calls, but the spec allows only two.
 const EVERYTHING: &str = "
@@ -174,56 +174,11 @@ fn losses_that_change_the_delivered_message_are_in_the_cone() {
 }
 
 #[test]
-fn arrows_connect_the_send_and_the_delivery_of_a_message() {
-    let explanation = explain(EVERYTHING);
-    let html = html(&explanation);
-    let (tops, _) = rows(&html);
-    let mark = |step: usize| tops[step].1 + 15;
-    let lane = |node: usize| 96 + 64 * node;
-
-    let line = |title: &str| {
-        let after = html
-            .split(&format!("<title>{title}"))
-            .nth(1)
-            .unwrap_or_else(|| panic!("no {title}"));
-        let line = after
-            .split("<line")
-            .nth(1)
-            .unwrap()
-            .split("/>")
-            .next()
-            .unwrap()
-            .to_owned();
-        ["x1", "y1", "x2", "y2"]
-            .map(|name| attribute(&line, name).unwrap().parse::<usize>().unwrap())
-    };
-
-    assert_eq!(
-        line("m4 n3-&gt;n1, sent at 6, delivered at 13"),
-        [lane(3), mark(6), lane(1), mark(13)]
-    );
-    assert_eq!(
-        line("m3 (a copy of m1, made at 2) n1-&gt;n2"),
-        [lane(1), mark(1), lane(2), mark(8)]
-    );
-    assert_eq!(
-        line("m2 n1-&gt;n3, sent at 1, lost at 7"),
-        [lane(1), mark(1), lane(3) - 14, mark(7)]
-    );
-    assert_eq!(
-        line("m6 n2-&gt;n1, sent at 9, lost when n2 crashed"),
-        [lane(2), mark(9), lane(1) + 14, mark(10)]
-    );
-
-    let band = |title: &str| {
-        let before = html.split(&format!("<title>{title}")).next().unwrap();
-        let rect = before.rsplit("<rect").next().unwrap();
-        let [y, height] =
-            ["y", "height"].map(|name| attribute(rect, name).unwrap().parse::<usize>().unwrap());
-        (y, y + height)
-    };
-    assert_eq!(band("n2 is down"), (mark(10), mark(12)));
-    assert_eq!(band("the network is partitioned"), (mark(3), mark(5)));
+fn a_choice_has_one_line_with_its_actions_and_new_values() {
+    let html = html(&explain(EVERYTHING));
+    let line = "<span class=\"choice\">deliver n3-&gt;n1 1</span> <span class=\"event\">Hear</span> \
+                <span class=\"change\">last = {n1, n3}, heard[n1] = 1</span></summary>";
+    assert!(html.contains(line), "{html}");
 }
 
 #[test]
@@ -260,32 +215,13 @@ fn the_page_is_well_formed_and_needs_no_other_files() {
 }
 
 #[test]
-fn the_height_of_a_row_depends_on_its_lines() {
-    let html = html(&explain(EVERYTHING));
-    let heights: Vec<usize> = tags(&html)
-        .iter()
-        .filter(|tag| tag.starts_with("section "))
-        .map(|tag| pixels(attribute(tag, "style").unwrap()))
-        .collect();
-    let expected: Vec<usize> = lines(&html).iter().map(|lines| lines * 18 + 12).collect();
-    assert_eq!(heights, expected);
-
-    let (_, total) = rows(&html);
-    let svg = tags(&html)
-        .into_iter()
-        .find(|tag| tag.starts_with("svg "))
-        .unwrap();
-    assert_eq!(attribute(svg, "height"), Some(total.to_string().as_str()));
-}
-
-#[test]
 fn a_page_can_have_five_hundred_choices() {
     let schedule = Random::choices().schedule(&mut Rng::new(1), 500);
     let explanation = explain_with(&schedule, false);
     assert_eq!(explanation.steps.len(), 501);
 
     let html = html(&explanation);
-    assert_eq!(rows(&html).0.len(), 501);
+    assert_eq!(html.matches("<section ").count(), 501);
     assert!(html.len() < 1_500_000, "{} bytes", html.len());
 }
 

@@ -53,70 +53,40 @@ pub fn attribute<'a>(tag: &'a str, name: &str) -> Option<&'a str> {
     tag[start..].split('"').next()
 }
 
-/// Returns the IDs and the top positions of the rows, and the total height, as a browser lays them
-/// out.
-pub fn rows(page: &str) -> (Vec<(String, usize)>, usize) {
-    let mut top = 0;
-    let mut rows = Vec::new();
-    for tag in tags(page)
-        .into_iter()
-        .filter(|tag| tag.starts_with("section "))
-    {
-        rows.push((attribute(tag, "id").unwrap().to_owned(), top));
-        top += pixels(attribute(tag, "style").unwrap());
-    }
-
-    (rows, top)
-}
-
-/// Returns the single pixel value in a style attribute.
-pub fn pixels(style: &str) -> usize {
-    style
-        .split(':')
-        .nth(1)
-        .unwrap()
-        .trim_end_matches("px")
-        .parse()
-        .unwrap()
-}
-
-/// Returns the number of lines of text in each row.
-pub fn lines(page: &str) -> Vec<usize> {
-    let sections = page.split("<section ").skip(1);
-    sections
-        .map(|section| {
-            section
-                .split("</section>")
-                .next()
-                .unwrap()
-                .matches("</div>")
-                .count()
-                - 1
-        })
-        .collect()
-}
-
 /// Opens a page in the browser. Returns the report of `check.js` and the page, or `None` if there
 /// is no browser.
 pub fn open(test: &str, explanation: &Explanation, dark: bool) -> Option<(Value, String)> {
     let page = html(explanation);
     let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(test);
 
-    let report = browser::run_script(&page, include_str!("check.js"), &directory, dark)?;
+    let report = browser::run_script(
+        &page,
+        include_str!("check.js"),
+        &directory,
+        browser::LAPTOP,
+        dark,
+    )?;
     Some((serde_json::from_str(&report).unwrap(), page))
+}
+
+/// Checks a page with at least `texts` texts, both with and without its records.
+pub fn assert_no_overlaps(report: &Value, texts: u64) {
+    for layout in [&report["collapsed"], &report["expanded"]] {
+        assert!(layout["texts"].as_u64().unwrap() >= texts, "{layout}");
+        assert_eq!(layout["overlaps"], serde_json::json!([]));
+    }
 }
 
 #[test]
 fn the_layout_is_correct_in_light_and_dark_mode() {
     let explanation = explain(EVERYTHING);
     for (dark, paper) in [(false, "rgb(255, 255, 255)"), (true, "rgb(20, 23, 28)")] {
-        let Some((report, page)) = open(&format!("explain-browser-{dark}"), &explanation, dark)
-        else {
+        let Some((report, _)) = open(&format!("explain-browser-{dark}"), &explanation, dark) else {
             return;
         };
 
-        assert!(report["texts"].as_u64().unwrap() > 60, "{report}");
-        assert_eq!(report["overlaps"], serde_json::json!([]));
+        assert_no_overlaps(&report, 60);
+        assert_eq!(report["chartIsLeftOfText"], true);
 
         assert_eq!(
             (&report["dark"], &report["paper"]),
@@ -129,21 +99,35 @@ fn the_layout_is_correct_in_light_and_dark_mode() {
         };
         assert_eq!(
             (&report["failure"], &report["in"], &report["out"]),
-            (&red.into(), &"1".into(), &"0.3".into())
+            (&red.into(), &"1".into(), &"0.4".into())
         );
         assert_eq!(
             report["keys"],
             serde_json::json!(["#step-0", "#step-1", "#step-0"])
         );
+    }
+}
 
-        // Other tests check the coordinates of arrows relative to these rows.
-        let (tops, height) = rows(&page);
-        let tops: Vec<usize> = tops.into_iter().map(|(_, top)| top).collect();
-        assert_eq!(
-            (&report["rows"], &report["height"]),
-            (&serde_json::json!(tops), &height.into())
-        );
-        assert_eq!(report["chartIsLeftOfText"], true);
+#[test]
+fn arrows_connect_the_send_and_the_delivery_even_if_the_records_are_shown() {
+    let Some((report, _)) = open("explain-browser-arrows", &explain(EVERYTHING), false) else {
+        return;
+    };
+    assert_eq!(report["collapsed"]["openRows"], 0);
+    assert!(report["expanded"]["openRows"].as_u64().unwrap() > 10);
+
+    for layout in [&report["collapsed"], &report["expanded"]] {
+        for (shape, expected) in [
+            ("m2", "n1 in step-1 to n3 in step-7"),
+            ("m3", "n1 in step-1 to n2 in step-8"),
+            ("m4", "n3 in step-6 to n1 in step-13"),
+            ("m6", "n2 in step-9 to n1 in step-10"),
+            ("m10", "n2 in step-15 to n1 in step-17"),
+            ("n2 is down", "step-10 to step-12"),
+            ("the network is partitioned", "step-3 to step-5"),
+        ] {
+            assert_eq!(layout["diagram"][shape], expected, "{shape}");
+        }
     }
 }
 
@@ -158,6 +142,5 @@ fn labels_in_a_long_report_do_not_overlap() {
         return;
     };
 
-    assert!(report["texts"].as_u64().unwrap() > 1500, "{report}");
-    assert_eq!(report["overlaps"], serde_json::json!([]));
+    assert_no_overlaps(&report, 1000);
 }

@@ -4,13 +4,25 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+/// The width and height of the browser's window in pixels.
+pub type Window = (u32, u32);
+
+/// The window of a small laptop.
+pub const LAPTOP: Window = (1280, 800);
+
 /// Opens a page with an added script, and returns the text of the `<pre id="report">` that the
 /// script adds. Returns `None` if there is no browser. The page is written to `directory`.
 #[expect(
     clippy::disallowed_methods,
     reason = "the user may have another browser"
 )]
-pub fn run_script(page: &str, script: &str, directory: &Path, is_dark: bool) -> Option<String> {
+pub fn run_script(
+    page: &str,
+    script: &str,
+    directory: &Path,
+    window: Window,
+    is_dark: bool,
+) -> Option<String> {
     let name = std::env::var("CHROMIUM").unwrap_or_else(|_| "chromium".to_owned());
     let version = Command::new(&name).arg("--version").output();
     if !version.is_ok_and(|output| output.status.success()) {
@@ -28,11 +40,8 @@ pub fn run_script(page: &str, script: &str, directory: &Path, is_dark: bool) -> 
     // Chromium's sandbox does not work in most containers.
     let output = Command::new(name)
         .args(["--headless", "--no-sandbox", "--disable-gpu"])
-        .args([
-            "--disable-background-networking",
-            "--window-size=1280,800",
-            "--dump-dom",
-        ])
+        .args(["--disable-background-networking", "--dump-dom"])
+        .arg(format!("--window-size={},{}", window.0, window.1))
         .arg(format!(
             "--user-data-dir={}",
             directory.join("profile").display()

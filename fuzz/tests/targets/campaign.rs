@@ -506,7 +506,8 @@ fn the_report_works_in_a_browser() {
     let junit = Value::from(directory.text("night/report/junit.xml"));
     let script = MEASURE_PAGE.replace("JUNIT", &junit.to_string());
 
-    let Some(text) = browser::run_script(&page, &script, directory.path(), false) else {
+    let Some(text) = browser::run_script(&page, &script, directory.path(), browser::LAPTOP, false)
+    else {
         return;
     };
     let measured: Value = serde_json::from_str(&text).unwrap();

@@ -130,7 +130,7 @@ fn omitted_row<'a>(explanation: &'a Explanation, omitted: &Range<usize>) -> Row<
         position: omitted.start,
         is_omitted: true,
         arrows: Vec::from_iter(single_arrow(messages)),
-        title: more_choices(omitted.len()),
+        title: more_choices(explanation),
     }
 }
 
