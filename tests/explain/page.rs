@@ -85,7 +85,7 @@ fn the_layout_is_correct_in_light_and_dark_mode() {
             return;
         };
 
-        assert_no_overlaps(&report, 60);
+        assert_no_overlaps(&report, 50);
         assert_eq!(report["chartIsLeftOfText"], true);
 
         assert_eq!(

@@ -17,48 +17,41 @@ fn project() -> Project {
         (".cargo/config.toml", CONFIG),
     ]);
 
-    for (directory, name, version, rest) in [
-        (
-            "registry/modelfuzz",
-            "modelfuzz",
-            "0.1.0",
-            "[features]\nlibfuzzer = []",
-        ),
-        (
-            "registry/wire-0",
-            "wire",
-            "0.13.0",
-            "[dependencies]\nbelow = '1'",
-        ),
-        (
-            "registry/wire-1",
-            "wire",
-            "0.13.1",
-            "[dependencies]\nbelow = '1'",
-        ),
-        ("registry/wire-2", "wire", "0.14.0", ""),
-        ("registry/below-0", "below", "1.0.0", ""),
-        ("registry/below-1", "below", "1.0.1", ""),
-        ("registry/other-0", "other", "1.0.0", ""),
-        ("registry/other-1", "other", "1.0.1", ""),
-        ("fork", "wire", "0.13.0", ""),
-    ] {
-        let manifest = format!("[package]\nname = '{name}'\nversion = '{version}'\n{rest}");
-        project.write(&format!("{directory}/Cargo.toml"), &manifest);
-        project.write(&format!("{directory}/src/lib.rs"), "");
-        project.write(
-            &format!("{directory}/.cargo-checksum.json"),
-            r#"{"files":{}}"#,
-        );
-    }
-
+    publish(&project, "modelfuzz", "0.1.0");
+    publish(&project, "wire", "0.13.0");
+    publish(&project, "below", "1.0.0");
+    write_package(&project, "fork", "wire", "0.13.0");
     cargo(&project, "generate-lockfile").unwrap();
-    cargo(&project, "update wire --precise 0.13.0").unwrap();
-    cargo(&project, "update below --precise 1.0.0").unwrap();
 
     project.run("lock").unwrap();
     project.write("tests/lock/main.rs", "fn main() {}");
     project
+}
+
+fn publish(project: &Project, name: &str, version: &str) {
+    write_package(
+        project,
+        &format!("registry/{name}-{version}"),
+        name,
+        version,
+    );
+}
+
+fn write_package(project: &Project, directory: &str, name: &str, version: &str) {
+    let rest = match name {
+        "modelfuzz" => "[features]\nlibfuzzer = []",
+        "wire" => "[dependencies]\nbelow = '1'",
+        _ => "",
+    };
+    let manifest = format!("[package]\nname = '{name}'\nversion = '{version}'\n{rest}");
+
+    for (file, text) in [
+        ("Cargo.toml", manifest.as_str()),
+        ("src/lib.rs", ""),
+        (".cargo-checksum.json", r#"{"files":{}}"#),
+    ] {
+        project.write(&format!("{directory}/{file}"), text);
+    }
 }
 
 /// Runs cargo, and returns its standard output or its errors.
@@ -102,7 +95,8 @@ fn every_change_of_a_version_stops_the_fuzzer_until_new_has_run() {
     let project = project();
     cargo(&project, BUILD).unwrap();
 
-    cargo(&project, "update below --precise 1.0.1").unwrap();
+    publish(&project, "below", "1.0.1");
+    cargo(&project, "update below").unwrap();
     assert_stops_until_updated(&project, "below v1.0.1", "below v1.0.0");
 
     let unpatched = project.read("Cargo.toml");
@@ -112,13 +106,15 @@ fn every_change_of_a_version_stops_the_fuzzer_until_new_has_run() {
     assert_stops_until_updated(&project, &fork, "wire v0.13.0");
 
     project.write("Cargo.toml", &unpatched);
-    assert_stops_until_updated(&project, "wire v0.13.1", &fork);
+    assert_stops_until_updated(&project, "wire v0.13.0", &fork);
 
-    cargo(&project, "update wire --precise 0.13.0").unwrap();
-    assert_stops_until_updated(&project, "wire v0.13.0", "wire v0.13.1");
+    publish(&project, "wire", "0.13.1");
+    cargo(&project, "update wire").unwrap();
+    assert_stops_until_updated(&project, "wire v0.13.1", "wire v0.13.0");
 
+    publish(&project, "wire", "0.14.0");
     edit(&project, "Cargo.toml", "'0.13'", "'0.14'");
-    assert_stops_until_updated(&project, "wire v0.14.0", "wire v0.13.0");
+    assert_stops_until_updated(&project, "wire v0.14.0", "wire v0.13.1");
 }
 
 #[test]
@@ -130,14 +126,12 @@ fn packages_that_only_the_fuzzer_uses_keep_their_versions() {
         "[dependencies]\n",
         "[dependencies]\nother = '1'\n",
     );
+    publish(&project, "other", "1.0.0");
     cargo(&project, TREE).unwrap();
-    cargo(
-        &project,
-        "update other --precise 1.0.0 --manifest-path fuzz/Cargo.toml",
-    )
-    .unwrap();
 
-    cargo(&project, "update wire --precise 0.13.1").unwrap();
+    publish(&project, "other", "1.0.1");
+    publish(&project, "wire", "0.13.1");
+    cargo(&project, "update wire").unwrap();
     project.run("lock").unwrap();
 
     let tree = cargo(&project, TREE).unwrap();

@@ -170,8 +170,9 @@ fn symmetry_is_limited_by_the_nodes_of_the_system() {
 fn the_html_report_shows_a_crash_during_another_choice() {
     let (page, _, _) = replay(SCHEDULE, "--format=html");
 
-    // The band begins at the write, whose row has three lines, and ends at the upgrade.
-    assert!(page.contains("height=\"66\"><title>n6 is down<"), "{page}");
+    // The band begins at the write, which is in the third row, and ends at the upgrade.
+    let band = page.lines().find(|line| line.contains("n6 is down"));
+    assert!(band.unwrap().contains("grid-row:3/4"), "{page}");
 }
 
 #[test]
