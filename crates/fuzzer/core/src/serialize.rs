@@ -154,7 +154,12 @@ impl Serialize for Value {
 
 #[track_caller]
 fn convert<T: Serialize + ?Sized>(value: &T) -> Converted {
-    match value.serialize(Converter) {
+    expect_converted(value.serialize(Converter))
+}
+
+#[track_caller]
+fn expect_converted(outcome: Outcome) -> Converted {
+    match outcome {
         Ok(converted) => converted,
         Err(error) => panic!("could not serialize a value for modelfuzz: {error}"),
     }
@@ -370,6 +375,14 @@ impl Serializer for Converter {
 /// The items of a sequence or a tuple.
 struct Items(Name, Vec<Value>);
 
+impl Items {
+    // This is not generic, so cargo-fuzz does not instrument it as part of the user's crate.
+    fn push(&mut self, item: Outcome) -> Result<(), Error> {
+        self.1.push(item?.into_value());
+        Ok(())
+    }
+}
+
 /// Implements one of serde's sequence-like traits.
 macro_rules! serialize_items {
     ($trait:ident, $method:ident) => {
@@ -378,8 +391,7 @@ macro_rules! serialize_items {
             type Error = Error;
 
             fn $method<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), Error> {
-                self.1.push(part(value)?);
-                Ok(())
+                self.push(value.serialize(Converter))
             }
 
             fn end(self) -> Outcome {
@@ -397,6 +409,13 @@ serialize_items!(SerializeTupleVariant, serialize_field);
 /// The fields of a struct or a variant.
 struct Fields(Name, Vec<(Text, Value)>);
 
+impl Fields {
+    fn push(&mut self, name: &'static str, value: Outcome) -> Result<(), Error> {
+        self.1.push((name.into(), value?.into_value()));
+        Ok(())
+    }
+}
+
 /// Implements one of serde's struct-like traits.
 macro_rules! serialize_fields {
     ($trait:ident) => {
@@ -409,8 +428,7 @@ macro_rules! serialize_fields {
                 name: &'static str,
                 value: &T,
             ) -> Result<(), Error> {
-                self.1.push((name.into(), part(value)?));
-                Ok(())
+                self.push(name, value.serialize(Converter))
             }
 
             fn end(self) -> Outcome {

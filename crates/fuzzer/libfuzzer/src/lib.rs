@@ -34,6 +34,8 @@ mod parent;
 mod repetition;
 mod report;
 mod run;
+#[cfg(sanitized)]
+mod sanitizer_options;
 mod signals;
 mod signature;
 mod system_exit;

@@ -12,7 +12,7 @@ use super::faults::{Faults, LastingFaults};
 use super::hooks::Hooks;
 use super::network::{Network, Route};
 use super::node::{Context, Links, Node, SendWhen};
-use super::state::Reported;
+use super::state::{Reported, has_hints};
 use modelfuzz_core::environment;
 use modelfuzz_core::node::{NodeId, NodeSet};
 use modelfuzz_core::operation::Workload;
@@ -351,7 +351,7 @@ impl<N: Node> Cluster<N> {
             cx.owner.run(|| act(node, cx));
         });
 
-        self.report_state(id, trigger, trace.len() > first_event, trace);
+        self.report_state(id, trigger, has_hints(&trace[first_event..]), trace);
         self.send_messages(id);
     }
 

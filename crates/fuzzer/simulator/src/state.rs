@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::{Message, NodeState, StateReport, Trigger, Waiting};
-use modelfuzz_core::trace::{Event, Trace, Value};
+use modelfuzz_core::trace::{Event, OBSERVATION, Trace, Value};
 
 use super::cluster::Cluster;
 use super::hooks::Hooks;
@@ -22,7 +22,103 @@ pub(crate) struct Reported {
     pub unsynced: usize,
 }
 
+/// What a report must know about the step that a node has just taken.
+#[derive(Clone, Copy)]
+struct Step {
+    id: NodeId,
+    is_restart: bool,
+    /// Whether the node had no input, sent nothing, and emitted no event for the spec.
+    is_quiet: bool,
+    is_disk_dirty: bool,
+    /// Whether any node has reported its state so far.
+    has_reports: bool,
+}
+
+// This code is not generic, so cargo-fuzz does not instrument it as part of the user's crate.
 impl Reported {
+    /// Returns the state to report after a step, or `None` if the model has nothing to learn. An
+    /// invalid state becomes the `mistake`, unless there is an earlier one.
+    fn accept(
+        &mut self,
+        state: Option<Value>,
+        step: Step,
+        mistake: &mut Option<String>,
+    ) -> Option<NodeState> {
+        let is_observable = state.is_some();
+        let state = state.unwrap_or(Value::NIL);
+        let is_stateless = matches!(&state, Value::Record(fields) if fields.is_empty());
+
+        let fields = match state {
+            Value::Record(fields) => fields,
+            // If any node reports its state, the model must also see the messages of the others.
+            none if is_unit(&none) && step.has_reports => Vec::new(),
+            none if is_unit(&none) => return None,
+            other => {
+                mistake.get_or_insert(format!(
+                    "the state of {} is {other}: expected a struct or map whose fields are named \
+                     after spec variables",
+                    step.id
+                ));
+                return None;
+            }
+        };
+
+        let may_be_silent = step.is_restart || !is_observable;
+        if !fields.is_empty() {
+            self.has_fields = true;
+        } else if let Err(error) = self.check_empty(step.id, is_stateless, may_be_silent) {
+            mistake.get_or_insert(error);
+            return None;
+        }
+
+        self.waiting = match self.waiting {
+            _ if is_observable && !step.is_disk_dirty => Waiting::No,
+            Waiting::No => Waiting::SinceThisReport,
+            _ => Waiting::SinceEarlierReport,
+        };
+
+        let last = self.last.as_ref();
+        if step.is_quiet && last.is_some_and(|last| last.nodes[0].fields == fields) {
+            return None;
+        }
+
+        Some(NodeState {
+            node: Value::Node(step.id),
+            fields,
+            is_stateless,
+        })
+    }
+
+    /// Adds a report to the trace. It `is_visible` if a power failure cannot undo it without a trace.
+    fn push(
+        &mut self,
+        state: NodeState,
+        trigger: Trigger,
+        sent: Vec<Message>,
+        is_visible: bool,
+        trace: &mut Trace,
+    ) {
+        // The model has already undone whatever the last crash lost.
+        if matches!(trigger, Trigger::Restart { .. }) {
+            self.unsynced = 0;
+        }
+        if is_visible {
+            self.unsynced = 0;
+        } else {
+            self.unsynced += 1;
+        }
+
+        let report = StateReport {
+            nodes: vec![state],
+            trigger,
+            sent,
+            waiting: self.waiting,
+        };
+        let event = report.into_event();
+        self.last = event.report.clone();
+        trace.push(event);
+    }
+
     /// Rejects a report without fields from a node that has had some. The spec would accept whatever
     /// the node does from now on.
     fn check_empty(
@@ -54,84 +150,33 @@ impl<N: Node> Cluster<N> {
         &mut self,
         id: NodeId,
         trigger: Trigger,
-        has_events: bool,
+        has_hints: bool,
         trace: &mut Trace,
     ) {
         let node = self.hosts[id.index()].node.as_ref();
         let node = node.expect("only running nodes report their state");
         let state = self.hooks.owner.run(|| (self.hooks.state)(node));
-        let is_observable = state.is_some();
-        let state = state.unwrap_or(Value::NIL);
-        let is_stateless = matches!(&state, Value::Record(fields) if fields.is_empty());
 
-        let fields = match state {
-            Value::Record(fields) => fields,
-            // If any node reports its state, the model must also see the messages of the others.
-            none if is_unit(&none) && self.reports_state() => Vec::new(),
-            none if is_unit(&none) => return,
-            other => {
-                self.mistake.get_or_insert(format!(
-                    "the state of {id} is {other}: expected a struct or map whose fields are named \
-                     after spec variables"
-                ));
-                return;
-            }
+        let step = Step {
+            id,
+            is_restart: matches!(trigger, Trigger::Restart { .. }),
+            is_quiet: matches!(trigger, Trigger::Local) && !has_hints && self.sent.is_empty(),
+            is_disk_dirty: self.hosts[id.index()].disk.is_dirty(),
+            has_reports: self.reports_state(),
         };
-
-        let host = &mut self.hosts[id.index()];
-        let is_restart = matches!(trigger, Trigger::Restart { .. });
-        let may_be_silent = is_restart || !is_observable;
-        if !fields.is_empty() {
-            host.reported.has_fields = true;
-        } else if let Err(mistake) = host.reported.check_empty(id, is_stateless, may_be_silent) {
-            self.mistake.get_or_insert(mistake);
+        let reported = &mut self.hosts[id.index()].reported;
+        let Some(state) = reported.accept(state, step, &mut self.mistake) else {
             return;
-        }
-
-        host.reported.waiting = match host.reported.waiting {
-            _ if is_observable && !host.disk.is_dirty() => Waiting::No,
-            Waiting::No => Waiting::SinceThisReport,
-            _ => Waiting::SinceEarlierReport,
         };
-
-        let last = host.reported.last.as_ref();
-        let is_idle = trigger == Trigger::Local && !has_events && self.sent.is_empty();
-        if is_idle && last.is_some_and(|last| last.nodes[0].fields == fields) {
-            return;
-        }
 
         let mut sent = Vec::new();
-        let mut is_visible = !host.disk.is_dirty();
+        let mut is_visible = !step.is_disk_dirty;
         for (to, message, when) in &self.sent {
-            sent.extend(translate(&self.hooks, Route { from: id, to: *to }, message));
+            translate(&self.hooks, Route { from: id, to: *to }, message, &mut sent);
             is_visible |= *when == SendWhen::Now;
         }
 
-        // The model has already undone whatever the last crash lost.
-        if is_restart {
-            host.reported.unsynced = 0;
-        }
-        if is_visible {
-            host.reported.unsynced = 0;
-        } else {
-            host.reported.unsynced += 1;
-        }
-
-        let node = Value::Node(id);
-        let nodes = vec![NodeState {
-            node,
-            fields,
-            is_stateless,
-        }];
-        let event = StateReport {
-            nodes,
-            trigger,
-            sent,
-            waiting: host.reported.waiting,
-        }
-        .into_event();
-        host.reported.last = event.report.clone();
-        trace.push(event);
+        reported.push(state, trigger, sent, is_visible, trace);
     }
 
     fn reports_state(&self) -> bool {
@@ -140,10 +185,11 @@ impl<N: Node> Cluster<N> {
 
     /// Translates a message for a [`Trigger`]. Returns nothing if no report will need it.
     pub(crate) fn spec_messages(&self, route: Route, message: &N::Message) -> Vec<Message> {
-        if !self.reports_state() {
-            return Vec::new();
+        let mut messages = Vec::new();
+        if self.reports_state() {
+            translate(&self.hooks, route, message, &mut messages);
         }
-        translate(&self.hooks, route, message)
+        messages
     }
 
     /// Tells the model which fault an event stands for, so that it can apply the spec's own action.
@@ -165,19 +211,25 @@ impl<N: Node> Cluster<N> {
     }
 }
 
+/// Returns whether one of these events may name a spec step. The model ignores observations.
+pub(crate) fn has_hints(events: &[Event]) -> bool {
+    let is_hint = |event: &Event| !event.name.starts_with(OBSERVATION);
+    events.iter().any(is_hint)
+}
+
 /// Returns whether a value was converted from `()` or `None`.
 fn is_unit(value: &Value) -> bool {
     matches!(value, Value::Seq(items) if items.is_empty()) || *value == Value::NIL
 }
 
+/// Adds the spec's view of a message to `messages`.
 fn translate<N: Node>(
     hooks: &Hooks<N>,
     Route { from, to }: Route,
     message: &N::Message,
-) -> Vec<Message> {
-    let contents = hooks.owner.run(|| N::spec_messages(from, to, message));
-    contents
-        .into_iter()
-        .map(|content| Message { from, to, content })
-        .collect()
+    messages: &mut Vec<Message>,
+) {
+    for content in hooks.owner.run(|| N::spec_messages(from, to, message)) {
+        messages.push(Message { from, to, content });
+    }
 }

@@ -325,6 +325,12 @@ impl Counts {
     }
 
     fn add_error(&mut self, error: &str) {
+        // Most errors are repeated verbatim, and counting those needs no allocation.
+        if let Some((count, _)) = self.errors.get_mut(error) {
+            *count += 1;
+            return;
+        }
+
         // `MOVED 3999 127.0.0.1:7001` and `MOVED 12 127.0.0.1:7002` are the same error.
         let text = one_line(error);
         let key = text.replace(|c: char| c.is_ascii_digit(), "");

@@ -155,13 +155,13 @@ impl<'a> Goal<'a> {
         hints: &'a [Hint],
         focus: &'a Focus,
     ) -> Goal<'a> {
-        let mut fields = Vec::new();
+        let mut fields = Vec::with_capacity(reported.parts.len());
         for state in &report.nodes {
             let parts = reported.parts.iter().filter(|part| part.node == state.node);
             fields.extend(parts.zip(state.fields.iter().map(|(_, value)| value)));
         }
 
-        let mut locked = Vec::new();
+        let mut locked = Vec::with_capacity(reported.parts.len());
         for part in &reported.parts {
             let has_acted = report.nodes.iter().any(|state| state.node == part.node);
             let is_shared = || {

@@ -227,7 +227,8 @@ impl Rounds {
             rng.within(nodes.min(2), nodes)
         };
 
-        self.round.group = vec![first];
+        self.round.group.clear();
+        self.round.group.push(first);
         while self.round.group.len() < size {
             let node = self.random_node(rng);
             if !self.round.group.contains(&node) {
