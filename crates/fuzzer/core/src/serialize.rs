@@ -275,7 +275,7 @@ impl Serializer for Converter {
     }
 
     fn serialize_str(self, value: &str) -> Outcome {
-        plain(value.to_owned())
+        plain(Value::str(value))
     }
 
     fn serialize_bytes(self, bytes: &[u8]) -> Outcome {

@@ -104,23 +104,28 @@ impl<N: Node> Cluster<N> {
             self.mistake.get_or_insert(error.0);
         }
     }
+}
 
-    /// Records the results found in a choice's events, so that later calls can use them.
-    pub(crate) fn record_outcomes(&mut self, events: &[Event]) {
-        for event in events {
-            if ![RETURNED, FAILED, UNKNOWN, STREAMED].contains(&&*event.name) {
-                continue;
-            }
-
-            // The checks would ignore this outcome, and the real call would stay unchecked.
-            let number = call_number(event);
-            if !self.workload.has_begun(number) {
-                self.mistake.get_or_insert(format!(
-                    "the adapter reports {event}, but no client has made call {number}\n\
-                     help: keep each call's number until you report its outcome"
-                ));
-            }
-            self.workload.observe(event);
+/// Records the results found in a choice's events, so that later calls can use them. An outcome of an
+/// unknown call becomes the `mistake`, unless there is an earlier one.
+pub(crate) fn record_outcomes(
+    workload: &mut Workload,
+    events: &[Event],
+    mistake: &mut Option<String>,
+) {
+    for event in events {
+        if ![RETURNED, FAILED, UNKNOWN, STREAMED].contains(&&*event.name) {
+            continue;
         }
+
+        // The checks would ignore this outcome, and the real call would stay unchecked.
+        let number = call_number(event);
+        if !workload.has_begun(number) {
+            mistake.get_or_insert(format!(
+                "the adapter reports {event}, but no client has made call {number}\n\
+                     help: keep each call's number until you report its outcome"
+            ));
+        }
+        workload.observe(event);
     }
 }

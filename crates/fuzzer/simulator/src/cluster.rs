@@ -5,6 +5,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::callback::Callback;
+use super::calls::record_outcomes;
 use super::checks::Checks;
 use super::clock::Clock;
 use super::disk::{DiskSlot, Persistent};
@@ -437,7 +438,7 @@ impl<N: Node> System for Cluster<N> {
         self.announce_network_change(resolved, trace);
 
         if !self.workload.operations().is_empty() {
-            self.record_outcomes(&trace[first_event..]);
+            record_outcomes(&mut self.workload, &trace[first_event..], &mut self.mistake);
         }
         Applied::Done(resolved)
     }

@@ -8,6 +8,7 @@ use modelfuzz_core::state::FaultAction;
 use modelfuzz_tla::fast::Word;
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{Disjunct, DisjunctOptions, Spec};
+use smallvec::SmallVec;
 
 use super::fields::Reported;
 use super::{Context, Matcher};
@@ -47,12 +48,12 @@ pub(crate) fn action_of(step: &str) -> &str {
 /// The values with which an [`Action`] is evaluated: the inbox, the guards to skip, a message pattern,
 /// the parameters, and a subset of each open set.
 #[derive(Clone)]
-pub(super) struct Arguments(pub Vec<Word>);
+pub(super) struct Arguments(pub SmallVec<[Word; 8]>);
 
 impl Arguments {
     /// Leaves every parameter unconstrained. The subsets of the open sets must follow.
     pub fn new(Matcher { words, .. }: &Matcher, action: &Action, inbox: Word) -> Arguments {
-        let mut all = Vec::with_capacity(8);
+        let mut all = SmallVec::new();
         all.extend([inbox, words.empty_set, words.any_message]);
         all.extend(action.disjunct.parameters.iter().map(|_| words.any));
         Arguments(all)

@@ -7,6 +7,7 @@ use modelfuzz_core::state::{FaultAction, Message, StateReport, Trigger};
 use modelfuzz_core::trace::Value;
 use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::{StateRef, Word};
+use smallvec::SmallVec;
 
 use super::Context;
 use super::fields::{Part, Reported};
@@ -55,7 +56,7 @@ pub(super) struct Candidate<'a> {
     /// The part of the cost that was spent on changing hidden variables.
     pub hidden_cost: usize,
     /// The distance of each field, and the smallest one on the path.
-    pub distances: Vec<(u64, u64)>,
+    pub distances: SmallVec<[(u64, u64); 8]>,
     /// The messages that the spec has yet to send, as a bit set.
     pub unsent: u128,
     /// The messages that a set seems to hold already, although it may belong to the opposite direction.
@@ -211,7 +212,7 @@ impl<'a> Goal<'a> {
         source: &Hypothesis,
         effort: Effort,
     ) -> Result<Candidate<'a>, EvalError> {
-        let mut distances = Vec::with_capacity(self.fields.len());
+        let mut distances = SmallVec::with_capacity(self.fields.len());
         for (part, value) in &self.fields {
             let distance = context.read(part, source.checked.state, |comparer, word| {
                 comparer.distance(value, word)

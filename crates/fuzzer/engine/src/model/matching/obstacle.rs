@@ -329,8 +329,7 @@ impl<'a> Search<'a, '_> {
         let hint = &self.goal.hints[self.goal.hints.len() - self.candidates[index].hints_left];
 
         let mut conditions = Vec::new();
-        for (action, arguments, _) in self.hinted_steps(index, hint, Inbox::Current)? {
-            let mut arguments = Arguments(arguments);
+        for (action, mut arguments, _) in self.hinted_steps(index, hint, Inbox::Current)? {
             if let HintedSteps::Actions(_) = hint.steps {
                 arguments.set_pattern(self.context.matcher.words.any);
             }

@@ -13,6 +13,7 @@ use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::{StateRef, Word, bit};
 use modelfuzz_tla::hash::{Map, Set};
 use modelfuzz_tla::source::Span;
+use smallvec::{SmallVec, smallvec};
 
 use super::Context;
 use super::choices::Fate;
@@ -94,7 +95,7 @@ impl<'a, 'm> Search<'a, 'm> {
             goal,
             history,
             effort,
-            candidates: Vec::new(),
+            candidates: Vec::with_capacity(8),
             seen: Map::default(),
             tasks: BinaryHeap::new(),
             matches: Vec::new(),
@@ -352,8 +353,8 @@ impl<'a, 'm> Search<'a, 'm> {
     }
 
     /// Returns the candidates from a starting state to this one.
-    pub fn path(&self, mut index: usize) -> Vec<usize> {
-        let mut path = vec![index];
+    pub fn path(&self, mut index: usize) -> SmallVec<[usize; 8]> {
+        let mut path = smallvec![index];
         while let Some((parent, _)) = self.candidates[index].step {
             index = parent;
             path.push(index);

@@ -63,7 +63,7 @@ impl Search<'_, '_> {
         let name = Rc::from(&*hint.event.name);
         for (action, arguments, mut kind) in self.hinted_steps(index, hint, stage.inbox())? {
             kind.is_hinted = true;
-            self.expand(index, stage, (action, &name), &arguments, kind)?;
+            self.expand(index, stage, (action, &name), &arguments.0, kind)?;
         }
         Ok(())
     }
@@ -74,11 +74,12 @@ impl Search<'_, '_> {
         index: usize,
         hint: &Hint,
         scope: Inbox,
-    ) -> Result<Vec<(ActionId, Vec<Word>, StepKind)>, EvalError> {
+    ) -> Result<Vec<(ActionId, Arguments, StepKind)>, EvalError> {
         let actions = match &hint.steps {
             HintedSteps::Actions(actions) => actions,
             HintedSteps::Operator(id, arguments) => {
-                return Ok(vec![(*id, arguments.clone(), StepKind::default())]);
+                let arguments = Arguments(arguments[..].into());
+                return Ok(vec![(*id, arguments, StepKind::default())]);
             }
         };
 
@@ -91,7 +92,7 @@ impl Search<'_, '_> {
             }
 
             let action = &self.context.matcher.actions[*number];
-            steps.push((action.disjunct.id, arguments.0, self.kind(action, scope)));
+            steps.push((action.disjunct.id, arguments, self.kind(action, scope)));
         }
         Ok(steps)
     }
