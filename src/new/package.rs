@@ -37,7 +37,7 @@ const SEARCH: [&str; 7] = [
 const SHARED: [&str; 3] = ["memchr", "serde_json", "xxhash-rust"];
 
 /// The parts of the library that run only at the start or after a failure.
-const UNOPTIMISED: [&str; 2] = ["modelfuzz-report", "modelfuzz-syntax"];
+const UNOPTIMISED: [&str; 3] = ["modelfuzz-report", "modelfuzz-syntax", "modelfuzz-test"];
 
 /// Adds the library as a dev-dependency.
 pub fn add_test_dependency(manifest: &mut DocumentMut, library: InlineTable) -> Result<(), String> {

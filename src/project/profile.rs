@@ -14,7 +14,7 @@ use super::cargo::Dependencies;
 
 /// These crates depend on all parts of the library that take long to compile. The `modelfuzz` crate
 /// itself is compiled again, because a binary needs its `libfuzzer` feature.
-const LIBRARY: [&str; 2] = ["modelfuzz-report", "modelfuzz-simulator"];
+const LIBRARY: [&str; 2] = ["modelfuzz-simulator", "modelfuzz-test"];
 
 /// The crate through which a binary depends on everything that a test lacks.
 const DRIVER: &str = "modelfuzz-libfuzzer";
@@ -24,7 +24,8 @@ const DRIVER: &str = "modelfuzz-libfuzzer";
 const OPTIMISED: &str = "opt-level = 3, codegen-units = 1, debug = false, incremental = false";
 
 /// The settings of the command line, which does almost no work during a search.
-const UNOPTIMISED: &str = "opt-level = 0, debug = false, incremental = false";
+const UNOPTIMISED: &str =
+    "opt-level = 0, debug = false, debug-assertions = false, incremental = false";
 
 /// The settings of libFuzzer, which scans its counters after each execution.
 const LIBFUZZER: &str = "opt-level = 2, debug = false";
@@ -132,7 +133,8 @@ mod tests {
 4 modelfuzz-engine v0.1.0
 5 memchr v2.0.0
 3 tempfile v3.0.0
-2 modelfuzz-report v0.1.0 (*)
+2 modelfuzz-test v0.1.0
+3 modelfuzz-report v0.1.0 (*)
 1 tempfile v3.0.0
 ";
 

@@ -114,12 +114,12 @@ fn project_with_test(test_settings: &str) -> tempfile::TempDir {
             "modelfuzz-tla.path = '../modelfuzz-tla'",
         ),
         (
-            "modelfuzz-report",
+            "modelfuzz-test",
             "modelfuzz-engine.path = '../modelfuzz-engine'",
         ),
         (
             "modelfuzz",
-            "modelfuzz-report.path = '../modelfuzz-report'\n[features]\nlibfuzzer = []",
+            "modelfuzz-test.path = '../modelfuzz-test'\n[features]\nlibfuzzer = []",
         ),
     ] {
         let manifest = format!("[package]\nname = '{name}'\nedition = '2024'\n[dependencies]\n");

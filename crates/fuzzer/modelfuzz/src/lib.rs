@@ -132,8 +132,10 @@ pub use modelfuzz_simulator::linked_library;
 pub use modelfuzz_simulator::{
     Cluster, ConditionResult, Context, Disk, Durable, Links, Node, Persistent, Timer,
 };
+#[doc(inline)]
+pub use modelfuzz_test::{Calls, Summary, Test, TestError};
 pub use simulation::Simulation;
-pub use test::{Calls, Summary, Test, TestError, test};
+pub use test::test;
 
 /// Implementation details of this crate's macros.
 #[doc(hidden)]

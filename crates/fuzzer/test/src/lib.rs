@@ -1,4 +1,6 @@
-//! Searches for failures under `cargo test`.
+//! Searches for failures under `cargo test`. Users reach this crate through `modelfuzz::test`.
+//!
+//! The search itself runs in the engine, so this crate needs no optimisation.
 
 mod budget;
 mod determinism;
@@ -24,7 +26,6 @@ use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::search::Search;
 use modelfuzz_engine::verdict::Scope;
 
-use crate::Simulation;
 use budget::{Budget, Timer};
 use progress::{Activity, Progress};
 use reports::Reports;
@@ -35,47 +36,7 @@ const DEFAULT_RUNS: u64 = 1000;
 /// Where failures are stored in the user's package, with one subdirectory per target.
 const FAILURES: &str = "modelfuzz-failures";
 
-/// Creates a test for a simulation. Call [`Test::run`] to start it.
-///
-/// ```no_run
-/// # fn check(simulation: &modelfuzz::Simulation<()>) {
-/// modelfuzz::test(simulation).runs(5000).run();
-/// # }
-/// ```
-///
-/// The test first replays the schedules in your package's `modelfuzz-failures/NAME` directory, then
-/// searches for a new failure. If it finds one, it minimises the schedule and saves it there.
-/// Commit this directory: each schedule is a regression test that passes once its bug is fixed.
-/// HTML reports go into its `reports` subdirectory, which git ignores.
-///
-/// After three seconds, the test starts to print its progress to standard error, even without
-/// `--nocapture`.
-///
-/// Given the same code, seed and number of runs, the result is always the same. These environment
-/// variables override the settings in your code:
-///
-/// | Variable | Overrides |
-/// | --- | --- |
-/// | `MODELFUZZ_RUNS` | [`Test::runs`] |
-/// | `MODELFUZZ_SECONDS` | [`Test::time`] |
-/// | `MODELFUZZ_SEED` | [`Test::seed`] |
-///
-/// Because the test runs in the current process, it cannot save the schedule behind an infinite
-/// loop or a stack overflow, and it does not detect panics on other threads. Use a [fuzz
-/// target](crate::fuzz_target) to catch those.
-pub fn test<N>(simulation: &Simulation<N>) -> Test<'_> {
-    Test {
-        target: ScopedTarget {
-            target: simulation,
-            after_choice: None,
-        },
-        budget: Budget::Runs(DEFAULT_RUNS),
-        seed: 0,
-        failures: Some(Path::new(FAILURES).join(simulation.name())),
-    }
-}
-
-/// A test builder, created by [`test()`].
+/// A test builder, created by `modelfuzz::test`.
 #[must_use = "call `run` to start the test"]
 pub struct Test<'a> {
     target: ScopedTarget<'a>,
@@ -110,7 +71,7 @@ pub enum TestError {
     /// system is nondeterministic.
     Setup(String),
     /// The test found no failure but checked too little. For example, no call succeeded, something
-    /// passed to [`Simulation::require`] never occurred, or a stored failure no longer applies.
+    /// passed to `Simulation::require` never occurred, or a stored failure no longer applies.
     Unknown(String),
 }
 
@@ -141,7 +102,20 @@ impl fmt::Display for TestError {
 
 impl std::error::Error for TestError {}
 
-impl Test<'_> {
+impl<'a> Test<'a> {
+    #[doc(hidden)]
+    pub fn new(target: &'a dyn Target) -> Test<'a> {
+        Test {
+            target: ScopedTarget {
+                target,
+                after_choice: None,
+            },
+            budget: Budget::Runs(DEFAULT_RUNS),
+            seed: 0,
+            failures: Some(Path::new(FAILURES).join(target.name())),
+        }
+    }
+
     /// Sets how many new schedules to try. The default is 1,000. Pass 0 to replay stored schedules
     /// without searching.
     ///
