@@ -49,7 +49,7 @@ def test_one_line_sets_the_address_of_every_crate(tmp_path):
 
 def test_the_release_profile_has_few_exceptions():
     profile = tomllib.loads((ROOT / "Cargo.toml").read_text())["profile"]["release"]
-    assert len(profile["package"]) <= 11
+    assert len(profile["package"]) <= 12
 
 
 def test_no_package_is_optimised_again_for_its_tests():
@@ -90,6 +90,15 @@ def test_the_first_run_reuses_the_runner_that_the_cli_has_compiled():
     needed = {tuple(line.split()[:2]) for line in tree("--package=modelfuzz-runner")}
 
     assert {line for line in target - cli if tuple(line.split()[:2]) in needed} == set()
+
+
+def test_plain_cargo_test_compiles_no_server_crate():
+    def compiles_servers(*arguments):
+        command = ["cargo", "tree", "--locked", "--prefix=none", *arguments]
+        return "/crates/servers/" in subprocess.check_output(command, cwd=ROOT, text=True)
+
+    assert not compiles_servers()
+    assert compiles_servers("--workspace")
 
 
 def test_cargo_refuses_two_copies_of_the_assertion_crate(tmp_path):

@@ -225,7 +225,7 @@ def test_the_time_of_a_build_needs_a_clean_clone_and_the_right_exit_code(monkeyp
     assert build_time.measure(commit, command, 77)[0] == f"`{command}`"
     with pytest.raises(Error, match="exit code 77"):
         build_time.measure(commit, command, 0)
-    assert build_time.first_command(commit).startswith("cargo run ")
+    assert build_time.first_command(commit).startswith("cargo ")
 
 
 def trials(*seconds: float) -> list[Result]:

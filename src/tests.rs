@@ -9,7 +9,7 @@ use super::*;
 const REFERENCE_HEADER: &str = "\
 # Command-line reference
 
-<!-- Generated from the help. To update: UPDATE_STORIES=1 cargo test --bin modelfuzz reference -->
+<!-- Generated from the help. To update: UPDATE_STORIES=1 cargo test -p modelfuzz-cli reference -->
 ";
 
 fn reference_section(title: &str, command: &mut clap::Command) -> String {

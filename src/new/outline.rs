@@ -11,6 +11,9 @@ mod usage;
 use std::path::{Path, PathBuf};
 
 use modelfuzz_bridge::node_value;
+use modelfuzz_commands::spec_source::{
+    SpecSource, check_default_config, check_libraries, default_config, read_quint,
+};
 use modelfuzz_core::Options;
 use modelfuzz_engine::model::Model;
 use modelfuzz_quint::QuintSpec;
@@ -27,9 +30,6 @@ use super::constants::{config_text, omission_note};
 use super::mapping;
 use super::names::distinct_names;
 use super::state::StateOutline;
-use crate::spec_source::{
-    SpecSource, check_default_config, check_libraries, default_config, read_quint,
-};
 use draft::Draft;
 pub use nodes::Nodes;
 use nodes::{DEFAULT_NODES, node_name};

@@ -9,7 +9,7 @@ fn the_project_is_found_from_its_directories() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     assert_eq!(FuzzProject::above(root).unwrap().root, PathBuf::new());
     assert_eq!(
-        FuzzProject::above(&root.join("src/check")).unwrap().root,
+        FuzzProject::above(&root.join("src/new")).unwrap().root,
         root
     );
 

@@ -452,6 +452,7 @@ fn an_execution_that_takes_too_long() {
 }
 
 /// libFuzzer's timer can interrupt a node, which has a simulated clock.
+#[cfg(feature = "raft_rs")]
 #[test]
 fn short_executions_do_not_trigger_a_libfuzzer_timeout() {
     let corpus = Corpus::new();

@@ -12,8 +12,11 @@ use modelfuzz_tla::{LoadError, Spec, load_modules};
 
 /// The files of a spec, read once and loaded by each worker.
 pub struct SpecSource {
+    /// Finds the modules, which for Quint are translations in memory.
     pub loader: Box<dyn Loader + Sync>,
+    /// The file name of the root module, for the loader.
     pub root: String,
+    /// The file name of the configuration, for the loader.
     pub config: String,
     warning: Option<String>,
 }

@@ -95,7 +95,7 @@ fn all_formats_have_the_expected_output() {
 
     // The expected files must not depend on line numbers in Rust code.
     let reason = &mut explanation.failure.as_mut().unwrap().reason;
-    let note = reason.find("note: the event was emitted at tests/explain/echo.rs:");
+    let note = reason.find("note: the event was emitted at crates/fuzzer/report/tests/explain/");
     reason.truncate(note.unwrap());
 
     let formats: [(&str, Render); 3] = [("html", html), ("txt", text), ("itf.json", itf)];

@@ -24,7 +24,7 @@ fn validate(logs: &[&str], options: &str) -> (String, String, ExitCode) {
     validate_in(
         directory.path(),
         logs,
-        &format!("docs/examples/logs/Lock.tla {options}"),
+        &format!("../../../docs/examples/logs/Lock.tla {options}"),
     )
 }
 
@@ -117,8 +117,8 @@ fn invalid_input_is_reported() {
             "error: 0.log: all lines are ignored\nhelp: ",
         ),
         (
-            "LOG0 --log-format=docs/examples/logs/Lock.cfg",
-            "error: docs/examples/logs/Lock.cfg: TOML parse error",
+            "LOG0 --log-format=../../../docs/examples/logs/Lock.cfg",
+            "error: ../../../docs/examples/logs/Lock.cfg: TOML parse error",
         ),
     ] {
         let (out, err, code) = validate(&["{\"event\": \"Lock\"}\n"], options);
@@ -153,7 +153,7 @@ fn a_log_is_never_evaluated_or_used_as_a_path() {
             let (out, err, code) = validate_in(
                 directory.path(),
                 &[&line],
-                "docs/examples/logs/Lock.tla LOG0",
+                "../../../docs/examples/logs/Lock.tla LOG0",
             );
             let output = out + &err;
             assert_ne!(code, ExitCode::SUCCESS, "{line}");
@@ -195,7 +195,7 @@ fn a_log_cannot_make_a_trace_spec_read_another_file() {
     assert_eq!(code, ExitCode::SUCCESS, "{err}");
 }
 
-const STALE_READ: &str = "docs/examples/histories/stale_read.edn";
+const STALE_READ: &str = "../../../docs/examples/histories/stale_read.edn";
 
 /// Checks histories. `LOG0` is a correct history with 3 calls, and `LOG1` is a truncated history.
 fn histories(arguments: &str) -> (String, String, ExitCode) {
@@ -220,7 +220,7 @@ fn each_verdict_for_a_history_has_its_own_exit_code() {
         ("LOG0", accepted, Exit::Success),
         (
             STALE_READ,
-            "rejected at docs/examples/histories/stale_read.edn:8",
+            "rejected at ../../../docs/examples/histories/stale_read.edn:8",
             Exit::Failure,
         ),
         (&sequential, "accepted", Exit::Success),
