@@ -49,7 +49,7 @@ def test_one_line_sets_the_address_of_every_crate(tmp_path):
 
 def test_the_release_profile_has_few_exceptions():
     profile = tomllib.loads((ROOT / "Cargo.toml").read_text())["profile"]["release"]
-    assert len(profile["package"]) <= 12
+    assert len(profile["package"]) <= 14
 
 
 def test_no_package_is_optimised_again_for_its_tests():

@@ -28,7 +28,7 @@ const UNOPTIMISED: &str =
     "opt-level = 0, debug = false, debug-assertions = false, incremental = false";
 
 /// The settings of libFuzzer, which scans its counters after each execution.
-const LIBFUZZER: &str = "opt-level = 2, debug = false";
+const LIBFUZZER: &str = "opt-level = 1, debug = false";
 
 /// The `test` profile of a workspace.
 pub struct TestProfile {
@@ -163,7 +163,7 @@ mod tests {
     fn everything_that_the_test_runs_is_optimised_except_what_is_reused() {
         assert_eq!(
             levels(NEW_PROJECT),
-            "clap=0 libfuzzer-sys=2 modelfuzz=3 modelfuzz-libfuzzer=0 shop=3 smoltcp=3 tempfile=3"
+            "clap=0 libfuzzer-sys=1 modelfuzz=3 modelfuzz-libfuzzer=0 shop=3 smoltcp=3 tempfile=3"
         );
     }
 

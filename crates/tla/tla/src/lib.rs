@@ -46,6 +46,7 @@
 //! [`parse_module`] and [`parse_expression`] return syntax trees ([`ast`]), and [`pretty`] prints
 //! them. The documentation of [`modelfuzz_syntax`] has examples.
 
+pub mod cold_sort;
 mod compile;
 mod difference;
 mod eval;

@@ -12,6 +12,7 @@ use modelfuzz_core::system::System;
 use modelfuzz_core::trace::Event;
 use modelfuzz_core::{Api, ApiSpec, Consistency};
 use modelfuzz_history::{ApiError, Call, Checker, Explanation, History, Monitor, Outcome, Verdict};
+use modelfuzz_tla::cold_sort;
 use modelfuzz_tla::shorten;
 
 use crate::failure::{Failure, ISOLATION, SEQUENTIAL, Signature};
@@ -190,9 +191,9 @@ impl CallCheck {
             .iter()
             .rposition(|call| call.number == *number);
         let index = index.expect("the explanation has all calls on the key");
-        explanation
-            .blocked
-            .sort_by_key(|blocked| blocked.step.call != index);
+        cold_sort::sort_by_key(&mut explanation.blocked, |blocked| {
+            blocked.step.call != index
+        });
 
         let (mut detail, mut reason) = (explanation.signature(), explanation.to_string());
         if let Observation::Failed { .. } = observation {

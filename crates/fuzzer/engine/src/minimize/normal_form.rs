@@ -14,6 +14,7 @@ use std::collections::BTreeSet;
 use modelfuzz_core::operation::Operations;
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::schedule::{Call, Choice, Schedule};
+use modelfuzz_tla::cold_sort;
 
 use super::Runner;
 use crate::failure::Signature;
@@ -71,7 +72,9 @@ pub fn normalize<R: Runner>(
 /// Lists the positions of the operations, starting with the most common one.
 fn by_frequency(operations: &Operations) -> Vec<usize> {
     let mut positions = Vec::from_iter(0..operations.len());
-    positions.sort_by_key(|&position| Reverse(operations[position].weight));
+    cold_sort::sort_by_key(&mut positions, |&position| {
+        Reverse(operations[position].weight)
+    });
     positions
 }
 

@@ -6,6 +6,7 @@ use super::literal_cache::LiteralCache;
 use super::{MappingError, ModelValues};
 use modelfuzz_bridge::{convert, node_value};
 use modelfuzz_core::trace::{Event, OBSERVATION, Text, Value};
+use modelfuzz_tla::cold_sort;
 use modelfuzz_tla::fast::{FastEvaluator, Word};
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::level::Level;
@@ -111,7 +112,7 @@ impl Mapping {
         }
 
         let mut names: Vec<&str> = self.by_name.keys().map(String::as_str).collect();
-        names.sort_unstable();
+        cold_sort::sort(&mut names);
         match nearest(name, names.iter().copied()) {
             Some(action) => format!("did you mean `{action}`?"),
             None => format!("the spec's actions are {}", names.join(", ")),
@@ -291,7 +292,7 @@ impl Converter {
 
         // The fields of a TLA+ record are sorted by name.
         let mut order: Vec<usize> = (0..names.len()).collect();
-        order.sort_by(|a, b| names[*a].cmp(&names[*b]));
+        cold_sort::sort_by(&mut order, |a, b| names[*a].cmp(&names[*b]));
 
         let names = fields.iter().map(|(name, _)| name.clone()).collect();
         self.shapes.push(RecordNames {

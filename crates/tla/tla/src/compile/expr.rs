@@ -3,6 +3,7 @@
 use std::cell::Cell;
 use std::rc::Rc;
 
+use crate::cold_sort;
 use crate::diagnostic::Diagnostic;
 use crate::resolve::tree::{self, Arg, Builtin, Callee, ExprKind, LetDef, LocalId};
 use crate::source::Span;
@@ -428,7 +429,7 @@ impl<'t> Compiler<'t> {
 
         // A record stores its values sorted by field name.
         let mut order: Vec<usize> = (0..fields.len()).collect();
-        order.sort_by_key(|index| &names[*index]);
+        cold_sort::sort_by_key(&mut order, |index| &names[*index]);
         let sorted = order.iter().map(|index| &fields[*index].1);
 
         let (codes, info) = self.exprs(sorted, env)?;

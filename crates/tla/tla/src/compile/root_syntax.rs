@@ -7,6 +7,7 @@
 use std::rc::Rc;
 
 use crate::ast::{self, Bound, Ident, OpName};
+use crate::cold_sort;
 use crate::hash::Map;
 use crate::resolve::part::Piece;
 use crate::resolve::tree::{
@@ -282,7 +283,7 @@ impl<'t> Writer<'_, 't> {
     fn name_in_root(&mut self, def: DefId, env: &Env<'t>, meaning: &Meaning<'t>) -> Option<OpName> {
         let mut candidates = Vec::new();
         self.collect_names(def, &self.compiler.tree.visible, &[], &[], &mut candidates);
-        candidates.sort_by_key(|candidate| candidate.qualifiers.len());
+        cold_sort::sort_by_key(&mut candidates, |candidate| candidate.qualifiers.len());
 
         for candidate in candidates {
             let mut root_env = Env::default();

@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 
+use crate::cold_sort;
 use crate::compile::ir::{Action, BranchId, Marked};
 use crate::value::Value;
 
@@ -35,7 +36,7 @@ impl Taken {
         }
 
         let mut branches = self.0.borrow()[len..].to_vec();
-        branches.sort_unstable();
+        cold_sort::sort(&mut branches);
         branches.dedup();
         branches.into()
     }

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::rc::Rc;
 
+use crate::cold_sort;
 use crate::compile::ir::{Bind, Binder, Expr, Kind, Site, Target};
 use crate::difference::Comparison;
 use crate::source::Span;
@@ -87,8 +88,9 @@ impl CulpritSites {
 
         // In a tie, the candidate that binds more names is the more specific one.
         self.candidates.push(candidate);
-        self.candidates
-            .sort_by_key(|found| (found.missed, Reverse((found.passed, found.bound.len()))));
+        cold_sort::sort_by_key(&mut self.candidates, |found| {
+            (found.missed, Reverse((found.passed, found.bound.len())))
+        });
         self.candidates.truncate(MAX_CANDIDATES);
     }
 

@@ -6,6 +6,7 @@
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
+use crate::cold_sort;
 use crate::compile::ir::{Expr, Pair, RegisterUpdate, Site};
 use crate::hash::Map;
 use crate::standard::{describe, java_property};
@@ -87,7 +88,7 @@ impl Registers {
             .iter()
             .map(|(index, value)| (*index, value.clone()))
             .collect();
-        values.sort_unstable_by_key(|(index, _)| *index);
+        cold_sort::sort_by_key(&mut values, |(index, _)| *index);
         values
     }
 

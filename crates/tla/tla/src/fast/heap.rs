@@ -8,6 +8,7 @@ use std::cmp::Ordering;
 use std::rc::Rc;
 
 use super::word::{Word, tag};
+use crate::cold_sort;
 use crate::hash::Map;
 use crate::value::{Record, Seq, Set, Shape, Symbol, Value, fingerprint};
 
@@ -70,7 +71,7 @@ impl Heap {
 
         // Ranks are faster to compare than strings.
         let mut order: Vec<&mut Name> = self.names.iter_mut().collect();
-        order.sort_by(|a, b| a.symbol.cmp(&b.symbol));
+        cold_sort::sort_by(&mut order, |a, b| a.symbol.cmp(&b.symbol));
         for (name, rank) in order.into_iter().zip(0..) {
             name.rank = rank;
         }

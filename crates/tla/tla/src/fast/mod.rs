@@ -36,6 +36,7 @@ mod tests;
 
 use std::rc::Rc;
 
+use crate::cold_sort;
 use crate::compile::ir::{ActionId, ExprId, Site};
 use crate::eval::{EvalError, Evaluator};
 use crate::hash::{Map, Set};
@@ -189,7 +190,7 @@ impl FastEvaluator {
             .iter()
             .map(|site| spec.span_of(*site))
             .collect();
-        spans.sort_by_key(|span| (span.file.0, span.start, span.end));
+        cold_sort::sort_by_key(&mut spans, |span| (span.file.0, span.start, span.end));
         spans.dedup();
         spans
     }

@@ -2,6 +2,7 @@
 
 use super::block::MAX_RECURSION;
 use super::{NotAPermutation, Record, Set, Symbol, Value};
+use crate::cold_sort;
 
 /// A permutation of model values, as returned by `TLC!Permutations`. Stores only the model values
 /// that change.
@@ -54,7 +55,7 @@ impl Permutation {
         // The moves are sorted, so that equal permutations have equal lists.
         let both = self.moves.iter().chain(&other.moves);
         let mut moved: Vec<&Symbol> = both.map(|(from, _)| from).collect();
-        moved.sort_unstable();
+        cold_sort::sort(&mut moved);
         moved.dedup();
 
         let mut moves = Vec::new();

@@ -9,6 +9,7 @@ use std::fmt;
 use modelfuzz_core::node::{NodeId, NodeSet};
 use modelfuzz_core::schedule::{Choice, NodeRef};
 use modelfuzz_core::system::Time;
+use modelfuzz_tla::cold_sort;
 
 use super::StablePhase;
 use crate::failure::Failure;
@@ -35,7 +36,7 @@ impl Outage {
     /// Lists each node once, in ascending order.
     pub fn nodes(&self) -> Vec<NodeId> {
         let mut nodes = [&self.down[..], &self.cut_off].concat();
-        nodes.sort_unstable();
+        cold_sort::sort(&mut nodes);
         nodes.dedup();
         nodes
     }

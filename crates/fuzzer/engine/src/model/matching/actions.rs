@@ -5,6 +5,7 @@ use std::rc::Rc;
 use modelfuzz_bridge::node_value;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::FaultAction;
+use modelfuzz_tla::cold_sort;
 use modelfuzz_tla::fast::Word;
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{Disjunct, DisjunctOptions, Spec};
@@ -95,7 +96,9 @@ impl Context<'_> {
             .prepare(self.spec, disjuncts.iter().map(|disjunct| disjunct.id), []);
 
         let mut actions = Vec::from_iter(disjuncts.into_iter().map(|it| self.action(it)));
-        actions.sort_by_key(|action| !action.disjunct.footprint.chooses_message);
+        cold_sort::sort_by_key(&mut actions, |action| {
+            !action.disjunct.footprint.chooses_message
+        });
         Ok(actions)
     }
 

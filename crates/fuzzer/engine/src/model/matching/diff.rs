@@ -1,6 +1,7 @@
 //! Describes how reported values differ from the spec's.
 
 use modelfuzz_core::trace::Value;
+use modelfuzz_tla::cold_sort;
 use modelfuzz_tla::fast::{Kind, Word};
 use modelfuzz_tla::nearest;
 
@@ -142,7 +143,7 @@ impl Diff {
                 for (name, item) in fields {
                     if is_struct && !known.contains(&**name) {
                         let mut names = Vec::from_iter(known.iter().map(String::as_str));
-                        names.sort_unstable();
+                        cold_sort::sort(&mut names);
                         let help = match nearest(name, names) {
                             Some(field) => format!("did you mean `{field}`?"),
                             None => "rename the field, or omit it with `#[serde(skip)]`; for a message, \
@@ -196,7 +197,7 @@ pub(super) fn kind_of(mut fields: Vec<(&str, &str)>) -> Option<String> {
     });
 
     // A subtype has the longer field name.
-    fields.sort_by_key(|(field, _)| (field.len(), *field));
+    cold_sort::sort_by_key(&mut fields, |(field, _)| (field.len(), *field));
     let tags = Vec::from_iter(fields.into_iter().map(|(_, tag)| tag));
     (!tags.is_empty()).then(|| tags.join("/"))
 }

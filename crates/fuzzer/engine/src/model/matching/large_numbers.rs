@@ -2,6 +2,7 @@
 //! hash or a timestamp in nanoseconds. The fast evaluator hides the parts of such values.
 
 use modelfuzz_core::trace::Value as Reported;
+use modelfuzz_tla::cold_sort;
 use modelfuzz_tla::fast::{FastEvaluator, Kind, Word};
 use modelfuzz_tla::value::{Set, Value};
 
@@ -42,7 +43,7 @@ fn quote_entries(function: &Value) -> Option<Value> {
         entries.push((quote_large_numbers(key), quote_large_numbers(value)));
     }
 
-    entries.sort();
+    cold_sort::sort(&mut entries);
     let (keys, values): (Vec<_>, Vec<_>) = entries.into_iter().unzip();
     Some(Value::function(Set::new(keys), values))
 }

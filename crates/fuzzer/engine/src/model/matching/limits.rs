@@ -3,6 +3,7 @@
 use std::cell::Cell;
 
 use modelfuzz_core::state::{FaultAction, Message, Trigger};
+use modelfuzz_tla::cold_sort;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef};
 
 use super::fields::{Observable, variable_names};
@@ -138,7 +139,7 @@ impl Search<'_, '_> {
             }
         }
 
-        choices.sort_unstable();
+        cold_sort::sort(&mut choices);
         choices.dedup();
         choices.windows(2).any(|pair| pair[0].0 == pair[1].0)
     }

@@ -4,6 +4,7 @@
 
 use std::ops::Range;
 
+use modelfuzz_tla::cold_sort;
 use modelfuzz_tla::fast::{StateRef, Word};
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{EvalError, State};
@@ -53,7 +54,7 @@ impl<'a> Search<'a, '_> {
         }
 
         // One false guard is a better explanation than several.
-        forbidden.sort_by_key(|step| (step.guards.len(), step.score));
+        cold_sort::sort_by_key(&mut forbidden, |step| (step.guards.len(), step.score));
         for step in forbidden {
             // A batch may pass the same guard several times.
             let guards = &self.context.matcher.relaxed[step.action]

@@ -10,6 +10,7 @@ use std::rc::Rc;
 
 use modelfuzz_core::state::{FaultAction, Trigger};
 use modelfuzz_tla::EvalError;
+use modelfuzz_tla::cold_sort;
 use modelfuzz_tla::fast::{StateRef, Word, bit};
 use modelfuzz_tla::hash::{Map, Set};
 use modelfuzz_tla::source::Span;
@@ -325,7 +326,7 @@ impl<'a, 'm> Search<'a, 'm> {
                 candidate.loose_ends(),
             )
         };
-        matches.sort_by_key(rank);
+        cold_sort::sort_by_key(&mut matches, rank);
         let best = rank(&matches[0]);
 
         if self.effort == Effort::Greedy {

@@ -4,6 +4,7 @@
 //! them.
 
 use super::Translator;
+use crate::cold_sort;
 use crate::compile::ir::{Action, Binder, Expr, Target};
 use crate::fast::code::{BACKTRACK, Op, Reg};
 
@@ -204,7 +205,7 @@ impl<'a> Translator<'a> {
 
     fn unchanged(&mut self, variables: &[u32]) {
         let mut variables = variables.to_vec();
-        variables.sort_unstable();
+        cold_sort::sort(&mut variables);
 
         // One operation handles consecutive variables.
         for run in variables.chunk_by(|one, next| one + 1 == *next) {

@@ -13,6 +13,7 @@ use super::code::{Code, Field, Label, Op, Reg, Unit};
 use super::heap::Heap;
 use super::registers::{COUNT, Registers};
 use super::word::Word;
+use crate::cold_sort;
 use crate::compile::ir::{self, Action, Expr, Program, Site, UnitId};
 use crate::hash::Map;
 use crate::value::Value;
@@ -450,7 +451,7 @@ impl<'a> Translator<'a> {
 
     fn clear_names(&mut self, mut names: Vec<Reg>) {
         names.retain(|name| self.facts.clear(*name));
-        names.sort_unstable();
+        cold_sort::sort(&mut names);
 
         // One operation handles consecutive registers.
         for run in names.chunk_by(|one, next| one + 1 == *next) {
