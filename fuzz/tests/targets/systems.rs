@@ -13,6 +13,7 @@ use std::fs;
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_testkit::browser;
 
 use crate::runner::{
     CRASH, Directory, FAILURE, Output, RANDOM, SUCCESS, UNKNOWN, USAGE, repository,
@@ -335,6 +336,37 @@ fn raft_rs() {
         ];
         assert!(oracles.contains(&oracle.as_str()), "{bug}: {oracle}");
     }
+}
+
+#[cfg(feature = "raft_rs")]
+#[test]
+fn the_report_of_the_readme_fits_on_one_screen() {
+    const SCRIPT: &str = r#"
+        const texts = (selector) => [...document.querySelectorAll(selector)]
+            .filter((node) => node.getBoundingClientRect().bottom <= innerHeight)
+            .map((node) => node.textContent);
+        const report = document.createElement("pre");
+        report.id = "report";
+        report.textContent = JSON.stringify({ rows: texts(".line"), labels: texts(".chart text") });
+        document.body.append(report);"#;
+
+    let directory = Directory::new();
+    directory.write("bug.txt", include_str!("schedules/raft_rs_555.txt"));
+    let replay = directory.run("raft_rs", "replay bug.txt --format=html", FAILURE);
+
+    let window = (1400, 1100);
+    let Some(report) = browser::run_script(&replay.stdout, SCRIPT, directory.path(), window, false)
+    else {
+        return;
+    };
+    let report: serde_json::Value = serde_json::from_str(&report).unwrap();
+
+    // The first row is the start.
+    let rows = report["rows"].as_array().unwrap();
+    assert_eq!(rows.len(), 1 + 12, "{report}");
+    assert!(rows[3].to_string().contains("BecomeLeader"), "{report}");
+    assert!(rows[12].to_string().contains("failure"), "{report}");
+    assert_eq!(report["labels"][0], "VoteRequest");
 }
 
 /// Fuzzes without a corpus until a bug is found, replays the input and lets libFuzzer minimise it.
