@@ -104,7 +104,7 @@ fn results_can_be_json_or_html() {
 fn invalid_input_is_reported() {
     for (options, expected) in [
         ("", "error: no log given\nhelp: "),
-        ("docs", "error: docs is a directory, expected a file\n"),
+        ("src", "error: src is a directory, expected a file\n"),
         ("no.log", "error: could not read no.log: "),
         ("- - --order=time", "error: `-` is given more than once"),
         (
