@@ -309,6 +309,16 @@ fn openraft() {
     output.reports("SendLate needs");
 }
 
+#[cfg(feature = "gossip")]
+#[test]
+fn the_example_of_the_readme_fails_as_shown() {
+    let output = Directory::new().run("gossip", "-seed=1 -runs=1000", CRASH);
+
+    let readme = fs::read_to_string(repository("README.md")).unwrap();
+    let shown = format!("gossip\nfailure: {}\n", output.failure());
+    assert!(readme.contains(&shown), "{output:#?}");
+}
+
 #[cfg(feature = "raft_rs")]
 const RAFT_RS_BUGS: &str = "--allow-bug=next_index_not_above_match";
 
