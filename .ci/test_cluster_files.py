@@ -10,7 +10,9 @@ import pytest
 from jsonschema import Draft7Validator
 
 ROOT = Path(__file__).resolve().parents[1]
-SCHEMA = json.loads((ROOT / "crates/servers/server/cluster.schema.json").read_text(encoding="utf-8"))
+SCHEMA = json.loads(
+    (ROOT / "crates/servers/server/cluster.schema.json").read_text(encoding="utf-8")
+)
 
 
 def errors(text: str, schema: dict = SCHEMA) -> list[str]:
