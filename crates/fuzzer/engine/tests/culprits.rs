@@ -69,6 +69,21 @@ fn an_empty_set_inside_of_a_condition_is_not_the_cause() {
 }
 
 #[test]
+fn a_signature_names_the_false_conjunct_below_a_quantifier() {
+    for (condition, conjunct) in [
+        (r"\A i \in 1..2 : i > 0 /\ other > i", "other > i"),
+        (r"\A i \in 1..2 : i > 1 /\ other > i", "i > 1"),
+        (
+            r"\A i \in 1..2 : i > 0 => \A k \in 1..2 : other < k /\ k <= i",
+            "k <= i",
+        ),
+    ] {
+        let signature = failure(condition, "").signature.detail;
+        assert_eq!(signature, format!("Step needs {conjunct}"));
+    }
+}
+
+#[test]
 fn parameters_show_their_own_values() {
     assert_eq!(
         explanation(r"\A <<i, k>> \in {<<1, 2>>} : Knows(k, i)"),

@@ -24,6 +24,9 @@ use super::recording::{
 /// The number of steps that reports show at the start and at the end of a long stable phase.
 const STABLE_STEPS: usize = 12;
 
+/// The length of the longest stable phase that reports show in full.
+pub(super) const MAX_STABLE_STEPS: usize = 3 * STABLE_STEPS;
+
 /// A description of the system that was run.
 #[derive(Clone, Debug, Default)]
 pub struct Subject {
@@ -210,7 +213,7 @@ impl Explanation {
             _ => self.steps.len(),
         };
 
-        if end - start <= 3 * STABLE_STEPS {
+        if end - start <= MAX_STABLE_STEPS {
             return 0..0;
         }
         start + STABLE_STEPS..end - STABLE_STEPS

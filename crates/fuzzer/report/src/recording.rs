@@ -7,7 +7,7 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::fault::{Fault, Role};
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::schedule::{Choice, LinkRef};
-use modelfuzz_core::state::StateReport;
+use modelfuzz_core::state::{StateReport, Trigger};
 use modelfuzz_core::system::{Applied, Moved, Movement};
 use modelfuzz_core::trace::{Event, Fields, Text, Value};
 use modelfuzz_engine::execution::{ModelState, Observer, Visit};
@@ -73,6 +73,12 @@ pub struct SpecStep {
 }
 
 impl RecordedEvent {
+    /// Returns whether this is the state that a node reports after it has received a message.
+    pub(super) fn is_delivery_report(&self) -> bool {
+        let report = self.event.report.as_ref();
+        report.is_some_and(|report| matches!(report.trigger, Trigger::Received(_)))
+    }
+
     /// Returns the line that introduces the changes of the step at `index`, if it needs one.
     pub(super) fn heading(&self, index: usize) -> Option<String> {
         let step = &self.steps[index];
@@ -144,6 +150,11 @@ impl Recording {
 }
 
 impl ReplayStep {
+    /// Returns whether a message has moved, or a node has emitted an event or reported a new state.
+    pub(super) fn has_change(&self) -> bool {
+        !self.movements.is_empty() || !self.events.is_empty()
+    }
+
     pub(super) fn new(number: usize, choice: Option<Choice>, done: bool) -> ReplayStep {
         ReplayStep {
             number,

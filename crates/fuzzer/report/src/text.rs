@@ -4,7 +4,7 @@
 use modelfuzz_core::system::Moved;
 use modelfuzz_tla::{shorten, state_changes};
 
-use super::explanation::{Explanation, SeeAlso};
+use super::explanation::{Explanation, MAX_STABLE_STEPS, SeeAlso};
 use super::recording::{RecordedEvent, ReplayStep, seconds};
 
 const VERBOSE_HINT: &str = "; --format=verbose shows all";
@@ -64,6 +64,22 @@ fn add_stable_phase(
             Some(time) => format!(", until {}", seconds(time)),
             None => String::new(),
         };
+
+        // If the system comes to a halt, its last steps often show why.
+        let active = steps
+            .iter()
+            .rposition(ReplayStep::has_change)
+            .map_or(0, |last| last + 1);
+        if failure.is_some() && (1..=MAX_STABLE_STEPS).contains(&active) {
+            push_line!(text, "the stable phase follows:");
+            add_steps(explanation, &steps[..active], false, text);
+            if active < steps.len() {
+                let rest = counted(steps.len() - active, "more choice");
+                push_line!(text, "      ({rest} without any change{until})");
+            }
+            return;
+        }
+
         let hint = match explanation.see_also {
             SeeAlso::VerboseFormat => VERBOSE_HINT,
             SeeAlso::HtmlReport => "; see the HTML report",
@@ -120,10 +136,15 @@ fn add_steps(
             push_line!(text, "{:>4}. {}", step.number, step.title());
         }
 
-        match step.folded_messages() {
-            Some(summary) if !shows_output => push_line!(text, "       {summary}"),
-            _ => add_messages(explanation, step, text),
+        let mut receipts = match step.folded_messages() {
+            Some(summary) if !shows_output => vec![(summary, false)],
+            _ => receipts(explanation, step),
         }
+        .into_iter();
+
+        // If each delivery has a report, its spec steps follow it directly.
+        let is_interleaved = step.events.iter().any(RecordedEvent::is_delivery_report);
+        add_receipts(&mut receipts, is_interleaved, text);
         for line in &step.client_messages {
             push_line!(text, "       {line}");
         }
@@ -135,12 +156,32 @@ fn add_steps(
         }
 
         for event in explanation.shown_events(step) {
-            add_event(explanation, event, text);
+            add_event(explanation, event, shows_output, text);
+            if event.is_delivery_report() {
+                add_receipts(&mut receipts, true, text);
+            }
+        }
+        add_receipts(&mut receipts, false, text);
+    }
+}
+
+/// Adds the remaining receipts, or only those up to the next delivery.
+fn add_receipts(
+    receipts: &mut impl Iterator<Item = (String, bool)>,
+    stops: bool,
+    text: &mut String,
+) {
+    for (line, is_delivery) in receipts {
+        push_line!(text, "       {line}");
+        if stops && is_delivery {
+            return;
         }
     }
 }
 
-fn add_messages(explanation: &Explanation, step: &ReplayStep, text: &mut String) {
+/// Returns a line for each message that a step delivers or loses, and whether it delivers it.
+fn receipts(explanation: &Explanation, step: &ReplayStep) -> Vec<(String, bool)> {
+    let mut lines = Vec::new();
     for movement in &step.movements {
         let verb = match movement.what {
             Moved::Delivered => "receives",
@@ -149,12 +190,19 @@ fn add_messages(explanation: &Explanation, step: &ReplayStep, text: &mut String)
         };
         if let Some(message) = explanation.message(movement.message) {
             let content = shorten(&message.content);
-            push_line!(text, "       {} {verb} {content}", message.to);
+            let line = format!("{} {verb} {content}", message.to);
+            lines.push((line, movement.what == Moved::Delivered));
         }
     }
+    lines
 }
 
-fn add_event(explanation: &Explanation, recorded: &RecordedEvent, text: &mut String) {
+fn add_event(
+    explanation: &Explanation,
+    recorded: &RecordedEvent,
+    shows_all: bool,
+    text: &mut String,
+) {
     let mark = if recorded.event.after_sync {
         " (after sync)"
     } else {
@@ -165,6 +213,10 @@ fn add_event(explanation: &Explanation, recorded: &RecordedEvent, text: &mut Str
     }
 
     for (index, step) in recorded.steps.iter().enumerate() {
+        if !shows_all && step.inferred.is_some() && step.before == step.after {
+            continue;
+        }
+
         if let Some(heading) = recorded.heading(index) {
             push_line!(text, "       {heading}");
         }

@@ -37,7 +37,7 @@ pub fn forbidden(event: &Event, conditions: &[FailedCondition], sources: &Source
         reason += &format!("in the closest of {count} possible model states\n");
     }
 
-    let signature = signature(format!("{name} needs {}", closest.text));
+    let signature = signature(format!("{name} needs {}", closest.cause()));
     Failure::new(signature, event.to_string(), reason)
 }
 
@@ -168,11 +168,13 @@ pub(crate) fn unhealed(
     sources: &SourceMap,
 ) -> Failure {
     let reason = format!(
-        "{wait}, but this is still false\n{}{state}{}",
-        describe(condition, sources),
-        more_time()
+        "{wait}, but this is still false\n{}{state}",
+        describe(condition, sources)
     );
-    Failure::of_liveness(&format!("{AFTER_HEALING} needs {}", condition.text), reason)
+    Failure::of_liveness(
+        &format!("{AFTER_HEALING} needs {}", condition.cause()),
+        reason,
+    )
 }
 
 /// Reports a fair action that was enabled but did not happen. `sees_losses` says whether the spec
@@ -207,9 +209,8 @@ pub(crate) fn unfulfilled(
     sources: &SourceMap,
 ) -> Failure {
     let reason = format!(
-        "{wait}, but this formula is still not satisfied\n{}in this state\n{variables}{}",
-        describe_requirement(requirement, sources),
-        more_time()
+        "{wait}, but this formula is still not satisfied\n{}in this state\n{variables}",
+        describe_requirement(requirement, sources)
     );
     Failure::of_liveness(&format!("{}{UNFULFILLED}", requirement.name), reason)
 }
@@ -233,7 +234,7 @@ fn describe_requirement(requirement: &Requirement, sources: &SourceMap) -> Strin
     text
 }
 
-fn more_time() -> String {
+pub(crate) fn more_time() -> String {
     format!("help: if the system needs more time, increase {STABLE_ROUNDS} in the spec")
 }
 

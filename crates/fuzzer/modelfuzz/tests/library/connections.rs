@@ -104,6 +104,6 @@ fn the_stable_phase_ends_when_the_nodes_are_idle() {
         .try_run();
 
     let text = error.unwrap_err().to_string();
-    assert!(text.contains("until they had nothing left to do"), "{text}");
+    assert!(text.contains("until they were idle"), "{text}");
     assert!(!text.contains("timeout"), "{text}");
 }

@@ -36,6 +36,8 @@ pub struct Culprit {
     pub span: Span,
     /// The names of the surrounding quantifiers, with the first values for which the part is false.
     pub bound: Vec<(Rc<str>, Value)>,
+    /// The source text of the innermost false conjunct below a quantifier, if the part lies in one.
+    pub conjunct: Option<String>,
     /// The source text and value of each operand, including those in the part's premises.
     pub values: Vec<(String, Value)>,
     /// The two sides of an equation between compound values.
@@ -56,6 +58,7 @@ pub struct Culprit {
 pub(super) struct CulpritSites {
     site: Site,
     pub bound: Bindings,
+    conjunct: Option<Site>,
     operands: Operands,
     candidates: Vec<CulpritSites>,
     omitted: usize,
@@ -133,6 +136,9 @@ impl CulpritSites {
         Culprit {
             span,
             bound: self.bound,
+            conjunct: self
+                .conjunct
+                .map(|site| spec.sources().text(spec.span_of(site)).to_owned()),
             values,
             compared,
             nearest,
@@ -287,6 +293,9 @@ impl<'r> Machine<'r> {
                 for (index, part) in parts.iter().enumerate() {
                     if !self.eval_bool(part)? {
                         found.passed += index;
+                        if !found.bound.is_empty() {
+                            found.conjunct = Some(part.site);
+                        }
                         if is_candidate {
                             found.missed += self.count_missed(&parts[index + 1..]);
                         }

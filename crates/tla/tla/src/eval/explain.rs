@@ -50,6 +50,15 @@ pub struct FailedCondition {
     pub other_candidates: Vec<Culprit>,
 }
 
+impl FailedCondition {
+    /// Returns the source text that tells this failure from others. For `\A i \in Node : up[i] /\ ok[i]`,
+    /// it is the false conjunct. For a condition without such conjuncts, it is the whole text.
+    pub fn cause(&self) -> &str {
+        let conjunct = self.culprit.as_ref().and_then(|it| it.conjunct.as_deref());
+        conjunct.unwrap_or(&self.text)
+    }
+}
+
 /// The search for the condition that disables an action.
 #[derive(Default)]
 pub(crate) struct Explanation {

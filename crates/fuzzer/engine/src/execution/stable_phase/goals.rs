@@ -5,7 +5,7 @@ use modelfuzz_core::system::Time;
 
 use super::StablePhase;
 use crate::failure::Failure;
-use crate::model::Model;
+use crate::model::{Model, failures};
 use modelfuzz_history::Call;
 
 /// The number of rounds for which `P` must hold to satisfy `<>[]P`.
@@ -156,6 +156,14 @@ impl Goals {
         unmet: Unmet,
         wait: &str,
     ) -> Result<(), Failure> {
+        let has_stalled = phase.rounds.has_stalled();
+        let with_help = |mut failure: Failure| {
+            if !has_stalled && !failure.is_setup_error() {
+                failure.reason += &failures::more_time();
+            }
+            failure
+        };
+
         // A fair action that never happens is the likely cause of all other unmet goals.
         let mut suspects = Vec::new();
         let mut property = None;
@@ -164,7 +172,7 @@ impl Goals {
                 if model.is_fairness(index) {
                     suspects.push((index, model.explain_requirement(index, wait)));
                 } else if property.is_none() {
-                    property = Some(model.explain_requirement(index, wait));
+                    property = Some(with_help(model.explain_requirement(index, wait)));
                 }
             }
         }
@@ -174,7 +182,7 @@ impl Goals {
             Unmet::Predicate => {
                 let model = phase.execution.checked_model_mut();
                 let model = model.expect("the model has the predicate");
-                Some(model.explain_unhealed(wait))
+                Some(with_help(model.explain_unhealed(wait)))
             }
             Unmet::Stream(call) => Some(explain_stream(&call, wait)),
             Unmet::Requirement => property,

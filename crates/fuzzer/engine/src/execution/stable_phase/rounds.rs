@@ -8,6 +8,7 @@ use modelfuzz_core::system::Time;
 
 use super::StablePhase;
 use crate::failure::Failure;
+use crate::model::Model;
 
 /// The maximum number of deliveries for the messages that the schedule has left in the network.
 const MAX_BACKLOG: usize = 1000;
@@ -29,12 +30,19 @@ pub(super) struct Rounds {
     /// The nodes whose turns have done nothing since the last effective choice.
     idle_nodes: Vec<NodeId>,
     is_idle: bool,
+    /// The number of rounds up to the last one with a pending timer, a delivery or a step of the spec.
+    busy: usize,
 }
 
 impl Rounds {
     /// Returns whether further rounds would change nothing.
     pub fn is_idle(&self) -> bool {
         self.is_idle
+    }
+
+    /// Returns whether the system has been idle for so long that more time would not help.
+    pub fn has_stalled(&self) -> bool {
+        self.is_idle || 2 * self.busy < self.count
     }
 
     /// Records that a choice had an effect.
@@ -58,7 +66,12 @@ impl StablePhase<'_> {
             return Ok(());
         }
 
-        match self.execution.system.status().time {
+        // Only a system with timers shows whether it has anything left to do.
+        let time = self.execution.system.status().time;
+        let is_waiting = !matches!(&time, Time::Timers { waiting, .. } if waiting.is_empty());
+        let position = self.execution.model().map(Model::position);
+
+        match time {
             Time::Ticks => self.tick_each_node()?,
             Time::Timers { waiting, .. } => self.fire_timer(waiting.first().copied())?,
             Time::ClusterTicks(_) => {
@@ -72,6 +85,9 @@ impl StablePhase<'_> {
         }
 
         self.rounds.count += 1;
+        if is_waiting || position != self.execution.model().map(Model::position) {
+            self.rounds.busy = self.rounds.count;
+        }
         Ok(())
     }
 
@@ -166,6 +182,7 @@ impl StablePhase<'_> {
             if !self.apply(delivery)? {
                 break;
             }
+            self.rounds.busy = self.rounds.count + 1;
         }
         Ok(())
     }
@@ -187,7 +204,9 @@ impl StablePhase<'_> {
         let seconds = |time: Duration| format!("for {:.1} simulated seconds", time.as_secs_f64());
 
         let how_long = match self.execution.system.status().time {
-            _ if self.rounds.is_idle => "until they had nothing left to do".to_owned(),
+            _ if self.rounds.has_stalled() => {
+                "until they were idle, with no message or timer pending".to_owned()
+            }
             Time::Ticks => format!("for {rounds} ticks"),
             Time::Timers { now, .. } if now > start.clock => seconds(now - start.clock),
             Time::Timers { .. } => format!("for {rounds} timeouts"),
