@@ -74,8 +74,6 @@ pub(crate) struct Driver {
     has_feedback: bool,
     /// The signature to preserve while libFuzzer minimises an input.
     original_signature: Option<OriginalSignature>,
-    /// The signatures of the undecided mismatches whose schedules have been stored.
-    undecided: Set<String>,
     leak_check: LeakCheck,
     log: Option<Log>,
     journal: Option<Journal>,
@@ -168,7 +166,6 @@ impl Driver {
                 .keep_going
                 .then(|| FailureSampler::new(line.artifacts.clone())),
             file,
-            undecided: Set::default(),
             loaded: Set::default(),
             runs_named_files,
             has_skipped_schedule: false,
@@ -260,12 +257,8 @@ impl Driver {
             return Ok(REJECT);
         }
 
-        if let Some(undecided) = self.runner.undecided() {
-            let is_waived = self.search.totals().ledger().waives(undecided);
-            if !is_waived && self.undecided.insert(undecided.signature.to_string()) {
-                self.status.clear();
-                report::undecided(undecided, input.bytes())?;
-            }
+        self.report_undecided(false)?;
+        if self.runner.undecided().is_some() {
             return Ok(REJECT);
         }
 
@@ -290,6 +283,15 @@ impl Driver {
             return Ok(REJECT);
         }
         Ok(ACCEPT)
+    }
+
+    /// Stores and prints the undecided schedules that the search has shortened.
+    fn report_undecided(&mut self, has_ended: bool) -> Result<(), CommandError> {
+        while let Some(undecided) = self.search.take_undecided(has_ended) {
+            self.status.clear();
+            report::undecided(undecided)?;
+        }
+        Ok(())
     }
 
     /// Runs the input's plan, or its bytes if it has none, and returns any failure.
@@ -641,6 +643,9 @@ pub(crate) extern "C" fn finish() {
     {
         driver.check_batch_for_leaks();
         driver.warn_if_nothing_is_new();
+        if let Err(error) = driver.report_undecided(true) {
+            warn(error);
+        }
         driver.status.clear();
         unknown = driver.report_missing();
         driver.report_end();

@@ -12,6 +12,7 @@ use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::failure::{CRASH, Failure, Signature};
 use modelfuzz_engine::regression::Script;
+use modelfuzz_engine::search::Undecided;
 use modelfuzz_report::{ExecutionLog, ReproFile};
 use modelfuzz_runner::bugs::Sighting;
 use modelfuzz_runner::child::{Message, has_parent, send};
@@ -69,15 +70,14 @@ fn context() -> &'static Context {
 }
 
 /// Stores and reports an input whose mismatch may or may not be a bug.
-pub(crate) fn undecided(mismatch: &Failure, input: &[u8]) -> Result<(), CommandError> {
+pub(crate) fn undecided(Undecided { schedule, mismatch }: Undecided) -> Result<(), CommandError> {
     let context = context();
-    let schedule = Schedule::from_bytes(input, context.choices);
     let path = context
         .artifacts
         .add_undecided(&context.file.clone().with_schedule(schedule))?;
 
     warn(format_args!(
-        "{}\nnote: the run goes on; the schedule is in {path}",
+        "{}\nnote: the schedule is in {path}",
         mismatch.reason
     ));
     Ok(())

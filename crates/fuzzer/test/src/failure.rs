@@ -7,6 +7,7 @@ use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::observer::Observer;
 use modelfuzz_engine::regression::Recorder;
 use modelfuzz_engine::runner::Runner;
+use modelfuzz_engine::search::Undecided;
 use modelfuzz_report::{
     ExecutionLog, Explanation, Recording, ReproFile, SeeAlso, Subject, html, quoted, text,
 };
@@ -134,7 +135,7 @@ fn how_to_continue(test: &RunningTest, target: &str, path: &Path) -> String {
 pub fn report_undecided(
     test: &RunningTest,
     runner: &Runner<'_>,
-    (mismatch, schedule): &(Failure, Schedule),
+    Undecided { schedule, mismatch }: &Undecided,
 ) -> String {
     let file = ReproFile::new(runner.target(), runner.options(), schedule).text();
     let reports = test.reports.as_ref();

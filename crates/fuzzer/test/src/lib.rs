@@ -17,10 +17,8 @@ use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::Duration;
 
-use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::{Owner, ScopedTarget, Target};
 use modelfuzz_engine::execution::SetUpError;
-use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::search::Search;
@@ -213,7 +211,7 @@ impl<'a> Test<'a> {
         test.progress.set(Activity::Starting);
         let mut runner = Runner::new(&self.target, &self.target.defaults())?;
         let preparation = test.timer.elapsed();
-        let (search, undecided) = self.search(&test, &mut runner)?;
+        let mut search = self.search(&test, &mut runner)?;
         let statistics = search.statistics();
 
         if replayed.count == 0 && statistics.executions == 0 {
@@ -239,7 +237,7 @@ impl<'a> Test<'a> {
 
         match search.totals().ledger().unknown(Scope::Search) {
             Some(mut reason) => {
-                if let Some(found) = undecided {
+                if let Some(found) = search.take_undecided(true) {
                     reason += &failure::report_undecided(&test, &runner, &found);
                 }
                 Err(TestError::Unknown(format!("{reason}{summary}")))
@@ -271,20 +269,16 @@ impl<'a> Test<'a> {
         }
     }
 
-    /// Also returns the first mismatch that could not be decided.
-    fn search(
-        &self,
-        test: &RunningTest,
-        runner: &mut Runner<'_>,
-    ) -> Result<(Search, Option<(Failure, Schedule)>), TestError> {
+    fn search(&self, test: &RunningTest, runner: &mut Runner<'_>) -> Result<Search, TestError> {
         let options = runner.options().clone();
         let mut search = runner.new_search(CoverageSource::default());
-        let mut undecided = None;
 
         // Without this factor, seed 1 would repeat most schedules of seed 0.
         let first_seed = self.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
         for run in 0.. {
-            if !self.budget.allows_run(run, test.timer.elapsed()) {
+            // Like minimising a failure, shortening an undecided schedule may exceed the number of runs.
+            let may_exceed = search.is_shortening() && matches!(self.budget, Budget::Runs(_));
+            if !may_exceed && !self.budget.allows_run(run, test.timer.elapsed()) {
                 break;
             }
             test.progress.set(Activity::Searching {
@@ -295,12 +289,6 @@ impl<'a> Test<'a> {
             let mut plan = search.plan(&[], options.max_choices, first_seed.wrapping_add(run));
             let mut failure =
                 runner.run_with(|execution| search.run(execution, &mut plan, &mut |_, _| {}))?;
-            if let Some(mismatch) = runner
-                .undecided()
-                .filter(|it| !search.totals().ledger().waives(it))
-            {
-                undecided.get_or_insert_with(|| (mismatch.clone(), plan.schedule().clone()));
-            }
             if failure.is_none() && run < determinism::REPEATED_SCHEDULES {
                 failure = determinism::check(runner, plan.schedule())?;
             }
@@ -322,7 +310,7 @@ impl<'a> Test<'a> {
             }
         }
 
-        Ok((search, undecided))
+        Ok(search)
     }
 
     fn with_environment(mut self) -> Result<Self, TestError> {

@@ -36,6 +36,7 @@ mod inputs;
 mod mutation;
 #[cfg(test)]
 mod tests;
+mod undecided;
 mod views;
 
 use std::ops::Range;
@@ -53,6 +54,8 @@ use budget::{Budget, Strategy};
 use feedback::{Feedback, Run, Tail};
 use inputs::Inputs;
 pub use mutation::{MutateBytes, Mutation, Mutator};
+use undecided::Shortener;
+pub use undecided::Undecided;
 use views::Views;
 
 /// The number of choices that a long prefix leaves for its tail, unless schedules are very short.
@@ -149,6 +152,7 @@ pub struct Search {
     prefix_check: PrefixCheck,
     /// The number of choices that the last execution took from `prefix`.
     used_prefix: usize,
+    shortener: Shortener,
     totals: Totals,
     executions: u64,
     checked: u64,
@@ -217,6 +221,7 @@ impl Search {
             tails_left: 0,
             prefix_check: PrefixCheck::Unneeded,
             used_prefix: 0,
+            shortener: Shortener::default(),
             totals: Totals::new(options, execution),
             executions: 0,
             checked: 0,
@@ -244,7 +249,13 @@ impl Search {
         let limit = limit.min(self.options.max_choices).max(1);
         self.inputs.offer(input);
 
-        let plan = if let Some(choices) = self.prefix_to_check(limit) {
+        let plan = if let Some((mut choices, needs_stable_phase)) = self.shortener.next() {
+            choices.truncate(limit);
+            Plan {
+                needs_stable_phase,
+                ..Plan::fixed(0, choices, Strategy::CheckOnly, rng)
+            }
+        } else if let Some(choices) = self.prefix_to_check(limit) {
             Plan::fixed(choices.len(), choices, Strategy::Archive, rng)
         } else {
             if self.tails_left == 0 {
@@ -524,12 +535,33 @@ impl Search {
     ) -> Result<(), Failure> {
         self.totals.end(execution, choices, result.as_ref().err());
 
+        if let Err(mismatch) = &result
+            && mismatch.is_undecided()
+            && !self.totals.ledger().waives(mismatch)
+        {
+            self.shortener.add(choices, mismatch);
+        }
+
         // A search that reports all features never plans, and every schedule would be recorded.
         if result.is_ok() && !self.features().is_empty() && !self.feedback.reports_all {
             self.inputs
                 .add(choices, self.feedback.archive.new_prefixes());
         }
         result
+    }
+
+    /// Returns whether the next plans shorten a schedule that was undecided.
+    pub fn is_shortening(&self) -> bool {
+        self.shortener.is_active()
+    }
+
+    /// Removes an undecided schedule that the search has finished shortening. Once the search `has_ended`,
+    /// that includes the one in progress. There is at most one for each signature.
+    pub fn take_undecided(&mut self, has_ended: bool) -> Option<Undecided> {
+        if has_ended {
+            self.shortener.finish();
+        }
+        self.shortener.take_finished()
     }
 
     /// Returns whether the last schedule's failure is a known one. Call this once after every
