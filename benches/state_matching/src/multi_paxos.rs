@@ -313,6 +313,8 @@ pub fn simulation(bug: Bug) -> Simulation<Replica> {
         .max_choices(60)
         .disable(&[ChoiceKind::Crash])
         .message_variable("msgs") // glue
+        .buffered_messages(&["PrepareReply", "AcceptReply"]) // glue
+        .unsent_messages(&["PrepareReply", "AcceptReply"]) // glue
         .known_failure("needs ~terminated", "the spec stops after its last command") // glue
         .waive(
             "conformance/undecided/remote-read",

@@ -158,5 +158,9 @@ impl Node for Paxos {
 }
 
 pub fn simulation(bug: Bug) -> Simulation<Paxos> {
-    Simulation::new("paxos", move |cx| Paxos::start(&bug, cx)).message_variable("msgs") // glue
+    Simulation::new("paxos", move |cx| Paxos::start(&bug, cx))
+        .message_variable("msgs") // glue
+        .buffered_messages(&["1b"]) // glue
+        .unsent_messages(&["1b", "2b"]) // glue
+        .waive("conformance/handled/2b", "the spec has no learners") // glue
 }

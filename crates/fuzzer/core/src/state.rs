@@ -129,6 +129,27 @@ pub struct Matching {
     pub message_variable: Option<&'static str>,
     /// The actions that model faults, in addition to those with a conventional name.
     pub fault_actions: Vec<(FaultAction, &'static str)>,
+    /// The kinds of message to which the default rules do not apply.
+    pub exceptions: Vec<(Exception, Text)>,
+}
+
+/// A way in which the code may treat a kind of message differently from the default.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Exception {
+    /// A node may handle such a message at any time after its delivery, or never.
+    Buffered,
+    /// A node need not send such a message. If it does not, no other node can handle it.
+    Unsent,
+}
+
+/// Formats the adjective, as in `buffered`.
+impl fmt::Display for Exception {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Exception::Buffered => "buffered",
+            Exception::Unsent => "unsent",
+        })
+    }
 }
 
 impl Matching {

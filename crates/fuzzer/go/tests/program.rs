@@ -234,7 +234,7 @@ fn the_state_is_compared_with_the_spec() {
     let config = ("Count.cfg", "CONSTANT Node = {n1, n2} INIT Init NEXT Next");
     let files = SpecFiles::new([("Count.tla", COUNT)], "Count.tla", config);
     let mut model = Model::load(&files, &[], &Options::default()).unwrap();
-    model.set_message_variable(Some("msgs"));
+    model.set_messages("msgs", &[]);
 
     for (test, expected) in [
         ("counts", None),

@@ -29,8 +29,9 @@ use modelfuzz_core::interned::permanent;
 use modelfuzz_core::obligation::Waiver;
 use modelfuzz_core::observation::declared;
 use modelfuzz_core::schedule::ChoiceKind;
-use modelfuzz_core::state::{FaultAction, Matching};
+use modelfuzz_core::state::{Exception, FaultAction, Matching};
 use modelfuzz_core::system::System;
+use modelfuzz_core::trace::Text;
 use modelfuzz_core::{
     ApiSpec, Description, Disabled, KnownFailure, Options, Owner, Profile, SpecFiles, Target,
     TargetError, TargetOption,
@@ -65,6 +66,20 @@ const OPTIONS: [TargetOption; 12] = [
         "",
         "spec variable that holds the messages, if the nodes report their state",
     )
+    .allow_in_schedules(),
+    TargetOption::new(
+        "buffered-messages",
+        "",
+        "kinds of message that a node may handle after their delivery, or never",
+    )
+    .list()
+    .allow_in_schedules(),
+    TargetOption::new(
+        "unsent-messages",
+        "",
+        "kinds of message that the spec may send although the code does not",
+    )
+    .list()
     .allow_in_schedules(),
     TargetOption::new(
         "fault-actions",
@@ -164,6 +179,7 @@ impl Target for SharedLibrary {
             matching: Matching {
                 message_variable,
                 fault_actions: fault_actions(options)?,
+                exceptions: exceptions(options),
             },
             operations: declaration.operations(),
             api,
@@ -282,6 +298,17 @@ fn fault_actions(options: &Options) -> Result<Vec<(FaultAction, &'static str)>, 
         actions.push((fault, permanent(name)));
     }
     Ok(actions)
+}
+
+fn exceptions(options: &Options) -> Vec<(Exception, Text)> {
+    let mut declared = Vec::new();
+    for (exception, option) in [
+        (Exception::Buffered, "buffered-messages"),
+        (Exception::Unsent, "unsent-messages"),
+    ] {
+        declared.extend(items(options, option).map(|kind| (exception, permanent(kind).into())));
+    }
+    declared
 }
 
 fn disabled(options: &Options) -> Result<Disabled, String> {

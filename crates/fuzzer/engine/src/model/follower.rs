@@ -1,7 +1,7 @@
 //! The three ways in which the model follows an execution.
 
-use modelfuzz_core::state::{Matching, STATE_EVENT, StateReport};
-use modelfuzz_core::trace::Event;
+use modelfuzz_core::state::{Exception, Matching, STATE_EVENT, StateReport};
+use modelfuzz_core::trace::{Event, Text};
 
 use super::matching::{History, Log, LogFollower, Matcher, Origin, StateFollower};
 use super::{Model, failures};
@@ -73,10 +73,12 @@ impl Model {
         self.matcher.configure(settings, known);
     }
 
-    /// Names the spec's message variable. Call this before the first state report.
-    pub fn set_message_variable(&mut self, name: Option<&'static str>) {
+    /// Names the spec's message variable, and declares the exceptions for kinds of message. Call this
+    /// before the first state report.
+    pub fn set_messages(&mut self, variable: &'static str, exceptions: &[(Exception, Text)]) {
         let settings = Matching {
-            message_variable: name,
+            message_variable: Some(variable),
+            exceptions: exceptions.to_vec(),
             ..Matching::default()
         };
         self.set_matching(settings, KnownFailures::default());

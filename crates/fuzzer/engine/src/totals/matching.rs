@@ -39,6 +39,17 @@ impl Totals {
             }
         }
 
+        for (kind, was_handled) in history.handled.iter().filter(|_| self.checks_spec) {
+            let name = format!("{CONFORMANCE}/handled/{kind}");
+            let claim = "a step of the spec handles such a message, which the code has received";
+            let help = "check whether the code ignores this message";
+            self.ledger
+                .declare(Obligation::new(&name, Need::Eventually, claim, help));
+            if *was_handled {
+                self.ledger.record(&name, &Checked::Held);
+            }
+        }
+
         for position in &history.tolerated {
             self.omissions[*position] += 1;
         }
@@ -52,6 +63,10 @@ impl Totals {
     }
 
     fn learn_actions(&mut self, matcher: &Matcher) {
+        self.reached
+            .exceptions
+            .extend(matcher.describe_exceptions());
+
         for (name, fault) in matcher.step_names() {
             self.reached.inferable.insert(name.to_owned());
             if fault.is_some() {

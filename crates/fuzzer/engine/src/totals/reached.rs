@@ -20,6 +20,8 @@ pub struct Reached {
     pub inferable: BTreeSet<String>,
     /// Those of them that are taken only when the simulation injects a fault.
     pub fault_actions: BTreeSet<String>,
+    /// The declared exceptions to the rules for messages, as lines such as `buffered messages: Vote`.
+    pub exceptions: BTreeSet<String>,
     /// The variables that no state report was compared with, or `None` without state reports.
     pub uncompared: Option<Vec<String>>,
     /// Whether a system that reports its state has returned results that no API spec checks.
@@ -47,6 +49,7 @@ impl Reached {
         self.taken.extend(other.taken);
         self.inferable.extend(other.inferable);
         self.fault_actions.extend(other.fault_actions);
+        self.exceptions.extend(other.exceptions);
         self.has_unchecked_results |= other.has_unchecked_results;
 
         match (&mut self.uncompared, other.uncompared) {
@@ -122,7 +125,7 @@ impl Reached {
         lines
     }
 
-    /// Returns lines on the fault actions and the results, if the system reports its state.
+    /// Returns lines on the results and the declarations, if the system reports its state.
     pub fn matching_notes(&self) -> Vec<String> {
         let mut lines = Vec::new();
         if self.has_unchecked_results {
@@ -137,6 +140,7 @@ impl Reached {
             let names = if names.is_empty() { "none" } else { &names };
             lines.push(format!("fault actions: {names}"));
         }
+        lines.extend(self.exceptions.iter().cloned());
         lines
     }
 

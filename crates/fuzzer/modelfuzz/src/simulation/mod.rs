@@ -14,7 +14,7 @@ use modelfuzz_core::observation::Observe;
 use modelfuzz_core::oracle::OracleKind;
 use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::schedule::{ChoiceKind, Configuration};
-use modelfuzz_core::state::{FaultAction, Matching};
+use modelfuzz_core::state::{Exception, FaultAction, Matching};
 use modelfuzz_core::system::System;
 use modelfuzz_core::{
     Api, Description, KnownFailure, Liveness, Options, Profile, SpecFiles, Target, TargetError,
@@ -248,6 +248,42 @@ impl<N> Simulation<N> {
     /// [`Node::spec_messages`](crate::Node::spec_messages) translates their messages.
     pub fn message_variable(mut self, name: &'static str) -> Self {
         self.matching.message_variable = Some(name);
+        self
+    }
+
+    /// Declares the kinds of message that a node may handle later than their delivery, or never:
+    ///
+    /// ```ignore
+    /// simulation.buffered_messages(&["Promise"])
+    /// ```
+    ///
+    /// By default, a message counts as handled at its delivery if that fits the node's state, and otherwise
+    /// as lost. A kind is the value of the spec message's `type` field, or `"message"` if it has none.
+    /// A failure that this declaration would resolve names it.
+    ///
+    /// State matching can no longer notice that the code ignores one of these messages.
+    pub fn buffered_messages(self, kinds: &[&'static str]) -> Self {
+        self.with_exception(Exception::Buffered, kinds)
+    }
+
+    /// Declares the kinds of message that the spec may send although the code does not:
+    ///
+    /// ```ignore
+    /// simulation.unsent_messages(&["Promise"])
+    /// ```
+    ///
+    /// Use this if a node addresses such a message to itself, or exchanges it with a process that the
+    /// simulation lacks, and the message does not name its receiver. No other node can handle an unsent
+    /// message. Kinds are named as in [`Simulation::buffered_messages`].
+    ///
+    /// State matching can no longer notice that the code omits one of these messages.
+    pub fn unsent_messages(self, kinds: &[&'static str]) -> Self {
+        self.with_exception(Exception::Unsent, kinds)
+    }
+
+    fn with_exception(mut self, exception: Exception, kinds: &[&'static str]) -> Self {
+        let declared = kinds.iter().map(|kind| (exception, (*kind).into()));
+        self.matching.exceptions.extend(declared);
         self
     }
 

@@ -46,6 +46,7 @@ struct ReachedFields {
     actions: Vec<(String, Vec<String>)>,
     inferable: BTreeSet<String>,
     fault_actions: BTreeSet<String>,
+    exceptions: BTreeSet<String>,
     uncompared: Option<Vec<String>>,
     has_unchecked_results: bool,
     hides_actions: bool,

@@ -165,8 +165,12 @@ impl<'t> Compiler<'t> {
 
         let mut open = self.disjunct.take().expect("a disjunct is being compiled");
         let pin_slots = Vec::from_iter(pins.iter().map(|pin| pin.slot));
-        open.footprint
-            .analyse(self.program, &action, &pin_slots, variables(&info));
+        open.footprint.analyse(
+            self.program,
+            &action,
+            (open.inbox, &pin_slots),
+            variables(&info),
+        );
 
         let extra @ [pattern, _] = [self.frame.slot(), self.frame.slot()];
         let slots = [

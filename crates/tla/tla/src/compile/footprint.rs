@@ -18,6 +18,8 @@ pub struct Footprint {
     pub closed_sets: Vec<(Span, Value)>,
     /// Whether it chooses a message from the message variable.
     pub chooses_message: bool,
+    /// The variables on whose content it depends, other than by choosing a message or by updating them.
+    pub inspected: u64,
     /// Whether a pattern narrows the messages that it sends.
     pub uses_pattern: bool,
     /// The variables that its guards, branches and quantifier bounds read.
@@ -110,7 +112,7 @@ impl Footprint {
         &mut self,
         program: &Program,
         action: &Action,
-        pins: &[SlotId],
+        (inbox, pins): (SlotId, &[SlotId]),
         reads: u64,
     ) {
         let mut analysis = Analysis {
@@ -118,6 +120,7 @@ impl Footprint {
             everything: reads,
             footprint: self,
             chosen: pins.iter().map(|pin| (*pin, 0)).collect(),
+            inbox,
             pins,
             indices: Vec::new(),
             equal: Vec::new(),
@@ -163,6 +166,8 @@ struct Analysis<'a> {
     program: &'a Program,
     footprint: &'a mut Footprint,
     everything: u64,
+    /// The messages that the caller lets the action choose.
+    inbox: SlotId,
     pins: &'a [SlotId],
     /// The names that the action chooses, each with the variables that its set reads.
     chosen: Map<SlotId, u64>,
@@ -197,13 +202,13 @@ impl Analysis<'_> {
                 self.action(body);
             }
             Action::If(parts) => {
-                self.footprint.branches |= self.expr(&parts.0).reads();
+                self.footprint.branches |= self.inspect(&parts.0);
                 self.action(&parts.1);
                 self.action(&parts.2);
             }
             Action::Case(arms, other, _) => {
                 for (condition, arm) in arms {
-                    self.footprint.branches |= self.expr(condition).reads();
+                    self.footprint.branches |= self.inspect(condition);
                     self.action(arm);
                 }
                 if let Some(other) = other {
@@ -213,6 +218,7 @@ impl Analysis<'_> {
             Action::Let(_, body) | Action::Marked(_, body) => self.action(body),
             Action::All(..) | Action::Compose(..) | Action::Call(..) | Action::Named(_) => {
                 self.footprint.branches |= self.opaque().reads();
+                self.footprint.inspected |= self.everything;
                 self.footprint.with_new_records |= self.everything;
             }
         }
@@ -225,9 +231,26 @@ impl Analysis<'_> {
                 .push((self.span(set), value.clone()));
         }
 
-        let reads = self.expr(set).reads();
+        let reads = if self.is_inbox(set) {
+            self.expr(set).reads()
+        } else {
+            self.inspect(set)
+        };
         self.footprint.bounds |= reads;
         reads
+    }
+
+    /// Returns whether a set was narrowed to the messages that the action may choose.
+    fn is_inbox(&self, set: &Expr) -> bool {
+        matches!(&set.kind, Kind::Binary(_, sets)
+            if matches!(sets[0].kind, Kind::Slot(slot) if slot == self.inbox))
+    }
+
+    /// Returns the variables that an expression reads, and records that the step depends on them.
+    fn inspect(&mut self, expr: &Expr) -> u64 {
+        let uses = self.expr(expr);
+        self.footprint.inspected |= uses.direct;
+        uses.reads()
     }
 
     fn span(&self, expr: &Expr) -> Span {
@@ -235,7 +258,7 @@ impl Analysis<'_> {
     }
 
     fn guard(&mut self, guard: &Expr) {
-        let (span, reads) = (self.span(guard), self.expr(guard).reads());
+        let (span, reads) = (self.span(guard), self.inspect(guard));
         for (_, known) in self.footprint.guards.iter_mut().filter(|it| it.0 == span) {
             *known |= reads;
         }
@@ -275,6 +298,7 @@ impl Analysis<'_> {
         }
 
         let uses = self.expr(value);
+        self.footprint.inspected |= uses.direct & !own;
         if uses.has_field {
             self.footprint.with_fields |= own;
         }
@@ -401,6 +425,7 @@ impl Analysis<'_> {
         for (name, value) in names.iter().zip(values) {
             let uses = self.expr(value);
             all.add(uses);
+            self.footprint.inspected |= uses.direct;
             fields.push(RecordField {
                 name: name.clone(),
                 constant: match self.index(value) {

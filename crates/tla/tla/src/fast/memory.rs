@@ -82,6 +82,13 @@ impl FastEvaluator {
         self.add_state(&words)
     }
 
+    /// Adds a copy of a state in which one variable has another value.
+    pub fn with_value(&mut self, state: StateRef, variable: usize, value: Word) -> StateRef {
+        let mut words = self.values(state).to_vec();
+        words[variable] = value;
+        self.add_state(&words)
+    }
+
     /// Adds words that begin with the variables of a state.
     pub(super) fn add_state(&mut self, words: &[Word]) -> StateRef {
         let place = self.machine.heap.add_words(words);

@@ -60,6 +60,10 @@ impl Arguments {
         Arguments(all)
     }
 
+    pub fn set_inbox(&mut self, inbox: Word) {
+        self.0[0] = inbox;
+    }
+
     pub fn skip_guards(&mut self, context: &mut Context<'_>, guards: impl Iterator<Item = usize>) {
         let guards = guards.map(|guard| Value::Int(guard as i64));
         self.0[1] = context.evaluator.add(&Value::set(guards.collect()));

@@ -132,7 +132,31 @@ impl Comparer<'_> {
             }
         }
 
-        self.distance(reported, word) == 0
+        match (reported, self.evaluator.kind(word)) {
+            (Value::Seq(items) | Value::Set(items), Kind::Set) => self.matches_set(items, word),
+            (Value::Seq(_) | Value::Set(_) | Value::Record(_), _) => {
+                let mut is_match = true;
+                let has_parts = self.align(reported, word, &mut |_, reported, word| {
+                    is_match = is_match
+                        && reported
+                            .zip(word)
+                            .is_some_and(|it| self.matches(it.0, it.1));
+                });
+                has_parts && is_match
+            }
+            _ => self.distance(reported, word) == 0,
+        }
+    }
+
+    fn matches_set(self, items: &[Value], set: Word) -> bool {
+        let elements = self.evaluator.parts(set);
+        let has_element = |item| elements.iter().any(|element| self.matches(item, *element));
+        let has_item = |element: &Word| items.iter().any(|item| self.matches(item, *element));
+
+        // Both lists are often sorted.
+        let mut pairs = items.iter().zip(elements);
+        (items.len() == elements.len() && pairs.all(|(item, element)| self.matches(item, *element)))
+            || (elements.iter().all(has_item) && items.iter().all(has_element))
     }
 
     /// Measures how much two values differ. Zero means that they match.

@@ -3,6 +3,8 @@
 //! That can happen in two ways. A greedy search may have guessed the wrong value for something that
 //! is not reported, or a power failure may have undone steps whose writes were not synced.
 
+use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -47,9 +49,16 @@ enum Setback {
     /// An earlier guess within this focus may have been wrong.
     Reconsider(Focus),
     /// No alternative is left to try.
-    Mismatch(Failure),
-    /// The same, but this read of another node's state may be the cause.
-    RemoteRead(Failure, String),
+    Mismatch(Mismatch),
+}
+
+/// A report that the spec cannot explain.
+pub(super) struct Mismatch {
+    failure: Failure,
+    /// The read of another node's state that may be the cause.
+    remote_read: Option<String>,
+    /// The kinds of the messages without a receiver that the search has sent in vain.
+    omitted: BTreeSet<Rc<str>>,
 }
 
 impl Search<'_, '_> {
@@ -63,11 +72,11 @@ impl Search<'_, '_> {
             return Ok(Setback::Reconsider(focus));
         }
 
-        let failure = self.reject(belief, &causes)?;
-        Ok(match self.remote_read(&causes) {
-            Some(read) => Setback::RemoteRead(failure, read),
-            None => Setback::Mismatch(failure),
-        })
+        Ok(Setback::Mismatch(Mismatch {
+            failure: self.reject(belief, &causes)?,
+            remote_read: self.remote_read(&causes),
+            omitted: self.omitted_kinds(),
+        }))
     }
 }
 
@@ -114,7 +123,11 @@ impl StateFollower<'_> {
         self.matcher
             .budget
             .open(history.allowance, &self.stepper.evaluator);
-        let result = self.extend(history, Observation { report, hints }, observer);
+        let seen = Observation { report, hints };
+        let result = match self.extend(history, seen, observer) {
+            Ok(Some(mismatch)) => Err(self.judge(history, seen, mismatch)),
+            other => other.map(drop),
+        };
         history.allowance = self.matcher.budget.close(&self.stepper.evaluator);
 
         let states = &history.belief.states;
@@ -134,16 +147,35 @@ impl StateFollower<'_> {
         result
     }
 
-    fn extend(
+    /// Turns a mismatch into a failure, with the help that it calls for.
+    fn judge(&mut self, history: &History, seen: Observation<'_>, mismatch: Mismatch) -> Failure {
+        let mut failure = mismatch.failure;
+        if failure.is_setup_error() || self.matcher.known.position(&failure.signature).is_some() {
+            return failure;
+        }
+
+        if let Some(help) = self.suggest_exceptions(history, seen, &mismatch.omitted) {
+            failure.reason = format!("{}\n{help}", failure.reason.trim_end());
+            return failure;
+        }
+
+        match mismatch.remote_read {
+            Some(read) => self.qualify(history, seen, failure, &read),
+            None => failure,
+        }
+    }
+
+    /// Explains a report, and goes back if necessary. Returns the mismatch if nothing helps.
+    pub(super) fn extend(
         &mut self,
         history: &mut History,
         seen: Observation<'_>,
         observer: &mut dyn Observer,
-    ) -> Result<(), Failure> {
+    ) -> Result<Option<Mismatch>, Failure> {
         let mut effort = Effort::Greedy;
         loop {
             if self.undo_unsynced(history, seen, effort, observer)? {
-                return Ok(());
+                return Ok(None);
             }
 
             let mut setback = None;
@@ -152,15 +184,12 @@ impl StateFollower<'_> {
                 Ok(())
             };
             if self.advance_or(history, seen, effort, observer, examine)? {
-                return Ok(());
+                return Ok(None);
             }
 
             match setback.expect("the search has failed") {
                 Setback::Reconsider(focus) => self.reconsider(history, focus)?,
-                Setback::Mismatch(failure) => return Err(failure),
-                Setback::RemoteRead(failure, read) => {
-                    return Err(self.qualify(history, seen, failure, &read));
-                }
+                Setback::Mismatch(mismatch) => return Ok(Some(mismatch)),
             }
             effort = Effort::Thorough;
         }
@@ -244,6 +273,7 @@ impl StateFollower<'_> {
                 prefix.entries.push(Rc::new(Entry {
                     before: prefix.belief.clone(),
                     is_undone: true,
+                    fates: RefCell::default(),
                     ..Entry::clone(entry)
                 }));
             } else if !self.advance(prefix, entry.observation(), effort, &mut ())? {
@@ -309,6 +339,7 @@ impl StateFollower<'_> {
             reported: after.reported.clone(),
             before: std::mem::replace(&mut history.belief, after),
             is_undone: false,
+            fates: RefCell::default(),
         }));
         Ok(true)
     }
@@ -358,6 +389,10 @@ impl StateFollower<'_> {
 
         let mut paths =
             Vec::from_iter(matches.iter().take(limit).map(|index| search.steps(*index)));
+        if let Some(first) = paths.first_mut() {
+            first.handled = search.handled_kinds(matches[0]);
+        }
+
         let evaluator = &mut self.stepper.evaluator;
         if evaluator.size() > size + MIN_COMPACTED {
             let steps = paths.iter_mut().flat_map(|path| &mut path.steps);
@@ -399,6 +434,13 @@ impl StateFollower<'_> {
         history
             .tolerated
             .extend(path.omitted.iter().filter_map(|it| it.accepted));
+
+        for (kind, is_handled) in &path.handled {
+            match history.handled.get_mut(kind) {
+                Some(known) => *known |= is_handled,
+                None => _ = history.handled.insert(kind.clone(), *is_handled),
+            }
+        }
 
         // Nothing tells such a report's faults from its other steps.
         if report.trigger == Trigger::Unknown {

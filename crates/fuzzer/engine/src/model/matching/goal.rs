@@ -43,12 +43,14 @@ pub(super) struct Goal<'a> {
 }
 
 /// One of the [`Goal::inputs`], with the spec messages that match it.
-pub(super) type Input<'a> = (&'a Message, Vec<Word>);
+pub(super) type Input<'a> = (&'a Message, Vec<Packet>);
 
 /// A spec state that the search has reached, and how much of the report its path explains.
 #[derive(Clone)]
 pub(super) struct Candidate<'a> {
     pub state: StateRef,
+    /// The index of the state in the belief from which the path starts.
+    pub source: usize,
     /// The previous candidate's index, and the action that leads from there to here.
     pub step: Option<(usize, Rc<str>)>,
     /// The cost of the detours on the path.
@@ -68,6 +70,18 @@ pub(super) struct Candidate<'a> {
     pub inputs: Rc<[Input<'a>]>,
     /// The number of inputs and faults that no step has handled yet.
     pub unhandled: usize,
+    /// The inputs that a step has handled, as a bit set.
+    pub handled: u128,
+    /// The inputs that are lost, rather than buffered, unless the path handles them.
+    pub perishable: u128,
+    /// How many inputs a match may lose.
+    pub may_lose: u32,
+    /// Whether the whole path could have preceded the delivery, because no report would show it.
+    pub is_quiet: bool,
+    /// Whether a step has used a message from an earlier report.
+    pub uses_earlier: bool,
+    /// Whether the path is a match, followed by steps that can be left to the report that needs them.
+    pub is_overrun: bool,
     pub hints_left: usize,
     /// The messages that the path has sent, and that the node may have handled itself.
     pub loopback: Vec<Word>,
@@ -78,19 +92,27 @@ pub(super) struct Candidate<'a> {
     pub consumed: usize,
 }
 
-/// What the next step must do. Sending a message that the code did not is pointless unless the node
-/// receives it.
+/// What the next step must do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Sequel {
     Any,
+    /// Release a message that the node has staged for itself.
     Release,
+    /// Receive the message that the node has just sent to itself. Sending it would otherwise be pointless.
     Receive,
+    /// Use one of the report's inputs.
+    Input,
 }
 
 impl Candidate<'_> {
-    /// Returns whether the path explains the report. The code is free to ignore its input.
+    /// Returns whether the path explains the report.
     pub fn is_match(&self) -> bool {
-        self.mismatches() == 0
+        self.mismatches() == 0 && self.lost() <= self.may_lose
+    }
+
+    /// Counts the inputs that are lost if the path ends here.
+    pub fn lost(&self) -> u32 {
+        (self.perishable & !self.handled).count_ones()
     }
 
     /// Counts the fields, messages and events that are unexplained.
@@ -114,10 +136,7 @@ impl Candidate<'_> {
 
     /// Counts the messages that the code has yet to send.
     pub fn debts(&self) -> usize {
-        self.omitted
-            .iter()
-            .filter(|it| it.accepted.is_none())
-            .count()
+        self.omitted.iter().filter(|it| !it.is_excused).count()
     }
 
     /// Returns the report's messages that the spec has neither sent nor staged.
@@ -137,14 +156,16 @@ impl Candidate<'_> {
         fields.fold(messages, u64::saturating_add)
     }
 
-    /// Returns the inputs that the next step may handle. A batch is handled in order.
-    pub fn next_inputs(&self, counts_copies: bool) -> &[Input<'_>] {
-        if !counts_copies {
-            return &self.inputs;
-        }
+    /// Lists the inputs that the next step may use, with their positions. A message stays in a set when
+    /// it is handled, so several steps may use it.
+    pub fn usable_inputs(&self, counts_copies: bool) -> impl Iterator<Item = (usize, &Input<'_>)> {
+        let all = self.inputs.iter().enumerate();
+        all.filter(move |(at, _)| !counts_copies || self.handled & 1 << at == 0)
+    }
 
-        let next = self.inputs.len().saturating_sub(self.unhandled);
-        &self.inputs[next..self.inputs.len().min(next + 1)]
+    /// Returns the position of the input that is next if a batch is handled in order.
+    pub fn next_input(&self) -> usize {
+        (u128::BITS - self.handled.leading_zeros()) as usize
     }
 }
 
@@ -209,7 +230,7 @@ impl<'a> Goal<'a> {
     pub fn start(
         &self,
         context: &mut Context<'_>,
-        source: &Hypothesis,
+        (index, source): (usize, &Hypothesis),
         effort: Effort,
     ) -> Result<Candidate<'a>, EvalError> {
         let mut distances = SmallVec::with_capacity(self.fields.len());
@@ -225,6 +246,7 @@ impl<'a> Goal<'a> {
             .is_some_and(|fault| !fault.affects_network() && context.matcher.models(fault));
         let mut start = Candidate {
             state: source.checked.state,
+            source: index,
             step: None,
             cost: 0,
             hidden_cost: 0,
@@ -234,6 +256,12 @@ impl<'a> Goal<'a> {
             staged: Staged::default(),
             omitted: source.omitted.clone(),
             unhandled: usize::from(is_node_fault),
+            handled: 0,
+            perishable: 0,
+            may_lose: 0,
+            is_quiet: true,
+            uses_earlier: false,
+            is_overrun: false,
             inputs: Rc::default(),
             hints_left: self.hints.len(),
             loopback: Vec::new(),
@@ -295,12 +323,13 @@ impl<'a> Goal<'a> {
         // A message that omits a field may fit hundreds in a bag, and the first one usually works.
         let is_lazy = effort == Effort::Greedy && network.counts_copies;
         let mut inputs = Vec::new();
-        for message in self.inputs {
+        for message in self.inputs.iter().take(MAX_SENT) {
             let copies = self.inputs.iter().filter(|other| *other == message);
             let limit = if is_lazy { copies.count() } else { usize::MAX };
-            let contents = Vec::from_iter(find(message).take(limit).map(|packet| packet.content));
-            if !contents.is_empty() {
-                inputs.push((message, contents));
+            let matching = Vec::from_iter(find(message).take(limit).copied());
+            if let Some(first) = matching.first() {
+                start.perishable |= u128::from(self.must_handle(context, first)) << inputs.len();
+                inputs.push((message, matching));
             }
         }
 

@@ -2,11 +2,17 @@
 //!
 //! An event names a step that must be among those that lead to the next reported state.
 
-use modelfuzz_core::trace::Event;
+use std::rc::Rc;
+
+use modelfuzz_core::trace::{Event, Value};
 use modelfuzz_tla::ActionId;
 use modelfuzz_tla::fast::Word;
+use modelfuzz_tla::value::Value as Tla;
 
 use super::Matcher;
+use super::compare::is_collection;
+use super::obstacle::MAX_DOMAIN;
+use super::search::Search;
 use crate::failure::Failure;
 use crate::model::failures;
 use crate::model::stepper::Stepper;
@@ -23,6 +29,39 @@ pub(super) enum HintedSteps {
     Actions(Vec<(usize, Vec<(usize, Word)>)>),
     /// An operator that is not a disjunct of the next-state relation, with all its arguments.
     Operator(ActionId, Vec<Word>),
+}
+
+impl Search<'_, '_> {
+    /// Returns the spec's value for a field of a hint, if the field matches a message or an element of its
+    /// parameter's domain. The field is then read like a state, so that a list may stand for a set.
+    pub fn read_field(
+        &mut self,
+        index: usize,
+        hint: &Hint,
+        (name, domain): &(Rc<str>, Option<Tla>),
+    ) -> Option<Word> {
+        let field = hint.event.field(name).filter(|it| is_collection(it))?;
+
+        let mut values = Vec::new();
+        if let Some(domain) = domain {
+            let elements = domain.enumerate(MAX_DOMAIN).ok()?;
+            values.extend(elements.iter().map(|it| self.context.evaluator.add(it)));
+        } else if let (Some(network), Value::Record(_)) = (self.context.matcher.network, field) {
+            // If the field omits a part of the message, the input is the most likely of several matches.
+            let candidate = &self.candidates[index];
+            let inputs = candidate
+                .inputs
+                .iter()
+                .flat_map(|(_, matching)| matching.iter().copied());
+            let packets = network.packets(self.context.comparer(), candidate.state);
+            values.extend(inputs.chain(packets).map(|packet| packet.content));
+        }
+
+        let comparer = self.context.comparer();
+        values
+            .into_iter()
+            .find(|value| comparer.matches(field, *value))
+    }
 }
 
 impl Stepper {

@@ -1,5 +1,6 @@
 //! An execution's reports, and the spec states that explain them.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -7,7 +8,9 @@ use std::sync::Arc;
 use modelfuzz_core::state::{StateReport, Trigger};
 use modelfuzz_core::trace::Value;
 use modelfuzz_tla::fast::StateRef;
+use modelfuzz_tla::hash::Map;
 
+use super::fate::Fate;
 use super::fields::{Part, Reported};
 use super::hints::Hint;
 use super::limits::Allowance;
@@ -62,6 +65,8 @@ pub(super) struct Entry {
     pub reported: Rc<Reported>,
     /// Whether a power failure has undone the report's steps.
     pub is_undone: bool,
+    /// Caches the fates of messages as of this report.
+    pub fates: RefCell<Map<u64, Fate>>,
 }
 
 impl Entry {
@@ -92,6 +97,8 @@ pub struct History {
     pub tolerated: BTreeSet<usize>,
     /// The names of the messages that the code could have left unsent, and whether it has sent one.
     pub unsent: BTreeMap<String, bool>,
+    /// The kinds of message that have been delivered, and whether a step has handled one.
+    pub handled: BTreeMap<String, bool>,
     /// The steps that look like crashes or restarts, although they are not fault actions.
     pub undeclared_faults: BTreeSet<Rc<str>>,
 }
@@ -104,6 +111,8 @@ pub(super) struct Path {
     pub variant: u64,
     pub consumed: usize,
     pub omitted: Rc<Vec<Omission>>,
+    /// The kinds of message that the report concerns, and whether the steps handle one.
+    pub handled: Vec<(String, bool)>,
 }
 
 impl Search<'_, '_> {
@@ -113,11 +122,12 @@ impl Search<'_, '_> {
         let candidates = path.iter().map(|index| &self.candidates[*index]);
         let steps = candidates.filter_map(|next| Some((next.step.clone()?.1, next.state)));
         Path {
-            source: path[0],
+            source: self.candidates[index].source,
             steps: steps.collect(),
             variant: self.candidates[index].variant,
             consumed: self.candidates[index].consumed,
             omitted: self.candidates[index].omitted.clone(),
+            handled: Vec::new(),
         }
     }
 }

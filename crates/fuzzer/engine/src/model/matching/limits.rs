@@ -70,6 +70,11 @@ impl Budget {
         self.work.get() > MAX_WORK || evaluator.size() > self.base.get() + MAX_MEMORY
     }
 
+    /// Leaves just the work that describing a mismatch may take.
+    pub fn limit_to_explanation(&self) {
+        self.work.set(MAX_WORK - WORK_FOR_EXPLANATION);
+    }
+
     pub fn reserve_for_explanation(&self) {
         self.work
             .update(|work| work.min(MAX_WORK - WORK_FOR_EXPLANATION));

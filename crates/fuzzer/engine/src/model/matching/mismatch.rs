@@ -55,7 +55,10 @@ impl Search<'_, '_> {
     pub fn reject(&mut self, belief: &Belief, causes: &Causes) -> Result<Failure, EvalError> {
         self.context.matcher.budget.reserve_for_explanation();
 
+        // Only a limit can keep the search from a path that handles the input instead of losing it.
         let nearest = self.nearest();
+        self.gave_up |= self.candidates[nearest].mismatches() == 0;
+
         let failure = if self.candidates[nearest].hints_left > 0 {
             self.explain_hint(nearest)?
         } else {
@@ -218,6 +221,8 @@ impl Search<'_, '_> {
                 line += &format!(": {}", self.show(packet.content));
             }
             diff.lines.push(line);
+        } else if candidate.mismatches() == 0 {
+            diff.subject = Some(format!("the code loses its input{occasion}"));
         }
         Ok(diff)
     }

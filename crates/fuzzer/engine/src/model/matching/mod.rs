@@ -5,10 +5,14 @@
 //! DESIGN.md explains why.
 
 mod actions;
+mod at_once;
 mod bounds;
 mod choices;
 mod compare;
+mod deliveries;
 mod diff;
+mod exceptions;
+mod fate;
 mod fields;
 mod follower;
 mod goal;
@@ -37,7 +41,7 @@ use std::rc::Rc;
 
 use modelfuzz_bridge::node_value;
 use modelfuzz_core::node::NodeId;
-use modelfuzz_core::state::{FaultAction, Matching};
+use modelfuzz_core::state::{Exception, FaultAction, Matching};
 use modelfuzz_core::trace::Text;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word, bit};
 use modelfuzz_tla::hash::Map;
@@ -151,6 +155,8 @@ impl Words {
 pub(crate) struct Matcher {
     settings: Matching,
     known: KnownFailures,
+    /// The declared exceptions, or others that are being tried in order to explain a mismatch.
+    exceptions: RefCell<Vec<(Exception, Text)>>,
     actions: Vec<Action>,
     /// The actions that are not fault actions, although they seem to contain a crash or a restart.
     fault_like: Vec<Rc<str>>,
@@ -209,6 +215,7 @@ impl Matcher {
         let mut matcher = Matcher {
             settings: setup.settings.clone(),
             known: setup.known.clone(),
+            exceptions: RefCell::new(setup.settings.exceptions.clone()),
             actions: Vec::new(),
             fault_like: Vec::new(),
             relaxed: Vec::new(),

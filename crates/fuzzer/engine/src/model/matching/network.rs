@@ -8,7 +8,9 @@ use std::cmp::Ordering;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::Message;
+use modelfuzz_tla::cold_sort;
 use modelfuzz_tla::fast::{FastEvaluator, Kind, StateRef, Word, bit};
+use modelfuzz_tla::value::{Set, Value};
 
 use super::compare::Comparer;
 
@@ -113,6 +115,67 @@ impl Network {
             &mut traffic,
         );
         traffic.added
+    }
+
+    /// Returns the message variable without the messages that `keep` rejects. A slot then has its `initial`
+    /// content.
+    pub fn restrict(
+        self,
+        comparer: Comparer<'_>,
+        [state, initial]: [StateRef; 2],
+        keep: &dyn Fn(Word, Route) -> bool,
+    ) -> Value {
+        let values = [state, initial].map(|state| comparer.evaluator.values(state)[self.variable]);
+        self.restrict_part(comparer, values, self.depth, [None; 2], keep)
+    }
+
+    fn restrict_part(
+        self,
+        comparer: Comparer<'_>,
+        [whole, initial]: [Word; 2],
+        depth: usize,
+        route: Route,
+        keep: &dyn Fn(Word, Route) -> bool,
+    ) -> Value {
+        let evaluator = comparer.evaluator;
+        if depth == 0 && self.has_slots {
+            return evaluator.value(if keep(whole, route) { whole } else { initial });
+        }
+
+        let kind = evaluator.kind(whole);
+        let is_bag = depth == 0 && matches!(kind, Kind::Function | Kind::Record);
+        let (mut keys, mut values) = (Vec::new(), Vec::new());
+        for (at, part) in evaluator.parts(whole).iter().enumerate() {
+            if depth > 0 {
+                let key = evaluator.key(whole, at);
+                let initial = evaluator.parts(initial).get(at).unwrap_or(part);
+                let route = extend_route(comparer, route, key);
+                keys.push(evaluator.value(key));
+                values.push(self.restrict_part(
+                    comparer,
+                    [*part, *initial],
+                    depth - 1,
+                    route,
+                    keep,
+                ));
+            } else if is_bag && keep(evaluator.key(whole, at), route) {
+                keys.push(evaluator.value(evaluator.key(whole, at)));
+                values.push(evaluator.value(*part));
+            } else if !is_bag && keep(*part, route) {
+                values.push(evaluator.value(*part));
+            }
+        }
+
+        match kind {
+            Kind::Set => Value::set(values),
+            Kind::Seq => Value::seq(values),
+            _ => {
+                let mut entries = Vec::from_iter(keys.into_iter().zip(values));
+                cold_sort::sort(&mut entries);
+                let (keys, values): (Vec<_>, Vec<_>) = entries.into_iter().unzip();
+                Value::function(Set::new(keys), values)
+            }
+        }
     }
 
     pub fn traffic(self, comparer: Comparer<'_>, before: StateRef, after: StateRef) -> Traffic {

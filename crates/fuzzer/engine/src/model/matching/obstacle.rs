@@ -10,7 +10,7 @@ use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{EvalError, State};
 
 use super::actions::Arguments;
-use super::choices::Inbox;
+use super::deliveries::Inbox;
 use super::goal::Candidate;
 use super::hints::HintedSteps;
 use super::mismatch::MAX_STEPS;
@@ -21,7 +21,7 @@ use crate::model::describe::describe;
 use crate::model::failures;
 
 /// The maximum number of values that are tried for one parameter.
-const MAX_DOMAIN: usize = 256;
+pub(super) const MAX_DOMAIN: usize = 256;
 
 /// Why the spec does not get from the nearest state to the report.
 pub(super) struct Obstacle {
@@ -140,7 +140,9 @@ impl<'a> Search<'a, '_> {
             return None;
         }
         let action = &self.context.matcher.relaxed[number];
-        let kind = self.kind(action, Inbox::Current);
+        let mut kind = self.kind(action);
+        let has_input = !self.candidates[index].inputs.is_empty();
+        kind.input = (kind.chooses_message && has_input).then_some(0);
 
         // Without its guards, an action may fail to evaluate.
         let parent = &self.candidates[index];
@@ -207,7 +209,7 @@ impl<'a> Search<'a, '_> {
             format!("({})", bound.join(", "))
         };
         Ok(Some(Obstacle {
-            signature: Some(format!("{} needs {}", disjunct.name, condition.text)),
+            signature: Some(format!("{} needs {}", disjunct.name, condition.cause())),
             text: format!(
                 "the nearest action is {name}{bound}, but this is false\n{}{}",
                 describe(&condition, self.context.spec.sources()),

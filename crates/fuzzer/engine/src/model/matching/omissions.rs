@@ -5,7 +5,7 @@
 use std::rc::Rc;
 
 use modelfuzz_core::node::NodeId;
-use modelfuzz_core::state::{Trigger, Waiting};
+use modelfuzz_core::state::{Exception, Trigger, Waiting};
 use modelfuzz_tla::fast::{FastEvaluator, Kind, Word};
 
 use super::Context;
@@ -37,18 +37,29 @@ pub(super) enum Addressee {
     Anyone,
 }
 
-/// A message that only the spec has sent so far.
+impl Addressee {
+    /// Returns whether the message must pass through the simulated network.
+    pub fn is_remote(self) -> bool {
+        matches!(self, Addressee::OtherNode | Addressee::Anyone)
+    }
+}
+
+/// A message that only the spec has sent so far. No node but its sender can handle it.
 #[derive(Clone, Debug)]
 pub(super) struct Omission {
     pub sender: NodeId,
     /// The fingerprint of the message, which stays valid when states are moved.
     pub fingerprint: u64,
     route: Route,
-    addressee: Addressee,
+    pub addressee: Addressee,
+    pub kind: Rc<str>,
     /// The failure signature.
     pub detail: Rc<str>,
     /// The position of the known failure that accepts it, if any.
     pub accepted: Option<usize>,
+    /// Whether the node need never send it: it is accepted, its kind is declared as unsent, or the node has
+    /// crashed.
+    pub is_excused: bool,
     /// Whether the node should have sent it by now.
     pub is_due: bool,
 }
@@ -161,13 +172,6 @@ impl Goal<'_> {
         }
     }
 
-    /// Returns whether the code must send a message. One without a receiver may be meant for the sender
-    /// itself, like a proposer's own vote, unless the node sends nothing at all.
-    pub fn must_send(&self, addressee: Addressee) -> bool {
-        addressee == Addressee::OtherNode
-            || (addressee == Addressee::Anyone && self.sent.is_empty())
-    }
-
     /// Describes a message that an action sends and the report lacks, if that is a difference.
     pub fn omission(
         &self,
@@ -179,7 +183,7 @@ impl Goal<'_> {
         let addressee = self.addressee(context, packet);
         let clears_slot =
             context.matcher.network?.has_slots && evaluator.kind(packet.content) != Kind::Record;
-        if self.report.trigger == Trigger::Unknown || clears_slot || !self.must_send(addressee) {
+        if self.report.trigger == Trigger::Unknown || clears_slot || !addressee.is_remote() {
             return None;
         }
 
@@ -189,14 +193,18 @@ impl Goal<'_> {
             action_of(action)
         ));
         let accepted = context.matcher.known.position(&signature);
+        let is_excused =
+            accepted.is_some() || context.matcher.has_exception(Exception::Unsent, &kind);
         Some(Omission {
             sender: self.actor?,
             fingerprint: evaluator.fingerprint(packet.content),
             route: packet.route,
             addressee,
+            kind: kind.into(),
             detail: signature.detail.into(),
             accepted,
-            is_due: accepted.is_none() && self.report.waiting == Waiting::No,
+            is_excused,
+            is_due: !is_excused && self.report.waiting == Waiting::No,
         })
     }
 
@@ -216,13 +224,14 @@ impl Goal<'_> {
                     continue;
                 };
 
-                let is_sent = self.is_sent(context, packet, &mut start.unsent);
-                let has_crashed = self.fault.is_some();
-                if is_sent || has_crashed || !self.must_send(omission.addressee) {
+                if self.is_sent(context, packet, &mut start.unsent) {
                     continue;
                 }
-                omission.is_due = omission.accepted.is_none()
-                    && self.report.waiting != Waiting::SinceEarlierReport;
+
+                // A crash discards the messages that were waiting for the disk.
+                omission.is_excused |= self.fault.is_some();
+                omission.is_due =
+                    !omission.is_excused && self.report.waiting != Waiting::SinceEarlierReport;
             }
             omitted.push(omission);
         }

@@ -111,6 +111,13 @@ pub(super) struct Staged {
     pub is_queued: bool,
 }
 
+impl Staged {
+    /// Counts the messages for other nodes that the code does not send in this report.
+    pub fn postponed(self) -> u8 {
+        self.foreseen.saturating_add(self.surplus)
+    }
+}
+
 impl Goal<'_> {
     /// Looks into the outbox. `unsent` holds the report's messages that the spec has yet to send.
     pub fn staged(

@@ -19,8 +19,14 @@ pub(super) struct StepKind {
     pub is_hinted: bool,
     /// Whether this is the spec's action for the fault in the report.
     pub is_fault: bool,
-    /// Whether the action chose a message that the node has just received.
-    pub reads_input: bool,
+    /// Whether the action chooses a message from its inbox argument.
+    pub chooses_message: bool,
+    /// Whether the action reads the message variable in any other way.
+    pub inspects_messages: bool,
+    /// Whether the step may use a message from an earlier report.
+    pub uses_earlier: bool,
+    /// The position of the input that the step uses, if any.
+    pub input: Option<usize>,
 }
 
 /// A step that may be part of the explanation.
@@ -45,7 +51,6 @@ struct Approach {
 #[derive(Default)]
 struct Delivery {
     traffic: Traffic,
-    handles_input: bool,
     removes_other: bool,
     /// The added messages that the report lacks.
     others: Vec<Packet>,
@@ -76,16 +81,26 @@ impl<'a> Goal<'a> {
             delivery = self.deliver(context, network, parent.state, &mut next);
 
             // Many specs never remove a message from their set.
-            delivery.handles_input |= kind.reads_input && !network.counts_copies;
+            if let Some(input) = kind.input
+                && !network.counts_copies
+                && next.handled == parent.handled
+            {
+                next.handled |= 1 << input;
+            }
         }
         if changed & self.reported.outbox.reads != 0 || next.unsent != parent.unsent {
             next.staged = self.staged(context, state, next.unsent)?;
         }
 
         let is_network_fault = self.fault.is_some_and(FaultAction::affects_network);
-        let handles = delivery.handles_input || (kind.is_fault && !is_network_fault);
-        next.unhandled -= usize::from(handles && next.unhandled > 0);
+        next.unhandled -= (next.handled & !parent.handled).count_ones() as usize;
+        next.unhandled -= usize::from(kind.is_fault && !is_network_fault && next.unhandled > 0);
         next.hints_left -= usize::from(kind.is_hinted);
+
+        let uses_input = kind.input.is_some() || next.unhandled < parent.unhandled;
+        if parent.sequel == Sequel::Input && !uses_input {
+            return Ok(None);
+        }
 
         // A path has finitely many free steps: each one sets a record, or gets strictly closer.
         let sends_expected =
@@ -130,7 +145,10 @@ impl<'a> Goal<'a> {
             next.hidden_cost += usize::from(!approach.is_further && is_hidden);
         } else if (delivery.removes_other || stages_surplus) && !kind.is_fault && !kind.is_hinted {
             next.cost += 1;
-            next.hidden_cost += usize::from(!only_messages);
+
+            // The step may also spare a change of hidden state that the cheaper path makes.
+            let is_alternative = delivery.removes_other && self.tracked() != 0;
+            next.hidden_cost += usize::from(!only_messages || is_alternative);
         }
 
         if next.sequel == Sequel::Receive {
@@ -145,12 +163,18 @@ impl<'a> Goal<'a> {
         // The other faults have no node that could send anything.
         let has_sender = matches!(self.fault, None | Some(FaultAction::Restart));
         for packet in delivery.others.iter().filter(|_| has_sender) {
-            let is_received_next = next.sequel == Sequel::Receive
-                && self.addressee(context, packet) != Addressee::OtherNode;
-            if !is_received_next && let Some(omission) = self.omission(context, packet, action) {
+            if let Some(omission) = self.omission(context, packet, action) {
                 Rc::make_mut(&mut next.omitted).push(omission);
             }
         }
+
+        let is_visible = kind.is_hinted
+            || approach.is_nearer
+            || approach.is_further
+            || next.unsent != parent.unsent
+            || next.debts() != parent.debts();
+        next.is_quiet &= !is_visible && !uses_input;
+        next.is_overrun = !uses_input && (parent.is_overrun || parent.is_match());
 
         // Staged messages that fit the same one in the code differ only in the outbox.
         let mut reading = delivery.reading;
@@ -241,9 +265,11 @@ impl<'a> Goal<'a> {
             &traffic.removed
         };
         for packet in handled {
-            let mut inputs = next.next_inputs(network.counts_copies).iter();
-            if inputs.any(|(message, _)| packet.matches(comparer, message)) {
-                delivery.handles_input = true;
+            let input = next
+                .usable_inputs(network.counts_copies)
+                .find(|(_, (message, _))| packet.matches(comparer, message));
+            if let Some((position, _)) = input {
+                next.handled |= 1 << position;
                 delivery.reading = mix_route(delivery.reading, packet.route);
                 continue;
             }
@@ -257,7 +283,8 @@ impl<'a> Goal<'a> {
             // A message that the node takes back was for itself, unless it names another receiver.
             let is_own = |it: &Omission| Some(it.sender) == self.actor && it.is(context, packet);
             if let Some(position) = next.omitted.iter().position(is_own)
-                && self.reported.locality.destination.is_none()
+                && (self.reported.locality.destination.is_none()
+                    || next.omitted[position].addressee != Addressee::OtherNode)
             {
                 Rc::make_mut(&mut next.omitted).remove(position);
             }

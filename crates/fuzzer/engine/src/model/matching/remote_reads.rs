@@ -77,7 +77,7 @@ impl StateFollower<'_> {
         failure: Failure,
         read: &str,
     ) -> Failure {
-        if failure.is_setup_error() || inputs(seen.report).is_empty() {
+        if inputs(seen.report).is_empty() {
             return failure;
         }
 

@@ -17,7 +17,7 @@ use modelfuzz_tla::source::Span;
 use smallvec::{SmallVec, smallvec};
 
 use super::Context;
-use super::choices::Fate;
+use super::fate::Fate;
 use super::goal::{Candidate, Goal};
 use super::history::{Entry, Hypothesis};
 use super::stages::Stage;
@@ -72,9 +72,13 @@ pub(super) struct Search<'a, 'm> {
     pub cut_hidden_steps: bool,
     /// A guard that counts as true in every action, to see whether it alone causes a mismatch.
     pub ignored_guard: Option<Span>,
+    /// Whether the search looks only for paths whose first step uses an input.
+    pub is_at_once: bool,
+    /// Caches [`Search::fewest_lost`] by the key of the candidate.
+    pub fewest_lost: Map<u64, u32>,
     /// Caches each action's subsets of its open sets.
     pub subsets: Map<usize, Vec<Word>>,
-    /// Caches the fates of messages by fingerprint.
+    /// Caches [`Search::fate`].
     pub fates: Map<u64, Fate>,
     /// Caches the pattern of each of the report's messages.
     pub patterns: Vec<Word>,
@@ -103,6 +107,8 @@ impl<'a, 'm> Search<'a, 'm> {
             gave_up: false,
             ignored_guard: None,
             cut_hidden_steps: false,
+            is_at_once: false,
+            fewest_lost: Map::default(),
             subsets: Map::default(),
             fates: Map::default(),
             patterns: Vec::new(),
@@ -112,13 +118,29 @@ impl<'a, 'm> Search<'a, 'm> {
 
     /// Returns the indices of the candidates that explain the report, the most likely one first.
     pub fn run(&mut self, sources: &[Hypothesis]) -> Result<Vec<usize>, EvalError> {
-        for source in sources {
-            let mut candidate = self.goal.start(self.context, source, self.effort)?;
+        let mut starts = Vec::with_capacity(sources.len());
+        for source in sources.iter().enumerate() {
+            let mut start = self.goal.start(self.context, source, self.effort)?;
             if self.goal.fault == Some(FaultAction::Loss) {
-                self.spare_shared_messages(&mut candidate);
+                self.spare_shared_messages(&mut start);
             }
-            self.seen.insert(self.key(&candidate), 0);
-            self.add(candidate);
+            starts.push(start);
+        }
+
+        // Most inputs are handled at once, and one explanation is all that a greedy search needs.
+        if self.effort == Effort::Greedy {
+            let matches = self.handle_at_once(&starts)?;
+            if !matches.is_empty() || self.gave_up {
+                return Ok(matches);
+            }
+        }
+
+        for mut start in starts {
+            start.may_lose = match self.effort {
+                Effort::Greedy => start.lost(),
+                Effort::Thorough => self.fewest_lost(&start)?,
+            };
+            self.add_start(start);
         }
 
         // A spec may have thousands of initial states. Rather than searching from each, the first
@@ -139,6 +161,24 @@ impl<'a, 'm> Search<'a, 'm> {
             self.seen.clear();
             self.add(nearest);
         }
+    }
+
+    /// Searches from these candidates, and tries no path beyond the bound on detours.
+    pub fn run_bounded(
+        &mut self,
+        starts: impl Iterator<Item = Candidate<'a>>,
+    ) -> Result<Vec<usize>, EvalError> {
+        for start in starts {
+            self.add_start(start);
+        }
+
+        let small = std::mem::take(&mut self.small);
+        self.run_tasks()?;
+        self.small = small;
+
+        self.seen.clear();
+        self.tasks.clear();
+        Ok(self.distinct_matches())
     }
 
     /// Returns whether the report is at most one detour away from a candidate of this search.
@@ -263,14 +303,21 @@ impl<'a, 'm> Search<'a, 'm> {
         true
     }
 
+    fn add_start(&mut self, start: Candidate<'a>) {
+        self.seen.insert(self.key(&start), 0);
+        self.add(start);
+    }
+
     fn add(&mut self, candidate: Candidate<'a>) {
         let index = self.candidates.len();
-        if candidate.is_match() {
+        if candidate.is_match() && !(candidate.is_overrun && self.effort == Effort::Thorough) {
             self.matches.push(index);
         }
 
         // Steps after a match are left to the report that needs them.
-        let is_done = candidate.is_match() && candidate.loose_ends() == 0;
+        let is_done = candidate.is_match()
+            && candidate.loose_ends() == 0
+            && !self.has_perishable_steps(&candidate);
         let has_hint = candidate.hints_left > 0;
         self.candidates.push(candidate);
 
@@ -295,11 +342,14 @@ impl<'a, 'm> Search<'a, 'm> {
     }
 
     /// Hashes everything that determines how the search continues from a candidate.
-    fn key(&self, candidate: &Candidate<'_>) -> u64 {
+    pub fn key(&self, candidate: &Candidate<'_>) -> u64 {
         let progress = [
             candidate.unsent as u64,
             (candidate.unsent >> 64) as u64,
             candidate.unhandled as u64,
+            candidate.handled as u64 ^ (candidate.handled >> 64) as u64,
+            candidate.may_lose.min(candidate.lost()).into(),
+            (candidate.is_quiet && candidate.may_lose < candidate.lost()).into(),
             candidate.hints_left as u64,
             candidate.debts() as u64,
         ];

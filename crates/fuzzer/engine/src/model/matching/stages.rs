@@ -7,7 +7,7 @@ use modelfuzz_tla::fast::Word;
 use modelfuzz_tla::{ActionId, EvalError};
 
 use super::actions::{Action, Arguments};
-use super::choices::Inbox;
+use super::deliveries::{Evaluation, Inbox};
 use super::goal::{Candidate, Sequel};
 use super::hints::{Hint, HintedSteps};
 use super::omissions::Omission;
@@ -63,7 +63,7 @@ impl Search<'_, '_> {
         let name = Rc::from(&*hint.event.name);
         for (action, arguments, mut kind) in self.hinted_steps(index, hint, stage.inbox())? {
             kind.is_hinted = true;
-            self.expand(index, stage, (action, &name), &arguments.0, kind)?;
+            self.expand(index, stage, (action, &name), &arguments, kind)?;
         }
         Ok(())
     }
@@ -79,20 +79,25 @@ impl Search<'_, '_> {
             HintedSteps::Actions(actions) => actions,
             HintedSteps::Operator(id, arguments) => {
                 let arguments = Arguments(arguments[..].into());
-                return Ok(vec![(*id, arguments, StepKind::default())]);
+                let kind = StepKind {
+                    inspects_messages: true,
+                    ..StepKind::default()
+                };
+                return Ok(vec![(*id, arguments, kind)]);
             }
         };
 
         let inbox = self.inbox(index, scope);
         let mut steps = Vec::new();
         for (number, pins) in actions {
+            let action = &self.context.matcher.actions[*number];
             let mut arguments = self.arguments(*number, inbox)?;
-            for (parameter, value) in pins {
-                arguments.pin(*parameter, *value);
+            for (parameter, literal) in pins {
+                let reading = self.read_field(index, hint, &action.disjunct.parameters[*parameter]);
+                arguments.pin(*parameter, reading.unwrap_or(*literal));
             }
 
-            let action = &self.context.matcher.actions[*number];
-            steps.push((action.disjunct.id, arguments, self.kind(action, scope)));
+            steps.push((action.disjunct.id, arguments, self.kind(action)));
         }
         Ok(steps)
     }
@@ -138,6 +143,10 @@ impl Search<'_, '_> {
                 Added::Nothing => {}
                 // Otherwise the search would try every order of a broadcast's messages.
                 Added::Send if !self.goal.has_hidden_steps() || self.effort == Effort::Greedy => {
+                    // No thorough search follows if this one misses a way to handle the input.
+                    if self.is_at_once && self.goal.reported.hidden != 0 {
+                        self.schedule(index, Stage::Detours);
+                    }
                     return Ok(());
                 }
                 // Another action may send the same message, and change hidden state as well.
@@ -156,8 +165,12 @@ impl Search<'_, '_> {
             return Ok(());
         }
 
-        if !candidate.is_match() || self.awaits_node_fault(candidate) {
-            if matcher.network.is_some() && candidate.sequel == Sequel::Any {
+        if !candidate.is_match()
+            || self.awaits_node_fault(candidate)
+            || self.has_perishable_steps(candidate)
+        {
+            let skips_input = candidate.sequel == Sequel::Input && candidate.inputs.len() > 1;
+            if matcher.network.is_some() && (candidate.sequel == Sequel::Any || skips_input) {
                 self.schedule(index, Stage::EarlierMessages);
             }
             self.schedule(index, Stage::Detours);
@@ -174,6 +187,16 @@ impl Search<'_, '_> {
                 .goal
                 .fault
                 .is_some_and(|fault| !fault.affects_network())
+    }
+
+    /// Returns whether a hidden step that uses an input may still follow. Unlike other steps, it cannot be
+    /// left to a later report.
+    pub fn has_perishable_steps(&self, candidate: &Candidate<'_>) -> bool {
+        let mut inputs = candidate.usable_inputs(self.context.matcher.counts_copies());
+        self.effort == Effort::Thorough
+            && self.goal.fault.is_none()
+            && self.goal.has_hidden_steps()
+            && inputs.any(|(position, _)| candidate.perishable & 1 << position != 0)
     }
 
     fn take_detours(&mut self, index: usize, stage: Stage) -> Result<(), EvalError> {
@@ -204,7 +227,7 @@ impl Search<'_, '_> {
         }
 
         let mut arguments = self.arguments(number, inbox)?;
-        let kind = self.kind(action, stage.inbox());
+        let kind = self.kind(action);
 
         let mut step = (action.disjunct.id, &action.name);
         if self.ignored_guard.is_some() {
@@ -231,7 +254,7 @@ impl Search<'_, '_> {
         let mut added = Added::Nothing;
         for pattern in self.detour_patterns(action) {
             arguments.set_pattern(pattern);
-            added = added.max(self.expand(index, stage, step, &arguments.0, kind)?);
+            added = added.max(self.expand(index, stage, step, &arguments, kind)?);
         }
         Ok(added)
     }
@@ -245,15 +268,15 @@ impl Search<'_, '_> {
         step: (ActionId, &Rc<str>),
         mut arguments: Arguments,
     ) -> Result<Added, EvalError> {
-        let kind = self.kind(action, stage.inbox());
+        let kind = self.kind(action);
         if !self.takes_pattern(action) {
-            return self.expand(index, stage, step, &arguments.0, kind);
+            return self.expand(index, stage, step, &arguments, kind);
         }
 
         let mut added = Added::Nothing;
         for pattern in self.wanted_patterns(index) {
             arguments.set_pattern(pattern);
-            added = added.max(self.expand(index, stage, step, &arguments.0, kind)?);
+            added = added.max(self.expand(index, stage, step, &arguments, kind)?);
             if added == Added::Send {
                 break;
             }
@@ -271,7 +294,7 @@ impl Search<'_, '_> {
         let is_sequel = match candidate.sequel {
             Sequel::Any => true,
             Sequel::Release => self.goal.reported.outbox.releases.contains(&number),
-            Sequel::Receive => self.tests_messages(action),
+            Sequel::Receive | Sequel::Input => self.tests_messages(action),
         };
         if !is_sequel {
             return false;
@@ -286,16 +309,19 @@ impl Search<'_, '_> {
     }
 
     fn tests_messages(&self, action: &Action) -> bool {
-        action.disjunct.footprint.tested & self.context.matcher.message_bit() != 0
+        let footprint = &action.disjunct.footprint;
+        (footprint.tested | footprint.inspected) & self.context.matcher.message_bit() != 0
     }
 
-    pub fn kind(&self, action: &Action, scope: Inbox) -> StepKind {
+    pub fn kind(&self, action: &Action) -> StepKind {
+        let footprint = &action.disjunct.footprint;
+        let is_protocol = action.fault.is_none();
         StepKind {
-            is_hinted: false,
-            is_fault: action.fault.is_some() && action.fault == self.goal.fault,
-            reads_input: action.disjunct.footprint.chooses_message
-                && scope == Inbox::Current
-                && self.goal.fault.is_none(),
+            is_fault: !is_protocol && action.fault == self.goal.fault,
+            chooses_message: is_protocol && footprint.chooses_message,
+            inspects_messages: is_protocol
+                && footprint.inspected & self.context.matcher.message_bit() != 0,
+            ..StepKind::default()
         }
     }
 
@@ -305,7 +331,7 @@ impl Search<'_, '_> {
         index: usize,
         stage: Stage,
         (action, name): (ActionId, &Rc<str>),
-        arguments: &[Word],
+        arguments: &Arguments,
         kind: StepKind,
     ) -> Result<Added, EvalError> {
         let Candidate {
@@ -314,11 +340,17 @@ impl Search<'_, '_> {
             ..
         } = self.candidates[index];
         let size = self.context.evaluator.size();
-        let successors = self.context.step(action, before, arguments)?;
+        let evaluation = Evaluation {
+            candidate: index,
+            action,
+            arguments,
+            kind,
+        };
+        let successors = self.informed_steps(evaluation, stage.inbox())?;
 
         let mut added = Added::Nothing;
         let mut readings: Vec<(u128, usize, u64)> = Vec::new();
-        for state in successors {
+        for (state, kind) in successors {
             if self.is_exhausted() {
                 self.gave_up = true;
                 break;
@@ -332,6 +364,9 @@ impl Search<'_, '_> {
             };
 
             let mut next = step.candidate;
+            if self.is_at_once && next.strays_from(&self.candidates[index]) {
+                continue;
+            }
             if stage == Stage::EarlierMessages && next.cost == cost {
                 next.cost += 1;
                 next.hidden_cost += 1;
@@ -361,6 +396,12 @@ impl Search<'_, '_> {
             }
             readings.push((next.unstaged(), next.unhandled, step.reading));
 
+            // The input may have arrived only now, after steps that no report shows.
+            if self.effort == Effort::Thorough && next.is_quiet && next.may_lose < next.lost() {
+                next.may_lose = next.may_lose.max(self.fewest_lost(&next)?);
+            }
+
+            next.uses_earlier |= kind.uses_earlier;
             next.step = Some((index, name.clone()));
             if self.add_if_new(next) {
                 let is_send = step.only_sends && self.candidates[index].hints_left == 0;

@@ -1,18 +1,16 @@
 //! Spec messages that the code has not sent, although that is no omission yet.
 //!
-//! A message may wait in an outbox, or behind a PlusCal label, for any length of time. One without a
-//! receiver may be meant for its own sender. No execution fails for these, but a run cannot pass unless
-//! the code has sent such a message at least once.
+//! A message may wait in an outbox, or behind a PlusCal label, for any length of time. No execution
+//! fails for that, but a run cannot pass unless the code has sent such a message at least once.
 
 use modelfuzz_core::node::NodeId;
-use modelfuzz_core::state::Trigger;
+use modelfuzz_core::state::{Exception, Trigger};
 use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::{StateRef, Word};
 use modelfuzz_tla::hash::Set;
 
 use super::actions::{Action, Arguments};
 use super::network::Packet;
-use super::omissions::Addressee;
 use super::search::Search;
 
 /// What the most likely explanation has left unsent.
@@ -46,7 +44,10 @@ impl Search<'_, '_> {
 
         let mut packets = self.own_outbox(before, after, unsent)?;
         packets.extend(self.next_labels(before, after)?);
-        packets.retain(|packet| goal.must_send(goal.addressee(self.context, packet)));
+        packets.retain(|packet| {
+            goal.addressee(self.context, packet).is_remote()
+                && !self.context.is_declared(Exception::Unsent, packet)
+        });
 
         let delayed = Vec::from_iter(packets.iter().map(|packet| Delayed {
             sender,
@@ -73,22 +74,6 @@ impl Search<'_, '_> {
             .evidence
             .extend(delayed.iter().map(|it| (it.name.clone(), false)));
         unsent.delayed.extend(delayed);
-
-        // Unless the node has sent something, a message without a receiver is an omission.
-        if network.has_slots || goal.sent.is_empty() {
-            return Ok(());
-        }
-
-        for packet in added {
-            if goal.receiver(self.context, &packet).is_some() {
-                continue;
-            }
-
-            let is_sent = goal.sent.iter().any(|it| packet.matches(comparer, it));
-            if is_sent || goal.addressee(self.context, &packet) == Addressee::Anyone {
-                unsent.evidence.push((self.name(&packet), is_sent));
-            }
-        }
         Ok(())
     }
 

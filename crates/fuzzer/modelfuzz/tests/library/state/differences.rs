@@ -135,7 +135,7 @@ fn simulation(quirk: Quirk, module: &str, constants: &str) -> Simulation<Peer> {
     with_crashes(quirk, module, constants).disable(&[ChoiceKind::Crash])
 }
 
-fn search(simulation: &Simulation<Peer>) -> Result<Summary, TestError> {
+pub(super) fn search<N: Node + 'static>(simulation: &Simulation<N>) -> Result<Summary, TestError> {
     let directory = tempfile::tempdir().expect("a temporary directory");
     modelfuzz::test(simulation)
         .failures(directory.path())
@@ -151,7 +151,7 @@ fn assert_has(text: &str, parts: &[&str]) {
 }
 
 #[track_caller]
-fn assert_fails(simulation: &Simulation<Peer>, parts: &[&str]) {
+pub(super) fn assert_fails<N: Node + 'static>(simulation: &Simulation<N>, parts: &[&str]) {
     match search(simulation) {
         Err(TestError::Failure { explanation, .. }) => assert_has(&explanation, parts),
         other => panic!("expected a failure, found {other:?}"),
@@ -159,7 +159,7 @@ fn assert_fails(simulation: &Simulation<Peer>, parts: &[&str]) {
 }
 
 #[track_caller]
-fn assert_unknown(simulation: &Simulation<Peer>, parts: &[&str]) {
+pub(super) fn assert_unknown<N: Node + 'static>(simulation: &Simulation<N>, parts: &[&str]) {
     match search(simulation) {
         Err(TestError::Unknown(text)) => assert_has(&text, parts),
         other => panic!("expected the verdict unknown, found {other:?}"),
@@ -270,9 +270,42 @@ fn an_undecided_schedule_is_kept_apart_from_stored_failures() {
             panic!("expected one schedule: {text}");
         };
         let line = format!("schedule: {} (not a regression test", schedule.display());
-        assert_has(&text, &["of 30 executions", ".undecided.txt", &line]);
+        assert_has(&text, &[".undecided.txt", &line]);
+
+        // The search has shortened it: the source counts twice, and a follower hears of the first time.
+        let file = std::fs::read_to_string(schedule).expect("the schedule is readable");
+        assert_eq!(
+            file.lines().filter(|it| !it.starts_with('#')).count(),
+            3,
+            "{file}"
+        );
         assert_eq!(crate::files(&directory).len(), 0);
     }
+}
+
+#[test]
+fn a_bug_that_is_undecided_in_long_schedules_fails_in_a_short_one() {
+    // Each increment appends a digit to a hidden number, so a long schedule leaves too many possibilities.
+    let spec = r"---- MODULE Digits ----
+EXTENDS Naturals
+CONSTANT Node
+VARIABLES count, secret
+Init == count = [i \in Node |-> 0] /\ secret = 0
+Bump(i) == count' = [count EXCEPT ![i] = @ + 1] /\ \E k \in 0..3 : secret' = (4 * secret + k) % 100000
+Wrap(i) == secret = 100000 /\ count' = [count EXCEPT ![i] = 1] /\ UNCHANGED secret
+Next == \E i \in Node : Bump(i) \/ Wrap(i)
+====";
+    let simulation = simulation(Quirk::ForgetsAtThree, spec, THREE).disable(&[ChoiceKind::Deliver]);
+
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let test = modelfuzz::test(&simulation).failures(directory.path());
+    let text = test
+        .runs(1)
+        .try_run()
+        .expect_err("the count falls")
+        .to_string();
+    assert_has(&text, &["found a failure", "to length 4:"]);
+    assert!(!text.contains("on run 1,"), "{text}");
 }
 
 #[test]
@@ -289,7 +322,7 @@ fn a_spec_that_reads_remote_state_is_not_blamed_on_the_code() {
         &remote(Quirk::OnlyFirstNodeCounts),
         &[
             "Copy reads another node's count",
-            "of 30 executions",
+            "undecided in ",
             "schedule: ",
         ],
     );
@@ -400,7 +433,7 @@ Next == \E self \in Node : loop(self) \/ tell(self) \/ again(self)
 }
 
 #[test]
-fn a_message_without_a_receiver_must_be_sent_at_some_time() {
+fn a_message_without_a_receiver_must_be_sent_unless_it_is_declared() {
     let spec = GOSSIP
         .replace(
             r"net \cup",
@@ -409,7 +442,19 @@ fn a_message_without_a_receiver_must_be_sent_at_some_time() {
         .replace("Hear(m) ==", r"Hear(m) == m.n > 0 /\");
 
     let gossip = simulation(Quirk::None, &spec, THREE).message_variable("net");
-    assert_unknown(&gossip, &["conformance/unsent/Notice"]);
+    assert_fails(
+        &gossip,
+        &[
+            "the code omits the Notice",
+            r#"call `.unsent_messages(&["Notice"])`"#,
+        ],
+    );
+
+    let summary = search(&gossip.unsent_messages(&["Notice"])).unwrap();
+    assert!(
+        summary.to_string().contains("unsent messages: Notice"),
+        "{summary}"
+    );
 }
 
 #[test]

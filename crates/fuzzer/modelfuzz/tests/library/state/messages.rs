@@ -1,19 +1,31 @@
 //! Tests the layouts of the message variable with hand-written reports.
 
-use modelfuzz::NodeId;
-use modelfuzz_core::state::{Message, StateReport, Trigger};
+use modelfuzz::{Event, NodeId, Value};
+use modelfuzz_core::state::{Exception, Message, StateReport, Trigger, Waiting};
+use modelfuzz_core::trace::Text;
 
 use super::reports::{N1, N2, Outcome, assert_failure, assert_setup_error, follow, model, state};
 
 /// Follows reports of one number per node. The message variable `y` starts as `empty`.
 fn exchange(empty: &str, next: &str, reports: &[StateReport]) -> Outcome {
+    exchange_with(&[], empty, next, reports)
+}
+
+const BUFFERED: &[(Exception, Text)] = &[(Exception::Buffered, Text::Borrowed("message"))];
+
+fn exchange_with(
+    exceptions: &[(Exception, Text)],
+    empty: &str,
+    next: &str,
+    reports: &[StateReport],
+) -> Outcome {
     let spec = format!(
         r"Init == x = [i \in Node |-> 0] /\ y = {empty}
           Add(i, n) == [x EXCEPT ![i] = @ + n]
           {next}"
     );
     let mut model = model(&spec, "");
-    model.set_message_variable(Some("y"));
+    model.set_messages("y", exceptions);
 
     let start = [N1, N2].map(|node| state(node, "x", 0));
     follow(model, [&start, reports].concat())
@@ -118,7 +130,7 @@ fn a_set_loses_a_message_only_with_its_last_copy() {
         vec![send(m, 1), send(m, 2), lose(m), lose(m), give_up.clone()],
         vec![send(m, 1), receive(m, 7), send(m, 2), lose(m), give_up],
     ] {
-        exchange("{}", LOSSY_SET, &reports).unwrap();
+        exchange_with(BUFFERED, "{}", LOSSY_SET, &reports).unwrap();
     }
 }
 
@@ -165,7 +177,12 @@ fn a_node_may_buffer_many_messages() {
         reports.extend([send(&message, number), receive(&message, 0)]);
     }
     reports.push(state(N2, "x", 10));
-    exchange("{}", next, &reports).unwrap();
+
+    assert_failure(
+        exchange("{}", next, &reports),
+        r#"call `.buffered_messages(&["message"])`"#,
+    );
+    exchange_with(BUFFERED, "{}", next, &reports).unwrap();
 }
 
 #[test]
@@ -202,7 +219,7 @@ fn a_message_must_go_to_the_node_that_it_names() {
         Get == \E m \in y : x' = Add(m.for, 5) /\ UNCHANGED y
         Next == Put \/ Get";
     let send_to = |to| {
-        let content = modelfuzz::Value::record([("for", N2.into())]);
+        let content = Value::record([("for", N2.into())]);
         exchange(
             "{}",
             next,
@@ -224,8 +241,8 @@ fn a_message_must_go_to_the_node_that_it_names() {
 #[test]
 fn a_broadcast_reveals_which_part_of_a_message_is_its_receiver() {
     let next = r#"Next == x' = Add(n1, 1) /\ y' = {<<"Ask", n1, n2, to>> : to \in Node}"#;
-    let send_to = |to: modelfuzz::NodeId| {
-        let content = modelfuzz::Value::from_serde(&("Ask", N1, N2, to));
+    let send_to = |to: NodeId| {
+        let content = Value::from_serde(&("Ask", N1, N2, to));
         exchange(
             "{}",
             next,
@@ -253,4 +270,137 @@ fn a_message_on_the_reverse_link_does_not_replace_a_send() {
 
     let reports = [send(&there, 0), send(&back, 0), receive(&back, 1)];
     exchange(r"[i, j \in Node |-> {}]", next, &reports).unwrap();
+}
+
+#[test]
+fn a_step_cannot_depend_on_a_message_that_is_still_in_flight() {
+    for (empty, full, test) in [
+        ("{}", "{7}", r"\E m \in y : x' = Add(n2, m)"),
+        ("{}", "{7}", r"7 \in y /\ x' = Add(n2, 7)"),
+        ("{}", "{7}", r"x' = Add(n2, IF y = {} THEN 0 ELSE 7)"),
+        (
+            "<<>>",
+            "SetToBag({7})",
+            r"CopiesIn(7, y) > 0 /\ x' = Add(n2, 7)",
+        ),
+        (
+            r"[i \in Node |-> {}]",
+            "[y EXCEPT ![n2] = {7}]",
+            r"\E m \in y[n2] : x' = Add(n2, m)",
+        ),
+        (
+            r"[i \in Node |-> <<>>]",
+            "[y EXCEPT ![n2] = <<7>>]",
+            r"y[n2] # <<>> /\ x' = Add(n2, Head(y[n2]))",
+        ),
+        (
+            r"[i \in Node |-> None]",
+            "[y EXCEPT ![n2] = 7]",
+            r"y[n2] # None /\ x' = Add(n2, y[n2])",
+        ),
+    ] {
+        let next = format!(r"Next == (x' = Add(n1, 1) /\ y' = {full}) \/ (UNCHANGED y /\ {test})");
+        let seven = &message(N1, N2, 7);
+
+        exchange(empty, &next, &[send(seven, 1), receive(seven, 7)]).unwrap();
+        assert_failure(
+            exchange(empty, &next, &[send(seven, 1), state(N2, "x", 7)]),
+            "the code has 7",
+        );
+    }
+}
+
+#[test]
+fn a_queue_and_a_slow_disk_buffer_a_message_without_a_declaration() {
+    let seven = &message(N1, N2, 7);
+    let later = |waiting| {
+        [
+            send(seven, 1),
+            StateReport {
+                waiting,
+                ..receive(seven, 0)
+            },
+            state(N2, "x", 7),
+        ]
+    };
+
+    let queue = r"Put == x' = Add(n1, 1) /\ y' = Append(y, 7)
+        Get == y # <<>> /\ x' = Add(n2, Head(y)) /\ y' = Tail(y)
+        Next == Put \/ Get";
+    exchange("<<>>", queue, &later(Waiting::No)).unwrap();
+
+    exchange("{}", LOSSY_SET, &later(Waiting::SinceThisReport)).unwrap();
+    assert_failure(
+        exchange("{}", LOSSY_SET, &later(Waiting::No)),
+        "buffered_messages",
+    );
+}
+
+#[test]
+fn every_message_of_a_batch_counts_as_handled() {
+    for (empty, both, rest) in [
+        ("{}", "{1, 2}", "y"),
+        ("<<>>", "SetToBag({1, 2})", "y (-) SetToBag({m})"),
+    ] {
+        let messages = if empty == "{}" { "y" } else { "DOMAIN y" };
+        let spec = format!(
+            r"VARIABLE heard
+            Init == x = [i \in Node |-> 0] /\ y = {empty} /\ heard = {{}}
+            Put == x' = [x EXCEPT ![n1] = 1] /\ y' = {both} /\ UNCHANGED heard
+            Get == \E m \in {messages} : heard' = heard \cup {{m}} /\ y' = {rest} /\ UNCHANGED x
+            Tell == x' = [x EXCEPT ![n2] = IF heard = {{1, 2}} THEN 2 ELSE 1] /\ heard # {{}} /\ UNCHANGED <<y, heard>>
+            Next == Put \/ Get \/ Tell"
+        );
+        let tell = |count| {
+            let mut model = model(&spec, "");
+            model.set_messages("y", &[]);
+
+            let batch = vec![message(N1, N2, 1), message(N1, N2, 2)];
+            let reports = [
+                state(N2, "x", 0),
+                StateReport {
+                    sent: batch.clone(),
+                    ..state(N1, "x", 1)
+                },
+                StateReport {
+                    trigger: Trigger::Received(batch),
+                    ..state(N2, "x", 0)
+                },
+                state(N2, "x", count),
+            ];
+            follow(model, reports)
+        };
+
+        tell(2).unwrap();
+        assert_failure(tell(1), "the code has 1");
+    }
+}
+
+#[test]
+fn an_event_field_is_read_like_the_message_that_it_matches() {
+    let spec = r"Init == x = [i \in Node |-> 0] /\ y = {}
+        Put == x' = [x EXCEPT ![n1] = 1] /\ y' = {[items |-> {7}]}
+        Get(m) == x' = [x EXCEPT ![n2] = 1] /\ UNCHANGED y
+        Pick(s) == x' = [x EXCEPT ![n2] = 2] /\ UNCHANGED y
+        Next == Put \/ (\E m \in y : Get(m)) \/ \E s \in SUBSET {7, 8} : Pick(s)";
+    let mut model = model(spec, "");
+    model.set_messages("y", &[]);
+
+    let list = Value::from_serde(&[7]);
+    let content = Value::record([("items", list.clone())]);
+    let items = &Message {
+        from: N1,
+        to: N2,
+        content: content.clone(),
+    };
+    for event in [
+        state(N2, "x", 0).into_event(),
+        send(items, 1).into_event(),
+        Event::new("Get").with("m", content),
+        receive(items, 1).into_event(),
+        Event::new("Pick").with("s", list),
+        state(N2, "x", 2).into_event(),
+    ] {
+        model.step(event, &mut ()).unwrap();
+    }
 }

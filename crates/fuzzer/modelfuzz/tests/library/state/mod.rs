@@ -3,9 +3,11 @@
 mod brute_force;
 mod debug_messages;
 mod differences;
+mod ignored_message;
 mod journal;
 mod messages;
 mod outboxes;
+mod phantom_message;
 mod reports;
 mod silence;
 mod start_up;

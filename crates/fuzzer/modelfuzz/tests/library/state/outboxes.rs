@@ -2,7 +2,7 @@
 //! own entries in a variable that it does not report.
 
 use modelfuzz::{NodeId, Value};
-use modelfuzz_core::state::{Message, StateReport, Trigger};
+use modelfuzz_core::state::{Exception, Message, StateReport, Trigger};
 use modelfuzz_engine::model::Model;
 
 use super::reports::{N1, N2, assert_failure, follow, load, state, with};
@@ -44,7 +44,7 @@ const OUTBOXES: [&str; 4] = [
 
 fn model(outbox: &str, compare_evaluators: bool) -> Model {
     let mut model = load(&format!("{outbox}\n{REPLICATION}"), "", compare_evaluators);
-    model.set_message_variable(Some("y"));
+    model.set_messages("y", &[]);
     model
 }
 
@@ -134,10 +134,9 @@ fn doubt_about_the_leader_does_not_silence_a_followers_mismatch() {
         report.nodes[0].fields[1].1 = 0.into();
     }
     let ending_with = |last| {
-        follow(
-            model(OUTBOXES[0], false),
-            reports.iter().cloned().chain([last]),
-        )
+        let mut model = model(OUTBOXES[0], false);
+        model.set_messages("y", &[(Exception::Buffered, "Ack".into())]);
+        follow(model, reports.iter().cloned().chain([last]))
     };
 
     assert_failure(

@@ -248,7 +248,7 @@ fn channel(triggers: &[(NewTrigger, i64)]) -> Outcome {
         Get == y[n1][n2] # <<>> /\ x' = [x EXCEPT ![n2] = @ + Head(y[n1][n2])] /\ y' = [y EXCEPT ![n1][n2] = Tail(@)]
         Next == Put \/ Get";
     let mut model = model(spec, "");
-    model.set_message_variable(Some("y"));
+    model.set_messages("y", &[]);
 
     let message = |number: i64| Message {
         from: N1,

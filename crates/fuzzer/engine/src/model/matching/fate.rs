@@ -1,0 +1,125 @@
+//! What has happened to the code's copies of a spec message.
+
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::state::{FaultAction, Message, StateReport, Trigger, Waiting};
+
+use super::Context;
+use super::network::Packet;
+use super::search::Search;
+use crate::features::mix;
+
+/// The history of the messages in the code that match one spec message.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Fate {
+    pub senders: Nodes,
+    /// The senders that have sent one to a node other than themselves.
+    pub remote_senders: Nodes,
+    /// The nodes that have received one in an earlier report.
+    pub receivers: Nodes,
+    /// Those of them that have been waiting for their disk ever since.
+    pub waiting: Nodes,
+    pub in_flight: i64,
+    /// The number of copies that the network has lost without the spec knowing.
+    pub vanished: i64,
+}
+
+/// A bit set of nodes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Nodes(u64);
+
+impl Nodes {
+    pub fn has(self, node: Option<NodeId>) -> bool {
+        node.is_some_and(|node| self.0 & 1 << node.0 != 0)
+    }
+
+    pub fn has_only(self, node: Option<NodeId>) -> bool {
+        self.has(node) && self.0.is_power_of_two()
+    }
+
+    fn set(&mut self, node: NodeId, is_member: bool) {
+        self.0 = self.0 & !(1 << node.0) | u64::from(is_member) << node.0;
+    }
+}
+
+impl Fate {
+    pub fn was_sent(&self) -> bool {
+        self.senders != Nodes::default()
+    }
+
+    /// Adds what a report does with the message. A power failure may have undone its sends.
+    fn add(
+        &mut self,
+        context: &Context<'_>,
+        packet: &Packet,
+        report: &StateReport,
+        is_undone: bool,
+    ) {
+        let matches = |message: &&Message| packet.matches(context.comparer(), message);
+
+        for message in report.sent.iter().filter(|_| !is_undone).filter(matches) {
+            self.senders.set(message.from, true);
+            if message.from != message.to {
+                self.remote_senders.set(message.from, true);
+            }
+            self.in_flight += 1;
+        }
+
+        match &report.trigger {
+            Trigger::Duplicated(messages) => {
+                self.in_flight += messages.iter().filter(matches).count() as i64;
+            }
+            Trigger::Lost(messages) => {
+                let lost = messages.iter().filter(matches).count() as i64;
+                self.in_flight -= lost;
+                if !context.matcher.models(FaultAction::Loss) {
+                    self.vanished += lost;
+                }
+            }
+            Trigger::Received(messages) => {
+                for message in messages.iter().filter(matches) {
+                    self.receivers.set(message.to, true);
+                    self.waiting.set(message.to, true);
+                    self.in_flight -= 1;
+                }
+            }
+            _ => {}
+        }
+
+        // After a crash, the node may recover an input from its disk.
+        if report.waiting == Waiting::No && report.trigger != Trigger::Crash {
+            for node in report.nodes.iter().filter_map(|state| state.node.to_node()) {
+                self.waiting.set(node, false);
+            }
+        }
+    }
+}
+
+impl Search<'_, '_> {
+    /// Returns the fate of a message, including the current report.
+    pub fn fate(&mut self, packet: Packet) -> Fate {
+        let ends = packet.route.iter().flatten().map(|node| node.0.into());
+        let key = ends.fold(self.context.evaluator.fingerprint(packet.content), mix);
+        if let Some(fate) = self.fates.get(&key) {
+            return *fate;
+        }
+
+        // Continue from the last entry that has the result.
+        let mut entries = self.history.iter().enumerate().rev();
+        let known =
+            entries.find_map(|(at, entry)| Some((at + 1, *entry.fates.borrow().get(&key)?)));
+        let (start, mut earlier) = known.unwrap_or_default();
+        for entry in &self.history[start..] {
+            earlier.add(self.context, &packet, &entry.report, entry.is_undone);
+        }
+        if let Some(last) = self.history.last() {
+            last.fates.borrow_mut().insert(key, earlier);
+        }
+
+        let mut fate = earlier;
+        fate.add(self.context, &packet, self.goal.report, false);
+        (fate.receivers, fate.waiting) = (earlier.receivers, earlier.waiting);
+
+        self.fates.insert(key, fate);
+        fate
+    }
+}

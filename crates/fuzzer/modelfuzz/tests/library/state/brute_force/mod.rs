@@ -1,0 +1,170 @@
+//! Compares state matching with an exhaustive search, on random specs and on code with random bugs.
+
+mod checker;
+mod code;
+mod protocol;
+
+use std::ops::Range;
+
+use modelfuzz::{NodeId, Options, SpecFiles, Value};
+use modelfuzz_core::state::{Exception, Message, StateReport, Trigger};
+use modelfuzz_engine::model::Model;
+use rand::rngs::StdRng;
+use rand::{Rng, SeedableRng};
+
+use super::reports::{Outcome, follow, state, with};
+use code::{Packet, Report};
+use protocol::{KINDS, NODES, Protocol};
+
+const CONFIG: &str = "INIT Init NEXT Next CONSTANTS n1 = n1 n2 = n2 n3 = n3";
+
+/// Gives the reports to the matcher. The nodes' names are rotated by `offset`.
+fn match_states(protocol: &Protocol, spec: &str, reports: &[Report], offset: usize) -> Outcome {
+    let mut options = Options::default();
+    options.nodes = NODES as u8;
+    let files = SpecFiles::new([("M.tla", spec)], "M.tla", ("M.cfg", CONFIG));
+    let mut model = Model::load(&files, &[], &options).unwrap_or_else(|error| panic!("{error}"));
+    model.begin(&mut ()).expect("the initial state is valid");
+
+    let mut exceptions = Vec::new();
+    exceptions.extend(
+        protocol
+            .buffered
+            .map(|kind| (Exception::Buffered, KINDS[kind].into())),
+    );
+    exceptions.extend(
+        protocol
+            .unsent
+            .map(|kind| (Exception::Unsent, KINDS[kind].into())),
+    );
+    model.set_messages("msgs", &exceptions);
+
+    let start = Vec::from_iter((0..NODES).map(|node| Report {
+        node: (node + NODES - offset) % NODES,
+        input: None,
+        count: 0,
+        mode: 0,
+        sent: Vec::new(),
+    }));
+    let all = start.iter().chain(reports);
+    follow(model, all.map(|report| translate(protocol, report, offset)))
+}
+
+fn translate(protocol: &Protocol, report: &Report, offset: usize) -> StateReport {
+    let id = |node: usize| NodeId(((node + offset) % NODES) as u8);
+    let message = |(kind, n): Packet, from, to| {
+        let (from, to) = (id(from), id(to));
+        let mut fields = vec![
+            ("type", Value::str(KINDS[kind])),
+            ("from", from.into()),
+            ("n", n.into()),
+        ];
+        if protocol.network.has_receivers() {
+            fields.push(("to", to.into()));
+        }
+        Message {
+            from,
+            to,
+            content: Value::record(fields),
+        }
+    };
+
+    let mut result = state(id(report.node), "count", report.count);
+    if !protocol.hides_mode {
+        result = with(result, "mode", report.mode);
+    }
+    if let Some((packet, from)) = report.input {
+        result.trigger = Trigger::Received(vec![message(packet, from, report.node)]);
+    }
+    for to in code::receivers(protocol.network, report.node) {
+        result.sent.extend(
+            report
+                .sent
+                .iter()
+                .map(|packet| message(*packet, report.node, to)),
+        );
+    }
+    result
+}
+
+#[derive(Debug, Default)]
+struct Counts {
+    passed: u64,
+    failed: u64,
+    undecided: u64,
+    false_passes: u64,
+    false_failures: u64,
+}
+
+/// Checks each pair of spec and code twice, with different orders of definitions, disjuncts and nodes.
+fn compare(seeds: Range<u64>) {
+    let mut counts = Counts::default();
+    let mut wrong = Vec::new();
+
+    for seed in seeds.clone() {
+        let mut rng = StdRng::seed_from_u64(seed);
+        let protocol = Protocol::random(&mut rng);
+        let mut mutant = protocol.clone();
+        code::mutate(&mut mutant, &mut rng);
+
+        let correct = code::run(&protocol, &mut rng);
+        assert!(
+            checker::conforms(&protocol, &correct),
+            "seed {seed}: the reference blames correct code"
+        );
+
+        let reports = code::run(&mutant, &mut rng);
+        let conforms = checker::conforms(&protocol, &reports);
+        for _ in 0..2 {
+            let spec = protocol.spec(&mut rng);
+            let outcome = match_states(&protocol, &spec, &reports, rng.random_range(0..NODES));
+
+            let (count, is_wrong) = match &outcome {
+                Ok(()) if conforms => (&mut counts.passed, false),
+                Ok(()) => (&mut counts.false_passes, true),
+                Err(failure) if failure.is_undecided() => (&mut counts.undecided, false),
+                Err(failure) if conforms || failure.signature.oracle != "conformance" => {
+                    (&mut counts.false_failures, true)
+                }
+                Err(_) => (&mut counts.failed, false),
+            };
+            *count += 1;
+
+            if is_wrong {
+                let Protocol {
+                    network,
+                    hides_mode,
+                    buffered,
+                    unsent,
+                    ..
+                } = &protocol;
+                let verdict = outcome.map_or_else(|it| it.to_string(), |()| "passed".to_owned());
+                let reports = Vec::from_iter(reports.iter().map(|it| format!("{it:?}"))).join("\n");
+                wrong.push(format!(
+                    "seed {seed}: {network:?}, hides the mode: {hides_mode}, buffered: {buffered:?}, \
+                     unsent: {unsent:?}\n{verdict}\n{spec}\n{reports}"
+                ));
+            }
+        }
+    }
+
+    println!("{counts:?}");
+    assert!(wrong.is_empty(), "{counts:?}\n{}", wrong.join("\n\n"));
+
+    let total = 2 * (seeds.end - seeds.start);
+    assert!(
+        counts.failed > total / 10 && counts.undecided < total / 10,
+        "{counts:?}"
+    );
+}
+
+#[test]
+fn matching_agrees_with_brute_force() {
+    compare(0..100);
+}
+
+#[test]
+#[ignore = "slow"]
+fn matching_agrees_with_brute_force_on_many_specs() {
+    compare(0..10_000);
+}

@@ -1,0 +1,234 @@
+//! Random protocols for three nodes, and their TLA+ specs.
+//!
+//! Each node has a counter, which it reports, and a mode, which it may hide. Counters only grow, because
+//! steps that cancel out within one report are a documented limit.
+
+use rand::Rng;
+use rand::rngs::StdRng;
+use rand::seq::{IndexedRandom, SliceRandom};
+
+pub const NODES: usize = 3;
+pub const KINDS: [&str; 2] = ["A", "B"];
+pub const MODES: i64 = 3;
+
+/// An index into [`KINDS`].
+pub type Kind = usize;
+
+/// How the spec keeps its messages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Network {
+    /// A bag of messages with receivers. Handling one removes it.
+    Bag,
+    /// The same, but messages wait in an outbox until one step releases them all.
+    BagWithOutbox,
+    /// The same, but one step releases only the oldest message.
+    BagWithQueue,
+    /// A set of messages with receivers, which only grows.
+    Set,
+    /// One such set for each receiver.
+    Inboxes,
+    /// A set of messages without receivers. A node cannot handle its own.
+    Broadcast,
+    /// The same, but it can.
+    BroadcastToAll,
+    /// Like `Broadcast`, but actions test whether a message exists instead of choosing one.
+    TestedBroadcast,
+}
+
+impl Network {
+    pub const ALL: [Network; 8] = [
+        Network::Bag,
+        Network::BagWithOutbox,
+        Network::BagWithQueue,
+        Network::Set,
+        Network::Inboxes,
+        Network::Broadcast,
+        Network::BroadcastToAll,
+        Network::TestedBroadcast,
+    ];
+
+    pub fn is_bag(self) -> bool {
+        self == Network::Bag || self.has_outbox()
+    }
+
+    pub fn has_outbox(self) -> bool {
+        matches!(self, Network::BagWithOutbox | Network::BagWithQueue)
+    }
+
+    pub fn has_receivers(self) -> bool {
+        self.is_bag() || matches!(self, Network::Set | Network::Inboxes)
+    }
+}
+
+/// An action of any node. A message with a receiver goes to the next node in a ring.
+#[derive(Clone, Debug)]
+pub struct Rule {
+    pub receives: Option<Kind>,
+    pub mode: i64,
+    pub increment: i64,
+    pub next_mode: i64,
+    pub sends: Option<Kind>,
+    /// Whether the message goes to the node itself instead.
+    pub is_loopback: bool,
+}
+
+#[derive(Clone, Debug)]
+pub struct Protocol {
+    pub network: Network,
+    pub rules: Vec<Rule>,
+    pub hides_mode: bool,
+    /// The kind of message that is declared as buffered.
+    pub buffered: Option<Kind>,
+    /// The kind of message that is declared as unsent.
+    pub unsent: Option<Kind>,
+}
+
+pub fn random_kind(probability: f64, rng: &mut StdRng) -> Option<Kind> {
+    rng.random_bool(probability)
+        .then(|| rng.random_range(0..KINDS.len()))
+}
+
+impl Protocol {
+    pub fn random(rng: &mut StdRng) -> Protocol {
+        let network = *Network::ALL.choose(rng).expect("there are networks");
+        let has_loopback = network.has_receivers() && !network.has_outbox();
+
+        let mut rules = Vec::new();
+        for _ in 0..8 {
+            rules.push(Rule {
+                receives: random_kind(0.5, rng),
+                mode: rng.random_range(0..MODES),
+                increment: rng.random_range(0..3),
+                next_mode: rng.random_range(0..MODES),
+                sends: random_kind(0.5, rng),
+                is_loopback: has_loopback && rng.random_bool(0.1),
+            });
+        }
+
+        // One rule gets the protocol going.
+        rules[0] = Rule {
+            receives: None,
+            mode: 0,
+            increment: 1,
+            sends: Some(0),
+            is_loopback: false,
+            ..rules[0]
+        };
+
+        Protocol {
+            network,
+            rules,
+            hides_mode: rng.random_bool(0.8),
+            buffered: random_kind(0.2, rng),
+            unsent: random_kind(0.2, rng).filter(|_| !network.has_receivers()),
+        }
+    }
+
+    /// Returns the TLA+ module, with its definitions and its disjuncts in a random order.
+    pub fn spec(&self, rng: &mut StdRng) -> String {
+        let empty = match self.network {
+            Network::Inboxes => r"[i \in Node |-> {}]",
+            network if network.is_bag() => "<<>>",
+            _ => "{}",
+        };
+        let release = match self.network {
+            Network::BagWithOutbox => r"msgs' = msgs (+) out[i] /\ out' = [out EXCEPT ![i] = <<>>]",
+            Network::BagWithQueue => {
+                r"out[i] # <<>> /\ msgs' = msgs (+) SetToBag({Head(out[i])}) /\ out' = [out EXCEPT ![i] = Tail(@)]"
+            }
+            _ => "FALSE",
+        };
+
+        let mut actions = vec![(
+            "Release".to_owned(),
+            format!(r"{release} /\ UNCHANGED <<count, mode>>"),
+        )];
+        for (number, rule) in self.rules.iter().enumerate() {
+            actions.push((format!("R{number}"), self.action(rule)));
+        }
+
+        actions.shuffle(rng);
+        let definitions = Vec::from_iter(
+            actions
+                .iter()
+                .map(|(name, body)| format!("{name}(i) == {body}")),
+        );
+        actions.shuffle(rng);
+        let disjuncts = Vec::from_iter(actions.iter().map(|(name, _)| format!("{name}(i)")));
+
+        format!(
+            r"---- MODULE M ----
+EXTENDS Integers, Sequences, Bags
+CONSTANTS n1, n2, n3
+VARIABLES count, mode, msgs, out
+Node == {{n1, n2, n3}}
+After(i) == CASE i = n1 -> n2 [] i = n2 -> n3 [] i = n3 -> n1
+Init == count = [i \in Node |-> 0] /\ mode = count /\ msgs = {empty} /\ out = [i \in Node |-> <<>>]
+{}
+Next == \E i \in Node : {}
+====",
+            definitions.join("\n"),
+            disjuncts.join(r" \/ ")
+        )
+    }
+
+    fn action(&self, rule: &Rule) -> String {
+        let mut text = format!(r"mode[i] = {} /\ ", rule.mode);
+        let (mut msgs, mut out) = ("msgs".to_owned(), "out".to_owned());
+
+        if let Some(kind) = rule.receives {
+            text += &self.receipt(KINDS[kind]);
+            if self.network.is_bag() {
+                msgs = "(msgs (-) SetToBag({m}))".to_owned();
+            }
+        }
+
+        if let Some(kind) = rule.sends {
+            let to = if rule.is_loopback { "i" } else { "After(i)" };
+            let receiver = if self.network.has_receivers() {
+                format!(", to |-> {to}")
+            } else {
+                String::new()
+            };
+            let kind = KINDS[kind];
+            text += &format!(
+                r#"LET new == [type |-> "{kind}", from |-> i, n |-> count[i]{receiver}] IN "#
+            );
+
+            match self.network {
+                Network::Bag => msgs += " (+) SetToBag({new})",
+                Network::BagWithOutbox => {
+                    out = "[out EXCEPT ![i] = @ (+) SetToBag({new})]".to_owned()
+                }
+                Network::BagWithQueue => out = "[out EXCEPT ![i] = Append(@, new)]".to_owned(),
+                Network::Inboxes => msgs = format!(r"[msgs EXCEPT ![{to}] = @ \cup {{new}}]"),
+                _ => msgs += r" \cup {new}",
+            }
+        }
+
+        let add = |name: &str, amount: i64| match amount {
+            0 => format!("UNCHANGED {name}"),
+            _ => format!("{name}' = [{name} EXCEPT ![i] = @ + ({amount})]"),
+        };
+        let (count, mode) = (
+            add("count", rule.increment),
+            add("mode", rule.next_mode - rule.mode),
+        );
+        text + &format!(r"msgs' = {msgs} /\ out' = {out} /\ {count} /\ {mode}")
+    }
+
+    /// Returns the start of an action that needs a message of this kind.
+    fn receipt(&self, kind: &str) -> String {
+        let is_kind = format!(r#"m.type = "{kind}""#);
+        match self.network {
+            Network::Set => format!(r"\E m \in msgs : m.to = i /\ {is_kind} /\ "),
+            Network::Inboxes => format!(r"\E m \in msgs[i] : {is_kind} /\ "),
+            Network::Broadcast => format!(r"\E m \in msgs : m.from # i /\ {is_kind} /\ "),
+            Network::BroadcastToAll => format!(r"\E m \in msgs : {is_kind} /\ "),
+            Network::TestedBroadcast => {
+                format!(r"{{m \in msgs : m.from # i /\ {is_kind}}} # {{}} /\ ")
+            }
+            _ => format!(r"\E m \in DOMAIN msgs : m.to = i /\ {is_kind} /\ "),
+        }
+    }
+}

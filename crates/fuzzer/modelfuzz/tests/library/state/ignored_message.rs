@@ -1,0 +1,131 @@
+//! A delivered message counts as handled, even if no report shows the difference until later.
+
+use std::collections::BTreeSet;
+
+use modelfuzz::{ChoiceKind, Context, Node, NodeId, Simulation, SpecFiles};
+
+use super::differences::{assert_fails, assert_unknown, search};
+
+#[derive(Clone, Debug)]
+enum Message {
+    Add { item: u64 },
+    Remove { item: u64 },
+}
+
+/// Stands for a library that shows its contents, but keeps its tombstones private.
+#[derive(Default, serde::Serialize)]
+struct Replica {
+    visible: BTreeSet<u64>,
+    #[serde(skip)]
+    dead: BTreeSet<u64>,
+}
+
+impl Replica {
+    fn apply(&mut self, message: &Message) {
+        match *message {
+            Message::Add { item } if !self.dead.contains(&item) => _ = self.visible.insert(item),
+            // The bug: a removal that overtakes its addition is forgotten.
+            Message::Remove { item } if self.visible.remove(&item) => _ = self.dead.insert(item),
+            _ => {}
+        }
+    }
+}
+
+impl Node for Replica {
+    type Message = Message;
+
+    /// n1 adds an item, and then removes it.
+    fn timeout(&mut self, cx: &mut Context<'_, Self>) {
+        if cx.id() == NodeId(0) && self.dead.is_empty() {
+            let message = if self.visible.is_empty() {
+                Message::Add { item: 1 }
+            } else {
+                Message::Remove { item: 1 }
+            };
+            self.apply(&message);
+            cx.send(NodeId(1), message);
+        }
+    }
+
+    fn receive(&mut self, _from: NodeId, message: Message, _: &mut Context<'_, Self>) {
+        self.apply(&message);
+    }
+
+    fn state(&self) -> impl serde::Serialize {
+        self
+    }
+}
+
+const SPEC: &str = include_str!("specs/Tombstones.tla");
+
+fn simulation(spec: &str) -> Simulation<Replica> {
+    let config = ("Tombstones.cfg", include_str!("specs/Tombstones.cfg"));
+    Simulation::new("ignored_message", |_| Replica::default())
+        .nodes(2)
+        .max_choices(20)
+        .spec(SpecFiles::new(
+            [("Tombstones.tla", spec)],
+            "Tombstones.tla",
+            config,
+        ))
+        .message_variable("msgs")
+        .disable(&[ChoiceKind::Crash])
+}
+
+#[test]
+fn a_forgotten_removal_is_a_failure_that_names_the_declaration() {
+    assert_fails(
+        &simulation(SPEC),
+        &[
+            "conformance:",
+            "visible[n2]",
+            r#"call `.buffered_messages(&["Remove"])`"#,
+        ],
+    );
+}
+
+#[test]
+fn each_inferred_step_follows_the_delivery_that_caused_it() {
+    // Delivering both messages at once now leads to a state that the spec forbids.
+    let spec = SPEC.replace(
+        r"visible[i] \cap dead[i] = {}",
+        r"dead[i] = {} \/ visible[i] # {} \/ \E j \in Node : dead[j] = {}",
+    );
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let schedule = "# modelfuzz schedule, format 1\ntimeout n1\ntimeout n1\ndeliver n1->n2 2\n";
+    std::fs::write(directory.path().join("both.txt"), schedule).expect("the directory is writable");
+
+    let simulation = simulation(&spec);
+    let result = modelfuzz::test(&simulation)
+        .failures(directory.path())
+        .try_run();
+    let text = result.expect_err("the invariant is false").to_string();
+
+    let lines = text
+        .lines()
+        .map(str::trim)
+        .filter(|line| line.starts_with("n2 "));
+    let verbs = Vec::from_iter(lines.filter_map(|line| line.split(' ').nth(1)));
+    assert_eq!(
+        verbs[..4],
+        ["reports", "receives", "takes", "receives"],
+        "{text}"
+    );
+}
+
+#[test]
+fn a_buffered_message_need_not_be_handled() {
+    let summary = search(&simulation(SPEC).buffered_messages(&["Remove"])).unwrap();
+    assert!(
+        summary.to_string().contains("buffered messages: Remove"),
+        "{summary}"
+    );
+}
+
+#[test]
+fn a_kind_of_message_that_is_never_handled_prevents_a_pass() {
+    // The replica now handles a removal as if it had made the edit itself.
+    let spec = SPEC.replace(r"Receive(i, m) ==", r#"Receive(i, m) == m.type = "Add" /\"#);
+
+    assert_unknown(&simulation(&spec), &["conformance/handled/Remove"]);
+}
