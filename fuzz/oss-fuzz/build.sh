@@ -41,8 +41,8 @@ for source in fuzz/fuzz_targets/*.rs; do
 
   # The example has an injected bug, and the other two targets have no system of their own.
   case $name in gossip | ordinary | server | shared_library) continue ;; esac
-  # This target's only check fails because of a known bug.
-  [ "$name" != chitchat ] || continue
+  # These targets fail within seconds because of known bugs.
+  case $name in chitchat | smoltcp) continue ;; esac
   # The `all` feature omits targets that take minutes to compile.
   [ -e "$built/$name" ] || continue
 

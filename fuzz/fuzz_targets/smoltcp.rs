@@ -1,0 +1,3 @@
+//! Fuzzes the TCP of the `smoltcp` crate.
+
+modelfuzz::fuzz_target!(smoltcp_target::simulation());

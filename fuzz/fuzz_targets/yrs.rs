@@ -1,0 +1,3 @@
+//! Fuzzes the shared array of the `yrs` crate.
+
+modelfuzz::fuzz_target!(yrs_target::simulation());
