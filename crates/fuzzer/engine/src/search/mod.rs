@@ -67,6 +67,9 @@ const MUTATION_PERCENT: u8 = 20;
 /// The percentage of new schedules that start with a dictionary entry, if any. Half of them mutate it.
 const DICTIONARY_PERCENT: u8 = 25;
 
+/// The percentage of plans that are short once an execution has been undecided.
+const SHORT_PERCENT: u8 = 75;
+
 /// A callback that receives each choice and its index before it is applied, so that the schedule is
 /// known even if the system terminates the process.
 pub type Recorder<'a> = dyn FnMut(usize, Choice) + 'a;
@@ -262,7 +265,13 @@ impl Search {
                 self.select_prefix(&mut rng);
             }
             self.tails_left -= 1;
-            self.continue_prefix(limit, rng)
+
+            // A short schedule is cheaper than an undecided one, and may show the same bug.
+            let short = self
+                .shortener
+                .decidable_length()
+                .filter(|_| rng.percent(SHORT_PERCENT));
+            self.continue_prefix(short.map_or(limit, |short| short.min(limit)), rng)
         };
 
         self.feedback.budget.count(plan.strategy);

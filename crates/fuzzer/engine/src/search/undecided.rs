@@ -13,6 +13,9 @@ use crate::failure::Failure;
 /// The number of candidates for one mismatch. It is low, because an undecided one may take a second.
 const MAX_CANDIDATES: usize = 200;
 
+/// The length below which a schedule is too short to reach most bugs.
+const MIN_LENGTH: usize = 16;
+
 /// A schedule that ends in a mismatch which may or may not be a bug.
 #[derive(Clone, Debug)]
 pub struct Undecided {
@@ -29,6 +32,8 @@ pub(super) struct Shortener {
     seen: Set<String>,
     current: Option<Progress>,
     finished: VecDeque<Undecided>,
+    /// The length of the first undecided schedule.
+    first_length: Option<usize>,
 }
 
 #[derive(Debug)]
@@ -53,6 +58,8 @@ impl Shortener {
             mismatch: mismatch.clone(),
         };
 
+        self.first_length.get_or_insert(length);
+
         // The nearest spec state is only a guess, so a candidate's signature may differ from the original's.
         let is_new = self.seen.insert(mismatch.signature.to_string());
         match &mut self.current {
@@ -70,6 +77,11 @@ impl Shortener {
             }
             _ => {}
         }
+    }
+
+    /// Returns a length at which schedules are likely to be decided, once one has not been.
+    pub fn decidable_length(&self) -> Option<usize> {
+        self.first_length.map(|length| MIN_LENGTH.max(length / 2))
     }
 
     pub fn is_active(&self) -> bool {
