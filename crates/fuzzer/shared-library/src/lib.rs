@@ -52,7 +52,7 @@ const LIBRARY: TargetOption = TargetOption::new(
 const SPEC: TargetOption =
     TargetOption::new("spec", "", "root module of the spec, such as Protocol.tla").file();
 
-const OPTIONS: [TargetOption; 12] = [
+const OPTIONS: [TargetOption; 14] = [
     LIBRARY,
     SPEC,
     TargetOption::new(

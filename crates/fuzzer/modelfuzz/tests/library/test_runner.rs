@@ -235,7 +235,7 @@ fn a_cluster_that_does_not_recover_is_a_failure() {
         "does not receive 1",
         "the stable phase follows:\n   3. deliver n1->n3 1",
         " more choices without any change)",
-        "until they were idle",
+        "they were idle",
         "failure: liveness: `all nodes agree` does not become true",
         "the values are [",
     ] {

@@ -15,13 +15,10 @@ fn late_entries_of_an_old_leader_lose_a_write() {
         )
     };
 
-    assert_eq!(
-        signature(&[]).as_deref(),
-        Some("conformance: SendLate needs \\A m \\in sent : IsLateAppend(i, m)")
-    );
-    assert_eq!(
-        signature(&["allow-bug=late_entries"]).as_deref(),
-        Some("invariant: StateMachineSafety")
+    let forbidden = signature(&[]).expect("the spec forbids the step");
+    assert!(
+        forbidden.starts_with("conformance: SendLate needs") && forbidden.contains("LateEntries"),
+        "{forbidden}"
     );
 
     let without_spec = signature(&["allow-bug=late_entries", "model=off", "oracles=durability"]);

@@ -203,10 +203,8 @@ impl StablePhase<'_> {
         let rounds = self.rounds.count - start.round;
         let seconds = |time: Duration| format!("for {:.1} simulated seconds", time.as_secs_f64());
 
-        let how_long = match self.execution.system.status().time {
-            _ if self.rounds.has_stalled() => {
-                "until they were idle, with no message or timer pending".to_owned()
-            }
+        let mut how_long = match self.execution.system.status().time {
+            _ if self.rounds.is_idle => "until they were idle".to_owned(),
             Time::Ticks => format!("for {rounds} ticks"),
             Time::Timers { now, .. } if now > start.clock => seconds(now - start.clock),
             Time::Timers { .. } => format!("for {rounds} timeouts"),
@@ -214,6 +212,10 @@ impl StablePhase<'_> {
                 seconds(tick.mul_f64(f64::from(Choice::MAX_COUNT) * rounds as f64))
             }
         };
+
+        if self.rounds.has_stalled() && !self.rounds.is_idle {
+            how_long += ", for most of which they were idle, with no message or timer pending";
+        }
 
         if self.outage.is_empty() {
             format!("after the schedule, all nodes ran without faults {how_long}")

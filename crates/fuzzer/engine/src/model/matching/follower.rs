@@ -154,15 +154,15 @@ impl StateFollower<'_> {
             return failure;
         }
 
-        if let Some(help) = self.suggest_exceptions(history, seen, &mismatch.omitted) {
+        if let Some(read) = mismatch.remote_read {
+            failure = self.qualify(history, seen, failure, &read);
+        }
+        if !failure.is_undecided()
+            && let Some(help) = self.suggest_exceptions(history, seen, &mismatch.omitted)
+        {
             failure.reason = format!("{}\n{help}", failure.reason.trim_end());
-            return failure;
         }
-
-        match mismatch.remote_read {
-            Some(read) => self.qualify(history, seen, failure, &read),
-            None => failure,
-        }
+        failure
     }
 
     /// Explains a report, and goes back if necessary. Returns the mismatch if nothing helps.

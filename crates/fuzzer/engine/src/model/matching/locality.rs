@@ -21,6 +21,8 @@ pub(super) struct Locality {
     pub all_report: bool,
     /// For each action, the parameter that selects the node whose state it uses.
     pub own_parameters: Vec<Option<usize>>,
+    /// Whether the message variable has a container for each sender, rather than for each receiver.
+    pub has_sender_containers: bool,
     /// The message field that selects the receiver's state in every handler.
     pub destination: Option<Symbol>,
 }
@@ -84,8 +86,31 @@ impl Context<'_> {
             all_report: all_report && per_node & !indexed == 0,
             is_local: !has_other_handlers && hidden & shared == 0,
             own_parameters,
+            has_sender_containers: self.has_sender_containers(per_node),
             destination,
         }
+    }
+
+    /// If no action can reach another node's container, the containers cannot be inboxes.
+    fn has_sender_containers(&self, per_node: u64) -> bool {
+        let messages = self.matcher.message_bit();
+        let mut writers = self
+            .matcher
+            .protocol()
+            .filter(|action| action.writes & messages != 0);
+
+        writers.all(|action| {
+            let footprint = &action.disjunct.footprint;
+            let mut written = footprint
+                .entries
+                .iter()
+                .filter(|it| it.written & messages != 0);
+            let own = footprint.own_entries(per_node);
+            written
+                .next()
+                .is_some_and(|first| own.is_none_or(|own| std::ptr::eq(own, first)))
+                && written.next().is_none()
+        })
     }
 
     /// Returns the variables whose domain holds nothing but nodes.

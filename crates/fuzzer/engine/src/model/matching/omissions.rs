@@ -91,16 +91,28 @@ impl Goal<'_> {
             return comparer.node(receiver).map_or(Addressee::Environment, of);
         }
 
-        match (packet.route, self.guess_addressee(context, packet.content)) {
-            ([Some(one), Some(other)], _) if Some(one) == self.actor => of(other),
-            // The container may also belong to the sender.
-            ([Some(_), None], Addressee::OtherNode) => Addressee::OtherNode,
-            ([Some(one), _], _) => of(one),
-            (_, Addressee::Anyone) => self
+        // A node's own container may be its inbox, or hold what it has sent.
+        let is_inbox = |owner| {
+            Some(owner) != self.actor
+                || !(self.reported.locality.has_sender_containers
+                    || self.names_other_node(context, packet))
+        };
+        match packet.route {
+            [Some(one), Some(other)] if Some(one) == self.actor => of(other),
+            [Some(one), _] if is_inbox(one) => of(one),
+            _ => self
                 .broadcast_receiver(context, packet)
                 .map_or(Addressee::Anyone, of),
-            (_, guess) => guess,
         }
+    }
+
+    fn names_other_node(&self, context: &Context<'_>, packet: &Packet) -> bool {
+        // A number may look like a node by chance.
+        let parts = context.evaluator.parts(packet.content).iter();
+        let mut nodes = parts
+            .filter(|part| part.to_int().is_none())
+            .filter_map(|part| context.comparer().node(*part));
+        nodes.any(|node| Some(node) != self.actor)
     }
 
     /// Returns a packet's receiver if it differs in nothing else from a message that the code has sent.
@@ -149,27 +161,6 @@ impl Goal<'_> {
             .iter()
             .filter(|message| receiver.is_none_or(|node| node == message.to));
         sent.any(|message| packet.matches(comparer, message))
-    }
-
-    /// Guesses the receiver from the nodes in a message: the only one besides the sender.
-    fn guess_addressee(&self, context: &Context<'_>, content: Word) -> Addressee {
-        // A number may look like a node by chance.
-        let parts = context
-            .evaluator
-            .parts(content)
-            .iter()
-            .filter(|part| part.to_int().is_none());
-        let nodes = Vec::from_iter(parts.filter_map(|part| context.comparer().node(*part)));
-
-        match nodes
-            .iter()
-            .filter(|node| Some(**node) == self.actor)
-            .count()
-        {
-            2 if nodes.len() == 2 => Addressee::Sender,
-            own @ (0 | 1) if nodes.len() == own + 1 => Addressee::OtherNode,
-            _ => Addressee::Anyone,
-        }
     }
 
     /// Describes a message that an action sends and the report lacks, if that is a difference.

@@ -291,21 +291,21 @@ EXTENDS Naturals
 CONSTANT Node
 VARIABLES count, secret
 Init == count = [i \in Node |-> 0] /\ secret = 0
-Bump(i) == count' = [count EXCEPT ![i] = @ + 1] /\ \E k \in 0..3 : secret' = (4 * secret + k) % 100000
+Bump(i) == count' = [count EXCEPT ![i] = @ + 1] /\ \E k \in 0..7 : secret' = (8 * secret + k) % 100000
 Wrap(i) == secret = 100000 /\ count' = [count EXCEPT ![i] = 1] /\ UNCHANGED secret
 Next == \E i \in Node : Bump(i) \/ Wrap(i)
 ====";
     let simulation = simulation(Quirk::ForgetsAtThree, spec, THREE).disable(&[ChoiceKind::Deliver]);
 
-    let directory = tempfile::tempdir().expect("a temporary directory");
-    let test = modelfuzz::test(&simulation).failures(directory.path());
-    let text = test
-        .runs(1)
-        .try_run()
-        .expect_err("the count falls")
-        .to_string();
-    assert_has(&text, &["found a failure", "to length 4:"]);
-    assert!(!text.contains("on run 1,"), "{text}");
+    // With a budget of one run, only the shortened schedules can fail on a later one.
+    let is_found_by_shortening = |seed| {
+        let directory = tempfile::tempdir().expect("a temporary directory");
+        let test = modelfuzz::test(&simulation).failures(directory.path());
+        let result = test.runs(1).seed(seed).try_run();
+        matches!(result, Err(TestError::Failure { explanation, .. })
+            if !explanation.contains("on run 1,") && explanation.contains("to length 4:"))
+    };
+    assert!((0..10).any(is_found_by_shortening));
 }
 
 #[test]

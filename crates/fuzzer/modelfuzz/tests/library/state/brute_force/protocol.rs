@@ -33,10 +33,12 @@ pub enum Network {
     BroadcastToAll,
     /// Like `Broadcast`, but actions test whether a message exists instead of choosing one.
     TestedBroadcast,
+    /// Like `Broadcast`, with one set for each sender.
+    SetPerSender,
 }
 
 impl Network {
-    pub const ALL: [Network; 8] = [
+    pub const ALL: [Network; 9] = [
         Network::Bag,
         Network::BagWithOutbox,
         Network::BagWithQueue,
@@ -45,6 +47,7 @@ impl Network {
         Network::Broadcast,
         Network::BroadcastToAll,
         Network::TestedBroadcast,
+        Network::SetPerSender,
     ];
 
     pub fn is_bag(self) -> bool {
@@ -127,7 +130,7 @@ impl Protocol {
     /// Returns the TLA+ module, with its definitions and its disjuncts in a random order.
     pub fn spec(&self, rng: &mut StdRng) -> String {
         let empty = match self.network {
-            Network::Inboxes => r"[i \in Node |-> {}]",
+            Network::Inboxes | Network::SetPerSender => r"[i \in Node |-> {}]",
             network if network.is_bag() => "<<>>",
             _ => "{}",
         };
@@ -202,6 +205,7 @@ Next == \E i \in Node : {}
                 }
                 Network::BagWithQueue => out = "[out EXCEPT ![i] = Append(@, new)]".to_owned(),
                 Network::Inboxes => msgs = format!(r"[msgs EXCEPT ![{to}] = @ \cup {{new}}]"),
+                Network::SetPerSender => msgs = r"[msgs EXCEPT ![i] = @ \cup {new}]".to_owned(),
                 _ => msgs += r" \cup {new}",
             }
         }
@@ -224,6 +228,9 @@ Next == \E i \in Node : {}
             Network::Set => format!(r"\E m \in msgs : m.to = i /\ {is_kind} /\ "),
             Network::Inboxes => format!(r"\E m \in msgs[i] : {is_kind} /\ "),
             Network::Broadcast => format!(r"\E m \in msgs : m.from # i /\ {is_kind} /\ "),
+            Network::SetPerSender => {
+                format!(r"\E j \in Node \ {{i}} : \E m \in msgs[j] : {is_kind} /\ ")
+            }
             Network::BroadcastToAll => format!(r"\E m \in msgs : {is_kind} /\ "),
             Network::TestedBroadcast => {
                 format!(r"{{m \in msgs : m.from # i /\ {is_kind}}} # {{}} /\ ")
