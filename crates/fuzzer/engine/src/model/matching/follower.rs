@@ -422,7 +422,6 @@ impl StateFollower<'_> {
                     .stepper
                     .check_steps(from, &path.steps, report, observer)?,
                 variant: path.variant,
-                consumed: path.consumed,
                 omitted: path.omitted,
             });
         }

@@ -88,8 +88,6 @@ pub(super) struct Candidate<'a> {
     pub sequel: Sequel,
     /// See [`Hypothesis::variant`].
     pub variant: u64,
-    /// See [`Hypothesis::consumed`].
-    pub consumed: usize,
 }
 
 /// What the next step must do.
@@ -267,7 +265,6 @@ impl<'a> Goal<'a> {
             loopback: Vec::new(),
             sequel: Sequel::Any,
             variant: source.variant,
-            consumed: source.consumed,
         };
 
         if let Some(network) = context.matcher.network

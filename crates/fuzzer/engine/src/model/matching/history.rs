@@ -26,8 +26,6 @@ pub(super) struct Hypothesis {
     pub checked: CheckedState,
     /// Tells apart states that read the same reported message as different spec messages.
     pub variant: u64,
-    /// The number of messages that were used up to explain something. The code may still hold them.
-    pub consumed: usize,
     /// The messages that the spec has sent on the way, but the code has not.
     pub omitted: Rc<Vec<Omission>>,
 }
@@ -37,7 +35,6 @@ impl Hypothesis {
         Hypothesis {
             checked: checked.clone(),
             variant: 0,
-            consumed: 0,
             omitted: Rc::default(),
         }
     }
@@ -109,7 +106,6 @@ pub(super) struct Path {
     pub source: usize,
     pub steps: Vec<(Rc<str>, StateRef)>,
     pub variant: u64,
-    pub consumed: usize,
     pub omitted: Rc<Vec<Omission>>,
     /// The kinds of message that the report concerns, and whether the steps handle one.
     pub handled: Vec<(String, bool)>,
@@ -125,7 +121,6 @@ impl Search<'_, '_> {
             source: self.candidates[index].source,
             steps: steps.collect(),
             variant: self.candidates[index].variant,
-            consumed: self.candidates[index].consumed,
             omitted: self.candidates[index].omitted.clone(),
             handled: Vec::new(),
         }

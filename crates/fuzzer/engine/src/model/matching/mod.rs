@@ -1,8 +1,47 @@
 //! State matching: infers the spec steps that a system has taken from the states that it reports.
 //!
-//! An execution conforms if some behaviour of the spec passes through all its reports. The model
-//! builds one such behaviour as it goes, and considers the alternatives only when it gets stuck.
-//! DESIGN.md explains why.
+//! `docs/concepts/state.md` defines when an execution conforms. The model builds one explanation as it goes,
+//! and considers the alternatives only when it gets stuck. DESIGN.md explains why.
+//!
+//! # A map
+//!
+//! Read the first row first. Each report becomes a goal, and the search extends *candidates*, which are spec
+//! states with the part of the report that their paths explain.
+//!
+//! | Purpose | Modules |
+//! | --- | --- |
+//! | following an execution | `follower`, `history`, `goal`, `search`, `stages`, `rating` |
+//! | the rule for states | `fields`, `compare`, `large_numbers`, `locks` |
+//! | the rule for sends | `network`, `omissions`, `outbox`, `unsent` |
+//! | the rules for deliveries and losses | `deliveries`, `fate`, `at_once`, `exceptions` |
+//! | choosing the steps to try | `actions`, `choices`, `locality`, `patterns`, `hints` |
+//! | going back after a mismatch | `suspects` |
+//! | describing a mismatch | `mismatch`, `diff`, `obstacle`, `bounds` |
+//! | giving up | `limits`, `remote_reads` |
+//! | states in a log | `logs` |
+//!
+//! # Heuristics
+//!
+//! Each of these was switched off in turn, and the spec beside it then lost its verdict or its speed. Names
+//! that end in `.tla` are in `benches/state_matching`, and the others are tests in `modelfuzz/tests/library/state`.
+//!
+//! | Heuristic | Where | Needed by |
+//! | --- | --- | --- |
+//! | take a sending action's parameters from the message | `patterns` | `etcdraft.tla`, `Paxos.tla` |
+//! | count staging an unexpected message as a detour | `rating` | `etcdraft.tla` |
+//! | stage early what a later report sends | `suspects` | `brute_force`, with an outbox |
+//! | match an input with only its first copy in a bag | `goal` | `raft.tla` |
+//! | let the first reports select among the initial states | `search` | `EWD998.tla` |
+//! | doubt an action that reads undelivered messages | `remote_reads` | `MultiPaxos_MC.tla` |
+//! | end a path that has sent a message in vain | `stages` | `brute_force`, with receivers |
+//! | exceed the bound while the search is small | `search` | `a_long_chain_of_internal_steps_needs_no_tuning` |
+//! | start again while detours pay off | `search` | `a_batch_may_need_a_detour_for_every_item` |
+//! | send messages in one order only | `stages` | `the_order_of_many_messages_does_not_prevent_a_verdict` |
+//! | keep each reading of a partial message | `stages`, `suspects` | `a_field_that_the_code_omits_may_decide_a_later_step` |
+//! | suspect no action that a known guard disables | `suspects` | `hidden_state_behind_a_false_guard_is_no_cause_for_doubt` |
+//! | prefer to send what a link seems to hold | `goal` | `a_message_on_the_reverse_link_does_not_replace_a_send` |
+//! | lose an element of a set with its last copy | `deliveries` | `a_set_loses_a_message_only_with_its_last_copy` |
+//! | find a receiver by comparing a broadcast's messages | `omissions` | `a_broadcast_reveals_which_part_of_a_message_is_its_receiver` |
 
 mod actions;
 mod at_once;

@@ -51,7 +51,6 @@ struct Approach {
 #[derive(Default)]
 struct Delivery {
     traffic: Traffic,
-    removes_other: bool,
     /// The added messages that the report lacks.
     others: Vec<Packet>,
     is_queued: bool,
@@ -111,10 +110,6 @@ impl<'a> Goal<'a> {
             || approach.is_nearest
             || (approach.is_nearer && !approach.is_further);
 
-        if sends_expected || approach.is_nearer || self.tracked() != 0 {
-            next.consumed += delivery.traffic.removed.len();
-        }
-
         let only_messages = changed & !self.reported.transport == 0;
         let stages_surplus =
             self.reported.outbox.is_dedicated && next.staged.surplus > parent.staged.surplus;
@@ -143,12 +138,9 @@ impl<'a> Goal<'a> {
                 changed & self.tracked() != 0 || next.staged.foreseen > parent.staged.foreseen;
             next.cost += if approach.is_further { 2 } else { 1 };
             next.hidden_cost += usize::from(!approach.is_further && is_hidden);
-        } else if (delivery.removes_other || stages_surplus) && !kind.is_fault && !kind.is_hinted {
+        } else if stages_surplus && !kind.is_fault && !kind.is_hinted {
             next.cost += 1;
-
-            // The step may also spare a change of hidden state that the cheaper path makes.
-            let is_alternative = delivery.removes_other && self.tracked() != 0;
-            next.hidden_cost += usize::from(!only_messages || is_alternative);
+            next.hidden_cost += usize::from(!only_messages);
         }
 
         if next.sequel == Sequel::Receive {
@@ -275,9 +267,8 @@ impl<'a> Goal<'a> {
             }
 
             let is_own = |own: &Word| context.evaluator.same(*own, packet.content);
-            match next.loopback.iter().position(is_own) {
-                Some(position) => _ = next.loopback.remove(position),
-                None => delivery.removes_other = !network.has_slots,
+            if let Some(position) = next.loopback.iter().position(is_own) {
+                next.loopback.remove(position);
             }
 
             // A message that the node takes back was for itself, unless it names another receiver.

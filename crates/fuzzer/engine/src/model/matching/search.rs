@@ -386,20 +386,8 @@ impl<'a, 'm> Search<'a, 'm> {
             matches.retain(|index| self.candidates[*index].unhandled <= best.2);
         }
 
-        // Of the matches that look the same, keep the best one and the one with the most messages left.
-        let mut groups: Map<u64, [usize; 2]> = Map::default();
-        for index in &matches {
-            let candidate = &self.candidates[*index];
-            let [_, thriftiest] = groups
-                .entry(self.identity(candidate))
-                .or_insert([*index; 2]);
-            if candidate.consumed < self.candidates[*thriftiest].consumed {
-                *thriftiest = *index;
-            }
-        }
-
-        let kept = Set::from_iter(groups.into_values().flatten());
-        matches.retain(|index| kept.contains(index));
+        let mut identities = Set::default();
+        matches.retain(|index| identities.insert(self.identity(&self.candidates[*index])));
         matches
     }
 

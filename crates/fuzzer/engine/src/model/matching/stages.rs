@@ -115,15 +115,12 @@ impl Search<'_, '_> {
         // state functions are slow to compare. It releases its outbox last.
         let direct = wanted & !self.goal.reported.hidden & !matcher.message_bit();
         let count = matcher.actions.len();
-        let skips_handlers = self.effort == Effort::Greedy && inbox == matcher.words.empty_set;
         let mut has_sent = false;
         for position in first..3 * count {
             let (pass, number) = (position / count, position % count);
             let action = &matcher.actions[number];
             let only_sends = action.only_sends(self.goal.reported);
-            if (skips_handlers && action.disjunct.footprint.chooses_message)
-                || (has_sent && only_sends)
-            {
+            if has_sent && only_sends {
                 continue;
             }
 
@@ -238,19 +235,15 @@ impl Search<'_, '_> {
             step.0 = relaxed.id;
         }
 
-        // If the guess at the acting node's parameter is wrong, the detour stage finds the step.
-        if stage < Stage::Detours || kind.is_fault {
+        if kind.is_fault {
             self.pin_actor(number, &mut arguments);
+        } else {
+            self.pin_sole_actor(number, &mut arguments);
+        }
+        if stage < Stage::Detours || kind.is_fault {
             return self.expand_wanted(index, stage, action, step, arguments);
         }
 
-        // The only state that a sending action reads may even be its receiver's.
-        let only_sends = action.only_sends(self.goal.reported);
-        if only_sends && stage == Stage::Detours && self.candidates[index].unstaged() != 0 {
-            self.expand_wanted(index, Stage::Progress(0), action, step, arguments.clone())?;
-        }
-
-        self.pin_sole_actor(number, &mut arguments);
         let mut added = Added::Nothing;
         for pattern in self.detour_patterns(action) {
             arguments.set_pattern(pattern);

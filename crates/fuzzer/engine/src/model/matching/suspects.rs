@@ -122,17 +122,11 @@ impl<'m> Search<'_, 'm> {
         let mut focus = self.goal.focus.clone();
         focus.observed |= reported.observed;
 
-        let mut suspects = causes.variables & self.unknown_variables();
-        if reported.outbox.variables != 0 {
-            if focus.foreseen_until.replace(self.history.len()) != Some(self.history.len()) {
-                focus.foreseen.splice(..0, self.goal.sent.iter().cloned());
-            }
-            for message in self.never_staged() {
-                for (action, _) in self.constructors(message) {
-                    let footprint = &action.disjunct.footprint;
-                    suspects |= footprint.tested | footprint.sources(reported.outbox.variables);
-                }
-            }
+        let suspects = causes.variables & self.unknown_variables();
+        if reported.outbox.variables != 0
+            && focus.foreseen_until.replace(self.history.len()) != Some(self.history.len())
+        {
+            focus.foreseen.splice(..0, self.goal.sent.iter().cloned());
         }
 
         let suspects = self.with_origins(suspects);
@@ -360,15 +354,6 @@ impl<'m> Search<'_, 'm> {
             }
         }
         found
-    }
-}
-
-impl<'a> Search<'a, '_> {
-    /// Lists the report's messages that the best candidates have not even staged.
-    fn never_staged(&self) -> Vec<&'a Message> {
-        let unstaged = self.candidates[self.nearest()].unstaged();
-        let positions = (0..self.goal.sent.len()).filter(|at| unstaged & 1 << at != 0);
-        positions.map(|at| &self.goal.sent[at]).collect()
     }
 }
 

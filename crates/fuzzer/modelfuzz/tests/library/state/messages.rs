@@ -404,3 +404,57 @@ fn an_event_field_is_read_like_the_message_that_it_matches() {
         model.step(event, &mut ()).unwrap();
     }
 }
+
+#[test]
+fn a_field_that_the_code_omits_may_decide_a_later_step() {
+    // The sender either chooses the omitted field, or copies it from a variable that it has set earlier.
+    for value in [
+        r"\E v \in {1, 2} : y' = {[n |-> 7, v |-> v]}",
+        "y' = {[n |-> 7, v |-> own[n1]]}",
+    ] {
+        let spec = format!(
+            r"VARIABLE own
+            Init == x = [i \in Node |-> 0] /\ y = {{}} /\ own = x
+            Pick(i) == x[i] = 0 /\ x' = [x EXCEPT ![i] = 10] /\ UNCHANGED y
+                       /\ \E v \in {{1, 2}} : own' = [own EXCEPT ![i] = v]
+            Put == x[n1] = 10 /\ x' = [x EXCEPT ![n1] = 11] /\ UNCHANGED own /\ {value}
+            Get(i) == \E m \in y : x' = [x EXCEPT ![i] = m.v] /\ UNCHANGED <<y, own>>
+            Next == Put \/ \E i \in Node : Pick(i) \/ Get(i)"
+        );
+        let deliver = |count| {
+            let mut model = model(&spec, "");
+            model.set_messages("y", &[]);
+
+            let content = Value::record([("n", 7.into())]);
+            let seven = &Message {
+                from: N1,
+                to: N2,
+                content,
+            };
+            let start = [state(N1, "x", 0), state(N2, "x", 0), state(N1, "x", 10)];
+            follow(
+                model,
+                start
+                    .into_iter()
+                    .chain([send(seven, 11), receive(seven, count)]),
+            )
+        };
+
+        deliver(1).unwrap();
+        deliver(2).unwrap();
+        assert_failure(deliver(3), "the code has 3");
+    }
+}
+
+#[test]
+fn the_order_of_many_messages_does_not_prevent_a_verdict() {
+    let next = r"Next == \E n \in 1..20 : y' = y \cup {n} /\ UNCHANGED x";
+    let report = StateReport {
+        sent: Vec::from_iter((1..=21).map(|number| message(N1, N2, number))),
+        ..state(N1, "x", 0)
+    };
+    assert_failure(
+        exchange("{}", next, &[report]),
+        "a message that the spec does not: 21",
+    );
+}

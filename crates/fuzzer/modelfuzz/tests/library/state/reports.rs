@@ -424,3 +424,12 @@ fn a_power_failure_may_lose_part_of_a_report() {
     }
     assert_failure(recover(0), "n1 restarted");
 }
+
+#[test]
+fn hidden_state_behind_a_false_guard_is_no_cause_for_doubt() {
+    let spec = r"Init == x = 0 /\ y = 0
+        Add == x' = x + 1 /\ y' \in 0..99
+        Reset == x = 7 /\ y = 100 /\ x' = -1 /\ UNCHANGED y
+        Next == Add \/ Reset";
+    assert_failure(count(spec, &[0, 1, -1]), "the code has -1");
+}
