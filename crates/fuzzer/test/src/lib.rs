@@ -277,14 +277,14 @@ impl<'a> Test<'a> {
         let first_seed = self.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
         for run in 0.. {
             // Like minimising a failure, shortening an undecided schedule may exceed the number of runs.
-            let may_exceed = search.is_shortening() && matches!(self.budget, Budget::Runs(_));
-            if !may_exceed && !self.budget.allows_run(run, test.timer.elapsed()) {
+            if self.budget.allows_run(run, test.timer.elapsed()) {
+                test.progress.set(Activity::Searching {
+                    run: run + 1,
+                    budget: self.budget,
+                });
+            } else if !search.is_shortening() || matches!(self.budget, Budget::Time(_)) {
                 break;
             }
-            test.progress.set(Activity::Searching {
-                run: run + 1,
-                budget: self.budget,
-            });
 
             let mut plan = search.plan(&[], options.max_choices, first_seed.wrapping_add(run));
             let mut failure =

@@ -39,6 +39,8 @@
 //! | send messages in one order only | `stages` | `the_order_of_many_messages_does_not_prevent_a_verdict` |
 //! | keep each reading of a partial message | `stages`, `suspects` | `a_field_that_the_code_omits_may_decide_a_later_step` |
 //! | suspect no action that a known guard disables | `suspects` | `hidden_state_behind_a_false_guard_is_no_cause_for_doubt` |
+//! | let any node's action send an expected message | `stages` | `a_message_that_stays_in_the_outbox_prevents_a_pass` |
+//! | tell a received message from a forwarded one | `goal` | `a_message_in_an_inbox_does_not_justify_forwarding_it` |
 //! | prefer to send what a link seems to hold | `goal` | `a_message_on_the_reverse_link_does_not_replace_a_send` |
 //! | lose an element of a set with its last copy | `deliveries` | `a_set_loses_a_message_only_with_its_last_copy` |
 //! | find a receiver by comparing a broadcast's messages | `omissions` | `a_broadcast_reveals_which_part_of_a_message_is_its_receiver` |

@@ -235,6 +235,12 @@ impl Search<'_, '_> {
             step.0 = relaxed.id;
         }
 
+        // The only state that a sending action reads may even be its receiver's.
+        let only_sends = action.only_sends(self.goal.reported);
+        if only_sends && stage == Stage::Detours && self.candidates[index].unstaged() != 0 {
+            self.expand_wanted(index, Stage::Progress(0), action, step, arguments.clone())?;
+        }
+
         if kind.is_fault {
             self.pin_actor(number, &mut arguments);
         } else {

@@ -291,7 +291,7 @@ EXTENDS Naturals
 CONSTANT Node
 VARIABLES count, secret
 Init == count = [i \in Node |-> 0] /\ secret = 0
-Bump(i) == count' = [count EXCEPT ![i] = @ + 1] /\ \E k \in 0..7 : secret' = (8 * secret + k) % 100000
+Bump(i) == count' = [count EXCEPT ![i] = @ + 1] /\ \E k \in 0..2 : secret' = (3 * secret + k) % 100000
 Wrap(i) == secret = 100000 /\ count' = [count EXCEPT ![i] = 1] /\ UNCHANGED secret
 Next == \E i \in Node : Bump(i) \/ Wrap(i)
 ====";
