@@ -41,7 +41,7 @@ impl Totals {
 
         for (kind, was_handled) in history.handled.iter().filter(|_| self.checks_spec) {
             let name = format!("{CONFORMANCE}/handled/{kind}");
-            let claim = "a step of the spec handles such a message, which the code has received";
+            let claim = "such a message has an effect in the spec, and is not always lost";
             let help = "check whether the code ignores this message";
             self.ledger
                 .declare(Obligation::new(&name, Need::Eventually, claim, help));

@@ -331,7 +331,8 @@ impl Search<'_, '_> {
                 || self.context.is_declared(Exception::Buffered, packet))
     }
 
-    /// Lists the kinds of message that a report delivers or that a path handles, and whether it does.
+    /// Lists the kinds of message that a path leaves unhandled (`false`), or handles with an effect (`true`).
+    /// A step without an effect proves nothing, since it also fits code that ignores every message.
     pub fn handled_kinds(&mut self, index: usize) -> Vec<(String, bool)> {
         let (Some(network), None) = (self.context.matcher.network, self.goal.fault) else {
             return Vec::new();
@@ -340,7 +341,10 @@ impl Search<'_, '_> {
         let mut packets = Vec::new();
         let best = &self.candidates[index];
         for (position, (_, matching)) in best.inputs.iter().enumerate() {
-            packets.push((matching[0], best.handled & 1 << position != 0));
+            let has_effect = best.effective & 1 << position != 0;
+            if has_effect || best.handled & 1 << position == 0 {
+                packets.push((matching[0], has_effect));
+            }
         }
 
         if best.uses_earlier {

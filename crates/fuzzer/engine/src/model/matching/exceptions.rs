@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use modelfuzz_core::state::Exception;
+use modelfuzz_core::state::{Exception, Trigger};
 use modelfuzz_core::trace::Text;
 
 use super::follower::{Observation, StateFollower};
@@ -62,10 +62,8 @@ impl StateFollower<'_> {
         seen: Observation<'_>,
         omitted: &BTreeSet<Rc<str>>,
     ) -> Option<String> {
-        let delivered = history
-            .handled
-            .keys()
-            .map(|it| (Exception::Buffered, &**it));
+        let delivered = self.delivered_kinds(history);
+        let delivered = delivered.iter().map(|it| (Exception::Buffered, &**it));
         let omitted = omitted.iter().map(|it| (Exception::Unsent, &**it));
 
         let mut needed = Vec::new();
@@ -88,7 +86,7 @@ impl StateFollower<'_> {
         let mut help = String::new();
         for (exception, kinds) in by_exception(&needed) {
             let condition = match exception {
-                Exception::Buffered => "a node may ignore or postpone",
+                Exception::Buffered => "a node is meant to ignore or postpone some",
                 Exception::Unsent => "no other node is meant to receive",
             };
             help += &format!(
@@ -98,7 +96,34 @@ impl StateFollower<'_> {
                 kinds.join(",")
             );
         }
-        Some(help)
+        Some(help + "note: otherwise this is a bug, which the declaration would hide\n")
+    }
+
+    fn delivered_kinds(&mut self, history: &History) -> BTreeSet<String> {
+        let Some(network) = self.matcher.network else {
+            return BTreeSet::new();
+        };
+        let context = self.matcher.context(self.stepper);
+
+        let mut kinds = BTreeSet::new();
+        for entry in &history.entries {
+            if let Trigger::Received(inputs) = &entry.report.trigger {
+                let packets =
+                    network.packets(context.comparer(), entry.before.states[0].checked.state);
+                let find = |input| {
+                    packets
+                        .iter()
+                        .find(|it| it.matches(context.comparer(), input))
+                };
+                kinds.extend(
+                    inputs
+                        .iter()
+                        .filter_map(find)
+                        .map(|it| it.kind(context.evaluator)),
+                );
+            }
+        }
+        kinds
     }
 
     /// Returns whether all reports conform with these further exceptions.

@@ -72,6 +72,8 @@ pub(super) struct Candidate<'a> {
     pub unhandled: usize,
     /// The inputs that a step has handled, as a bit set.
     pub handled: u128,
+    /// The inputs that a step has used to change a variable or to send a message.
+    pub effective: u128,
     /// The inputs that are lost, rather than buffered, unless the path handles them.
     pub perishable: u128,
     /// How many inputs a match may lose.
@@ -255,6 +257,7 @@ impl<'a> Goal<'a> {
             omitted: source.omitted.clone(),
             unhandled: usize::from(is_node_fault),
             handled: 0,
+            effective: 0,
             perishable: 0,
             may_lose: 0,
             is_quiet: true,

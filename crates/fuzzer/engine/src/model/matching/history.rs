@@ -94,7 +94,7 @@ pub struct History {
     pub tolerated: BTreeSet<usize>,
     /// The names of the messages that the code could have left unsent, and whether it has sent one.
     pub unsent: BTreeMap<String, bool>,
-    /// The kinds of message that have been delivered, and whether a step has handled one.
+    /// The kinds of message that were left unhandled or had an effect, and whether one had an effect.
     pub handled: BTreeMap<String, bool>,
     /// The steps that look like crashes or restarts, although they are not fault actions.
     pub undeclared_faults: BTreeSet<Rc<str>>,
@@ -107,7 +107,7 @@ pub(super) struct Path {
     pub steps: Vec<(Rc<str>, StateRef)>,
     pub variant: u64,
     pub omitted: Rc<Vec<Omission>>,
-    /// The kinds of message that the report concerns, and whether the steps handle one.
+    /// See [`Search::handled_kinds`].
     pub handled: Vec<(String, bool)>,
 }
 

@@ -90,6 +90,13 @@ impl Outbox {
             }
         }
 
+        // If a spec updates all of a node's variables through one operator, any of them looks like an outbox.
+        let changes_state =
+            |number: &usize| matcher.actions[*number].writes & observed & !messages != 0;
+        if !outbox.is_dedicated && outbox.releases.iter().all(changes_state) {
+            return Outbox::default();
+        }
+
         // What such a release sends may depend on when it happens.
         outbox.is_dedicated &= !outbox.rewrites;
         outbox

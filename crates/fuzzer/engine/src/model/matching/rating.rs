@@ -96,6 +96,11 @@ impl<'a> Goal<'a> {
         next.unhandled -= usize::from(kind.is_fault && !is_network_fault && next.unhandled > 0);
         next.hints_left -= usize::from(kind.is_hinted);
 
+        if changed & !context.matcher.message_bit() != 0 || !delivery.traffic.added.is_empty() {
+            next.effective |=
+                kind.input.map_or(0, |input| 1 << input) | next.handled & !parent.handled;
+        }
+
         let uses_input = kind.input.is_some() || next.unhandled < parent.unhandled;
         if parent.sequel == Sequel::Input && !uses_input {
             return Ok(None);

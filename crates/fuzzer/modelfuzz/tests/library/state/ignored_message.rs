@@ -124,8 +124,12 @@ fn a_buffered_message_need_not_be_handled() {
 
 #[test]
 fn a_kind_of_message_that_is_never_handled_prevents_a_pass() {
-    // The replica now handles a removal as if it had made the edit itself.
-    let spec = SPEC.replace(r"Receive(i, m) ==", r#"Receive(i, m) == m.type = "Add" /\"#);
-
-    assert_unknown(&simulation(&spec), &["conformance/handled/Remove"]);
+    // The spec either cannot handle a removal, or only sometimes and to no effect.
+    for removal in ["FALSE", "visible[i] = {}"] {
+        let receive = format!(
+            r#"Receive(i, m) == IF m.type = "Remove" THEN {removal} /\ UNCHANGED <<visible, dead, msgs>> ELSE"#
+        );
+        let spec = SPEC.replace("Receive(i, m) ==", &receive);
+        assert_unknown(&simulation(&spec), &["conformance/handled/Remove"]);
+    }
 }
