@@ -137,14 +137,14 @@ impl StateFollower<'_> {
         self.matcher
             .exceptions
             .replace([declared, exceptions].concat());
-        self.matcher.budget.limit_to_explanation();
 
         let (size, rejected) = (self.stepper.evaluator.size(), self.stepper.rejected.take());
         let mut trial = history.before(0);
         let earlier = history.entries.iter().map(|entry| entry.observation());
-        let conforms = earlier
-            .chain([seen])
-            .all(|next| matches!(self.extend(&mut trial, next, &mut ()), Ok(None)));
+        let conforms = self.matcher.budget.attempt(|| {
+            let mut reports = earlier.chain([seen]);
+            reports.all(|next| matches!(self.extend(&mut trial, next, &mut ()), Ok(None)))
+        });
 
         self.stepper.evaluator.truncate(size);
         self.stepper.rejected = rejected;

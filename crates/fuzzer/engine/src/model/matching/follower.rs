@@ -189,10 +189,50 @@ impl StateFollower<'_> {
 
             match setback.expect("the search has failed") {
                 Setback::Reconsider(focus) => self.reconsider(history, focus)?,
-                Setback::Mismatch(mismatch) => return Ok(Some(mismatch)),
+                Setback::Mismatch(mismatch) => {
+                    let is_resolved = !mismatch.failure.is_setup_error()
+                        && self.reconsider_held_messages(history, seen, observer)?;
+                    return Ok((!is_resolved).then_some(mismatch));
+                }
             }
             effort = Effort::Thorough;
         }
+    }
+
+    /// Tries to explain all reports with other messages in the acting node's hands. It may have sent one to
+    /// itself long before it needed it, or kept one that the spec could discard. A spec often allows endless
+    /// such steps, so this is a last attempt with a small budget.
+    fn reconsider_held_messages(
+        &mut self,
+        history: &mut History,
+        seen: Observation<'_>,
+        observer: &mut dyn Observer,
+    ) -> Result<bool, Failure> {
+        let (Some(_), [state]) = (self.matcher.network, &seen.report.nodes[..]) else {
+            return Ok(false);
+        };
+
+        let mut focus = Focus::clone(&history.focus);
+        focus.holder = state.node.to_node();
+        let mut trial = history.restarted(focus);
+
+        let size = self.stepper.evaluator.size();
+        let conforms = self.matcher.budget.attempt(|| {
+            Ok(
+                self.replay(&mut trial, history, &[], Effort::Thorough) == Ok(true)
+                    && self.advance(&mut trial, seen, Effort::Thorough, observer)?,
+            )
+        });
+
+        if conforms? {
+            // A later mismatch starts again from the cheaper focus.
+            (trial.focus, trial.reconsidered) = (history.focus.clone(), 0);
+            *history = trial;
+            return Ok(true);
+        }
+
+        self.stepper.evaluator.truncate(size);
+        Ok(false)
     }
 
     /// Tries to explain a restart as if the node had never taken its last steps, because the spec has no
@@ -225,15 +265,10 @@ impl StateFollower<'_> {
             (history.focus, history.reconsidered) = (Rc::new(focus), 0);
         }
 
-        // A variable that is reported late must not count as a history variable until then.
-        let mut thorough = history.before(history.reconsidered);
-        if history.reconsidered == 0 {
-            thorough.belief.reported = Rc::new(Reported {
-                parts: thorough.belief.reported.parts.clone(),
-                observed: history.focus.observed,
-                ..Reported::default()
-            });
-        }
+        let mut thorough = match history.reconsidered {
+            0 => history.restarted(Focus::clone(&history.focus)),
+            position => history.before(position),
+        };
 
         let size = self.stepper.evaluator.size();
         if self.replay(&mut thorough, history, &[], Effort::Thorough)? {
@@ -422,6 +457,7 @@ impl StateFollower<'_> {
                     .stepper
                     .check_steps(from, &path.steps, report, observer)?,
                 variant: path.variant,
+                held: path.held,
                 omitted: path.omitted,
             });
         }

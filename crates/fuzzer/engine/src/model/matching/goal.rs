@@ -90,6 +90,8 @@ pub(super) struct Candidate<'a> {
     pub sequel: Sequel,
     /// See [`Hypothesis::variant`].
     pub variant: u64,
+    /// See [`Hypothesis::held`].
+    pub held: u64,
 }
 
 /// What the next step must do.
@@ -268,6 +270,7 @@ impl<'a> Goal<'a> {
             loopback: Vec::new(),
             sequel: Sequel::Any,
             variant: source.variant,
+            held: source.held,
         };
 
         if let Some(network) = context.matcher.network

@@ -26,6 +26,8 @@ pub(super) struct Hypothesis {
     pub checked: CheckedState,
     /// Tells apart states that read the same reported message as different spec messages.
     pub variant: u64,
+    /// Tells apart states in which the node in focus holds different messages.
+    pub held: u64,
     /// The messages that the spec has sent on the way, but the code has not.
     pub omitted: Rc<Vec<Omission>>,
 }
@@ -35,6 +37,7 @@ impl Hypothesis {
         Hypothesis {
             checked: checked.clone(),
             variant: 0,
+            held: 0,
             omitted: Rc::default(),
         }
     }
@@ -106,6 +109,7 @@ pub(super) struct Path {
     pub source: usize,
     pub steps: Vec<(Rc<str>, StateRef)>,
     pub variant: u64,
+    pub held: u64,
     pub omitted: Rc<Vec<Omission>>,
     /// See [`Search::handled_kinds`].
     pub handled: Vec<(String, bool)>,
@@ -121,6 +125,7 @@ impl Search<'_, '_> {
             source: self.candidates[index].source,
             steps: steps.collect(),
             variant: self.candidates[index].variant,
+            held: self.candidates[index].held,
             omitted: self.candidates[index].omitted.clone(),
             handled: Vec::new(),
         }
@@ -148,6 +153,20 @@ impl History {
         earlier.entries.truncate(position);
         earlier.reconsidered = self.reconsidered.min(position);
         earlier
+    }
+
+    /// Returns the history before its first report, for a thorough replay with this focus.
+    pub(super) fn restarted(&self, focus: Focus) -> History {
+        let mut start = self.before(0);
+
+        // A variable that is reported late must not count as a history variable until then.
+        start.belief.reported = Rc::new(Reported {
+            parts: start.belief.reported.parts.clone(),
+            observed: focus.observed,
+            ..Reported::default()
+        });
+        start.focus = Rc::new(focus);
+        start
     }
 
     /// Returns whether a report changes a field back to an earlier value, as losing memory does.

@@ -70,9 +70,12 @@ impl Budget {
         self.work.get() > MAX_WORK || evaluator.size() > self.base.get() + MAX_MEMORY
     }
 
-    /// Leaves just the work that describing a mismatch may take.
-    pub fn limit_to_explanation(&self) {
-        self.work.set(MAX_WORK - WORK_FOR_EXPLANATION);
+    /// Runs an attempt that gets just the work for describing a mismatch, whatever is left of the rest.
+    pub fn attempt<T>(&self, run: impl FnOnce() -> T) -> T {
+        let work = self.work.replace(MAX_WORK - WORK_FOR_EXPLANATION);
+        let result = run();
+        self.work.set(work);
+        result
     }
 
     pub fn reserve_for_explanation(&self) {

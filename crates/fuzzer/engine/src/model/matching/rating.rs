@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use modelfuzz_core::state::FaultAction;
+use modelfuzz_core::state::{Exception, FaultAction};
 use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::{StateRef, Word};
 
@@ -115,6 +115,8 @@ impl<'a> Goal<'a> {
             || approach.is_nearest
             || (approach.is_nearer && !approach.is_further);
 
+        let keeps_message = self.tracks_held_messages() && self.hold(context, &delivery, &mut next);
+
         let only_messages = changed & !self.reported.transport == 0;
         let stages_surplus =
             self.reported.outbox.is_dedicated && next.staged.surplus > parent.staged.surplus;
@@ -132,15 +134,16 @@ impl<'a> Goal<'a> {
             if is_network_fault {
                 return Ok(None);
             }
-            if only_messages {
+            if only_messages && !keeps_message {
                 match self.sequel(context, parent, &next, changed, &delivery) {
                     Some(sequel) => next.sequel = sequel,
                     None => return Ok(None),
                 }
             }
 
-            let is_hidden =
-                changed & self.tracked() != 0 || next.staged.foreseen > parent.staged.foreseen;
+            let is_hidden = changed & self.tracked() != 0
+                || keeps_message
+                || next.staged.foreseen > parent.staged.foreseen;
             next.cost += if approach.is_further { 2 } else { 1 };
             next.hidden_cost += usize::from(!approach.is_further && is_hidden);
         } else if stages_surplus && !kind.is_fault && !kind.is_hinted {
@@ -190,6 +193,24 @@ impl<'a> Goal<'a> {
             reading,
             candidate: next,
         }))
+    }
+
+    /// Updates the hash of the messages that the node holds. Returns whether the step sends a message that the
+    /// code need not send, and no other unexpected one.
+    fn hold(&self, context: &Context<'_>, delivery: &Delivery, next: &mut Candidate<'_>) -> bool {
+        let fingerprint = |packet: &Packet| context.evaluator.fingerprint(packet.content);
+        for packet in &delivery.others {
+            next.held = next.held.wrapping_add(fingerprint(packet));
+        }
+        for packet in &delivery.traffic.removed {
+            next.held = next.held.wrapping_sub(fingerprint(packet));
+        }
+
+        let is_kept = |packet| {
+            !self.addressee(context, packet).is_remote()
+                || context.is_declared(Exception::Unsent, packet)
+        };
+        !delivery.others.is_empty() && delivery.others.iter().all(is_kept)
     }
 
     /// Returns what must follow a detour that only moves messages, or `None` if nothing can.

@@ -278,13 +278,14 @@ impl<'a, 'm> Search<'a, 'm> {
         candidate.loose_ends() == 0 && candidate.debts() <= self.candidates[0].debts()
     }
 
-    /// Once there is a match, a costlier path matters only if it changes hidden variables.
+    /// Once there is a match, a costlier path matters only if it changes hidden variables, or in the last attempt.
     pub fn may_differ(&self, candidate: &Candidate<'_>) -> bool {
         let cheapest = self
             .matches
             .first()
             .map(|first| self.candidates[*first].cost);
-        cheapest.is_none_or(|cheapest| candidate.cost - candidate.hidden_cost <= cheapest)
+        self.goal.tracks_held_messages()
+            || cheapest.is_none_or(|cheapest| candidate.cost - candidate.hidden_cost <= cheapest)
     }
 
     /// Adds a candidate unless an equal one has cost no more, and returns whether it did.

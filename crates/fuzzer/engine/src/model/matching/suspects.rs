@@ -29,6 +29,8 @@ pub(super) struct Focus {
     pub observed: u64,
     /// Messages that a node may have staged before the report that sends them.
     pub foreseen: Vec<Message>,
+    /// The node for which it matters which messages it holds, such as those that it has sent to itself.
+    pub holder: Option<NodeId>,
     /// The position of the last report whose messages these include.
     foreseen_until: Option<usize>,
 }
@@ -62,9 +64,14 @@ impl Goal<'_> {
         self.focus.variables_of(self.actor) & self.reported.hidden & !self.reported.transport
     }
 
+    pub fn tracks_held_messages(&self) -> bool {
+        self.actor.is_some() && self.focus.holder == self.actor
+    }
+
     /// Returns whether a step that the report does not show can matter.
     pub fn has_hidden_steps(&self) -> bool {
         self.tracked() != 0
+            || self.tracks_held_messages()
             || self
                 .focus
                 .foreseen
@@ -91,7 +98,10 @@ impl<'m> Search<'_, 'm> {
             variables &= !reported.hidden | reported.transport | focus.variables;
         }
 
-        let seed = mix(candidate.variant, candidate.debts() as u64);
+        let seed = mix(
+            mix(candidate.variant, candidate.held),
+            candidate.debts() as u64,
+        );
         let mut hash = self
             .context
             .hash_variables(candidate.state, variables, seed);

@@ -125,7 +125,7 @@ fn a_buffered_message_need_not_be_handled() {
 #[test]
 fn a_kind_of_message_that_is_never_handled_prevents_a_pass() {
     // The spec either cannot handle a removal, or only sometimes and to no effect.
-    for removal in ["FALSE", "visible[i] = {}"] {
+    for removal in ["FALSE", r"visible[i] \cup dead[i] = {}"] {
         let receive = format!(
             r#"Receive(i, m) == IF m.type = "Remove" THEN {removal} /\ UNCHANGED <<visible, dead, msgs>> ELSE"#
         );

@@ -4,10 +4,9 @@ mod checker;
 mod code;
 mod protocol;
 
-use std::ops::Range;
-
 use modelfuzz::{NodeId, Options, SpecFiles, Value};
 use modelfuzz_core::state::{Exception, Message, StateReport, Trigger};
+use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::model::Model;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
@@ -92,16 +91,17 @@ struct Counts {
     passed: u64,
     failed: u64,
     undecided: u64,
+    beyond_the_bound: u64,
     false_passes: u64,
     false_failures: u64,
 }
 
 /// Checks each pair of spec and code twice, with different orders of definitions, disjuncts and nodes.
-fn compare(seeds: Range<u64>) {
+fn compare(seeds: &[u64]) {
     let mut counts = Counts::default();
     let mut wrong = Vec::new();
 
-    for seed in seeds.clone() {
+    for &seed in seeds {
         let mut rng = StdRng::seed_from_u64(seed);
         let protocol = Protocol::random(&mut rng);
         let mut mutant = protocol.clone();
@@ -117,12 +117,23 @@ fn compare(seeds: Range<u64>) {
         let conforms = checker::conforms(&protocol, &reports);
         for _ in 0..2 {
             let spec = protocol.spec(&mut rng);
-            let outcome = match_states(&protocol, &spec, &reports, rng.random_range(0..NODES));
+            let offset = rng.random_range(0..NODES);
+            let outcome = match_states(&protocol, &spec, &reports, offset);
+
+            // The reference has no bound on detours. A failure says so if it has reached the bound.
+            let needs_more_detours = |failure: &Failure| {
+                let spec = spec.replace("====", "InternalSteps == 12\n====");
+                failure.reason.contains("InternalSteps sets this bound")
+                    && match_states(&protocol, &spec, &reports, offset).is_ok()
+            };
 
             let (count, is_wrong) = match &outcome {
                 Ok(()) if conforms => (&mut counts.passed, false),
                 Ok(()) => (&mut counts.false_passes, true),
                 Err(failure) if failure.is_undecided() => (&mut counts.undecided, false),
+                Err(failure) if conforms && needs_more_detours(failure) => {
+                    (&mut counts.beyond_the_bound, false)
+                }
                 Err(failure) if conforms || failure.signature.oracle != "conformance" => {
                     (&mut counts.false_failures, true)
                 }
@@ -151,7 +162,7 @@ fn compare(seeds: Range<u64>) {
     println!("{counts:?}");
     assert!(wrong.is_empty(), "{counts:?}\n{}", wrong.join("\n\n"));
 
-    let total = 2 * (seeds.end - seeds.start);
+    let total = 2 * seeds.len() as u64;
     assert!(
         counts.failed > total / 10 && counts.undecided < total / 10,
         "{counts:?}"
@@ -160,11 +171,13 @@ fn compare(seeds: Range<u64>) {
 
 #[test]
 fn matching_agrees_with_brute_force() {
-    compare(0..100);
+    // In these, a node needs a message that a greedy explanation has not left it.
+    let held_messages = [1774, 2800, 3364, 3538, 5368, 6564, 6681, 7796];
+    compare(&Vec::from_iter((0..100).chain(held_messages)));
 }
 
 #[test]
 #[ignore = "slow"]
 fn matching_agrees_with_brute_force_on_many_specs() {
-    compare(0..10_000);
+    compare(&Vec::from_iter(10_000..20_000));
 }
