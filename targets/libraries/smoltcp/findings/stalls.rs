@@ -46,16 +46,19 @@ impl Host {
         let mut wire = Wire::default();
         let mut interface =
             Interface::new(Config::new(HardwareAddress::Ip), &mut wire, Instant::ZERO);
-        interface.update_ip_addrs(|list| list.push(IpCidr::new(address(index), 24)).unwrap());
+        interface.update_ip_addrs(|list| {
+            list.push(IpCidr::new(address(index), 24))
+                .expect("there is room")
+        });
 
         let buffer = || SocketBuffer::new(vec![0; 8]);
         let mut socket = Socket::new(buffer(), buffer());
         if index == CLIENT {
             socket
                 .connect(interface.context(), (address(SERVER), 80), 5000)
-                .unwrap();
+                .expect("the socket is new");
         } else {
-            socket.listen(80).unwrap();
+            socket.listen(80).expect("the socket is new");
         }
 
         let mut sockets = SocketSet::new(Vec::new());
@@ -87,11 +90,18 @@ fn run(steps: &[(usize, Step)]) -> [Host; 2] {
 
     let (mut hosts, mut now) = ([CLIENT, SERVER].map(Host::new), Instant::ZERO);
     for (index, step) in [&handshake, steps, &round.concat().repeat(100)].concat() {
-        let [host, peer] = hosts.get_disjoint_mut([index, 1 - index]).unwrap();
+        let [host, peer] = hosts
+            .get_disjoint_mut([index, 1 - index])
+            .expect("there are two hosts");
         let link = &mut peer.wire.outbox;
 
         match step {
-            Write(len) => host.written += host.socket().send_slice(&vec![0; len]).unwrap(),
+            Write(len) => {
+                host.written += host
+                    .socket()
+                    .send_slice(&vec![0; len])
+                    .expect("the socket is open")
+            }
             Close => host.socket().close(),
             Read => host.read += host.socket().recv_slice(&mut [0; 8]).unwrap_or(0),
             Deliver | Drop if link.is_empty() => {}
