@@ -138,7 +138,8 @@ pub struct Matching {
 pub enum Exception {
     /// A node may handle such a message at any time after its delivery, or never.
     Buffered,
-    /// A node need not send such a message. If it does not, no other node can handle it.
+    /// A node need not send such a message, unless it has received one and sends nothing at all. If it does
+    /// not, no other node can handle it.
     Unsent,
 }
 

@@ -272,11 +272,10 @@ impl<N> Simulation<N> {
     /// simulation.unsent_messages(&["Promise"])
     /// ```
     ///
-    /// Use this if a node addresses such a message to itself, or exchanges it with a process that the
-    /// simulation lacks, and the message does not name its receiver. No other node can handle an unsent
-    /// message. Kinds are named as in [`Simulation::buffered_messages`].
+    /// Use this if a node addresses such a message to itself, and the message does not name its receiver. No
+    /// other node can handle an unsent message. Kinds are named as in [`Simulation::buffered_messages`].
     ///
-    /// State matching can no longer notice that the code omits one of these messages.
+    /// State matching then notices an omission only if the node has received a message and sends nothing.
     pub fn unsent_messages(self, kinds: &[&'static str]) -> Self {
         self.with_exception(Exception::Unsent, kinds)
     }

@@ -12,6 +12,7 @@ use super::network::Packet;
 use super::omissions::Addressee;
 use super::search::Search;
 use super::{Context, Matcher};
+use crate::failure::Failure;
 
 impl Matcher {
     pub(super) fn has_exception(&self, exception: Exception, kind: &str) -> bool {
@@ -87,7 +88,7 @@ impl StateFollower<'_> {
         for (exception, kinds) in by_exception(&needed) {
             let condition = match exception {
                 Exception::Buffered => "a node is meant to ignore or postpone some",
-                Exception::Unsent => "no other node is meant to receive",
+                Exception::Unsent => "a node is meant to keep to itself some",
             };
             help += &format!(
                 "help: if {condition} {}, call `.{exception}_messages(&{kinds:?})`, or pass \
@@ -151,6 +152,16 @@ impl StateFollower<'_> {
         self.matcher.exceptions.replace(declared.clone());
         conforms
     }
+}
+
+/// Returns help for the omission of a message without a receiver, if that is the failure.
+pub(super) fn suggest_acceptance(failure: &Failure, omitted: &BTreeSet<Rc<str>>) -> Option<String> {
+    let mut parts = omitted.iter().map(|kind| format!("omits the {kind} "));
+    let part = parts.find(|part| failure.signature.detail.contains(part))?;
+    Some(format!(
+        "help: if it is meant for a process that the simulation lacks, call `.known_failure({:?}, REASON)`\n",
+        part.trim_end()
+    ))
 }
 
 fn describe_kinds(kinds: &[&str]) -> String {

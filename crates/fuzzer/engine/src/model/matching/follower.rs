@@ -13,6 +13,7 @@ use modelfuzz_core::trace::Event;
 use modelfuzz_tla::EvalError;
 
 use super::Matcher;
+use super::exceptions::suggest_acceptance;
 use super::fields::{Reported, variable_names};
 use super::goal::{Goal, MAX_SENT};
 use super::hints::Hint;
@@ -157,9 +158,12 @@ impl StateFollower<'_> {
         if let Some(read) = mismatch.remote_read {
             failure = self.qualify(history, seen, failure, &read);
         }
-        if !failure.is_undecided()
-            && let Some(help) = self.suggest_exceptions(history, seen, &mismatch.omitted)
-        {
+        if failure.is_undecided() {
+            return failure;
+        }
+
+        let help = self.suggest_exceptions(history, seen, &mismatch.omitted);
+        if let Some(help) = help.or_else(|| suggest_acceptance(&failure, &mismatch.omitted)) {
             failure.reason = format!("{}\n{help}", failure.reason.trim_end());
         }
         failure

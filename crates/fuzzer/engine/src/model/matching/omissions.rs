@@ -163,6 +163,12 @@ impl Goal<'_> {
         sent.any(|message| packet.matches(comparer, message))
     }
 
+    /// Returns whether the node has received a message and sent nothing. What the spec sends then is most
+    /// likely the missing reply, even if the node may keep that kind of message to itself at other times.
+    fn is_silent_reply(&self) -> bool {
+        !self.inputs.is_empty() && self.sent.is_empty()
+    }
+
     /// Describes a message that an action sends and the report lacks, if that is a difference.
     pub fn omission(
         &self,
@@ -184,8 +190,8 @@ impl Goal<'_> {
             action_of(action)
         ));
         let accepted = context.matcher.known.position(&signature);
-        let is_excused =
-            accepted.is_some() || context.matcher.has_exception(Exception::Unsent, &kind);
+        let is_excused = accepted.is_some()
+            || (!self.is_silent_reply() && context.matcher.has_exception(Exception::Unsent, &kind));
         Some(Omission {
             sender: self.actor?,
             fingerprint: evaluator.fingerprint(packet.content),

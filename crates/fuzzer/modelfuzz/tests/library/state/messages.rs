@@ -466,7 +466,7 @@ fn a_variable_that_only_an_ordinary_action_empties_is_no_outbox() {
         Set(i, n) == x' = [x EXCEPT ![i] = n]
         Put == Set(n1, 1) /\ y' = {7} /\ UNCHANGED heard
         Get == \E m \in y : heard' = heard \cup {m + 1} /\ UNCHANGED <<x, y>>
-        Leave == Set(n2, 1) /\ y' = y \cup heard /\ heard' = {}
+        Leave == Set(n2, -1) /\ y' = y \cup heard /\ heard' = {}
         GiveUp == heard = {} /\ x[n2] = 0 /\ Set(n2, 2) /\ UNCHANGED <<y, heard>>
         Next == Put \/ Get \/ Leave \/ GiveUp";
     let mut model = model(spec, "");
@@ -480,4 +480,19 @@ fn a_variable_that_only_an_ordinary_action_empties_is_no_outbox() {
         state(N2, "x", 2),
     ];
     assert_failure(follow(model, reports), "buffered_messages");
+}
+
+#[test]
+fn declaring_a_message_as_unsent_does_not_excuse_a_missing_reply() {
+    let next = r"Ask == x' = Add(n1, 1) /\ y' = y \cup {7, 8}
+        Answer == \E m \in y : m = 7 /\ x' = Add(n2, 1) /\ y' = y \cup {9}
+        Next == Ask \/ Answer";
+    let unsent = &[(Exception::Unsent, "message".into())];
+    let seven = &message(N1, N2, 7);
+
+    exchange_with(unsent, "{}", next, &[send(seven, 1)]).unwrap();
+    assert_failure(
+        exchange_with(unsent, "{}", next, &[send(seven, 1), receive(seven, 1)]),
+        r#"call `.known_failure("omits the message""#,
+    );
 }

@@ -104,7 +104,7 @@ impl Node {
                 .iter()
                 .filter(|rule| rule.mode == self.mode && rule.receives == input);
             if let Some(rule) = handlers.choose(rng) {
-                self.take(code, rule);
+                self.take(code, rule, input.is_some());
             }
         }
 
@@ -120,7 +120,7 @@ impl Node {
                 {
                     self.held.remove(position);
                 }
-                self.take(code, rule);
+                self.take(code, rule, input.is_some());
             }
         }
 
@@ -132,12 +132,12 @@ impl Node {
         self.outbox.drain(..released).collect()
     }
 
-    fn take(&mut self, code: &Protocol, rule: &Rule) {
+    fn take(&mut self, code: &Protocol, rule: &Rule, is_reply: bool) {
         if let Some(kind) = rule.sends {
             if rule.is_loopback || code.network == Network::BroadcastToAll {
                 self.held.push(kind);
             }
-            if !rule.is_loopback && code.unsent != Some(kind) {
+            if !rule.is_loopback && (is_reply || code.unsent != Some(kind)) {
                 self.outbox.push((kind, self.count));
             }
         }

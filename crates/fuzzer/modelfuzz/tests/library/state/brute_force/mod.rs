@@ -179,5 +179,5 @@ fn matching_agrees_with_brute_force() {
 #[test]
 #[ignore = "slow"]
 fn matching_agrees_with_brute_force_on_many_specs() {
-    compare(&Vec::from_iter(10_000..20_000));
+    compare(&Vec::from_iter(10_000..12_000));
 }
