@@ -1,5 +1,7 @@
 //! Records what state matching has left unchecked.
 
+use std::collections::BTreeMap;
+
 use modelfuzz_core::obligation::{Checked, Need, Obligation};
 use modelfuzz_core::trace::Value;
 
@@ -28,27 +30,18 @@ impl Totals {
         }
         self.reached.has_unchecked_results |= self.current.has_result && execution.calls.is_none();
 
-        for (name, was_sent) in history.unsent.iter().filter(|_| self.checks_spec) {
-            let name = format!("{CONFORMANCE}/unsent/{name}");
-            let claim = "the code sends such a message, which the spec sends or is about to send";
-            let help = "check whether the code omits this message";
-            self.ledger
-                .declare(Obligation::new(&name, Need::Eventually, claim, help));
-            if *was_sent {
-                self.ledger.record(&name, &Checked::Held);
-            }
-        }
-
-        for (kind, was_handled) in history.handled.iter().filter(|_| self.checks_spec) {
-            let name = format!("{CONFORMANCE}/handled/{kind}");
-            let claim = "such a message has an effect in the spec, and is not always lost";
-            let help = "check whether the code ignores this message";
-            self.ledger
-                .declare(Obligation::new(&name, Need::Eventually, claim, help));
-            if *was_handled {
-                self.ledger.record(&name, &Checked::Held);
-            }
-        }
+        self.record_messages(
+            "unsent",
+            &history.unsent,
+            "the code sends such a message, which the spec sends or is about to send",
+            "check whether the code omits this message",
+        );
+        self.record_messages(
+            "handled",
+            &history.handled,
+            "such a message has an effect in the spec, and is not always lost",
+            "check whether the code ignores this message",
+        );
 
         for position in &history.tolerated {
             self.omissions[*position] += 1;
@@ -59,6 +52,28 @@ impl Totals {
             .filter(|_| self.checks_spec)
         {
             self.ledger.declare(undeclared_fault(action));
+        }
+    }
+
+    /// Declares an obligation in `group` for each kind of message, and records those that have held.
+    fn record_messages(
+        &mut self,
+        group: &str,
+        kinds: &BTreeMap<String, bool>,
+        claim: &str,
+        help: &str,
+    ) {
+        if !self.checks_spec {
+            return;
+        }
+
+        for (kind, has_held) in kinds {
+            let name = format!("{CONFORMANCE}/{group}/{kind}");
+            self.ledger
+                .declare(Obligation::new(&name, Need::Eventually, claim, help));
+            if *has_held {
+                self.ledger.record(&name, &Checked::Held);
+            }
         }
     }
 
