@@ -464,19 +464,24 @@ fn a_variable_that_only_an_ordinary_action_empties_is_no_outbox() {
     let spec = r"VARIABLE heard
         Init == x = [i \in Node |-> 0] /\ y = {} /\ heard = {}
         Set(i, n) == x' = [x EXCEPT ![i] = n]
-        Put == Set(n1, 1) /\ y' = {7} /\ UNCHANGED heard
-        Get == \E m \in y : heard' = heard \cup {m + 1} /\ UNCHANGED <<x, y>>
+        Put == Set(n1, 1) /\ y' = {[to |-> n2]} /\ UNCHANGED heard
+        Get == \E m \in y : heard' = heard \cup {[to |-> n1]} /\ UNCHANGED <<x, y>>
         Leave == Set(n2, -1) /\ y' = y \cup heard /\ heard' = {}
         GiveUp == heard = {} /\ x[n2] = 0 /\ Set(n2, 2) /\ UNCHANGED <<y, heard>>
         Next == Put \/ Get \/ Leave \/ GiveUp";
     let mut model = model(spec, "");
     model.set_messages("y", &[]);
 
-    let seven = &message(N1, N2, 7);
+    let content = Value::record([("to", N2.into())]);
+    let hello = &Message {
+        from: N1,
+        to: N2,
+        content,
+    };
     let reports = [
         state(N2, "x", 0),
-        send(seven, 1),
-        receive(seven, 0),
+        send(hello, 1),
+        receive(hello, 0),
         state(N2, "x", 2),
     ];
     assert_failure(follow(model, reports), "buffered_messages");
