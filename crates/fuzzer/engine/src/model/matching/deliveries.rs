@@ -9,6 +9,7 @@ use modelfuzz_core::state::{Exception, Trigger};
 use modelfuzz_tla::fast::{Kind, StateRef, Word};
 use modelfuzz_tla::value::Value as Tla;
 use modelfuzz_tla::{ActionId, EvalError};
+use smallvec::SmallVec;
 
 use super::actions::Arguments;
 use super::fate::Fate;
@@ -114,14 +115,15 @@ impl Search<'_, '_> {
         } = evaluation;
         kind.uses_earlier = kind.chooses_message && scope == Inbox::WithEarlier;
 
+        // Without a node and its input, nothing says which messages the step could have used.
+        let is_known = self.goal.actor.is_some() && self.goal.report.trigger != Trigger::Unknown;
+        let network = self.context.matcher.network.filter(|_| is_known);
+
         let before = self.candidates[candidate].state;
         let successors = self.context.step(action, before, &arguments.0)?;
         let mut steps = Vec::from_iter(successors.into_iter().map(|state| (state, kind)));
 
-        // Without a node and its input, nothing says which messages the step could have used.
-        let is_known = self.goal.actor.is_some() && self.goal.report.trigger != Trigger::Unknown;
-        if let Some(network) = self.context.matcher.network
-            && is_known
+        if let Some(network) = network
             && !steps.is_empty()
         {
             let size = self.context.evaluator.size();
@@ -234,6 +236,7 @@ impl Search<'_, '_> {
             &self.candidates[evaluation.candidate],
             self.context.comparer(),
         );
+        let before = candidate.state;
         let keep = |content, route: Route| {
             let is_same = |other: &Word| comparer.evaluator.same(*other, content);
             candidate.loopback.iter().any(is_same)
@@ -241,11 +244,19 @@ impl Search<'_, '_> {
                     .iter()
                     .any(|it| it.route == route && is_same(&it.content))
         };
-        let messages = network.restrict(comparer, [candidate.state, self.context.initial], &keep);
 
+        let all = comparer.evaluator.values(before)[network.variable];
+        let messages = if comparer.evaluator.kind(all) == Kind::Set {
+            // This is the usual case, and needs no copy of each message.
+            let elements = comparer.evaluator.parts(all).iter().copied();
+            let kept = SmallVec::<[_; 8]>::from_iter(elements.filter(|it| keep(*it, [None; 2])));
+            self.set_of(&kept)
+        } else {
+            let kept = network.restrict(comparer, [before, self.context.initial], &keep);
+            self.context.evaluator.add(&kept)
+        };
         let evaluator = &mut *self.context.evaluator;
-        let messages = evaluator.add(&messages);
-        let state = evaluator.with_value(candidate.state, network.variable, messages);
+        let state = evaluator.with_value(before, network.variable, messages);
 
         // Without a message, an expression such as `Head(queue)` may fail to evaluate.
         let successors = self
@@ -285,16 +296,17 @@ impl Search<'_, '_> {
 
     /// Lists the messages that the acting node may handle although they are not inputs. It can read, but not
     /// handle, a message that it has addressed to another node.
-    fn held_packets(&mut self, network: Network, index: usize, is_read: bool) -> Vec<Packet> {
+    pub fn held_packets(&mut self, network: Network, index: usize, is_read: bool) -> Vec<Packet> {
         let packets = network.packets(self.context.comparer(), self.candidates[index].state);
 
         let mut held = Vec::new();
         for same in packets.chunk_by(|one, other| one == other) {
             let (packet, fate) = (same[0], self.fate(same[0]));
             let (goal, context) = (self.goal, &*self.context);
+            let key = packet.key(context.evaluator);
             let mut omitted = self.candidates[index].omitted.iter();
 
-            let is_held = if let Some(omission) = omitted.find(|it| it.is(context, &packet))
+            let is_held = if let Some(omission) = omitted.find(|it| it.key == key)
                 && (!fate.was_sent() || Some(omission.sender) == goal.actor)
             {
                 Some(omission.sender) == goal.actor
@@ -314,7 +326,8 @@ impl Search<'_, '_> {
                     || (fate.remote_senders.has(goal.actor) && (is_read || is_broadcast()))
             };
 
-            if is_held {
+            let withheld = self.withheld_kind.as_deref();
+            if is_held && withheld.is_none_or(|kind| kind != packet.kind(context.evaluator)) {
                 held.push(packet);
             }
         }
@@ -329,45 +342,6 @@ impl Search<'_, '_> {
                 || packet.is_queued
                 || network.has_slots
                 || self.context.is_declared(Exception::Buffered, packet))
-    }
-
-    /// Lists the kinds of message that a path leaves unhandled (`false`), or handles with an effect (`true`).
-    /// A step without an effect proves nothing, since it also fits code that ignores every message.
-    pub fn handled_kinds(&mut self, index: usize) -> Vec<(String, bool)> {
-        let (Some(network), None) = (self.context.matcher.network, self.goal.fault) else {
-            return Vec::new();
-        };
-
-        let mut packets = Vec::new();
-        let best = &self.candidates[index];
-        for (position, (_, matching)) in best.inputs.iter().enumerate() {
-            let has_effect = best.effective & 1 << position != 0;
-            if has_effect || best.handled & 1 << position == 0 {
-                packets.push((matching[0], has_effect));
-            }
-        }
-
-        if best.uses_earlier {
-            let first = self.path(index)[0];
-            let states = [first, index].map(|at| self.candidates[at].state);
-            let mut used = network
-                .traffic(self.context.comparer(), states[0], states[1])
-                .removed;
-
-            // A set does not show which of its elements a step has used.
-            if used.is_empty() && !network.counts_copies {
-                used = self.held_packets(network, first, false);
-            }
-            for packet in used {
-                if self.fate(packet).receivers.has(self.goal.actor) {
-                    packets.push((packet, true));
-                }
-            }
-        }
-
-        let name =
-            |(packet, is_handled): (Packet, _)| (packet.kind(self.context.evaluator), is_handled);
-        packets.into_iter().map(name).collect()
     }
 
     /// Keeps the spec from losing an element of a set that also stands for another copy: one that is

@@ -1,9 +1,12 @@
 //! Describes how reported values differ from the spec's.
 
+use std::borrow::Cow;
+
 use modelfuzz_core::trace::Value;
 use modelfuzz_tla::cold_sort;
 use modelfuzz_tla::fast::{Kind, Word};
 use modelfuzz_tla::nearest;
+use smallvec::SmallVec;
 
 use super::compare::{Comparer, Difference, is_collection};
 
@@ -180,24 +183,31 @@ pub(super) fn message_kind(content: &Value) -> Option<String> {
         Value::Record(fields) => kind_of(
             fields
                 .iter()
-                .filter_map(|(field, value)| Some((&**field, name(value)?)))
-                .collect(),
-        ),
+                .filter_map(|(field, value)| Some((&**field, name(value)?))),
+        )
+        .map(Cow::into_owned),
         other => name(other).map(str::to_owned),
     }
 }
 
 /// Joins the values of the fields that are named like a tag.
-pub(super) fn kind_of(mut fields: Vec<(&str, &str)>) -> Option<String> {
-    fields.retain(|(field, _)| {
-        let field = field.to_lowercase();
-        ["type", "kind", "tag"]
-            .iter()
-            .any(|end| field.ends_with(end))
-    });
+pub(super) fn kind_of<'v>(
+    fields: impl Iterator<Item = (&'v str, &'v str)>,
+) -> Option<Cow<'v, str>> {
+    let is_tag = |field: &str| {
+        ["type", "kind", "tag"].iter().any(|end| {
+            let start = field.len().saturating_sub(end.len());
+            field.as_bytes()[start..].eq_ignore_ascii_case(end.as_bytes())
+        })
+    };
+
+    let mut fields = SmallVec::<[_; 2]>::from_iter(fields.filter(|(field, _)| is_tag(field)));
+    if let [(_, only)] = fields[..] {
+        return Some(only.into());
+    }
 
     // A subtype has the longer field name.
     cold_sort::sort_by_key(&mut fields, |(field, _)| (field.len(), *field));
     let tags = Vec::from_iter(fields.into_iter().map(|(_, tag)| tag));
-    (!tags.is_empty()).then(|| tags.join("/"))
+    (!tags.is_empty()).then(|| tags.join("/").into())
 }

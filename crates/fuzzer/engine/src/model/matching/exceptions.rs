@@ -120,7 +120,7 @@ impl StateFollower<'_> {
                     inputs
                         .iter()
                         .filter_map(find)
-                        .map(|it| it.kind(context.evaluator)),
+                        .map(|it| it.kind(context.evaluator).into_owned()),
                 );
             }
         }

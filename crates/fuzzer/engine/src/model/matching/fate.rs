@@ -6,7 +6,6 @@ use modelfuzz_core::state::{FaultAction, Message, StateReport, Trigger, Waiting}
 use super::Context;
 use super::network::Packet;
 use super::search::Search;
-use crate::features::mix;
 
 /// The history of the messages in the code that match one spec message.
 #[derive(Clone, Copy, Debug, Default)]
@@ -97,8 +96,7 @@ impl Fate {
 impl Search<'_, '_> {
     /// Returns the fate of a message, including the current report.
     pub fn fate(&mut self, packet: Packet) -> Fate {
-        let ends = packet.route.iter().flatten().map(|node| node.0.into());
-        let key = ends.fold(self.context.evaluator.fingerprint(packet.content), mix);
+        let key = packet.key(self.context.evaluator);
         if let Some(fate) = self.fates.get(&key) {
             return *fate;
         }

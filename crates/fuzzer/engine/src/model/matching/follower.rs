@@ -429,7 +429,7 @@ impl StateFollower<'_> {
         let mut paths =
             Vec::from_iter(matches.iter().take(limit).map(|index| search.steps(*index)));
         if let Some(first) = paths.first_mut() {
-            first.handled = search.handled_kinds(matches[0]);
+            first.handled = search.handled_kinds(matches[0], &history.handled);
         }
 
         let evaluator = &mut self.stepper.evaluator;
@@ -474,12 +474,7 @@ impl StateFollower<'_> {
             .tolerated
             .extend(path.omitted.iter().filter_map(|it| it.accepted));
 
-        for (kind, is_handled) in &path.handled {
-            match history.handled.get_mut(kind) {
-                Some(known) => *known |= is_handled,
-                None => _ = history.handled.insert(kind.clone(), *is_handled),
-            }
-        }
+        history.handled.extend(path.handled.clone());
 
         // Nothing tells such a report's faults from its other steps.
         if report.trigger == Trigger::Unknown {

@@ -12,6 +12,7 @@ use modelfuzz_tla::hash::Map;
 
 use super::fate::Fate;
 use super::fields::{Part, Reported};
+use super::handled::HandledKinds;
 use super::hints::Hint;
 use super::limits::Allowance;
 use super::omissions::Omission;
@@ -97,8 +98,7 @@ pub struct History {
     pub tolerated: BTreeSet<usize>,
     /// The names of the messages that the code could have left unsent, and whether it has sent one.
     pub unsent: BTreeMap<String, bool>,
-    /// The kinds of message that were left unhandled or had an effect, and whether one had an effect.
-    pub handled: BTreeMap<String, bool>,
+    pub handled: HandledKinds,
     /// The steps that look like crashes or restarts, although they are not fault actions.
     pub undeclared_faults: BTreeSet<Rc<str>>,
 }
@@ -112,7 +112,7 @@ pub(super) struct Path {
     pub held: u64,
     pub omitted: Rc<Vec<Omission>>,
     /// See [`Search::handled_kinds`].
-    pub handled: Vec<(String, bool)>,
+    pub handled: HandledKinds,
 }
 
 impl Search<'_, '_> {
@@ -127,7 +127,7 @@ impl Search<'_, '_> {
             variant: self.candidates[index].variant,
             held: self.candidates[index].held,
             omitted: self.candidates[index].omitted.clone(),
-            handled: Vec::new(),
+            handled: HandledKinds::new(),
         }
     }
 }

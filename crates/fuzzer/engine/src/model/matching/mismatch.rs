@@ -216,7 +216,7 @@ impl Search<'_, '_> {
             let packets = self.sent_between(self.context.initial, candidate.state)?;
             if let Some(packet) = packets
                 .iter()
-                .find(|packet| omission.is(self.context, packet))
+                .find(|packet| omission.key == packet.key(self.context.evaluator))
             {
                 line += &format!(": {}", self.show(packet.content));
             }

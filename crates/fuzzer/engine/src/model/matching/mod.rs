@@ -13,7 +13,7 @@
 //! | following an execution | `follower`, `history`, `goal`, `search`, `stages`, `rating` |
 //! | the rule for states | `fields`, `compare`, `large_numbers`, `locks` |
 //! | the rule for sends | `network`, `omissions`, `outbox`, `unsent` |
-//! | the rules for deliveries and losses | `deliveries`, `fate`, `at_once`, `exceptions` |
+//! | the rules for deliveries and losses | `deliveries`, `fate`, `at_once`, `handled`, `exceptions` |
 //! | choosing the steps to try | `actions`, `choices`, `locality`, `patterns`, `hints` |
 //! | going back after a mismatch | `suspects` |
 //! | describing a mismatch | `mismatch`, `diff`, `obstacle`, `bounds` |
@@ -58,6 +58,7 @@ mod fate;
 mod fields;
 mod follower;
 mod goal;
+mod handled;
 mod hints;
 mod history;
 mod large_numbers;

@@ -13,6 +13,7 @@ use modelfuzz_tla::fast::{FastEvaluator, Kind, StateRef, Word, bit};
 use modelfuzz_tla::value::{Set, Value};
 
 use super::compare::Comparer;
+use crate::features::mix;
 
 /// The message variable and its layout.
 #[derive(Clone, Copy, Debug)]
@@ -38,6 +39,12 @@ pub(super) struct Packet {
 }
 
 impl Packet {
+    /// Hashes the content and the route. Unlike the packet itself, this stays valid when states are moved.
+    pub fn key(&self, evaluator: &FastEvaluator) -> u64 {
+        let ends = self.route.iter().flatten().map(|node| node.0.into());
+        ends.fold(evaluator.fingerprint(self.content), mix)
+    }
+
     pub fn matches(&self, comparer: Comparer<'_>, message: &Message) -> bool {
         self.is_on_route(message) && comparer.matches(&message.content, self.content)
     }

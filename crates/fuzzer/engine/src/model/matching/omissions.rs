@@ -2,6 +2,7 @@
 //!
 //! A node that waits for its disk may still send them, so they are carried over to its next report.
 
+use std::borrow::Cow;
 use std::rc::Rc;
 
 use modelfuzz_core::node::NodeId;
@@ -12,7 +13,7 @@ use super::Context;
 use super::actions::action_of;
 use super::diff::kind_of;
 use super::goal::{Candidate, Goal, MAX_SENT, tick_off};
-use super::network::{Packet, Route};
+use super::network::Packet;
 use crate::model::failures;
 
 /// The usual names for a message's receiver, for specs whose handlers do not reveal it.
@@ -48,9 +49,8 @@ impl Addressee {
 #[derive(Clone, Debug)]
 pub(super) struct Omission {
     pub sender: NodeId,
-    /// The fingerprint of the message, which stays valid when states are moved.
-    pub fingerprint: u64,
-    route: Route,
+    /// The message's [`Packet::key`].
+    pub key: u64,
     pub addressee: Addressee,
     pub kind: Rc<str>,
     /// The failure signature.
@@ -65,11 +65,6 @@ pub(super) struct Omission {
 }
 
 impl Omission {
-    pub fn is(&self, context: &Context<'_>, packet: &Packet) -> bool {
-        self.route == packet.route
-            && self.fingerprint == context.evaluator.fingerprint(packet.content)
-    }
-
     /// Returns whether no further step of the node can make up for it.
     pub fn is_final(&self) -> bool {
         self.is_due && self.addressee == Addressee::OtherNode
@@ -194,8 +189,7 @@ impl Goal<'_> {
             || (!self.is_silent_reply() && context.matcher.has_exception(Exception::Unsent, &kind));
         Some(Omission {
             sender: self.actor?,
-            fingerprint: evaluator.fingerprint(packet.content),
-            route: packet.route,
+            key: packet.key(evaluator),
             addressee,
             kind: kind.into(),
             detail: signature.detail.into(),
@@ -213,15 +207,16 @@ impl Goal<'_> {
         packets: &[Packet],
         start: &mut Candidate<'_>,
     ) {
-        let mut omitted = Vec::new();
+        let keys = Vec::from_iter(packets.iter().map(|packet| packet.key(context.evaluator)));
+
+        let mut omitted = Vec::with_capacity(earlier.len());
         for mut omission in earlier.iter().cloned() {
             if Some(omission.sender) == self.actor {
-                let Some(packet) = packets.iter().find(|packet| omission.is(context, packet))
-                else {
+                let Some(position) = keys.iter().position(|key| *key == omission.key) else {
                     continue;
                 };
 
-                if self.is_sent(context, packet, &mut start.unsent) {
+                if self.is_sent(context, &packets[position], &mut start.unsent) {
                     continue;
                 }
 
@@ -245,25 +240,19 @@ impl Goal<'_> {
 
 impl Packet {
     /// Returns a name such as `Vote`, or just `message`.
-    pub fn kind(&self, evaluator: &FastEvaluator) -> String {
-        if evaluator.kind(self.content) == Kind::Seq
-            && let [first, ..] = evaluator.parts(self.content)
-            && let Some(tag) = evaluator.text(*first)
-        {
-            return tag.to_owned();
-        }
-
-        let mut fields = Vec::new();
-        if evaluator.kind(self.content) == Kind::Record {
-            for (at, value) in evaluator.parts(self.content).iter().enumerate() {
-                fields.extend(
-                    evaluator
-                        .text(evaluator.key(self.content, at))
-                        .zip(evaluator.name(*value)),
-                );
-            }
-        }
-
-        kind_of(fields).unwrap_or_else(|| "message".to_owned())
+    pub fn kind<'e>(&self, evaluator: &'e FastEvaluator) -> Cow<'e, str> {
+        let values = evaluator.parts(self.content).iter();
+        let kind = match evaluator.kind(self.content) {
+            Kind::Seq => values
+                .take(1)
+                .find_map(|first| evaluator.text(*first))
+                .map(Cow::from),
+            Kind::Record => kind_of(values.enumerate().filter_map(|(at, value)| {
+                let field = evaluator.text(evaluator.key(self.content, at))?;
+                Some((field, evaluator.name(*value)?))
+            })),
+            _ => None,
+        };
+        kind.unwrap_or("message".into())
     }
 }

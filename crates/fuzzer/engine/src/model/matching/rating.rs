@@ -25,6 +25,8 @@ pub(super) struct StepKind {
     pub inspects_messages: bool,
     /// Whether the step may use a message from an earlier report.
     pub uses_earlier: bool,
+    /// Whether the step may be another node's, and so counts only if it sends or stages an expected message.
+    pub must_send: bool,
     /// The position of the input that the step uses, if any.
     pub input: Option<usize>,
 }
@@ -106,9 +108,13 @@ impl<'a> Goal<'a> {
             return Ok(None);
         }
 
-        // A path has finitely many free steps: each one sets a record, or gets strictly closer.
         let sends_expected =
             next.unsent != parent.unsent || parent.unstaged() & !next.unstaged() != 0;
+        if kind.must_send && !sends_expected {
+            return Ok(None);
+        }
+
+        // A path has finitely many free steps: each one sets a record, or gets strictly closer.
         let is_progress = kind.is_hinted
             || next.loose_ends() < parent.loose_ends()
             || sends_expected
@@ -298,7 +304,8 @@ impl<'a> Goal<'a> {
             }
 
             // A message that the node takes back was for itself, unless it names another receiver.
-            let is_own = |it: &Omission| Some(it.sender) == self.actor && it.is(context, packet);
+            let key = packet.key(context.evaluator);
+            let is_own = |it: &Omission| Some(it.sender) == self.actor && it.key == key;
             if let Some(position) = next.omitted.iter().position(is_own)
                 && (self.reported.locality.destination.is_none()
                     || next.omitted[position].addressee != Addressee::OtherNode)

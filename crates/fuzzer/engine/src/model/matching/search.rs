@@ -72,6 +72,8 @@ pub(super) struct Search<'a, 'm> {
     pub cut_hidden_steps: bool,
     /// A guard that counts as true in every action, to see whether it alone causes a mismatch.
     pub ignored_guard: Option<Span>,
+    /// A kind of message that the node does not hold, to see whether the report depends on it.
+    pub withheld_kind: Option<String>,
     /// Whether the search looks only for paths whose first step uses an input.
     pub is_at_once: bool,
     /// Caches [`Search::fewest_lost`] by the key of the candidate.
@@ -106,6 +108,7 @@ impl<'a, 'm> Search<'a, 'm> {
             matches: Vec::new(),
             gave_up: false,
             ignored_guard: None,
+            withheld_kind: None,
             cut_hidden_steps: false,
             is_at_once: false,
             fewest_lost: Map::default(),

@@ -238,7 +238,18 @@ impl Search<'_, '_> {
         // The only state that a sending action reads may even be its receiver's.
         let only_sends = action.only_sends(self.goal.reported);
         if only_sends && stage == Stage::Detours && self.candidates[index].unstaged() != 0 {
-            self.expand_wanted(index, Stage::Progress(0), action, step, arguments.clone())?;
+            let kind = StepKind {
+                must_send: true,
+                ..kind
+            };
+            self.expand_wanted(
+                index,
+                Stage::Progress(0),
+                action,
+                step,
+                arguments.clone(),
+                kind,
+            )?;
         }
 
         if kind.is_fault {
@@ -247,7 +258,7 @@ impl Search<'_, '_> {
             self.pin_sole_actor(number, &mut arguments);
         }
         if stage < Stage::Detours || kind.is_fault {
-            return self.expand_wanted(index, stage, action, step, arguments);
+            return self.expand_wanted(index, stage, action, step, arguments, kind);
         }
 
         let mut added = Added::Nothing;
@@ -266,8 +277,8 @@ impl Search<'_, '_> {
         action: &Action,
         step: (ActionId, &Rc<str>),
         mut arguments: Arguments,
+        kind: StepKind,
     ) -> Result<Added, EvalError> {
-        let kind = self.kind(action);
         if !self.takes_pattern(action) {
             return self.expand(index, stage, step, &arguments, kind);
         }

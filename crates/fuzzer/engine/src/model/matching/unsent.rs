@@ -84,7 +84,7 @@ impl Search<'_, '_> {
 
         match receiver.and_then(|it| self.context.comparer().node(it)) {
             Some(node) => format!("{kind}/{node}"),
-            None => kind,
+            None => kind.into_owned(),
         }
     }
 

@@ -133,3 +133,61 @@ fn a_kind_of_message_that_is_never_handled_prevents_a_pass() {
         assert_unknown(&simulation(&spec), &["conformance/handled/Remove"]);
     }
 }
+
+/// Buffers two kinds of message, but only ever acts on one of them.
+#[derive(Default, serde::Serialize)]
+struct Mailbox {
+    seen: BTreeSet<&'static str>,
+    #[serde(skip)]
+    has_letter: bool,
+}
+
+#[derive(Clone, Debug)]
+enum Mail {
+    Letter,
+    Parcel,
+}
+
+impl Node for Mailbox {
+    type Message = Mail;
+
+    fn timeout(&mut self, cx: &mut Context<'_, Self>) {
+        if cx.id() == NodeId(0) {
+            cx.send(NodeId(1), Mail::Letter);
+            cx.send(NodeId(1), Mail::Parcel);
+        } else if self.has_letter {
+            self.seen.insert("Letter");
+        }
+    }
+
+    fn receive(&mut self, _from: NodeId, mail: Mail, _: &mut Context<'_, Self>) {
+        self.has_letter |= matches!(mail, Mail::Letter);
+    }
+
+    fn state(&self) -> impl serde::Serialize {
+        self
+    }
+}
+
+#[test]
+fn handling_one_buffered_kind_proves_nothing_about_another() {
+    let spec = r#"---- MODULE Mail ----
+CONSTANTS n1, n2
+VARIABLES seen, msgs
+Init == seen = [i \in {n1, n2} |-> {}] /\ msgs = {}
+Send == msgs' = {[type |-> "Letter"], [type |-> "Parcel"]} /\ UNCHANGED seen
+Open == \E m \in msgs : seen' = [seen EXCEPT ![n2] = @ \cup {m.type}] /\ UNCHANGED msgs
+Next == Send \/ Open
+===="#;
+    let config = ("Mail.cfg", "INIT Init NEXT Next CONSTANTS n1 = n1 n2 = n2");
+    let simulation = Simulation::new("mailbox", |_| Mailbox::default())
+        .nodes(2)
+        .max_choices(20)
+        .spec(SpecFiles::new([("Mail.tla", spec)], "Mail.tla", config))
+        .message_variable("msgs")
+        .buffered_messages(&["Letter", "Parcel"])
+        .disable(&[ChoiceKind::Crash]);
+
+    assert_unknown(&simulation, &["conformance/handled/Parcel"]);
+    search(&simulation.waive("conformance/handled/Parcel", "parcels stay shut")).unwrap();
+}

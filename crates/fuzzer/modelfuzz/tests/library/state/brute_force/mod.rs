@@ -173,15 +173,15 @@ fn compare(seeds: &[u64]) {
 fn matching_agrees_with_brute_force() {
     // In these, a node needs a message that a greedy explanation has not left it.
     let held_messages = [1774, 2800, 3364, 3538, 5368, 6564, 6681, 7796];
-    compare(&Vec::from_iter((0..100).chain(held_messages)));
+    // Here, another node could take a step without an effect that uses the input.
+    let foreign_handler = [11_519];
+
+    let seeds = (0..100).chain(held_messages).chain(foreign_handler);
+    compare(&Vec::from_iter(seeds));
 }
 
 #[test]
 #[ignore = "slow"]
 fn matching_agrees_with_brute_force_on_many_specs() {
-    // Matching still rejects this seed's execution, although it conforms.
-    let known_false_failure = 11_519;
-
-    let seeds = (10_000..12_000).filter(|seed| *seed != known_false_failure);
-    compare(&Vec::from_iter(seeds));
+    compare(&Vec::from_iter(10_000..12_000));
 }
