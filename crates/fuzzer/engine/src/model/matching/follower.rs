@@ -126,7 +126,7 @@ impl StateFollower<'_> {
             .open(history.allowance, &self.stepper.evaluator);
         let seen = Observation { report, hints };
         let result = match self.extend(history, seen, observer) {
-            Ok(Some(mismatch)) => Err(self.judge(history, seen, mismatch)),
+            Ok(Some(mismatch)) => self.judge(history, seen, mismatch, observer),
             other => other.map(drop),
         };
         history.allowance = self.matcher.budget.close(&self.stepper.evaluator);
@@ -148,25 +148,39 @@ impl StateFollower<'_> {
         result
     }
 
-    /// Turns a mismatch into a failure, with the help that it calls for.
-    fn judge(&mut self, history: &History, seen: Observation<'_>, mismatch: Mismatch) -> Failure {
+    /// Turns a mismatch into a failure with the help that it calls for, unless a last attempt resolves it.
+    fn judge(
+        &mut self,
+        history: &mut History,
+        seen: Observation<'_>,
+        mismatch: Mismatch,
+        observer: &mut dyn Observer,
+    ) -> Result<(), Failure> {
         let mut failure = mismatch.failure;
-        if failure.is_setup_error() || self.matcher.known.position(&failure.signature).is_some() {
-            return failure;
+        if failure.is_setup_error() {
+            return Err(failure);
         }
 
-        if let Some(read) = mismatch.remote_read {
+        let is_known = self.matcher.known.position(&failure.signature).is_some();
+        if let Some(read) = mismatch.remote_read.filter(|_| !is_known) {
             failure = self.qualify(history, seen, failure, &read);
         }
         if failure.is_undecided() {
-            return failure;
+            return Err(failure);
+        }
+
+        if self.reconsider_held_messages(history, seen, observer)? {
+            return Ok(());
+        }
+        if is_known {
+            return Err(failure);
         }
 
         let help = self.suggest_exceptions(history, seen, &mismatch.omitted);
         if let Some(help) = help.or_else(|| suggest_acceptance(&failure, &mismatch.omitted)) {
             failure.reason = format!("{}\n{help}", failure.reason.trim_end());
         }
-        failure
+        Err(failure)
     }
 
     /// Explains a report, and goes back if necessary. Returns the mismatch if nothing helps.
@@ -193,11 +207,7 @@ impl StateFollower<'_> {
 
             match setback.expect("the search has failed") {
                 Setback::Reconsider(focus) => self.reconsider(history, focus)?,
-                Setback::Mismatch(mismatch) => {
-                    let is_resolved = !mismatch.failure.is_setup_error()
-                        && self.reconsider_held_messages(history, seen, observer)?;
-                    return Ok((!is_resolved).then_some(mismatch));
-                }
+                Setback::Mismatch(mismatch) => return Ok(Some(mismatch)),
             }
             effort = Effort::Thorough;
         }

@@ -34,6 +34,7 @@
 //! | let the first reports select among the initial states | `search` | `EWD998.tla` |
 //! | doubt an action that reads undelivered messages | `remote_reads` | `MultiPaxos_MC.tla` |
 //! | reconsider which messages a node holds | `follower` | `brute_force`, with messages to oneself |
+//! | force no detour on an input unless a variable is hidden | `stages` | `Paxos.tla` |
 //! | end a path that has sent a message in vain | `stages` | `brute_force`, with receivers |
 //! | exceed the bound while the search is small | `search` | `a_long_chain_of_internal_steps_needs_no_tuning` |
 //! | start again while detours pay off | `search` | `a_batch_may_need_a_detour_for_every_item` |

@@ -158,18 +158,13 @@ impl Goal<'_> {
         sent.any(|message| packet.matches(comparer, message))
     }
 
-    /// Returns whether the node has received a message and sent nothing. What the spec sends then is most
-    /// likely the missing reply, even if the node may keep that kind of message to itself at other times.
-    fn is_silent_reply(&self) -> bool {
-        !self.inputs.is_empty() && self.sent.is_empty()
-    }
-
     /// Describes a message that an action sends and the report lacks, if that is a difference.
     pub fn omission(
         &self,
         context: &Context<'_>,
         packet: &Packet,
         action: &str,
+        has_handled_input: bool,
     ) -> Option<Omission> {
         let evaluator = &*context.evaluator;
         let addressee = self.addressee(context, packet);
@@ -185,8 +180,12 @@ impl Goal<'_> {
             action_of(action)
         ));
         let accepted = context.matcher.known.position(&signature);
+
+        // If the node has handled its input and sent nothing, this is most likely the missing reply, even if
+        // it may keep that kind of message to itself at other times.
+        let is_reply = has_handled_input && self.sent.is_empty();
         let is_excused = accepted.is_some()
-            || (!self.is_silent_reply() && context.matcher.has_exception(Exception::Unsent, &kind));
+            || (!is_reply && context.matcher.has_exception(Exception::Unsent, &kind));
         Some(Omission {
             sender: self.actor?,
             key: packet.key(evaluator),

@@ -169,7 +169,7 @@ impl<'a> Goal<'a> {
         // The other faults have no node that could send anything.
         let has_sender = matches!(self.fault, None | Some(FaultAction::Restart));
         for packet in delivery.others.iter().filter(|_| has_sender) {
-            if let Some(omission) = self.omission(context, packet, action) {
+            if let Some(omission) = self.omission(context, packet, action, next.handled != 0) {
                 Rc::make_mut(&mut next.omitted).push(omission);
             }
         }

@@ -170,7 +170,14 @@ impl Search<'_, '_> {
             if matcher.network.is_some() && (candidate.sequel == Sequel::Any || skips_input) {
                 self.schedule(index, Stage::EarlierMessages);
             }
-            self.schedule(index, Stage::Detours);
+
+            // The only steps left that use an input send something else than the code did. Without hidden
+            // variables, that leads to the same state as losing the input, and it takes long to try.
+            let reported = self.goal.reported;
+            let has_hidden_variables = reported.hidden & !reported.transport != 0;
+            if self.candidates[index].sequel != Sequel::Input || has_hidden_variables {
+                self.schedule(index, Stage::Detours);
+            }
         }
         Ok(())
     }
@@ -365,6 +372,9 @@ impl Search<'_, '_> {
                 self.gave_up = true;
                 break;
             }
+            if self.is_locked(kind, before, state)? {
+                continue;
+            }
 
             let Some(step) =
                 self.goal
@@ -389,7 +399,6 @@ impl Search<'_, '_> {
                     .all(|(unsent, ..)| *unsent != next.unstaged());
             if stage < Stage::Detours && (next.cost > cost || is_postponed)
                 || !self.may_differ(&next)
-                || self.is_locked(kind, before, state)?
             {
                 continue;
             }

@@ -201,7 +201,7 @@ impl Goal<'_> {
                 state.has_strayed |= !is_within(&copies, &self.report.sent);
             } else if rule.is_loopback || (!network.is_bag() && self.is_in_set(&state, &packet)) {
                 // Nothing enters the network.
-            } else if self.may_keep(kind) && !self.report.sent.contains(&packet) {
+            } else if self.may_keep(&state, kind) && !self.report.sent.contains(&packet) {
                 state.unsent.insert(packet);
             } else {
                 state.sent.push(packet);
@@ -217,8 +217,8 @@ impl Goal<'_> {
         state
     }
 
-    fn may_keep(&self, kind: Kind) -> bool {
-        let omits_reply = self.input().is_some() && self.report.sent.is_empty();
+    fn may_keep(&self, state: &State, kind: Kind) -> bool {
+        let omits_reply = state.has_handled && self.report.sent.is_empty();
         self.protocol.unsent == Some(kind) && !omits_reply
     }
 

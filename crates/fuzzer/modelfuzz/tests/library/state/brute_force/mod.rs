@@ -176,7 +176,13 @@ fn matching_agrees_with_brute_force() {
     // Here, another node could take a step without an effect that uses the input.
     let foreign_handler = [11_519];
 
-    let seeds = (0..100).chain(held_messages).chain(foreign_handler);
+    // Here, a node keeps a message to itself before it handles its input.
+    let kept_before_input = [14_518];
+
+    let seeds = (0..100)
+        .chain(held_messages)
+        .chain(foreign_handler)
+        .chain(kept_before_input);
     compare(&Vec::from_iter(seeds));
 }
 
