@@ -157,12 +157,11 @@ impl StateFollower<'_> {
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
         let mut failure = mismatch.failure;
-        if failure.is_setup_error() {
+        if failure.is_setup_error() || self.matcher.known.position(&failure.signature).is_some() {
             return Err(failure);
         }
 
-        let is_known = self.matcher.known.position(&failure.signature).is_some();
-        if let Some(read) = mismatch.remote_read.filter(|_| !is_known) {
+        if let Some(read) = mismatch.remote_read {
             failure = self.qualify(history, seen, failure, &read);
         }
         if failure.is_undecided() {
@@ -171,9 +170,6 @@ impl StateFollower<'_> {
 
         if self.reconsider_held_messages(history, seen, observer)? {
             return Ok(());
-        }
-        if is_known {
-            return Err(failure);
         }
 
         let help = self.suggest_exceptions(history, seen, &mismatch.omitted);
