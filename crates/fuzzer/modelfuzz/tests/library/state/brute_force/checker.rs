@@ -168,6 +168,11 @@ impl Goal<'_> {
                     ..state.clone()
                 };
                 successors.push(self.take(next, rule));
+
+                // A step that could choose either the input or an older element of a set handles the input.
+                if !is_bag && self.protocol.network != Network::TestedBroadcast {
+                    continue;
+                }
             }
             if state.held[kind] > 0 {
                 let mut next = state.clone();

@@ -176,8 +176,8 @@ fn matching_agrees_with_brute_force() {
     // Here, another node could take a step without an effect that uses the input.
     let foreign_handler = [11_519];
 
-    // Here, a node keeps a message to itself before it handles its input.
-    let kept_before_input = [14_518];
+    // In these, it matters whether a node keeps a message to itself before or after it handles its input.
+    let kept_before_input = [14_518, 25_413];
 
     let seeds = (0..100)
         .chain(held_messages)
