@@ -45,15 +45,17 @@ enum mf_kind {
     /* Handle a call to an operation declared by mf_schema. `value` is the call number, and
      * `bytes` points to an mf_call. */
     MF_CALL = 4,
-    MF_SYNC = 5, /* everything that the node wrote (MF_WROTE) is now durable */
+    /* What the node wrote is now durable, except for its last `value` MF_WROTE records. That number
+     * is 0 unless the schema declares slow disks. */
+    MF_SYNC = 5,
     /* Crash: discard volatile state. Unsynced writes are kept if `value` is 1, and lost if it is 0.
      * modelfuzz ignores any records that this step produces. */
     MF_CRASH = 6,
     MF_RESTART = 7 /* restart from the disk */
 };
 
-/* One step on one node. After a node writes to disk, its next step is MF_SYNC or MF_CRASH. After a
- * crash, its next step is MF_RESTART. */
+/* One step on one node. After a node writes to disk, its next step is MF_SYNC or MF_CRASH, unless
+ * the schema declares slow disks. After a crash, its next step is MF_RESTART. */
 typedef struct mf_step {
     uint8_t kind;      /* enum mf_kind */
     uint8_t node;      /* the node */
@@ -345,6 +347,9 @@ uint32_t mf_abi(void);
  *
  * The lines `operation write value=fresh` and `operation read` declare the predefined operations.
  * A write's value is its call number.
+ *
+ * With the line `disks slow`, a node may get further inputs while its writes are pending. Each
+ * MF_SYNC then completes the writes of one step, the oldest.
  *
  * Observation fields are nodes and integers:
  *

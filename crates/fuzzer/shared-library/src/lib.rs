@@ -36,6 +36,7 @@ use modelfuzz_core::{
     ApiSpec, Description, Disabled, KnownFailure, Options, Owner, Profile, SpecFiles, Target,
     TargetError, TargetOption,
 };
+use modelfuzz_simulator::Faults;
 use modelfuzz_simulator::foreign::{ForeignCode, Library};
 
 /// The `shared_library` target.
@@ -147,6 +148,7 @@ impl Target for SharedLibrary {
         Description {
             options: OPTIONS.into(),
             owner: Owner::Modelfuzz,
+            faults: Faults::foreign_table(),
             ..Description::default()
         }
     }
@@ -174,6 +176,9 @@ impl Target for SharedLibrary {
             std::fs::read(path).map_err(|error| format!("{}: {error}", path.display()))?;
         code.extend(loaded_code::bytes());
 
+        let mut unused = Faults::foreign(declaration.has_slow_disks).unused();
+        unused.extend(choice_kinds(options, "unused")?);
+
         Ok(Profile {
             source: code,
             matching: Matching {
@@ -187,7 +192,7 @@ impl Target for SharedLibrary {
             call_filter: Some(Library::CALL_FILTER),
             ignored_events: vec!["DropMessage", "DuplicateMessage"],
             ignored_fields: Some(items(options, "ignore-fields").map(str::to_owned).collect()),
-            unused: choice_kinds(options, "unused")?,
+            unused,
             disabled: disabled(options)?,
             waivers: with_reasons(options, "waive", Waiver::new)?,
             known_failures: with_reasons(options, "known-failure", |text, reason| {

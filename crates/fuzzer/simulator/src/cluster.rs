@@ -215,11 +215,15 @@ impl<N: Node> Cluster<N> {
         let callback = Callback::begin(id);
         act(&mut host.node, &mut cx);
         callback.end(trace);
+
+        if self.faults.has_slow_disks {
+            host.disk.end_step();
+        }
     }
 
     /// Restarts a node from its disk.
     pub(crate) fn start_again(&mut self, id: NodeId, trace: &mut Trace) {
-        let unsynced = self.hosts[id.index()].reported.unsynced;
+        let unsynced = self.hosts[id.index()].reported.unsynced.len();
         self.start(id, Trigger::Restart { unsynced }, trace);
     }
 
@@ -242,7 +246,7 @@ impl<N: Node> Cluster<N> {
             Unsynced::Lost => host.disk.lose_unsynced(),
             Unsynced::Kept => {
                 self.hooks.owner.run(|| host.disk.sync());
-                host.reported.unsynced = 0;
+                host.reported.unsynced.clear();
             }
         }
 
@@ -296,36 +300,41 @@ impl<N: Node> Cluster<N> {
 
     pub(crate) fn sync_until_clean(&mut self, id: NodeId, trace: &mut Trace) {
         for _ in 0..MAX_SYNCS {
-            if !self.sync(id, trace) {
+            let disk = &self.hosts[id.index()].disk;
+            if !disk.is_dirty() {
                 break;
+            }
+            self.sync_up_to(id, disk.writes(), trace);
+        }
+    }
+
+    /// Syncs a node's disk until this many writes are durable. A slow disk completes the writes of one step
+    /// at a time. Each sync releases the messages that were waiting for it.
+    fn sync_up_to(&mut self, id: NodeId, writes: u64, trace: &mut Trace) {
+        while self.hosts[id.index()].disk.durable_writes() < writes {
+            let host = &mut self.hosts[id.index()];
+            if !host.disk.is_dirty() {
+                // The node has discarded its writes.
+                break;
+            }
+            self.hooks.owner.run(|| host.disk.sync_oldest_step());
+
+            let durable = host.disk.durable_writes();
+            host.reported.unsynced.retain(|writes| *writes > durable);
+            self.network.release(id, durable);
+
+            let first_event = trace.len();
+            self.call(id, trace, N::synced);
+            for event in &mut trace[first_event..] {
+                event.after_sync = true;
             }
         }
     }
 
-    /// Syncs a node's disk and releases the messages that were waiting for it. Returns whether the
-    /// disk was dirty.
-    fn sync(&mut self, id: NodeId, trace: &mut Trace) -> bool {
-        let disk = &mut self.hosts[id.index()].disk;
-        if !disk.is_dirty() {
-            return false;
-        }
-
-        self.hooks.owner.run(|| disk.sync());
-        self.hosts[id.index()].reported.unsynced = 0;
-        self.network.release(id);
-
-        let first_event = trace.len();
-        self.call(id, trace, N::synced);
-        for event in &mut trace[first_event..] {
-            event.after_sync = true;
-        }
-        true
-    }
-
-    /// Syncs the sender's disk if the message is waiting for it.
+    /// Syncs the sender's disk as far as the message needs.
     pub(crate) fn release_message(&mut self, route: Route, depth: usize, trace: &mut Trace) {
-        if self.network.is_waiting(route, depth) {
-            self.sync(route.from, trace);
+        if let Some(writes) = self.network.awaited_writes(route, depth) {
+            self.sync_up_to(route.from, writes, trace);
         }
     }
 
@@ -364,15 +373,16 @@ impl<N: Node> Cluster<N> {
             let route = Route { from, to };
             let waits = when == SendWhen::AfterSync
                 || N::LINKS == Links::Connections && self.network.has_waiting(route);
+            let awaited_writes = waits.then(|| self.hosts[from.index()].disk.writes());
 
             // Describing a message takes time, so fuzz runs record nothing.
             let Some(movements) = &mut self.movements else {
-                self.network.send(route, message, waits);
+                self.network.send(route, message, awaited_writes);
                 continue;
             };
 
             let content = self.hooks.owner.run(|| N::describe(&message));
-            if let Some(message) = self.network.send(route, message, waits) {
+            if let Some(message) = self.network.send(route, message, awaited_writes) {
                 movements.push(Movement {
                     message,
                     from,

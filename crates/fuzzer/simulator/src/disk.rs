@@ -2,6 +2,7 @@
 
 use std::any::Any;
 use std::cell::OnceCell;
+use std::collections::VecDeque;
 
 use super::Node;
 
@@ -79,7 +80,10 @@ impl<T: Clone + 'static> Durable for Vec<T> {
 #[derive(Clone, Debug)]
 pub struct Disk<D: Durable> {
     synced: D,
-    unsynced: Vec<D::Write>,
+    durable_writes: u64,
+    unsynced: VecDeque<D::Write>,
+    /// The value of [`Disk::writes`] after each step whose writes are pending, if the disk is slow.
+    step_ends: VecDeque<u64>,
 }
 
 // Deriving this would require the write type to implement `Default`.
@@ -87,7 +91,9 @@ impl<D: Durable> Default for Disk<D> {
     fn default() -> Disk<D> {
         Disk {
             synced: D::default(),
-            unsynced: Vec::new(),
+            durable_writes: 0,
+            unsynced: VecDeque::new(),
+            step_ends: VecDeque::new(),
         }
     }
 }
@@ -95,14 +101,35 @@ impl<D: Durable> Default for Disk<D> {
 impl<D: Durable> Disk<D> {
     /// Buffers a write, which becomes durable at the next sync.
     pub fn write(&mut self, write: D::Write) {
-        self.unsynced.push(write);
+        self.unsynced.push_back(write);
     }
 
     /// Makes all writes durable.
     pub fn sync(&mut self) {
-        for write in self.unsynced.drain(..) {
+        self.sync_up_to(self.writes());
+    }
+
+    fn sync_up_to(&mut self, writes: u64) {
+        let count = (writes - self.durable_writes) as usize;
+        for write in self.unsynced.drain(..count) {
             self.synced.apply(&write);
         }
+
+        self.durable_writes = writes;
+        self.step_ends.retain(|end| *end > writes);
+    }
+
+    /// Returns the number of writes so far, without those that a crash has lost.
+    ///
+    /// Writes become durable in order. To wait for a write on a slow disk, note this number after it, and
+    /// compare it with [`Disk::durable_writes`] in [`Node::synced`].
+    pub fn writes(&self) -> u64 {
+        self.durable_writes + self.unsynced.len() as u64
+    }
+
+    /// Returns the number of writes that are durable.
+    pub fn durable_writes(&self) -> u64 {
+        self.durable_writes
     }
 
     /// Returns whether there are unsynced writes.
@@ -113,6 +140,7 @@ impl<D: Durable> Disk<D> {
     /// Discards all writes since the last sync.
     pub fn lose_unsynced(&mut self) {
         self.unsynced.clear();
+        self.step_ends.clear();
     }
 
     /// Returns the durable contents, which exclude unsynced writes.
@@ -128,14 +156,33 @@ pub(crate) struct DiskSlot(OnceCell<Box<dyn AnyDisk>>);
 
 /// What the cluster does with a disk of any type.
 trait AnyDisk: Any {
-    fn is_dirty(&self) -> bool;
+    fn writes(&self) -> u64;
+    fn durable_writes(&self) -> u64;
+    fn end_step(&mut self);
+    fn sync_oldest_step(&mut self);
     fn sync(&mut self);
     fn lose_unsynced(&mut self);
 }
 
 impl<D: Durable> AnyDisk for Disk<D> {
-    fn is_dirty(&self) -> bool {
-        self.is_dirty()
+    fn writes(&self) -> u64 {
+        self.writes()
+    }
+
+    fn durable_writes(&self) -> u64 {
+        self.durable_writes
+    }
+
+    fn end_step(&mut self) {
+        let previous = self.step_ends.back().unwrap_or(&self.durable_writes);
+        if self.writes() > *previous {
+            self.step_ends.push_back(self.writes());
+        }
+    }
+
+    fn sync_oldest_step(&mut self) {
+        let end = self.step_ends.front().copied();
+        self.sync_up_to(end.unwrap_or(self.writes()));
     }
 
     fn sync(&mut self) {
@@ -161,7 +208,29 @@ impl DiskSlot {
 
     #[inline]
     pub(crate) fn is_dirty(&self) -> bool {
-        self.0.get().is_some_and(|disk| disk.is_dirty())
+        self.writes() > self.durable_writes()
+    }
+
+    pub(crate) fn writes(&self) -> u64 {
+        self.0.get().map_or(0, |disk| disk.writes())
+    }
+
+    pub(crate) fn durable_writes(&self) -> u64 {
+        self.0.get().map_or(0, |disk| disk.durable_writes())
+    }
+
+    /// Lets the writes so far complete before any later ones.
+    pub(crate) fn end_step(&mut self) {
+        if let Some(disk) = self.0.get_mut() {
+            disk.end_step();
+        }
+    }
+
+    /// Makes the writes up to the oldest [`DiskSlot::end_step`] durable, or all if there is none.
+    pub(crate) fn sync_oldest_step(&mut self) {
+        if let Some(disk) = self.0.get_mut() {
+            disk.sync_oldest_step();
+        }
     }
 
     pub(crate) fn sync(&mut self) {

@@ -7,7 +7,7 @@
 //!
 //! Both are cleared by a `heal` choice or when their node crashes.
 
-use std::sync::Mutex;
+use std::sync::{LazyLock, Mutex};
 
 use super::cluster::Cluster;
 use super::node::{Context, Node};
@@ -28,11 +28,16 @@ pub struct Faults {
 }
 
 impl Faults {
+    /// Returns whether schedules have any fault beyond those of the network and crashes.
+    pub fn is_any_enabled(self) -> bool {
+        self.has_slow_disks || !self.decisions.is_empty()
+    }
+
     /// Builds the fault table, which is empty if no fault is enabled.
     ///
     /// The table is leaked, so call this only when declaring a target.
     pub fn table(self) -> FaultTable {
-        if !self.has_slow_disks && self.decisions.is_empty() {
+        if !self.is_any_enabled() {
             return FaultTable::default();
         }
 
@@ -56,13 +61,30 @@ impl Faults {
         FaultTable(rows)
     }
 
-    /// Lists the table rows that the adapter has not enabled.
-    pub fn unused(self) -> Vec<ChoiceKind> {
-        match (self.has_slow_disks, self.decisions.is_empty()) {
-            (true, true) => vec![ChoiceKind::Fault(DECIDE)],
-            (false, false) => vec![ChoiceKind::Fault(SLOW_DISK)],
-            _ => Vec::new(),
+    /// Returns the table for C and Go nodes, which declare their faults only once they are loaded.
+    pub fn foreign_table() -> FaultTable {
+        static TABLE: LazyLock<FaultTable> = LazyLock::new(|| Faults::foreign(true).table());
+        *TABLE
+    }
+
+    /// Returns the faults of C or Go nodes.
+    pub fn foreign(has_slow_disks: bool) -> Faults {
+        Faults {
+            has_slow_disks,
+            decisions: &[],
         }
+    }
+
+    /// Lists the rows of a table that the adapter has not enabled.
+    pub fn unused(self) -> Vec<ChoiceKind> {
+        let mut unused = Vec::new();
+        if !self.has_slow_disks {
+            unused.push(ChoiceKind::Fault(SLOW_DISK));
+        }
+        if self.decisions.is_empty() {
+            unused.push(ChoiceKind::Fault(DECIDE));
+        }
+        unused
     }
 }
 

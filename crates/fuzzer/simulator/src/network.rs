@@ -18,8 +18,14 @@ struct Packet<M> {
     message: M,
     /// The message number. Messages are numbered from 1 as they are sent or duplicated.
     number: u64,
-    /// Whether the message waits until its sender's disk is synced.
-    waiting: bool,
+    /// The number of its sender's writes that must be durable before it leaves, unless it has left.
+    awaited_writes: Option<u64>,
+}
+
+impl<M> Packet<M> {
+    fn is_waiting(&self) -> bool {
+        self.awaited_writes.is_some()
+    }
 }
 
 #[derive(Clone)]
@@ -82,12 +88,17 @@ impl<M> Network<M> {
 
     /// Returns whether the link exists and holds a message that is waiting for the sender's disk.
     pub(crate) fn has_waiting(&self, route: Route) -> bool {
-        route.to.0 < self.nodes && self.link(route).packets.iter().any(|packet| packet.waiting)
+        route.to.0 < self.nodes && self.link(route).packets.iter().any(Packet::is_waiting)
     }
 
     /// Appends a message to its link and returns its number. If there is no such link, the message
     /// is lost.
-    pub(crate) fn send(&mut self, route: Route, message: M, waiting: bool) -> Option<u64> {
+    pub(crate) fn send(
+        &mut self,
+        route: Route,
+        message: M,
+        awaited_writes: Option<u64>,
+    ) -> Option<u64> {
         if route.to == route.from || route.to.0 >= self.nodes {
             return None;
         }
@@ -96,7 +107,7 @@ impl<M> Network<M> {
         let packet = Packet {
             message,
             number: self.sent,
-            waiting,
+            awaited_writes,
         };
         self.link_mut(route).packets.push_back(packet);
         Some(self.sent)
@@ -124,7 +135,7 @@ impl<M> Network<M> {
         let mut waiting = Vec::new();
         for to in (0..self.nodes).map(NodeId) {
             for packet in &self.link(Route { from, to }).packets {
-                if packet.waiting {
+                if packet.is_waiting() {
                     waiting.push((to, packet.number));
                 }
             }
@@ -150,23 +161,24 @@ impl<M> Network<M> {
         self.link(route).cut
     }
 
-    /// Returns whether the message `depth` places behind the head of a link waits for its sender's
-    /// disk.
-    pub(crate) fn is_waiting(&self, route: Route, depth: usize) -> bool {
-        self.link(route).packets[depth].waiting
+    /// Returns the number of writes that the message `depth` places behind the head of a link waits for.
+    pub(crate) fn awaited_writes(&self, route: Route, depth: usize) -> Option<u64> {
+        self.link(route).packets[depth].awaited_writes
     }
 
-    /// Releases the messages waiting for `from`'s disk.
-    pub(crate) fn release(&mut self, from: NodeId) {
+    /// Releases the messages that wait for no more than the first `durable_writes` of `from`.
+    pub(crate) fn release(&mut self, from: NodeId, durable_writes: u64) {
         for packet in self.links_from(from).flat_map(|link| &mut link.packets) {
-            packet.waiting = false;
+            packet
+                .awaited_writes
+                .take_if(|writes| *writes <= durable_writes);
         }
     }
 
     /// Discards the messages waiting for `from`'s disk.
     pub(crate) fn discard_waiting(&mut self, from: NodeId) {
         for link in self.links_from(from) {
-            link.packets.retain(|packet| !packet.waiting);
+            link.packets.retain(|packet| !packet.is_waiting());
         }
     }
 
@@ -195,7 +207,7 @@ impl<M> Network<M> {
         M: Clone,
     {
         let copy = self.link(route).packets[0].message.clone();
-        self.send(route, copy, false);
+        self.send(route, copy, None);
 
         let original = &self.link(route).packets[0];
         (original.number, &original.message)
@@ -240,7 +252,7 @@ mod tests {
     fn filled(messages: &[(char, bool)]) -> Network<char> {
         let mut network = Network::new(3);
         for (message, waiting) in messages {
-            network.send(ROUTE, *message, *waiting).unwrap();
+            network.send(ROUTE, *message, waiting.then_some(1)).unwrap();
         }
         network
     }
@@ -278,7 +290,8 @@ mod tests {
     #[test]
     fn only_waiting_messages_are_discarded() {
         let mut network = filled(&[('a', false), ('b', true), ('c', false), ('d', true)]);
-        assert!(network.is_waiting(ROUTE, 1) && !network.is_waiting(ROUTE, 2));
+        assert_eq!(network.awaited_writes(ROUTE, 1), Some(1));
+        assert_eq!(network.awaited_writes(ROUTE, 2), None);
 
         network.discard_waiting(ROUTE.to);
         assert_eq!(network.len(ROUTE), 4);
@@ -305,7 +318,7 @@ mod tests {
     #[test]
     fn released_messages_are_not_discarded() {
         let mut network = filled(&[('a', true), ('b', true)]);
-        network.release(ROUTE.from);
+        network.release(ROUTE.from, 1);
         network.discard_waiting(ROUTE.from);
         assert_eq!(drained(network), "ab");
     }
@@ -349,7 +362,7 @@ mod tests {
                 to: NodeId(to),
                 ..ROUTE
             };
-            assert_eq!(network.send(route, 'a', false), None);
+            assert_eq!(network.send(route, 'a', None), None);
         }
 
         assert!(network.links.iter().all(|link| link.packets.is_empty()));

@@ -260,6 +260,9 @@ pub trait Node: Sized {
     /// Called after a sync, when all earlier writes are durable and the messages waiting for them
     /// have been sent.
     ///
+    /// With `Simulation::slow_disks`, a sync covers only the oldest step that has pending writes.
+    /// [`Disk::durable_writes`] tells how far it has got.
+    ///
     /// This method is not called when the node crashes, even if its unsynced writes reach the disk.
     fn synced(&mut self, cx: &mut Context<'_, Self>) {
         let _ = cx;

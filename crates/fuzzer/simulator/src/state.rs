@@ -6,7 +6,7 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::{Message, NodeState, StateReport, Trigger, Waiting};
 use modelfuzz_core::trace::{Event, OBSERVATION, Trace, Value};
 
-use super::cluster::Cluster;
+use super::cluster::{Cluster, Host};
 use super::hooks::Hooks;
 use super::network::Route;
 use super::node::{Node, SendWhen};
@@ -18,8 +18,9 @@ pub(crate) struct Reported {
     /// Whether any report had a field.
     has_fields: bool,
     waiting: Waiting,
-    /// The number of reports at the end that a power failure would undo without a trace.
-    pub unsynced: usize,
+    /// The reports at the end that a power failure would undo without a trace, each as the number of writes
+    /// that must be durable to prevent that.
+    pub unsynced: Vec<u64>,
 }
 
 /// What a report must know about the step that a node has just taken.
@@ -89,23 +90,23 @@ impl Reported {
         })
     }
 
-    /// Adds a report to the trace. It `is_visible` if a power failure cannot undo it without a trace.
+    /// Adds a report to the trace. A power failure can undo it without a trace until its `awaited_writes` are
+    /// durable.
     fn push(
         &mut self,
         state: NodeState,
         trigger: Trigger,
         sent: Vec<Message>,
-        is_visible: bool,
+        awaited_writes: Option<u64>,
         trace: &mut Trace,
     ) {
         // The model has already undone whatever the last crash lost.
         if matches!(trigger, Trigger::Restart { .. }) {
-            self.unsynced = 0;
+            self.unsynced.clear();
         }
-        if is_visible {
-            self.unsynced = 0;
-        } else {
-            self.unsynced += 1;
+        match awaited_writes {
+            Some(writes) => self.unsynced.push(writes),
+            None => self.unsynced.clear(),
         }
 
         let report = StateReport {
@@ -164,7 +165,7 @@ impl<N: Node> Cluster<N> {
             is_disk_dirty: self.hosts[id.index()].disk.is_dirty(),
             has_reports: self.reports_state(),
         };
-        let reported = &mut self.hosts[id.index()].reported;
+        let Host { reported, disk, .. } = &mut self.hosts[id.index()];
         let Some(state) = reported.accept(state, step, &mut self.mistake) else {
             return;
         };
@@ -176,7 +177,8 @@ impl<N: Node> Cluster<N> {
             is_visible |= *when == SendWhen::Now;
         }
 
-        reported.push(state, trigger, sent, is_visible, trace);
+        let awaited_writes = (!is_visible).then(|| disk.writes());
+        reported.push(state, trigger, sent, awaited_writes, trace);
     }
 
     fn reports_state(&self) -> bool {

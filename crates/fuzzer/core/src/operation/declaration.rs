@@ -1,4 +1,4 @@
-//! The text format in which C and Go systems declare their operations and API spec.
+//! The text format in which C and Go systems declare their operations, API spec and disks.
 
 use std::path::Path;
 
@@ -7,7 +7,7 @@ use crate::trace::Value;
 use crate::{Api, ApiSpec, TargetError};
 
 /// The keyword and syntax of each kind of line.
-const LINES: [(&str, &str); 7] = [
+const LINES: [(&str, &str); 8] = [
     ("operation", "NAME ARGUMENT=DOMAIN ..."),
     ("weight", "OPERATION NUMBER"),
     ("api", "SPEC"),
@@ -15,6 +15,7 @@ const LINES: [(&str, &str); 7] = [
     ("action", "OPERATION ACTION"),
     ("unchecked", "OPERATION"),
     ("linearizable", "OPERATION"),
+    ("disks", "slow"),
 ];
 
 /// The operations and API spec of a non-Rust system.
@@ -37,6 +38,8 @@ pub struct Declaration {
     operations: Operations,
     /// The API. Its spec is the word after `api`, which may later be resolved to a file.
     api: Option<Api>,
+    /// Whether a node can handle an input while it has unsynced writes.
+    pub has_slow_disks: bool,
 }
 
 impl Declaration {
@@ -57,6 +60,7 @@ impl Declaration {
         Ok(Declaration {
             operations: Operations::new(parser.operations)?,
             api: parser.api,
+            has_slow_disks: parser.has_slow_disks,
         })
     }
 
@@ -91,6 +95,7 @@ impl Declaration {
 struct Parser {
     operations: Vec<Operation>,
     api: Option<Api>,
+    has_slow_disks: bool,
 }
 
 impl Parser {
@@ -122,6 +127,7 @@ impl Parser {
                 self.operation(name)?;
                 self.api()?.linearizable.insert(name.into());
             }
+            ["disks", "slow"] => self.has_slow_disks = true,
             [first, ..] => return Err(expected(first)),
         }
         Ok(())

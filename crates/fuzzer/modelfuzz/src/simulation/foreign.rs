@@ -7,6 +7,7 @@ use std::rc::Rc;
 use modelfuzz_core::observation::declared;
 use modelfuzz_core::system::System;
 use modelfuzz_core::{Options, Profile, TargetError};
+use modelfuzz_simulator::Faults;
 use modelfuzz_simulator::foreign::ForeignCode;
 
 use super::{FromOptions, Nodes, Simulation};
@@ -28,7 +29,7 @@ impl<C: ForeignCode + 'static> Simulation<C> {
     /// Simulation::foreign("register", |_| Ok(modelfuzz::linked_library!()?))
     /// ```
     ///
-    /// The library or program declares its own operations and API spec.
+    /// The library or program declares its own operations and API spec, and whether its disks may be slow.
     pub fn foreign(
         name: &'static str,
         load: impl Fn(&Options) -> Result<C, TargetError> + 'static,
@@ -41,7 +42,7 @@ impl<C: ForeignCode + 'static> Simulation<C> {
 
         let mut simulation = Simulation::of(name, Rc::new(nodes));
         simulation.description.runtime = C::RUNTIME;
-        simulation
+        simulation.with_faults(Faults::foreign_table())
     }
 
     /// Sets the base directory for the declared API spec, if that spec is a file. Defaults to the
@@ -70,12 +71,14 @@ impl<C> ForeignNodes<C> {
 impl<C: ForeignCode + 'static> Nodes for ForeignNodes<C> {
     fn profile(&self, options: &Options) -> Result<Profile, TargetError> {
         let declaration = self.code(options)?.declaration()?;
+        let mut unused = Faults::foreign(declaration.has_slow_disks).unused();
+        unused.extend(C::UNUSED);
 
         Ok(Profile {
             operations: declaration.operations(),
             api: declaration.api(&self.api_directory)?,
             observe: Some(declared),
-            unused: C::UNUSED.to_vec(),
+            unused,
             call_filter: Some(C::CALL_FILTER),
             ..Profile::default()
         })

@@ -116,8 +116,9 @@ impl<N: Node + 'static> Simulation<N> {
     /// Enables slow-disk faults, in which a node may receive more inputs before its writes are
     /// synced.
     ///
-    /// Messages sent with [`send_after_sync`](crate::Context::send_after_sync) still wait for the
-    /// sync.
+    /// Writes then complete in order, one step's at a time, with a call of [`Node::synced`] after each.
+    /// A message sent with [`send_after_sync`](crate::Context::send_after_sync) waits only for the writes
+    /// up to its own step, so it can arrive while later ones are pending, and a crash can still lose those.
     pub fn slow_disks(mut self) -> Self {
         self.rust_nodes().faults.has_slow_disks = true;
         let faults = self.rust_nodes().faults.table();
@@ -150,7 +151,10 @@ impl<N: Node + 'static> Simulation<N> {
 
 impl<N: Node + 'static> Nodes for RustNodes<N> {
     fn profile(&self, _: &Options) -> Result<Profile, TargetError> {
-        let mut unused = self.faults.unused();
+        let mut unused = Vec::new();
+        if self.faults.is_any_enabled() {
+            unused = self.faults.unused();
+        }
         if N::LINKS != Links::Unordered {
             unused.extend([ChoiceKind::Duplicate, ChoiceKind::Reorder]);
         }

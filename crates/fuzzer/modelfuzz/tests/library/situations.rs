@@ -205,3 +205,76 @@ fn a_test_finds_and_minimises_a_bug_that_needs_all_situations() {
         assert!(report.contains(part), "{report}");
     }
 }
+
+/// A node that writes each call to its disk, and tells n2 once it is durable.
+struct Journal;
+
+impl Persistent for Journal {
+    type Durable = Vec<u64>;
+}
+
+impl Node for Journal {
+    type Message = u64;
+
+    fn receive(&mut self, _: NodeId, call: u64, cx: &mut Context<'_, Self>) {
+        cx.emit(Event::new(format!("heard {call}")));
+    }
+
+    fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
+        cx.disk().write(request.number());
+        cx.disk().write(0);
+        cx.send_after_sync(NodeId(1), request.number());
+        Ok(())
+    }
+
+    fn synced(&mut self, cx: &mut Context<'_, Self>) {
+        let (durable, all) = (cx.disk().durable_writes(), cx.disk().writes());
+        cx.emit(Event::new(format!("synced {durable} of {all}")));
+    }
+}
+
+fn journals() -> Execution {
+    let recover = |cx: &mut Context<'_, Journal>| {
+        if cx.is_restarting() {
+            let contents = format!("found {:?}", cx.disk().contents());
+            cx.emit(Event::new(contents));
+        }
+        Journal
+    };
+
+    let simulation = Simulation::new("journal", recover)
+        .nodes(2)
+        .operation(Operation::write())
+        .stable_calls(&[])
+        .slow_disks();
+    start(&simulation)
+}
+
+#[test]
+fn a_slow_disk_completes_the_writes_of_one_step_at_a_time() {
+    assert_eq!(
+        run(&mut journals(), "slow-disk n1 3; call n1 write x4"),
+        "synced 2 of 6, synced 4 of 6, synced 6 of 6"
+    );
+}
+
+#[test]
+fn a_crash_keeps_the_writes_that_a_delivered_message_has_waited_for() {
+    let before = "slow-disk n1 3; call n1 write x3; deliver n1->n2 1";
+    let after = "restart n1; deliver n1->n2 2";
+
+    assert_eq!(
+        run(
+            &mut journals(),
+            &format!("{before}; crash n1 lose; {after}")
+        ),
+        "synced 2 of 6, heard 1, Crash, found [1, 0]"
+    );
+    assert_eq!(
+        run(
+            &mut journals(),
+            &format!("{before}; crash n1 keep; {after}")
+        ),
+        "synced 2 of 6, heard 1, Crash, found [1, 0, 2, 0, 3, 0]"
+    );
+}

@@ -25,7 +25,7 @@ pub use assertions::{AssertionHandler, connect_assertions};
 pub use library::{Library, LibraryError};
 pub use records::SchemaError;
 
-use super::{Cluster, NODES, Start, check_nodes};
+use super::{Cluster, Faults, NODES, Start, check_nodes};
 use instance::{Instance, Plan};
 use modelfuzz_assert::recording::{self, Claim, Recorder};
 use modelfuzz_core::node::NodeId;
@@ -119,8 +119,9 @@ impl Foreign {
 
         let shared = Rc::clone(&instance);
         let start: Start<_> = Rc::new(move |cx| LibraryNode::start(&shared, cx));
-        let mut cluster =
-            Cluster::new(nodes, start, LibraryNode::hooks())?.with_operations(operations);
+        let mut cluster = Cluster::new(nodes, start, LibraryNode::hooks())?
+            .with_operations(operations)
+            .with_faults(Faults::foreign(library.declaration.has_slow_disks));
         cluster.reset(&mut Trace::new());
         Ok(Foreign { cluster, instance })
     }

@@ -151,7 +151,8 @@ impl Node for LibraryNode {
     }
 
     fn synced(&mut self, cx: &mut Context<'_, LibraryNode>) {
-        self.step(StepKind::Sync, 0, cx);
+        let pending = cx.disk().writes() - cx.disk().durable_writes();
+        self.step(StepKind::Sync, pending, cx);
     }
 
     fn crash(self, unsynced: Unsynced, _: &mut Context<'_, LibraryNode>) {
