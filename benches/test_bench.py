@@ -5,8 +5,18 @@ from pathlib import Path
 
 import pytest
 from bench import main
-from benchmark import bugs, build_time, depth, experiment, find, project, signatures, state_matching
-from benchmark.binaries import Program, adapters
+from benchmark import (
+    bugs,
+    build_time,
+    changes,
+    depth,
+    experiment,
+    find,
+    project,
+    signatures,
+    state_matching,
+)
+from benchmark.binaries import Program, has_versions
 from benchmark.bugs import Bug
 from benchmark.project import ROOT, Error
 from benchmark.speedup import interval, speedup
@@ -34,7 +44,7 @@ def trial(tmp_path):
 @pytest.mark.parametrize("name", bugs.LISTS)
 def test_the_lists_name_existing_files(name):
     for bug in bugs.read(name):
-        assert bug.signatures, bug.name
+        assert any(bug.signatures) or bug.changes or bug.mutant, bug.name
         assert (ROOT / f"fuzz/fuzz_targets/{bug.target}.rs").is_file()
 
         for path in filter(None, [bug.schedule, bug.cluster]):
@@ -42,7 +52,7 @@ def test_the_lists_name_existing_files(name):
         assert bug.schedule is None or bug.has_choices(ROOT / bug.schedule), bug.name
 
         # Other targets would run the version with the bug in place of the fixed version.
-        assert bug.fixed is None or bug.cluster or bug.target in adapters(), bug.name
+        assert bug.fixed is None or bug.cluster or has_versions(bug.target), bug.name
 
 
 def test_a_trial_continues_with_its_corpus_after_another_failure(trial):
@@ -277,3 +287,75 @@ def test_each_stored_server_failure_is_replayed():
         # .ci/redisraft replays its own.
         if "redisraft_server" not in file.parts:
             assert str(file.relative_to(project.ROOT)) in listed
+
+
+def changed(name: str, after: str, old: str, new: str) -> Bug:
+    change = {"file": "lib.rs", "after": after, "replace": old, "with": new}
+    return Bug(name, "target", changes=[change])
+
+
+def test_one_copy_has_the_changes_of_all_bugs(tmp_path):
+    (tmp_path / "lib.rs").write_text("fn one() { x } fn two() { x }")
+    both = [changed("b", "fn two", "x", "$0 || BUG(y)"), changed("a", "fn one", "x", "BUG(z)")]
+
+    files = changes.apply(both, tmp_path, {"BUG(": "is({name}, "})
+    assert files == {tmp_path / "lib.rs": "fn one() { is(a, z) } fn two() { x || is(b, y) }"}
+
+
+@pytest.mark.parametrize(
+    ("places", "message"),
+    [
+        ([("fn", "x")], "contains `fn` 2 times"),
+        ([("fn two", "one")], "has no `one` after `fn two`"),
+        ([("fn two", "x"), ("fn two", "{ x }")], "overlaps another"),
+    ],
+)
+def test_a_change_must_have_exactly_one_place(places, message, tmp_path):
+    (tmp_path / "lib.rs").write_text("fn one() { x } fn two() { x }")
+    with pytest.raises(Error, match=message):
+        changes.apply([changed("a", *place, "y") for place in places], tmp_path, {})
+
+
+@pytest.mark.parametrize(
+    ("script", "code"),
+    [
+        ('[ -z "$MODELFUZZ_BUG" ] || echo failure: wanted', 0),
+        ("echo failure: wanted", 1),
+        ("exit 0", 1),
+    ],
+)
+def test_a_schedule_must_fail_only_with_its_change(script, code, tmp_path):
+    write_script(tmp_path / "raft_rs_bugs", script)
+    assert main(["replay", "known", "joint_left_twice", f"--binaries={tmp_path}"]) == code
+
+
+def test_the_three_moments_of_a_bug_are_reported(tmp_path, capsys):
+    script = f"""
+        case "$*" in *-seed=*--no-model*) while :; do :; done ;; -runs=0*) exit ;; esac
+        echo "{changes.FAULTY_BRANCH}" >&2
+        echo "failure: conformance: Vote needs x" >&2
+        exit 77
+        """
+    write_script(tmp_path / "raft_rs_bugs", script)
+
+    options = [f"--binaries={tmp_path}", "--trials=1", "--limit=0.2", "--moments"]
+    assert main(["find", "known", "joint_left_twice", *options]) == 0
+
+    output = capsys.readouterr().out
+    assert "| 0.0 | conformance | 1 of 1 | 0.0 | 0 of 1 | none in 0.2 |" in output
+    assert "| **1 of 1** |  | **0 of 1** |" in output
+
+
+@pytest.mark.parametrize(("first_wrong_step", "is_found"), [("wanted", True), ("other", False)])
+def test_the_spec_attributes_a_symptom_to_a_published_bug(first_wrong_step, is_found, tmp_path):
+    script = f"""
+        if [ "$1" = replay ]; then echo failure: {first_wrong_step}; exit 1; fi
+        [ "$1" = -seed=1 ] || while :; do :; done
+        touch "${{5#-artifact_prefix=}}crash-1"
+        echo failure: lost write >&2; exit 77
+        """
+    binary = write_script(tmp_path / "target", script)
+    program = Program(binary, ["--no-model"], with_spec=Program(binary, []))
+
+    result = run_trial(Bug("bug", "target", ["wanted"]), program, 1, 0.3, tmp_path / "kept")
+    assert result.is_found == is_found

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 from bench import main
 from benchmark import project
+from benchmark.cargo import Project
 from benchmark.mutants import SUITES, report
-from benchmark.mutants.cargo import Project
 from benchmark.mutants.fuzz import Fuzzer, Limits, Outcome, Result
 from benchmark.mutants.rewrite import rewrite
 from benchmark.mutants.series import Series

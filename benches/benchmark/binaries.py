@@ -4,11 +4,12 @@ import functools
 import json
 import os
 import shutil
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
-from .bugs import LISTS, Bug
-from .project import ROOT, Error, read_toml, run
+from . import bugs, changes
+from .bugs import Bug, adapters
+from .project import ROOT, Error, run
 from .versions import write_workspace
 
 # Binaries are copied here, because the next build may overwrite the originals.
@@ -26,6 +27,8 @@ class Program:
     options: list[str]
     # Environment variables, as `NAME=VALUE`.
     variables: tuple[str, ...] = ()
+    # If the options switch off the spec, the same program with it.
+    with_spec: "Program | None" = None
 
     def command(self, *arguments: str | Path) -> list[str]:
         prefix = ["env", *self.variables] if self.variables else []
@@ -37,14 +40,19 @@ class Program:
         return [word for word in words if not word.startswith(SEARCH_OPTIONS)]
 
     def without_bug(self) -> "Program | None":
-        """Returns the original of a mutant or an injected bug, or None for a real bug."""
+        """Returns the system without our change or injected bug, or None if it has neither."""
         options = [option for option in self.options if not option.startswith(INJECTION_OPTIONS)]
-        original = Program(self.binary, options)
+        original = replace(self, options=options, variables=())
         return None if original == self else original
 
 
 def prepare(bug: Bug, binaries: Path | None) -> Program:
     """Returns the program for the version a bug affects, building it unless given a directory."""
+    if bug.changes:
+        name = f"{bug.target}_bugs"
+        binary = binary_of(name, None, binaries) if binaries else build_with_bugs(bug.target, name)
+        return Program(binary, bug.options, (f"{changes.VARIABLE}={bug.name}",))
+
     options = bug.options
     if bug.cluster:
         options = [f"--cluster={bug.cluster}", *install(bug.cluster, bug.version), *options]
@@ -54,7 +62,7 @@ def prepare(bug: Bug, binaries: Path | None) -> Program:
 
 def binary_of(target: str, version: str | None, binaries: Path | None) -> Path:
     """Returns the binary that tests a version of a system."""
-    if target not in adapters():
+    if not has_versions(target):
         version = None
     if binaries is None:
         return build(target, version)
@@ -65,9 +73,9 @@ def binary_of(target: str, version: str | None, binaries: Path | None) -> Path:
     return path
 
 
-def adapters() -> dict[str, dict]:
-    """Returns the targets that can test several versions."""
-    return read_toml(LISTS["known"])["adapters"]
+def has_versions(target: str) -> bool:
+    """Returns whether a target can test several versions of its library."""
+    return bool(adapters().get(target, {}).keys() & {"variable", "directory"})
 
 
 def binary_name(target: str, version: str | None) -> str:
@@ -85,7 +93,7 @@ def build(target: str, version: str | None) -> Path:
         environment[adapter["variable"]] = version
 
     command = ["cargo", "build", "--release", "--message-format=json-render-diagnostics"]
-    if "package" in adapter:
+    if "directory" in adapter:
         directory = write_workspace(name, adapter, version)
         command += [f"--manifest-path={directory}/Cargo.toml", f"--target-dir={ROOT}/target"]
     else:
@@ -98,6 +106,17 @@ def build(target: str, version: str | None) -> Path:
     DIRECTORY.mkdir(parents=True, exist_ok=True)
     (DIRECTORY / name).unlink(missing_ok=True)
     return Path(shutil.copy(built[-1], DIRECTORY / name))
+
+
+@functools.cache
+def build_with_bugs(target: str, name: str) -> Path:
+    """Builds the binary that has all of a target's changes, and returns its path."""
+    known = [bug for bug in bugs.read("known") if bug.target == target]
+
+    DIRECTORY.mkdir(parents=True, exist_ok=True)
+    (DIRECTORY / name).unlink(missing_ok=True)
+    changes.build_rust(target, adapters()[target]["package"], known, DIRECTORY / name)
+    return DIRECTORY / name
 
 
 @functools.cache

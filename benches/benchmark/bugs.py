@@ -5,12 +5,12 @@ import re
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from .project import Error, read_toml
+from .project import ROOT, Error, read_toml
 
 LISTS = {
     "databases": "benches/database_bugs.toml",
     "hard": "benches/hard_bugs/bugs.toml",
-    "known": "benches/known_bugs/bugs.toml",
+    "known": "benches/known_bugs/*.toml",
     "mutants": "benches/slow_mutants.toml",
     "servers": "benches/server_bugs/bugs.toml",
 }
@@ -22,13 +22,19 @@ class Bug:
 
     name: str
     target: str
-    # A failure counts as this bug only if its signature contains one of these strings.
-    signatures: list[str]
+    # A failure counts as this bug only if its signature contains one of these strings. By default,
+    # any failure counts that the system does not have without the `changes`.
+    signatures: list[str] = field(default_factory=lambda: [""])
     # The minimised schedule of the failure must also match all of these regular expressions.
     choices: list[str] = field(default_factory=list)
     options: list[str] = field(default_factory=list)
     # A schedule that reproduces the bug.
     schedule: str | None = None
+
+    # The edits that put the bug back into the tested version. changes.py explains them.
+    changes: list[dict] = field(default_factory=list)
+    # The further options with which the target checks symptoms instead of the spec.
+    symptom_options: list[str] = field(default_factory=list)
 
     # The number of a mutant in the target's suite, in benches/mutants.toml.
     mutant: int | None = None
@@ -72,9 +78,21 @@ class Bug:
 
 
 def read(name: str) -> list[Bug]:
-    """Returns the bugs in a list, with its `defaults` table applied."""
-    table = read_toml(LISTS[name])
-    return [Bug(**(table.get("defaults", {}) | entry)) for entry in table["bugs"]]
+    """Returns the bugs in a list, with the `defaults` table of their file applied."""
+    bugs = []
+    for table in tables(name):
+        bugs += [Bug(**(table.get("defaults", {}) | entry)) for entry in table["bugs"]]
+    return bugs
+
+
+def tables(name: str) -> list[dict]:
+    return [read_toml(path) for path in sorted(ROOT.glob(LISTS[name]))]
+
+
+def adapters() -> dict[str, dict]:
+    """Returns the `adapter` tables, which say how to build a target with another library."""
+    with_adapter = [table for table in tables("known") if "adapter" in table]
+    return {table["defaults"]["target"]: table["adapter"] for table in with_adapter}
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -5,7 +5,7 @@ import tomllib
 from dataclasses import dataclass
 from pathlib import Path
 
-from ..project import Error, run
+from .project import Error, run
 
 MANIFEST = "fuzz/Cargo.toml"
 

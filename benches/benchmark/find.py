@@ -3,6 +3,7 @@
   bench.py find hard held-out
   bench.py find hard micro_raft --binaries=target/release --trials=3 --limit=20
   bench.py find servers etcd-14370 --trials=5 --compare=--coverage=none
+  bench.py find known historical --moments
   bench.py find hard tuning --against=../older/target/bench
 
 Each trial starts from an empty corpus, with consecutive seeds. Failing schedules are kept in
@@ -10,6 +11,7 @@ target/bench/failures.
 """
 
 import argparse
+import re
 import subprocess
 import sys
 import tempfile
@@ -25,6 +27,7 @@ from .trial import Result, run_trial
 
 DEFAULT = "default"
 BASELINE = "baseline"
+SYMPTOMS = "symptoms alone"
 FAILURES = DIRECTORY / "failures"
 
 # A bug is shallow if both searches find it within this many CPU-seconds.
@@ -43,6 +46,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         default=[],
         metavar="OPTION",
         help="also run each trial with this target option (repeatable)",
+    )
+    add(
+        "--moments",
+        action="store_true",
+        help="also time the faulty branch, and a search that checks symptoms instead of the spec",
     )
     add("--against", type=Path, metavar="DIRECTORY", help="also run another commit's binaries")
     add("--seed", type=mutants.positive, default=1, help="the first seed [default: 1]")
@@ -63,7 +71,7 @@ def run(args: argparse.Namespace) -> bool:
         system = f"{bug.target} {bug.version or ''}".strip()
         results[f"`{bug.name}` ({system})"] = measure(bug, programs, args)
 
-    print_results(results)
+    print_results(results, args.moments)
     for name in list(searches[0])[1:]:
         print_comparison(name, [(trials[DEFAULT], trials[name]) for trials in results.values()])
     return True
@@ -77,6 +85,11 @@ def searches_for(bug: Bug, args: argparse.Namespace) -> dict[str, Program]:
     searches = {DEFAULT: program}
     for option in args.compare:
         searches[option] = replace(program, options=[*program.options, option])
+    if args.moments:
+        if not bug.symptom_options:
+            raise Error(f"{bug.name} has no `symptom_options`: add them, or remove --moments")
+        options = [*program.options, *bug.symptom_options]
+        searches[SYMPTOMS] = replace(program, options=options, with_spec=program)
     if args.against:
         searches[BASELINE] = program_in(bug, args.against)
     return searches
@@ -118,26 +131,68 @@ def print_trial(name: str, result: Result) -> None:
     outcome = "found" if result.is_found else "not found"
     work = f"{result.cpu_seconds:.1f} CPU-seconds and {result.executions} executions"
     print(f"{name}: {outcome} in {work}", file=sys.stderr)
+    if result.signature:
+        print(f"  {result.signature}", file=sys.stderr)
 
     for signature, count in result.others.items():
         print(f"  {count} times another failure: {signature}", file=sys.stderr)
 
 
-def print_results(results: dict[str, dict[str, list[Result]]]) -> None:
+def print_results(results: dict[str, dict[str, list[Result]]], with_moments: bool) -> None:
     """Prints a row for each bug, with two columns for each search."""
+    names = list(next(iter(results.values())))
+
     columns = ["Bug"]
-    for name in next(iter(results.values())):
-        columns += ["Finds" if name == DEFAULT else f"Finds with `{name}`", "CPU-seconds per find"]
+    if with_moments:
+        columns += ["CPU-seconds to the faulty branch", "First failure"]
+    for name in names:
+        columns += [finds_column(name), "CPU-seconds per find"]
 
     rows = []
     for bug, searches in results.items():
-        rows.append([bug, *(cell for trials in searches.values() for cell in summarise(trials))])
+        row = [bug]
+        if with_moments:
+            row += [time_to_branch(searches[DEFAULT]), first_failure(searches[DEFAULT])]
+        rows.append(row + [cell for trials in searches.values() for cell in summarise(trials)])
+
+    if with_moments:
+        row = ["**found in most trials**", "", ""]
+        for name in names:
+            found = sum(is_mostly_found(searches[name]) for searches in results.values())
+            row += [f"**{found} of {len(results)}**", ""]
+        rows.append(row)
     print_table(columns, rows)
+
+
+def finds_column(search: str) -> str:
+    return "Finds" if search == DEFAULT else f"Finds with {show(search)}"
+
+
+def show(search: str) -> str:
+    return search if search == SYMPTOMS else f"`{search}`"
+
+
+def is_mostly_found(trials: list[Result]) -> bool:
+    return 2 * sum(trial.is_found for trial in trials) > len(trials)
+
+
+def time_to_branch(trials: list[Result]) -> str:
+    """Returns the CPU time for each trial that reached the faulty branch, like that of a find."""
+    reached = [trial.branch_seconds for trial in trials if trial.branch_seconds is not None]
+    missed = [trial.cpu_seconds for trial in trials if trial.branch_seconds is None]
+    return f"{sum(reached + missed) / len(reached):,.1f}" if reached else ""
+
+
+def first_failure(trials: list[Result]) -> str:
+    """Returns the kinds of check that have found the bug, such as `conformance` or `panic`."""
+    kinds = {re.split("[: ]", trial.signature)[0] for trial in trials if trial.signature}
+    return ", ".join(sorted(kinds))
 
 
 def print_comparison(name: str, pairs: list[Pair]) -> None:
     low, high = interval(pairs)
-    print(f"\nSpeedup over `{name}`: {speedup(pairs):.2f} (95% interval: {low:.2f} to {high:.2f}).")
+    within = f"95% interval: {low:.2f} to {high:.2f}"
+    print(f"\nSpeedup over {show(name)}: {speedup(pairs):.2f} ({within}).")
 
     # For a shallow bug, a ratio exaggerates a difference that no user would notice.
     losses = []

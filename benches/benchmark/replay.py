@@ -4,14 +4,15 @@
   bench.py replay servers debian
   bench.py replay known --fixed
 
-With --fixed, checks that none of them does.
+A bug that comes from our own changes must also disappear without them. With --fixed, checks that no
+schedule reproduces its bug in the version that has the fix.
 """
 
 import argparse
 import sys
 
 from . import bugs, project
-from .binaries import prepare
+from .binaries import Program, prepare
 from .project import ROOT, Error
 from .trial import FAILURE
 
@@ -31,14 +32,23 @@ def run(args: argparse.Namespace) -> bool:
             print(f"warning: {bug.name} is NOT checked: it has no schedule", file=sys.stderr)
             continue
 
-        command = prepare(bug, args.binaries).repeat("replay", bug.schedule)
-        lines = project.run(command, COMPLETE).splitlines()
-        signature = next((failure[1] for failure in map(FAILURE.match, lines) if failure), "")
+        program = prepare(bug, args.binaries)
+        signature = replay(program, bug.schedule)
 
-        shows_bug = bug.has_signature(signature) and bug.has_choices(ROOT / bug.schedule)
+        shows_bug = bool(signature) and bug.has_signature(signature)
+        shows_bug = shows_bug and bug.has_choices(ROOT / bug.schedule)
+        if bug.changes and (other := replay(program.without_bug(), bug.schedule)):
+            shows_bug, signature = False, f"without the bug: {other}"
+
         verdicts.append(shows_bug != args.fixed)
         print(f"{bug.name}: {'passed' if verdicts[-1] else 'FAILED'}: {signature or 'no failure'}")
 
     if not verdicts:
         raise Error("none of these bugs has a schedule: use `find` to search for them")
     return all(verdicts)
+
+
+def replay(program: Program, schedule: str) -> str | None:
+    """Returns the signature of the schedule's failure, if it has one."""
+    lines = project.run(program.repeat("replay", schedule), COMPLETE).splitlines()
+    return next((failure[1] for failure in map(FAILURE.match, lines) if failure), None)

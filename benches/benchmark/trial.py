@@ -12,6 +12,7 @@ from pathlib import Path
 from . import cpu, project
 from .binaries import Program
 from .bugs import Bug
+from .changes import FAULTY_BRANCH
 from .project import ENDING_WITH_US, ROOT, Error
 
 # The target prints a failure's signature. If the process dies, only libFuzzer reports it.
@@ -44,6 +45,10 @@ class Result:
     is_found: bool = False
     cpu_seconds: float = 0.0
     executions: int = 0
+    # The signature of the find.
+    signature: str | None = None
+    # The CPU-seconds after which a bug's changes first had an effect.
+    branch_seconds: float | None = None
     # The signatures of all other failures.
     others: Counter = field(default_factory=Counter)
 
@@ -70,7 +75,9 @@ def run_trial(bug: Bug, program: Program, seed: int, limit: float, kept: Path) -
             command = program.command(*flags, f"-artifact_prefix={failures}/", corpus)
 
             before = cpu.seconds_of_children()
-            signature, executions = fuzz(command, limit - result.cpu_seconds)
+            signature, executions, branch_seconds = fuzz(command, limit - result.cpu_seconds)
+            if result.branch_seconds is None and branch_seconds is not None:
+                result.branch_seconds = result.cpu_seconds + branch_seconds
             result.cpu_seconds += cpu.seconds_of_children() - before
 
             # libFuzzer counts the schedules of the corpus as executions.
@@ -78,13 +85,10 @@ def run_trial(bug: Bug, program: Program, seed: int, limit: float, kept: Path) -
             if signature is None or result.cpu_seconds > limit:
                 break
 
-            result.is_found = (
-                bug.has_signature(signature)
-                and not fails_in(program.without_bug(), signature, failures)
-                and has_choices(bug, program, failures)
-            )
+            result.is_found = is_find(bug, program, signature, failures)
             shutil.copytree(failures, kept, dirs_exist_ok=True)
             if result.is_found:
+                result.signature = signature
                 break
 
             result.others[signature] += 1
@@ -94,15 +98,28 @@ def run_trial(bug: Bug, program: Program, seed: int, limit: float, kept: Path) -
     return result
 
 
+def is_find(bug: Bug, program: Program, signature: str, failures: Path) -> bool:
+    """Returns whether the failure in a directory is due to the bug."""
+    # Different bugs have the same symptoms, so the spec tells which step first went wrong.
+    if program.with_spec and not bug.changes:
+        return any(map(bug.has_signature, replayed_signatures(program.with_spec, failures)))
+
+    return (
+        bug.has_signature(signature)
+        and not fails_in(program.without_bug(), signature, failures)
+        and has_choices(bug, program, failures)
+    )
+
+
 def keep_newest(corpus: Path) -> None:
     oldest_first = sorted(corpus.iterdir(), key=lambda path: path.stat().st_mtime_ns)
     for path in oldest_first[:-KEPT_SCHEDULES]:
         path.unlink()
 
 
-def fuzz(command: list[str], limit: float) -> tuple[str | None, int]:
-    """Runs one process, and returns its failure signature and execution count."""
-    signature, executions = None, 0
+def fuzz(command: list[str], limit: float) -> tuple[str | None, int, float | None]:
+    """Runs one process, and returns its failure signature, executions and `branch_seconds`."""
+    signature, executions, branch_seconds = None, 0, None
     last_lines = deque(maxlen=20)
 
     with cpu.counting_orphans():
@@ -121,12 +138,14 @@ def fuzz(command: list[str], limit: float) -> tuple[str | None, int]:
                 signature = signature or signature_in(line)
                 if count := EXECUTIONS.match(line):
                     executions = int(count[1])
+                if branch_seconds is None and FAULTY_BRANCH in line:
+                    branch_seconds = cpu.seconds_of_running_descendants()
 
     # An error must count neither as a bug nor as a trial without a bug.
     code = process.returncode
     if code == INTERNAL_ERROR or not (signature or stopped.is_set()):
         raise Error(f"`{shlex.join(command)}` ended with exit code {code}\n{''.join(last_lines)}")
-    return signature, executions
+    return signature, executions, branch_seconds
 
 
 def signature_in(line: str) -> str | None:
@@ -143,19 +162,21 @@ def inputs_in(failures: Path) -> list[Path]:
 
 def fails_in(original: Program | None, signature: str, failures: Path, cwd: Path = ROOT) -> bool:
     """Returns whether the system has the failure in a directory even without our bug."""
-    if original is None:
-        return False
+    return original is not None and signature in replayed_signatures(original, failures, cwd)
 
+
+def replayed_signatures(program: Program, failures: Path, cwd: Path = ROOT) -> list[str]:
+    """Replays the inputs in a directory with another program's options."""
+    signatures = []
     for path in inputs_in(failures):
-        # The text file beside the input would switch the bug on again.
+        # The text file beside the input would bring back the options of the search.
         with tempfile.TemporaryDirectory(prefix="modelfuzz-original-") as name:
             copy = shutil.copy(path, Path(name, "input"))
-            command = original.repeat("replay", copy)
+            command = program.repeat("replay", copy)
             output = project.run(command, REPLAY_VERDICTS, cwd, stderr=subprocess.STDOUT)
 
-        if signature in map(signature_in, output.splitlines()):
-            return True
-    return False
+        signatures += filter(None, map(signature_in, output.splitlines()))
+    return signatures
 
 
 def has_choices(bug: Bug, program: Program, failures: Path) -> bool:

@@ -28,7 +28,7 @@ Init ==
   /\ leader = [i \in Server |-> Nil]
   /\ votesRefused = [i \in Server |-> {}]
   /\ nextIndex = [i \in Server |-> Nobody]
-  /\ durable = [i \in Server |-> [term |-> LastTerm(InitialLog), vote |-> Nil, log |-> InitialLog]]
+  /\ durable = [i \in Server |-> [term |-> LastTerm(InitialLog), vote |-> Nil, log |-> InitialLog, pending |-> <<>>]]
   /\ outbox = [i \in Server |-> {}]
 
 \* A message arrives, with all possible effects.

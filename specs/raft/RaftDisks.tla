@@ -2,7 +2,8 @@
 (***************************************************************************)
 (* Disks that write asynchronously. A server continues before a write is   *)
 (* durable, but messages that depend on the write wait for the disk. A     *)
-(* crash can lose all writes that are not durable.                         *)
+(* crash can lose all writes that are not durable. Writes complete in      *)
+(* order, but not necessarily all at once.                                 *)
 (***************************************************************************)
 EXTENDS RaftServers
 
@@ -10,7 +11,7 @@ VARIABLES
   leader,        \* For each server: the leader that it knows in its term.
   votesRefused,  \* For each candidate: the servers that refused to vote for it.
   nextIndex,     \* For each leader and each server: the first entry that the leader may still send.
-  durable,       \* For each server: the term, vote and log that survive a crash.
+  durable,       \* For each server: the term, vote and log that survive a crash, and the `pending` writes.
   outbox         \* For each server: the messages that wait for its disk.
 
 termVars == <<currentTerm, votedFor>>
@@ -22,7 +23,7 @@ networkVars == <<messages, outbox>>
 vars == <<termVars, roleVars, candidateVars, leaderVars, logVars, networkVars, durable>>
 
 \* The contents of a server's disk after a sync.
-OnDisk(i) == [term |-> currentTerm[i], vote |-> votedFor[i], log |-> log[i]]
+OnDisk(i) == [term |-> currentTerm[i], vote |-> votedFor[i], log |-> log[i], pending |-> <<>>]
 
 \* Whether the term, the vote and the log l of server i are on its disk. Configurations of other implementations may
 \* replace this operator and the next.
@@ -49,6 +50,31 @@ Sync(i) ==
   /\ matchIndex' = IF state[i] = "Leader" THEN [matchIndex EXCEPT ![i][i] = Len(log[i])] ELSE matchIndex
   /\ UNCHANGED <<termVars, roleVars, candidateVars, nextIndex, reads, logVars>>
 
+\* Server i goes on while its disk is busy. What it has written so far can now become durable before anything that it
+\* writes later.
+QueueWrite(i) ==
+  LET write == [term |-> currentTerm[i], vote |-> votedFor[i], log |-> log[i], messages |-> outbox[i]] IN
+  /\ state[i] # "Down"
+  /\ durable' = [durable EXCEPT ![i].pending = Append(@, write)]
+  /\ UNCHANGED <<termVars, roleVars, candidateVars, leaderVars, logVars, networkVars>>
+
+\* The disk of server i after its oldest `count` pending writes. Other implementations may write the term and the vote
+\* separately.
+AfterWrites(i, count) ==
+  LET pending == durable[i].pending
+      write == pending[count]
+  IN [term |-> write.term, vote |-> write.vote, log |-> write.log, pending |-> SubSeq(pending, count + 1, Len(pending))]
+
+\* The oldest `count` pending writes of server i complete, and the messages that waited for them are sent.
+CompleteWrites(i, count) ==
+  /\ count \in 1..Len(durable[i].pending)
+  /\ LET write == durable[i].pending[count]
+         isOwn == state[i] = "Leader" /\ LastTerm(write.log) = currentTerm[i]
+     IN /\ durable' = [durable EXCEPT ![i] = AfterWrites(i, count)]
+        /\ messages' = messages \cup write.messages
+        /\ matchIndex' = IF isOwn THEN [matchIndex EXCEPT ![i][i] = Len(write.log)] ELSE matchIndex
+  /\ UNCHANGED <<termVars, roleVars, candidateVars, nextIndex, reads, logVars, outbox>>
+
 -----------------------------------------------------------------------------
 \* Server i clears the state that only candidates and leaders have.
 ForgetRole(i) ==
@@ -64,7 +90,7 @@ Common(l1, l2, k) ==
 \* Server i crashes. Its unsynced writes are lost, or they are `kept`. A server that is down has the term, vote and log
 \* that it will have after its restart. Its commit index is limited to this log.
 Crash(i, kept) ==
-  LET disk == IF kept THEN OnDisk(i) ELSE durable[i] IN
+  LET disk == IF kept THEN OnDisk(i) ELSE [durable[i] EXCEPT !.pending = <<>>] IN
   /\ state[i] # "Down"
   /\ durable' = Set(durable, i, disk)
   /\ currentTerm' = Set(currentTerm, i, disk.term)

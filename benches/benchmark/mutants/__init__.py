@@ -22,10 +22,10 @@ from pathlib import Path
 
 from ..binaries import DIRECTORY, Program, binary_of
 from ..bugs import Bug
+from ..cargo import Project
 from ..project import ROOT, Error, read_toml
 from . import report
 from .build import build
-from .cargo import Project
 from .fuzz import Fuzzer, Limits
 from .rewrite import Mutant, default_files
 from .series import Series

@@ -4,8 +4,8 @@ import tempfile
 from dataclasses import dataclass
 from pathlib import Path
 
+from ..cargo import Crate
 from ..project import ROOT, Error, run
-from .cargo import Crate
 
 RUNTIME = ROOT / "benches/rewriter/src/runtime.rs"
 
