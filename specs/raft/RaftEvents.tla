@@ -31,6 +31,7 @@ Apply(i, first, entries) ==
   LET last == first + Len(entries) - 1 IN
   /\ last <= commitIndex[i]
   /\ last <= Len(durable[i].log)
+  /\ TermAt(durable[i].log, last) = TermAt(log[i], last)
   /\ entries = SubSeq(log[i], first, last)
   /\ UNCHANGED vars
 

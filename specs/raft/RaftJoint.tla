@@ -59,14 +59,18 @@ CanWinWithHalves(i, servers) == \A c \in Configurations(i) : QuorumIn(servers, c
 \* Replaces MayChange: during a joint consensus, the next change must end it.
 MayChangeUnlessJoint(i) == ChangesAreCommitted(i) /\ ~IsJoint(ConfigurationAt(log[i], Len(log[i])))
 
-\* A client asks leader i to add and remove these members.
-EnterJoint(i, v, joins, leaves, auto) ==
+\* Whether leader i may add and remove these members.
+MayEnterJoint(i, joins, leaves) ==
   /\ MayChangeUnlessJoint(i)
   /\ LET members == ConfigurationAt(log[i], Len(log[i])).incoming IN
      /\ joins \cup leaves # {}
      /\ joins \cap members = {}
      /\ leaves \subseteq members
      /\ (members \ leaves) \cup joins # {}
+
+\* A client asks leader i to do so.
+EnterJoint(i, v, joins, leaves, auto) ==
+  /\ MayEnterJoint(i, joins, leaves)
   /\ Extend(i, JointEntry(currentTerm[i], v, joins, leaves, auto))
 
 \* A client asks leader i to end the joint consensus.
@@ -87,8 +91,8 @@ JointConsensusEnds == \A i \in Server : WF_vars(IsMember(i) /\ LeaveByItself(i))
 ApplyChangeOfHalves(i, k, members, outgoing) ==
   /\ MayHaveApplied(i, k)
   /\ IsChange(log[i][k])
-  /\ LET before == MembersAt(log[i], k - 1)
-         after == MembersAt(log[i], k)
+  /\ LET before == ReplicasAt(log[i], k - 1)
+         after == ReplicasAt(log[i], k)
          new == ((before \ after) \cup (after \ before)) \ {i}
          c == ConfigurationAt(log[i], k)
      IN /\ members = c.incoming

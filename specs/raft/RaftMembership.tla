@@ -25,6 +25,10 @@ MembersAt(l, n) ==
   IF k = 0 THEN Server
   ELSE IF l[k].adds THEN MembersAt(l, k - 1) \cup {l[k].node} ELSE MembersAt(l, k - 1) \ {l[k].node}
 
+\* The servers to which a leader replicates after the first n log entries. Configurations with learners replace this
+\* operator.
+ReplicasAt(l, n) == MembersAt(l, n)
+
 \* The members that server i may use. It may or may not have applied the last committed change.
 MayGoBy(i) ==
   LET k == LastChange(log[i], commitIndex[i]) IN
@@ -64,7 +68,7 @@ ApplyChange(i, k, members) ==
   /\ IsChange(log[i][k])
   /\ members = MembersAt(log[i], k)
   /\ LET j == log[i][k].node IN
-     IF state[i] = "Leader" /\ j # i
+     IF state[i] = "Leader" /\ j # i /\ ReplicasAt(log[i], k) # ReplicasAt(log[i], k - 1)
      THEN /\ matchIndex' = [matchIndex EXCEPT ![i][j] = 0]
           /\ nextIndex' = [nextIndex EXCEPT ![i][j] = 1]
      ELSE UNCHANGED <<matchIndex, nextIndex>>

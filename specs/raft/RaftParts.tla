@@ -4,6 +4,6 @@
 (* enable a part, a configuration replaces operators by those of its       *)
 (* module.                                                                 *)
 (***************************************************************************)
-EXTENDS RaftRetriedReads, RaftPreVote, RaftTransfer, RaftSnapshots, RaftMembership, RaftJoint
+EXTENDS RaftRetriedReads, RaftPreVote, RaftTransfer, RaftSnapshots, RaftMembership, RaftJoint, RaftLearners
 
 =============================================================================

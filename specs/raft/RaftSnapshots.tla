@@ -33,6 +33,11 @@ PlainSnapshot(i, j, last) ==
 \* The message with this snapshot. Configurations with joint consensus replace this operator.
 SnapshotRequest(i, j, last) == PlainSnapshot(i, j, last)
 
+\* Snapshot m of log l, with its learners. Configurations with learners replace this operator.
+WithLearners(m, l) == m
+
+LearnersIn(m) == IF "mlearners" \in DOMAIN m THEN m.mlearners ELSE {}
+
 \* Whether the receiver is a member according to the snapshot.
 KnowsReceiver(m) == m.mdest \in m.mmembers
 
@@ -51,13 +56,13 @@ SendSnapshot(i, m) ==
   /\ state[i] = "Leader"
   /\ m.mdest # i
   /\ MayHaveApplied(i, m.mlastIndex)
-  /\ m = SnapshotRequest(i, m.mdest, m.mlastIndex)
+  /\ m = WithLearners(SnapshotRequest(i, m.mdest, m.mlastIndex), log[i])
   /\ messages' = messages \cup {m}
   /\ UNCHANGED <<termVars, roleVars, candidateVars, leaderVars, logVars, outbox, durable>>
 
-\* The commit index of server m.mdest after a snapshot. The server ignores a snapshot in which it is not a member.
+\* The commit index of server m.mdest after a snapshot. The server ignores a snapshot in which it has no part.
 CommitAfterSnapshot(m) ==
-  IF KnowsReceiver(m) THEN Max(commitIndex[m.mdest], m.mlastIndex) ELSE commitIndex[m.mdest]
+  IF KnowsReceiver(m) \/ m.mdest \in LearnersIn(m) THEN Max(commitIndex[m.mdest], m.mlastIndex) ELSE commitIndex[m.mdest]
 
 SnapshotReply(m) == AppendResponse(m, TRUE, CommitAfterSnapshot(m), 0, 0, 0)
 

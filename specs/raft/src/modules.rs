@@ -42,13 +42,14 @@ pub const PAPER: (&str, &str) = module!("RaftPaper");
 pub const PRE_VOTE: (&str, &str) = module!("RaftPreVote");
 
 /// The optional parts' modules, and the `RaftParts` module, which adds them to `RaftEvents`.
-pub const PARTS: [(&str, &str); 7] = [
+pub const PARTS: [(&str, &str); 8] = [
     module!("RaftParts"),
     module!("RaftRetriedReads"),
     PRE_VOTE,
     module!("RaftSnapshots"),
     module!("RaftMembership"),
     module!("RaftJoint"),
+    module!("RaftLearners"),
     module!("RaftTransfer"),
 ];
 

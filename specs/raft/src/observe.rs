@@ -26,8 +26,15 @@ pub fn observe(event: &Event, seen: &mut Vec<Observation>) -> Result<(), Adapter
                 term,
             });
         }
-        "ClientRequest" | "ChangeMembers" | "RefuseChange" | "EnterJoint" | "LeaveJoint"
-        | "LeaveByItself" => {
+        "ClientRequest"
+        | "ChangeMembers"
+        | "RefuseChange"
+        | "EnterJoint"
+        | "LeaveJoint"
+        | "LeaveByItself"
+        | "AddLearner"
+        | "RemoveLearner"
+        | "EnterJointAndDemote" => {
             let entry = Entry {
                 term: fields.read("term")?,
                 // Not every membership change has a value.

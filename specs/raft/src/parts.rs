@@ -184,9 +184,9 @@ pub enum Transition {
     Explicit,
 }
 
-/// Returns the members that a client request asks for, and how they change. Each set of two or more
-/// nodes is chosen in turn. The result is `None` if the request is a write.
-pub fn wanted_members(value: u64, nodes: u8) -> Option<(Vec<NodeId>, Transition)> {
+/// Returns the members that a client request asks for, and how they change. Each set of at least
+/// `fewest` nodes is chosen in turn. The result is `None` if the request is a write.
+pub fn wanted_members(value: u64, nodes: u8, fewest: usize) -> Option<(Vec<NodeId>, Transition)> {
     if !value.is_multiple_of(JOINT_EVERY) {
         return None;
     }
@@ -194,7 +194,7 @@ pub fn wanted_members(value: u64, nodes: u8) -> Option<(Vec<NodeId>, Transition)
 
     // Each bit selects a node. A set that is too small is replaced by its complement.
     let mut bits = turn % (1 << nodes);
-    if bits.count_ones() < 2 {
+    if (bits.count_ones() as usize) < fewest {
         bits = !bits;
     }
     let wanted = (0..nodes)
@@ -273,12 +273,12 @@ mod tests {
             (14, vec![0, 1, 2], Transition::Implicit),
         ] {
             let nodes = nodes.into_iter().map(NodeId).collect();
-            assert_eq!(wanted_members(value, 3), Some((nodes, transition)));
-            assert_eq!(wanted_members(value - 1, 3), None);
+            assert_eq!(wanted_members(value, 3, 2), Some((nodes, transition)));
+            assert_eq!(wanted_members(value - 1, 3, 2), None);
         }
 
         for value in (2..100).step_by(2) {
-            let (nodes, _) = wanted_members(value, 5).unwrap();
+            let (nodes, _) = wanted_members(value, 5, 2).unwrap();
             assert!(nodes.len() >= 2);
         }
     }

@@ -6,9 +6,9 @@
 (***************************************************************************)
 EXTENDS RaftParts
 
-\* Replaces IsSafe. The term and the vote of a leader are durable, and its answers promise nothing about its log.
+\* Replaces IsSafe. Once its term is durable, a leader's answers promise nothing about its log.
 IsSafeOrLeads(i, term, vote, l) ==
-  \/ state[i] = "Leader" /\ currentTerm[i] = term
+  \/ state[i] = "Leader" /\ currentTerm[i] = term /\ durable[i].term = term
   \/ durable[i].term = term /\ durable[i].vote = vote /\ durable[i].log = l
 
 \* A leader steps down, because it has not heard from a quorum for some time (Ongaro's thesis, 6.2).

@@ -1,10 +1,9 @@
-//! Members and membership changes.
+//! Membership changes.
 
 use modelfuzz::{NodeId, Text, Value};
 use raft::eraftpb::{
-    ConfChange, ConfChangeSingle, ConfChangeTransition, ConfChangeType, ConfChangeV2, ConfState,
+    ConfChange, ConfChangeSingle, ConfChangeTransition, ConfChangeType, ConfChangeV2,
 };
-use raft::{Raft, Storage};
 use raft_spec::Transition;
 
 use crate::message::{node, nodes, raft_id};
@@ -30,21 +29,39 @@ impl NodeSet {
     }
 }
 
+/// What a membership change makes of a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Role {
+    Removed,
+    Voter,
+    Learner,
+}
+
+impl Role {
+    const ALL: [Role; 3] = [Role::Removed, Role::Voter, Role::Learner];
+
+    fn change_type(self) -> ConfChangeType {
+        match self {
+            Role::Removed => ConfChangeType::RemoveNode,
+            Role::Voter => ConfChangeType::AddNode,
+            Role::Learner => ConfChangeType::AddLearnerNode,
+        }
+    }
+}
+
 /// A membership change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Change {
     /// A single-server change, in the crate's older format.
-    Single {
-        node: NodeId,
-        /// Whether the node is added or removed.
-        adds: bool,
-    },
+    Single { node: NodeId, role: Role },
     /// A multi-server change. An empty change ends a joint consensus.
     Several {
         /// The added nodes.
         joins: NodeSet,
-        /// The removed nodes.
+        /// The nodes that cease to be members.
         leaves: NodeSet,
+        /// What becomes of them.
+        role: Role,
         /// The method for changing the members.
         transition: Transition,
     },
@@ -55,35 +72,52 @@ impl Change {
     pub const END: Change = Change::Several {
         joins: NodeSet(0),
         leaves: NodeSet(0),
+        role: Role::Removed,
         transition: Transition::Auto,
     };
 
     /// Returns whether the change adds a member.
     pub fn adds(self) -> bool {
         match self {
-            Change::Single { adds, .. } => adds,
+            Change::Single { role, .. } => role == Role::Voter,
             Change::Several { joins, .. } => joins != NodeSet(0),
         }
     }
 
-    /// Returns the node and whether it is added, if the change affects one node and needs no joint
-    /// consensus.
-    pub fn of_one(self) -> Option<(NodeId, bool)> {
+    /// Returns whether the change turns a node into a learner.
+    pub fn adds_learner(self) -> bool {
+        let (Change::Single { role, .. } | Change::Several { role, .. }) = self;
+        role == Role::Learner
+    }
+
+    /// Lists the nodes that the change affects, with their new roles.
+    fn roles(self) -> Vec<(u64, Role)> {
         match self {
-            Change::Single { node, adds } => Some((node, adds)),
+            Change::Single { node, role } => vec![(raft_id(node), role)],
             Change::Several {
                 joins,
                 leaves,
-                transition: Transition::Auto,
+                role,
+                ..
             } => {
-                if joins.0.count_ones() + leaves.0.count_ones() != 1 {
-                    return None;
-                }
-
-                let id = joins.ids().chain(leaves.ids()).next()?;
-                Some((node(id), self.adds()))
+                let joining = joins.ids().map(|id| (id, Role::Voter));
+                joining.chain(leaves.ids().map(|id| (id, role))).collect()
             }
-            Change::Several { .. } => None,
+        }
+    }
+
+    fn transition(self) -> Transition {
+        match self {
+            Change::Single { .. } => Transition::Auto,
+            Change::Several { transition, .. } => transition,
+        }
+    }
+
+    /// Returns the node and its new role, if the change affects one node and needs no joint consensus.
+    pub fn of_one(self) -> Option<(NodeId, Role)> {
+        match (&self.roles()[..], self.transition()) {
+            ([(id, role)], Transition::Auto) => Some((node(*id), *role)),
+            _ => None,
         }
     }
 
@@ -113,10 +147,16 @@ impl Change {
 
     /// Returns the fields of an entry that describe the change in the spec.
     pub fn fields(self) -> Vec<(Text, Value)> {
-        let fields = match self.of_one() {
-            Some((node, adds)) => vec![("node", Value::Node(node)), ("adds", Value::Bool(adds))],
+        let mut fields = match self.of_one() {
+            Some((node, _)) => vec![
+                ("node", Value::Node(node)),
+                ("adds", Value::Bool(self.adds())),
+            ],
             None => Vec::from(self.halves()),
         };
+        if self.adds_learner() {
+            fields.push(("learns", Value::Bool(true)));
+        }
 
         fields
             .into_iter()
@@ -127,8 +167,8 @@ impl Change {
     /// Returns the change in the crate's older format, if it has this format.
     pub fn old_form(self) -> Option<ConfChange> {
         match self {
-            Change::Single { node, adds } => Some(ConfChange {
-                change_type: kind(adds),
+            Change::Single { node, role } => Some(ConfChange {
+                change_type: role.change_type(),
                 node_id: raft_id(node),
                 ..ConfChange::default()
             }),
@@ -138,24 +178,7 @@ impl Change {
 
     /// Returns the change in the crate's current format.
     pub fn conf_change(self) -> ConfChangeV2 {
-        let (joins, leaves, transition) = match self {
-            Change::Single { node, adds: true } => (
-                NodeSet::of([node].into_iter()),
-                NodeSet(0),
-                Transition::Auto,
-            ),
-            Change::Single { node, adds: false } => (
-                NodeSet(0),
-                NodeSet::of([node].into_iter()),
-                Transition::Auto,
-            ),
-            Change::Several {
-                joins,
-                leaves,
-                transition,
-            } => (joins, leaves, transition),
-        };
-        let transition = match transition {
+        let transition = match self.transition() {
             Transition::Auto => ConfChangeTransition::Auto,
             Transition::Implicit => ConfChangeTransition::Implicit,
             Transition::Explicit => ConfChangeTransition::Explicit,
@@ -165,14 +188,12 @@ impl Change {
             transition,
             ..ConfChangeV2::default()
         };
-        for (nodes, adds) in [(joins, true), (leaves, false)] {
-            for node_id in nodes.ids() {
-                change.changes.push(ConfChangeSingle {
-                    change_type: kind(adds),
-                    node_id,
-                    ..ConfChangeSingle::default()
-                });
-            }
+        for (node_id, role) in self.roles() {
+            change.changes.push(ConfChangeSingle {
+                change_type: role.change_type(),
+                node_id,
+                ..ConfChangeSingle::default()
+            });
         }
         change
     }
@@ -182,12 +203,13 @@ impl Change {
     pub fn context(self, value: u64) -> Vec<u8> {
         let change = match self {
             Change::END if value == 0 => return Vec::new(),
-            Change::Single { node, adds } => vec![node.0, u8::from(adds)],
+            Change::Single { node, role } => vec![node.0, role as u8],
             Change::Several {
                 joins,
                 leaves,
+                role,
                 transition,
-            } => vec![joins.0, leaves.0, number(transition)],
+            } => vec![joins.0, leaves.0, role as u8, number(transition)],
         };
         [value.to_le_bytes().as_slice(), &change].concat()
     }
@@ -196,11 +218,11 @@ impl Change {
     /// the kind of change. `None` stands for the leader's own change.
     pub fn of_context(bytes: Option<&[u8]>) -> Change {
         match bytes {
-            Some(&[node, adds]) => Change::Single {
+            Some(&[node, role]) => Change::Single {
                 node: NodeId(node),
-                adds: adds != 0,
+                role: Role::ALL[usize::from(role)],
             },
-            Some(&[joins, leaves, how]) => {
+            Some(&[joins, leaves, role, how]) => {
                 let transition = match how {
                     0 => Transition::Auto,
                     1 => Transition::Implicit,
@@ -210,6 +232,7 @@ impl Change {
                 Change::Several {
                     joins: NodeSet(joins),
                     leaves: NodeSet(leaves),
+                    role: Role::ALL[usize::from(role)],
                     transition,
                 }
             }
@@ -227,145 +250,9 @@ fn number(transition: Transition) -> u8 {
     }
 }
 
-fn kind(adds: bool) -> ConfChangeType {
-    if adds {
-        ConfChangeType::AddNode
-    } else {
-        ConfChangeType::RemoveNode
-    }
-}
-
-/// The members. In joint consensus, a quorum needs a majority of the new members and a majority of
-/// the old members.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Members {
-    /// The new members, by the crate's numbers.
-    pub voters: Vec<u64>,
-    /// The old members during joint consensus, otherwise empty.
-    pub outgoing: Vec<u64>,
-    /// Whether the leader ends the joint consensus by itself.
-    pub auto: bool,
-}
-
-impl Members {
-    /// Converts the members from the crate's type.
-    pub fn of(state: &ConfState) -> Members {
-        let sorted = |ids: &[u64]| {
-            let mut ids = ids.to_vec();
-            ids.sort_unstable();
-            ids
-        };
-
-        Members {
-            voters: sorted(&state.voters),
-            outgoing: sorted(&state.voters_outgoing),
-            auto: state.auto_leave,
-        }
-    }
-
-    /// Returns the members that a node uses now.
-    pub fn used_by(raft: &Raft<impl Storage>) -> Members {
-        Members::of(&raft.prs().conf().to_conf_state())
-    }
-
-    /// Returns whether a node is in one of the halves.
-    pub fn contains(&self, id: u64) -> bool {
-        self.voters.contains(&id) || self.outgoing.contains(&id)
-    }
-
-    /// Returns whether `ids` contain a majority of each half.
-    pub fn is_quorum(&self, ids: &[u64]) -> bool {
-        [&self.voters, &self.outgoing].into_iter().all(|half| {
-            let count = half.iter().filter(|id| ids.contains(id)).count();
-            half.is_empty() || 2 * count > half.len()
-        })
-    }
-
-    /// Converts the members to the crate's type.
-    pub fn conf_state(&self) -> ConfState {
-        let mut state = ConfState::from((self.voters.clone(), Vec::new()));
-        state.voters_outgoing = self.outgoing.clone();
-        state.auto_leave = self.auto;
-        state
-    }
-
-    /// Returns whether there is a joint consensus.
-    pub fn is_joint(&self) -> bool {
-        !self.outgoing.is_empty()
-    }
-
-    /// Returns the change from these members to others, or the change that ends a joint consensus.
-    /// The result is `None` if nothing changes.
-    pub fn to(&self, wanted: &[NodeId], transition: Transition) -> Option<Change> {
-        if self.is_joint() {
-            return Some(Change::END);
-        }
-
-        let old = NodeSet::of(self.voters.iter().copied().map(node));
-        let new = NodeSet::of(wanted.iter().copied());
-        if old == new {
-            return None;
-        }
-
-        Some(Change::Several {
-            joins: NodeSet(new.0 & !old.0),
-            leaves: NodeSet(old.0 & !new.0),
-            transition,
-        })
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_change_is_computed_from_old_and_new_members() {
-        let members = Members {
-            voters: vec![1, 2, 4],
-            ..Members::default()
-        };
-        let change = members
-            .to(&[NodeId(0), NodeId(2)], Transition::Explicit)
-            .unwrap();
-        assert_eq!(
-            change.halves().map(|(_, value)| value),
-            [
-                nodes([3].into_iter()),
-                nodes([2, 4].into_iter()),
-                Value::Bool(false)
-            ]
-        );
-        assert_eq!(
-            (change.of_one(), change.conf_change().enter_joint()),
-            (None, Some(false))
-        );
-
-        assert_eq!(
-            members.to(&[NodeId(3), NodeId(0), NodeId(1)], Transition::Auto),
-            None
-        );
-
-        let one = members
-            .to(&[NodeId(0), NodeId(1)], Transition::Auto)
-            .unwrap();
-        assert_eq!(
-            (one.of_one(), one.conf_change().enter_joint()),
-            (Some((NodeId(3), false)), None)
-        );
-    }
-
-    #[test]
-    fn the_next_change_ends_a_joint_consensus() {
-        let joint = Members {
-            voters: vec![1, 2],
-            outgoing: vec![2, 3],
-            auto: true,
-        };
-        let end = joint.to(&[NodeId(0)], Transition::Implicit).unwrap();
-        assert!(end == Change::END && end.conf_change().leave_joint() && !end.auto());
-        assert_eq!(Members::of(&joint.conf_state()), joint);
-    }
 
     #[test]
     fn encoded_changes_can_be_decoded() {
@@ -376,6 +263,7 @@ mod tests {
             let change = Change::Several {
                 joins,
                 leaves,
+                role: Role::Learner,
                 transition,
             };
             assert_eq!(Change::of_context(change.context(7).get(8..)), change);
@@ -383,7 +271,7 @@ mod tests {
 
         let single = Change::Single {
             node: NodeId(2),
-            adds: true,
+            role: Role::Voter,
         };
         assert_eq!(Change::of_context(single.context(7).get(8..)), single);
 

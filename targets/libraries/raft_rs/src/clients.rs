@@ -7,15 +7,21 @@ use raft::eraftpb::{Entry, EntryType, Message};
 use raft::util::NO_LIMIT;
 use raft_spec::{Part, changed_member, retried, transferee, wanted_members};
 
-use crate::change::{Change, Members};
+use crate::change::{Change, Role};
 use crate::disk::Record;
 use crate::injected_bugs::Bug;
+use crate::members::Members;
 use crate::message;
 use crate::node::{RaftNode, Running};
 use crate::report::{Cause, Outcome};
 
 /// The size of a write's payload, in bytes.
 const WRITE_BYTES: usize = size_of::<u64>();
+
+/// Selects one in three writes. Multiples of three may already stand for transfers.
+fn is_every_third(value: u64) -> bool {
+    value % 3 == 2
+}
 
 /// The calls that a node knows.
 #[derive(Default)]
@@ -70,9 +76,11 @@ impl Running {
                 return self.change_member(value, member);
             }
             if parts.has(Part::Joint)
-                && let Some((wanted, how)) = wanted_members(value, self.nodes)
+                && let Some((wanted, how)) =
+                    wanted_members(value, self.nodes, self.settings.fewest_voters)
             {
-                let change = Members::used_by(&self.raft.raft).to(&wanted, how);
+                let role = self.role_after_leaving(value);
+                let change = Members::used_by(&self.raft.raft).to(&wanted, role, how);
                 return change.map_or(Cause::Other, |change| self.change(value, change));
             }
         }
@@ -158,15 +166,34 @@ impl Running {
         Cause::Transfer(to)
     }
 
-    /// Asks the leader to add or remove a member. At least two members remain.
+    /// Asks the leader to give a node another role.
     fn change_member(&mut self, value: u64, node: NodeId) -> Cause {
-        let voters = Members::used_by(&self.raft.raft).voters;
-        let adds = !voters.contains(&message::raft_id(node));
-        if !adds && voters.len() <= 2 {
-            return Cause::Other;
-        }
+        let (members, id) = (Members::used_by(&self.raft.raft), message::raft_id(node));
 
-        self.change(value, Change::Single { node, adds })
+        let role = if members.contains(id) {
+            if members.voters.len() <= self.settings.fewest_voters {
+                return Cause::Other;
+            }
+            self.role_after_leaving(value)
+        } else if !self.settings.has_learners {
+            Role::Voter
+        } else if !members.is_replica(id) {
+            Role::Learner
+        } else if is_every_third(value) {
+            Role::Removed
+        } else {
+            Role::Voter
+        };
+        self.change(value, Change::Single { node, role })
+    }
+
+    /// Returns what becomes of the members that the write with this value takes out of the quorum.
+    fn role_after_leaving(&self, value: u64) -> Role {
+        if self.settings.has_learners && !is_every_third(value) {
+            Role::Learner
+        } else {
+            Role::Removed
+        }
     }
 
     fn change(&mut self, value: u64, change: Change) -> Cause {

@@ -3,7 +3,8 @@
 use modelfuzz::Durable;
 use raft::eraftpb::{Entry, EntryType, Snapshot};
 
-use crate::change::{Change, Members};
+use crate::change::Change;
+use crate::members::Members;
 
 /// The value in a new leader's first entry. Client values are greater.
 pub const NO_OP: u64 = 0;
@@ -220,6 +221,7 @@ mod tests {
     use modelfuzz::NodeId;
 
     use super::*;
+    use crate::change::Role;
 
     fn record(term: u64, value: u64) -> Record {
         Record {
@@ -257,7 +259,7 @@ mod tests {
     fn encoded_changes_can_be_decoded() {
         let change = Change::Single {
             node: NodeId(2),
-            adds: true,
+            role: Role::Voter,
         };
         let record = Record {
             term: 3,
@@ -317,6 +319,8 @@ mod tests {
                 voters: vec![1, 2],
                 outgoing: vec![2, 3],
                 auto: true,
+                learners: vec![4],
+                next_learners: vec![3],
             },
         };
         contents.apply(&Write::Restore(other.clone()));

@@ -12,9 +12,11 @@ mod change;
 mod clients;
 mod disk;
 mod injected_bugs;
+mod members;
 mod message;
 mod mistakes;
 mod node;
+mod pending;
 mod ready;
 mod report;
 mod report_change;
@@ -41,8 +43,7 @@ const KNOWN_BUGS: [(&str, &str); 1] = [("next_index_not_above_match", "NextIndex
 pub fn simulation() -> Simulation<RaftNode> {
     Simulation::from_options("raft_rs", settings, RaftNode::start)
         .reuse_thread()
-        // A joint consensus of two nodes can leave a single member, whose election the spec does
-        // not describe. A membership change has one byte for a set of nodes.
+        // A joint change needs three nodes to choose from. A membership change has one byte for a set of nodes.
         .node_range(3..=8)
         .options(Parts::OPTIONS)
         .options(settings::OPTIONS)

@@ -119,6 +119,9 @@ fn snapshot(message: &Message) -> Value {
         ("mwritten", numbers(base.written.into_iter())),
         ("mmembers", nodes(members.voters.iter().copied())),
     ];
+    if members.all_learners().next().is_some() {
+        fields.push(("mlearners", nodes(members.all_learners())));
+    }
     if members.is_joint() {
         fields.push(("moutgoing", nodes(members.outgoing.into_iter())));
         fields.push(("mauto", Value::Bool(members.auto)));

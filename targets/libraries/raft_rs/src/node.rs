@@ -9,6 +9,7 @@ use raft::{INVALID_ID, RawNode, SoftState, StateRole};
 use crate::clients::Clients;
 use crate::disk::Contents;
 use crate::message;
+use crate::pending::Pending;
 use crate::settings::Settings;
 use crate::step::Input;
 use crate::storage::Log;
@@ -40,8 +41,7 @@ pub(crate) struct Running {
     pub raft: RawNode<Log>,
     /// The messages that have arrived, and wait for the next input.
     pub inbox: Vec<Message>,
-    /// The numbers of the `Ready`s that wait for the disk.
-    pub unsynced: Vec<u64>,
+    pub pending: Pending,
     /// The leader and the role according to the `Ready`s.
     pub soft_state: SoftState,
     /// The committed entries that are not yet applied.
@@ -90,7 +90,8 @@ impl Node for RaftNode {
         if raft.state == StateRole::Leader {
             operation == "write" || raft.commit_to_current_term()
         } else {
-            node.settings.forwards && raft.leader_id != INVALID_ID && raft.promotable()
+            let is_replica = raft.prs().get(raft.id).is_some();
+            node.settings.forwards && raft.leader_id != INVALID_ID && is_replica
         }
     }
 
@@ -109,11 +110,13 @@ impl Node for RaftNode {
     }
 
     fn synced(&mut self, cx: &mut Context<'_, Self>) {
+        let Some(node) = &mut self.0 else { return };
+        let durable_writes = cx.disk().durable_writes();
+
         // A commit index needs no sync, because no message promises it.
-        if let Some(node) = &mut self.0
-            && !node.unsynced.is_empty()
-        {
-            node.handle(Input::Synced, cx);
+        let (complete, _) = node.pending.split(durable_writes);
+        if complete > 0 {
+            node.handle(Input::Synced(durable_writes), cx);
         }
     }
 
@@ -144,7 +147,7 @@ impl RaftNode {
             settings: settings.clone(),
             raft,
             inbox: Vec::new(),
-            unsynced: Vec::new(),
+            pending: Pending::default(),
             soft_state: SoftState::default(),
             committed: VecDeque::new(),
             failed_snapshots: Vec::new(),

@@ -1,14 +1,14 @@
 //! The implementation of the crate's asynchronous `Ready` interface.
 
-use modelfuzz::{Context, Disk, assert_always, assert_sometimes};
+use modelfuzz::{Context, Disk, Event, assert_always, assert_sometimes};
 use raft::eraftpb::{Entry, EntryType, Message, MessageType};
 use raft::util::limit_size;
 use raft::{RawNode, Ready, SnapshotStatus};
 use raft_spec::{COMPACT_EVERY, Part};
 
-use crate::change::Members;
 use crate::disk::{Base, Contents, Record, Write};
 use crate::injected_bugs::{self, Bug};
+use crate::members::Members;
 use crate::message;
 use crate::node::{FAILED_SNAPSHOT, RaftNode, Running, SLOW_READ};
 use crate::report::{Outcome, Report};
@@ -42,13 +42,22 @@ impl Running {
     pub fn handle(&mut self, input: Input, cx: &mut Context<'_, RaftNode>) {
         self.raft.mut_store().is_slow = self.is_leader() && cx.decide(SLOW_READ);
 
-        // The spec makes the whole state of a node durable, so no step may come before a sync.
-        let mut reported = Reported::default();
-        if !matches!(input, Input::Synced) {
-            for message in std::mem::take(&mut self.inbox) {
-                let step = self.step(Input::Message(message));
-                reported = self.report_before_ready(step, &reported, cx);
+        // Unless this is the sync itself, the node goes on while its disk is busy.
+        let is_busy = match input {
+            Input::Synced(durable_writes) if self.inbox.is_empty() => {
+                self.pending.split(durable_writes).1 > 0
             }
+            _ => !self.pending.is_empty(),
+        };
+        if is_busy {
+            self.pending.queue();
+            cx.emit(Event::new("QueueWrite").with("i", self.id));
+        }
+
+        let mut reported = Reported::default();
+        for message in std::mem::take(&mut self.inbox) {
+            let step = self.step(Input::Message(message));
+            reported = self.report_before_ready(step, &reported, cx);
         }
 
         let mut step = self.step(input);
@@ -65,14 +74,9 @@ impl Running {
         cx: &mut Context<'_, RaftNode>,
     ) -> Reported {
         let raft = &self.raft.raft;
-        let stored = self.raft.store().term_and_vote;
-        let needs_sync = !self.unsynced.is_empty()
-            || (raft.term, raft.vote) != stored
-            || !raft.raft_log.unstable_entries().is_empty()
-            || raft.snap().is_some();
-
         let mut outcome = Outcome::default();
-        outcome.send(raft.msgs.clone(), needs_sync && !self.is_leader());
+        let may_send = self.is_leader() && !self.awaits_term(cx.disk());
+        outcome.send(raft.msgs.clone(), self.needs_sync() && !may_send);
         outcome.reads.clone_from(&raft.read_states);
         let all = Reported {
             messages: raft.msgs.clone(),
@@ -159,7 +163,7 @@ impl Running {
         assert_always!(is_stored && is_told, "a node without a Ready has no news");
 
         assert_always!(
-            !self.unsynced.is_empty() || log.applied == log.committed,
+            !self.pending.is_empty() || log.applied == log.committed,
             "a node with a synced disk returns all committed entries"
         );
     }
@@ -179,11 +183,15 @@ impl Running {
         // If there are no entries, term or vote to sync, the crate continues as if the disk had
         // been synced.
         let number = ready.number();
-        if ready.must_sync() || !self.unsynced.is_empty() {
-            self.unsynced.push(number);
+        if ready.must_sync() {
+            let snapshot = Some(ready.snapshot()).filter(|snapshot| !snapshot.is_empty());
+            let index = snapshot.map(|snapshot| snapshot.get_metadata().index);
+            self.pending.add(number, index, disk.writes());
+        } else {
+            self.pending.add_behind_others(number);
         }
 
-        let held = !self.unsynced.is_empty() && self.settings.bug != Some(Bug::AckBeforeSync);
+        let held = !self.pending.is_empty() && self.settings.bug != Some(Bug::AckBeforeSync);
         let mut messages = ready.take_messages();
         if self.settings.bug == Some(Bug::LossySnapshot) {
             for message in &mut messages {
@@ -192,16 +200,23 @@ impl Running {
         }
 
         // The crate separates messages that may leave at once from those that promise durable data.
-        outcome.send(messages, false);
+        outcome.send(messages, self.awaits_term(disk));
         outcome.send(ready.take_persisted_messages(), held);
 
         outcome.reads.append(&mut ready.take_read_states());
         self.committed.extend(ready.take_committed_entries());
 
         self.raft.advance_append_async(ready);
-        if self.unsynced.is_empty() {
+        if self.pending.is_empty() {
             self.raft.on_persist_ready(number);
         }
+    }
+
+    /// Returns whether even a leader's messages must wait. The crate elects a single voter before its term
+    /// is durable, and would send them at once: see FINDINGS.md.
+    fn awaits_term(&self, disk: &Disk<Contents>) -> bool {
+        disk.contents().term != self.raft.raft.term
+            && self.settings.bug != Some(Bug::LeadsBeforeSync)
     }
 
     /// Checks `Config::max_committed_size_per_ready` and `Config::max_size_per_msg`.
@@ -258,7 +273,7 @@ impl Running {
             before: step.before,
             restored: step.restored,
             outcome,
-            joint: self.settings.parts.has(Part::Joint),
+            settings: &self.settings,
         };
         report.emit(step.cause, &mut self.clients, |event| cx.emit(event));
 

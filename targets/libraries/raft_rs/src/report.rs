@@ -8,6 +8,7 @@ use crate::change::Change;
 use crate::clients::Clients;
 use crate::disk::Record;
 use crate::message::{self, describe, node_or_nil};
+use crate::settings::Settings;
 use crate::storage::Log;
 
 /// What triggered a node's action.
@@ -31,6 +32,8 @@ pub enum Cause {
     RetriedRead(u64),
     /// The disk was synced.
     Sync,
+    /// This many of the spec's pending writes have completed, but the disk is not yet up to date.
+    PartialSync(u64),
     /// A message arrives.
     Message(Arrival),
     /// The transport could not send something to this node.
@@ -128,8 +131,7 @@ pub struct Report<'a> {
     pub restored: bool,
     /// The results of the action.
     pub outcome: &'a Outcome,
-    /// Whether members change by joint consensus.
-    pub joint: bool,
+    pub settings: &'a Settings,
 }
 
 impl Report<'_> {
@@ -212,6 +214,12 @@ impl Report<'_> {
         match cause {
             Cause::Restart => emit(self.restarted()),
             Cause::Sync => emit(self.observed("Synced")),
+            Cause::PartialSync(count) => {
+                emit(
+                    self.event("CompleteWrites")
+                        .with("count", Value::uint(count)),
+                );
+            }
             Cause::Tick | Cause::Timeout => return self.timeout(emit),
             Cause::Write(value) => {
                 // If the crate has dropped the proposal, there is no step to report.
@@ -223,7 +231,7 @@ impl Report<'_> {
             }
             Cause::Read(read) => emit(self.event("ClientRead").with("r", Value::uint(read))),
             Cause::Change(value, change) => self.change(value, change, emit),
-            Cause::Applied(index) => emit(self.applied_change(index)),
+            Cause::Applied(index) => self.applied_change(index, emit),
             Cause::Transfer(to) => emit(self.event("TransferLeader").with("j", Value::Node(to))),
             Cause::RetriedRead(read) => emit(self.event("RetryRead").with("r", Value::uint(read))),
             Cause::Message(arrival) => return self.arrival(arrival, emit),
@@ -241,10 +249,16 @@ impl Report<'_> {
         if self.sends(MessageType::MsgRequestPreVote) {
             return Some(self.asks_for("PreTimeout", MessageType::MsgRequestPreVote, emit));
         }
-        if self.raft.term > self.before.term && self.raft.state != StateRole::Follower {
-            return Some(self.asks_for("Timeout", MessageType::MsgRequestVote, emit));
+        if self.raft.term == self.before.term || self.raft.state == StateRole::Follower {
+            return None;
         }
-        None
+
+        // A single voter wins its pre-vote without sending anything.
+        if self.raft.pre_vote && self.raft.state == StateRole::Leader {
+            self.asks_for("PreTimeout", MessageType::MsgRequestPreVote, emit);
+            return Some(self.asks_for("WinPreVote", MessageType::MsgRequestVote, emit));
+        }
+        Some(self.asks_for("Timeout", MessageType::MsgRequestVote, emit))
     }
 
     /// Reports that the node asks for votes. Returns the request type.

@@ -1,10 +1,12 @@
 //! The events about membership changes.
 
-use modelfuzz::{Event, Value};
+use modelfuzz::{Event, NodeId, Value};
 use raft::StateRole;
+use raft_spec::Part;
 
-use crate::change::{Change, Members};
+use crate::change::{Change, Role};
 use crate::disk::Record;
+use crate::members::Members;
 use crate::message;
 use crate::report::Report;
 
@@ -16,19 +18,37 @@ impl Report<'_> {
 
         let event = if self.change_at(index).is_none() {
             self.event("RefuseChange")
-        } else if let Some((node, adds)) = change.of_one() {
-            self.event("ChangeMembers")
-                .with("v", value)
-                .with("j", Value::Node(node))
-                .with("adds", Value::Bool(adds))
+        } else if let Some((node, role)) = change.of_one() {
+            self.change_of_one(node, role).with("v", value)
         } else if change == Change::END {
             self.event("LeaveJoint").with("v", value)
         } else {
-            let mut event = self.event("EnterJoint").with("v", value);
-            event.fields.extend(change.fields());
+            let name = if change.adds_learner() {
+                "EnterJointAndDemote"
+            } else {
+                "EnterJoint"
+            };
+            let mut event = self.event(name).with("v", value);
+            event
+                .fields
+                .extend(change.halves().map(|(name, value)| (name.into(), value)));
             event
         };
         emit(self.with_entry(event, index));
+    }
+
+    fn change_of_one(&self, node: NodeId, role: Role) -> Event {
+        let was_learner = Members::used_by(self.raft)
+            .learners
+            .contains(&message::raft_id(node));
+        let event = match role {
+            Role::Learner => self.event("AddLearner"),
+            Role::Removed if was_learner => self.event("RemoveLearner"),
+            _ => self
+                .event("ChangeMembers")
+                .with("adds", role == Role::Voter),
+        };
+        event.with("j", node)
     }
 
     /// Reports that a leader ends a joint consensus by itself.
@@ -52,23 +72,23 @@ impl Report<'_> {
         entry.change.map(|change| (entry.value, change))
     }
 
-    /// Returns the event for applying the membership change at an index.
-    pub(crate) fn applied_change(&self, index: u64) -> Event {
+    /// Reports that the node has applied the membership change at an index.
+    pub(crate) fn applied_change(&self, index: u64, emit: &mut impl FnMut(Event)) {
         let members = Members::used_by(self.raft);
-        let name = if self.joint {
-            "ApplyChangeOfHalves"
-        } else {
-            "ApplyChange"
-        };
+        let event = |name| self.event(name).with("k", Value::uint(index));
+        let voters = message::nodes(members.voters.iter().copied());
 
-        let event = self
-            .event(name)
-            .with("k", Value::uint(index))
-            .with("members", message::nodes(members.voters.into_iter()));
-        if self.joint {
-            return event.with("outgoing", message::nodes(members.outgoing.into_iter()));
+        if self.settings.parts.has(Part::Joint) {
+            let outgoing = message::nodes(members.outgoing.iter().copied());
+            let applied = event("ApplyChangeOfHalves").with("members", voters);
+            emit(applied.with("outgoing", outgoing));
+        } else {
+            emit(event("ApplyChange").with("members", voters));
         }
-        event
+
+        if self.settings.has_learners {
+            emit(event("HasLearners").with("learners", message::nodes(members.all_learners())));
+        }
     }
 
     /// Returns the event for an increased commit index of a leader. It contains the members of whom

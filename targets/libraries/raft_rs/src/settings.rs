@@ -18,7 +18,7 @@ pub const HEARTBEAT_TICKS: usize = 3;
 const SWITCH: &[&str] = &["off", "on"];
 
 /// The options that only this target has.
-pub const OPTIONS: [TargetOption; 5] = [
+pub const OPTIONS: [TargetOption; 7] = [
     TargetOption::varying(
         "check-quorum",
         SWITCH,
@@ -39,6 +39,16 @@ pub const OPTIONS: [TargetOption; 5] = [
         "skip-bcast-commit",
         SWITCH,
         "skip broadcasts that only carry a new commit index",
+    ),
+    TargetOption::varying(
+        "learners",
+        SWITCH,
+        "let membership changes add, promote and remove learners, and demote members",
+    ),
+    TargetOption::varying(
+        "single-voter",
+        SWITCH,
+        "let membership changes leave a single member",
     ),
 ];
 
@@ -85,6 +95,9 @@ pub struct Settings {
     pub limits: Limits,
     pub batches_appends: bool,
     skips_commit_messages: bool,
+    pub has_learners: bool,
+    /// The number of members that a membership change must leave.
+    pub fewest_voters: usize,
     /// The destination of the crate's log messages.
     pub logger: Logger,
 }
@@ -99,6 +112,8 @@ impl Settings {
             limits: Limits::from_options(options)?,
             batches_appends: options.is_on("batch-append")?,
             skips_commit_messages: options.is_on("skip-bcast-commit")?,
+            has_learners: options.is_on("learners")?,
+            fewest_voters: if options.is_on("single-voter")? { 1 } else { 2 },
             logger: Logger::root(Discard, slog::o!()),
         })
     }

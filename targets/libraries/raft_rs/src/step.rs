@@ -4,9 +4,10 @@ use raft::eraftpb::{Entry, Message, MessageType};
 use raft::{GetEntriesContext, INVALID_ID, SnapshotStatus, StateRole};
 use raft_spec::Part;
 
-use crate::change::{Change, Members};
+use crate::change::Change;
 use crate::disk::Record;
 use crate::injected_bugs::{self, Bug};
+use crate::members::Members;
 use crate::node::Running;
 use crate::report::{Arrival, Cause, Status};
 
@@ -22,8 +23,8 @@ pub enum Input {
     /// A client calls `read`, with the number of the call.
     Read(u64),
     Message(Message),
-    /// The disk was synced.
-    Synced,
+    /// This many of the disk's writes are now durable.
+    Synced(u64),
     /// The node applies an entry that changes the members.
     Change(Entry),
     /// The storage has read the entries that it could not return at once.
@@ -59,7 +60,7 @@ impl Running {
             Input::Write(call) => self.write(call),
             Input::Read(call) => self.read(call),
             Input::Message(message) => self.receive(message),
-            Input::Synced => self.confirm_writes(),
+            Input::Synced(durable_writes) => self.confirm_writes(durable_writes),
             Input::Change(entry) => self.apply_change(&entry),
             Input::EntriesRead(context) => {
                 self.raft.on_entries_fetched(context);
@@ -87,16 +88,22 @@ impl Running {
         }
     }
 
-    /// Returns whether an input could start an election between the write and the sync of a
-    /// snapshot. The crate would panic: see FINDINGS.md.
+    /// Returns whether an input could start an election while a snapshot or a single voter's entry is
+    /// being written. The crate would panic: see FINDINGS.md.
     fn must_skip(&self, input: &Input) -> bool {
         let may_campaign = match input {
             Input::Tick | Input::Timeout => true,
             Input::Message(message) => message.msg_type == MessageType::MsgTimeoutNow,
             _ => false,
         };
-        let is_installing = self.raft.raft.raft_log.applied < self.raft.store().base().last;
-        may_campaign && is_installing && self.settings.bug != Some(Bug::TickDuringSnapshot)
+        let (raft, bug) = (&self.raft.raft, self.settings.bug);
+
+        let is_installing = raft.raft_log.applied < self.raft.store().base().last;
+        let wins_early = raft.prs().is_singleton() && !self.is_leader() && self.needs_sync();
+
+        may_campaign
+            && (is_installing && bug != Some(Bug::TickDuringSnapshot)
+                || wins_early && bug != Some(Bug::CampaignsBeforeSync))
     }
 
     /// Turns merging off while a message without entries waits for the next `Ready`. The crate would
@@ -158,25 +165,38 @@ impl Running {
         Cause::Message(arrival)
     }
 
-    /// Tells the crate that the data of all `Ready`s is durable.
-    fn confirm_writes(&mut self) -> Cause {
-        let mut numbers = std::mem::take(&mut self.unsynced);
+    /// Tells the crate which `Ready`s are durable.
+    fn confirm_writes(&mut self, durable_writes: u64) -> Cause {
+        let (mut complete, dequeued) = self.pending.complete(durable_writes);
 
         // A later write may have replaced the entries of an earlier `Ready`, which the crate must
         // notice. A leader only appends, and the events describe one commit in each step.
         if self.is_leader() {
-            numbers.drain(..numbers.len() - 1);
+            complete.drain(..complete.len() - 1);
         }
-        for number in numbers {
-            self.raft.on_persist_ready(number);
+        for ready in complete {
+            self.raft.on_persist_ready(ready.number);
+
+            // Once it is durable, a snapshot counts as applied.
+            if let Some(index) = ready.snapshot {
+                self.raft.advance_apply_to(index);
+            }
         }
 
-        // After the sync, a snapshot counts as applied, unless something was written after it.
-        let base = self.raft.store().base().last;
-        if base > self.raft.raft.raft_log.applied {
-            self.raft.advance_apply_to(base);
+        if self.needs_sync() {
+            Cause::PartialSync(dequeued)
+        } else {
+            Cause::Sync
         }
-        Cause::Sync
+    }
+
+    /// Returns whether the term, the vote or the log differ from those on disk.
+    pub fn needs_sync(&self) -> bool {
+        let raft = &self.raft.raft;
+        !self.pending.is_empty()
+            || (raft.term, raft.vote) != self.raft.store().term_and_vote
+            || !raft.raft_log.unstable_entries().is_empty()
+            || raft.snap().is_some()
     }
 
     fn apply_change(&mut self, entry: &Entry) -> Cause {

@@ -6,8 +6,8 @@ use raft::eraftpb::{Entry, HardState, Snapshot};
 use raft::util::limit_size;
 use raft::{Error, GetEntriesContext, RaftState, Result, Storage, StorageError};
 
-use crate::change::Members;
 use crate::disk::{Base, Contents, Record};
+use crate::members::Members;
 
 /// The log with all writes, including those that are not synced.
 pub struct Log {
@@ -165,7 +165,7 @@ impl Storage for Log {
             return Err(Error::Store(StorageError::SnapshotTemporarilyUnavailable));
         }
 
-        if !self.base.members.contains(to) {
+        if !self.base.members.is_replica(to) {
             self.is_outdated.set(true);
         }
         Ok(self.base.snapshot())

@@ -7,7 +7,7 @@ use modelfuzz::{assert_always, assert_sometimes, assert_unreachable};
 use raft::eraftpb::{Message, MessageType};
 use raft::{CAMPAIGN_TRANSFER, INVALID_ID, StateRole};
 
-use crate::change::Members;
+use crate::members::Members;
 use crate::message;
 use crate::node::Running;
 use crate::report::{Arrival, Cause, Status};
@@ -96,6 +96,9 @@ impl Running {
         let asks =
             has(sent, MessageType::MsgRequestVote) || has(sent, MessageType::MsgRequestPreVote);
 
+        // A single voter has nobody to ask.
+        let asks = asks || raft.state == StateRole::Leader;
+
         self.timers.election += 1;
         let is_due = self.timers.election >= election_timeout(self.id) && raft.promotable();
         if is_due {
@@ -141,8 +144,9 @@ impl Running {
 
         timers.heartbeat = (timers.heartbeat + 1) % HEARTBEAT_TICKS;
         let beats = has(&raft.msgs[first_message..], MessageType::MsgHeartbeat);
+        let is_alone = raft.prs().iter().all(|(id, _)| *id == raft.id);
         assert_always!(
-            steps_down || beats == (timers.heartbeat == 0),
+            steps_down || is_alone || beats == (timers.heartbeat == 0),
             "a leader sends heartbeats exactly at its heartbeat timeout"
         );
     }
