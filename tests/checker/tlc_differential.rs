@@ -325,6 +325,7 @@ fn large_specs_of_targets() {
         ("specs/raft", "MCRaft"),
         ("specs/raft", "MCRaftPreVote"),
         ("specs/raft", "MCRaftTransfer"),
+        ("specs/raft", "MCRaftPendingWrites"),
         ("specs/raft", "MCRaftMembership"),
         ("specs/raft", "MCRaftJoint"),
         ("specs/raft", "MCRaftSnapshots"),

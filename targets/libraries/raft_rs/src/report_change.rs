@@ -19,7 +19,7 @@ impl Report<'_> {
         let event = if self.change_at(index).is_none() {
             self.event("RefuseChange")
         } else if let Some((node, role)) = change.of_one() {
-            self.change_of_one(node, role).with("v", value)
+            self.change_of_one(value, node, role)
         } else if change == Change::END {
             self.event("LeaveJoint").with("v", value)
         } else {
@@ -37,18 +37,15 @@ impl Report<'_> {
         emit(self.with_entry(event, index));
     }
 
-    fn change_of_one(&self, node: NodeId, role: Role) -> Event {
-        let was_learner = Members::used_by(self.raft)
-            .learners
-            .contains(&message::raft_id(node));
-        let event = match role {
-            Role::Learner => self.event("AddLearner"),
-            Role::Removed if was_learner => self.event("RemoveLearner"),
-            _ => self
-                .event("ChangeMembers")
-                .with("adds", role == Role::Voter),
-        };
-        event.with("j", node)
+    fn change_of_one(&self, value: Value, node: NodeId, role: Role) -> Event {
+        let learners = Members::used_by(self.raft).learners;
+        let event = |name| self.event(name).with("v", value).with("j", node);
+
+        match role {
+            Role::Learner => event("AddLearner"),
+            Role::Removed if learners.contains(&message::raft_id(node)) => event("RemoveLearner"),
+            _ => event("ChangeMembers").with("adds", role == Role::Voter),
+        }
     }
 
     /// Reports that a leader ends a joint consensus by itself.

@@ -51,6 +51,11 @@ fn the_crate_fails_without_the_workarounds_of_the_adapter() {
     for (bug, expected) in [
         ("merge_into_empty", "conformance: MergeAppend needs"),
         ("tick_during_snapshot", "crash: panic at raft.rs:1543"),
+        (
+            "leads_before_sync",
+            "conformance: HandlePreVoteRequest needs held",
+        ),
+        ("campaigns_before_sync", "crash: panic at raft.rs:1214"),
     ] {
         let schedule = recorded_schedule(&simulation(), &format!("{bug}.txt"));
         let run = |changes| failure(&simulation(), &schedule, &options(&simulation(), changes));
@@ -126,7 +131,7 @@ fn a_snapshot_that_lacks_a_write() {
     let schedule = "timeout n1; deliver n1->n2; deliver n2->n1; call n1 write x4; \
                     deliver n1->n2 5; deliver n2->n1 5; deliver n1->n2 5; deliver n2->n1 5; \
                     drop n1->n3 8; tick n1 3; deliver n1->n3; deliver n3->n1";
-    let expected = "conformance: SendSnapshot needs m = SnapshotRequest(i, m.mdest, m.mlastIndex)";
+    let expected = "conformance: SendSnapshot needs m = WithLearners(SnapshotRequest(i, m.mdest, m.mlastIndex), log[i])";
     check_injected("lossy_snapshot", "snapshots=on", schedule, expected);
 }
 
