@@ -7,7 +7,9 @@ use std::process::Command;
 use clap::{Arg, Subcommand};
 use modelfuzz_runner::{CommandError, Console, TargetCommand, help};
 
-use crate::project::{FuzzProject, current_directory, similar_target};
+use crate::project::{
+    FuzzProject, Instrumented, SourceCoverage, current_directory, similar_target,
+};
 use crate::{Ended, built_in};
 
 const PROJECT_TARGETS: &str = "\
@@ -83,8 +85,11 @@ fn run(
     arguments: &[OsString],
     console: &mut Console<'_>,
 ) -> Ended {
+    let name = definition.get_name();
+
     let mut binary = if !asks_for_help(arguments) {
-        Binary::find(target, console)?
+        let coverage_arguments = (name == "coverage").then_some(arguments);
+        Binary::find(target, coverage_arguments, console)?
     } else if let Some(binary) = Binary::already_built(target) {
         binary
     } else {
@@ -98,9 +103,8 @@ fn run(
     };
 
     // A target's binary fuzzes unless it gets a subcommand.
-    let name = definition.get_name();
     if name != "run" {
-        binary.command.arg(name);
+        binary.command.arg(name).args(&binary.options);
     }
 
     if matches!(name, "run" | "campaign" | "check-target") {
@@ -119,12 +123,22 @@ fn run(
 struct Binary {
     /// The command that starts the binary.
     command: Command,
+    /// Options that must follow the subcommand.
+    options: Vec<OsString>,
     /// The directory that contains `fuzz/corpus` and `fuzz/artifacts`. It is empty for the current
     /// directory.
     root: PathBuf,
 }
 
 impl Binary {
+    fn new(command: Command, root: PathBuf) -> Binary {
+        Binary {
+            command,
+            options: Vec::new(),
+            root,
+        }
+    }
+
     /// Finds a target's binary without compiling anything. It may be older than the sources.
     fn already_built(name: &str) -> Option<Binary> {
         let is_built_in = built_in::NAMES.contains(&name);
@@ -135,14 +149,16 @@ impl Binary {
             }
             _ => built_in::command(name).ok()?,
         };
-        Some(Binary {
-            command,
-            root: PathBuf::new(),
-        })
+        Some(Binary::new(command, PathBuf::new()))
     }
 
-    /// Builds the named target in the current project, falling back to a built-in target.
-    fn find(name: &str, console: &mut Console<'_>) -> Result<Binary, CommandError> {
+    /// Builds the named target in the current project, falling back to a built-in target. The arguments
+    /// of `modelfuzz coverage` ask for source coverage.
+    fn find(
+        name: &str,
+        coverage_arguments: Option<&[OsString]>,
+        console: &mut Console<'_>,
+    ) -> Result<Binary, CommandError> {
         let directory = current_directory()?;
         let is_built_in = built_in::NAMES.contains(&name);
 
@@ -150,29 +166,34 @@ impl Binary {
             if !is_built_in {
                 return Err(no_project(name, &directory));
             }
-            return Ok(Binary {
-                command: built_in::command(name)?,
-                root: PathBuf::new(),
-            });
+            return Ok(Binary::new(built_in::command(name)?, PathBuf::new()));
         };
 
-        let command = if !is_built_in {
-            Command::new(project.build(name)?)
-        } else if project.replaces_built_in(name)? {
+        if is_built_in {
+            if !project.replaces_built_in(name)? {
+                return Ok(Binary::new(built_in::command(name)?, project.root));
+            }
             writeln!(
                 console.err,
                 "note: the `{name}` target in {} replaces the built-in target",
                 project.manifest().display()
             )?;
-            Command::new(project.build(name)?)
-        } else {
-            built_in::command(name)?
-        };
+        }
 
-        Ok(Binary {
-            command,
-            root: project.root,
-        })
+        if let Some(arguments) = coverage_arguments {
+            if let Some(coverage) = SourceCoverage::new(arguments) {
+                let Instrumented { command, options } = project.instrument(name, &coverage)?;
+                let binary = Binary::new(command, project.root);
+                return Ok(Binary { options, ..binary });
+            }
+            writeln!(
+                console.err,
+                "note: to list the functions that never ran, run `rustup component add llvm-tools`"
+            )?;
+        }
+
+        let command = Command::new(project.build(name)?);
+        Ok(Binary::new(command, project.root))
     }
 }
 

@@ -9,11 +9,13 @@
 use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use modelfuzz_runner::CommandError;
 
-use super::cargo::{self, CargoTarget, Dependencies, JSON_MESSAGES, Package};
+use super::cargo::{self, Artifacts, CargoTarget, Dependencies, JSON_MESSAGES, Package};
 use super::profile::TestProfile;
+use super::source_coverage::{self, Instrumented, SourceCoverage};
 
 /// The rustc argument that asks [`WRAPPER`] for a binary. rustc itself rejects it, so the build fails
 /// if the wrapper misses it. A test harness would take `replay` for a filter, and report success.
@@ -77,6 +79,44 @@ impl<'a> Build<'a> {
     ///
     /// Returns an error if the target does not build, or the target directory is not writable.
     pub fn run(&self) -> Result<PathBuf, CommandError> {
+        let built = self.finish(&mut self.cargo()?)?.executable;
+        if self.is_release() {
+            return Ok(built);
+        }
+
+        // A test's file name has a hash, and `cargo test` would replace a binary with its own build.
+        copy(&built, &self.path())?;
+        Ok(self.path())
+    }
+
+    /// Builds the binary with source coverage.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error in the same cases as [`Build::run`], or if a chosen package is unknown.
+    pub fn run_with(&self, coverage: &SourceCoverage) -> Result<Instrumented, CommandError> {
+        let dependencies = self.dependencies()?;
+        let packages = coverage.packages(&dependencies)?;
+
+        let mut cargo = self.cargo()?;
+        let profile = if self.is_release() { "release" } else { "test" };
+        source_coverage::mark(&mut cargo, profile, &packages, &dependencies);
+
+        let directory = self.directory().join("coverage");
+        let wrapper = directory.join("rustc-wrapper.sh");
+        install(&wrapper, source_coverage::WRAPPER.as_bytes())?;
+        let artifacts = self.finish(cargo.env("RUSTC_WRAPPER", wrapper))?;
+
+        // Nobody may take this file for the usual binary, which the next build restores.
+        let binary = directory.join(self.target.name);
+        copy(&artifacts.executable, &binary)?;
+        if !self.is_test {
+            fs::remove_file(&artifacts.executable)?;
+        }
+        Ok(coverage.instrumented(&binary, &packages, &artifacts))
+    }
+
+    fn cargo(&self) -> Result<Command, CommandError> {
         let (subcommand, kind) = if self.is_test {
             ("rustc", "--test")
         } else {
@@ -87,7 +127,8 @@ impl<'a> Build<'a> {
         cargo.args(self.feature_options());
 
         if self.is_release() {
-            return cargo::build(cargo.arg("--release"), &self.target);
+            cargo.arg("--release");
+            return Ok(cargo);
         }
 
         let overrides = self.profile.overrides(&self.dependencies()?);
@@ -99,14 +140,16 @@ impl<'a> Build<'a> {
             let wrapper = self.directory().join("rustc-wrapper.sh");
             install(&wrapper, WRAPPER.as_bytes())?;
             cargo.env("RUSTC_WORKSPACE_WRAPPER", wrapper);
+        }
+        Ok(cargo)
+    }
+
+    /// Completes a command from [`Build::cargo`], and runs it.
+    fn finish(&self, cargo: &mut Command) -> Result<Artifacts, CommandError> {
+        if self.is_test {
             cargo.args(["--", AS_BINARY]);
         }
-
-        // A test's file name has a hash, and `cargo test` would replace a binary with its own build.
-        let built = cargo::build(&mut cargo, &self.target)?;
-        let bytes = fs::read(&built).map_err(|error| CommandError::unreadable(&built, error))?;
-        install(&self.path(), &bytes)?;
-        Ok(self.path())
+        cargo::build(cargo, &self.target)
     }
 
     fn is_release(&self) -> bool {
@@ -145,6 +188,11 @@ fn test_with_source<'a>(package: &'a Package, source: &Path) -> Option<CargoTarg
     let source = source.canonicalize().ok()?;
     let mut tests = package.targets("test").into_iter();
     tests.find(|test| test.source.canonicalize().is_ok_and(|own| own == source))
+}
+
+fn copy(from: &Path, to: &Path) -> Result<(), CommandError> {
+    let bytes = fs::read(from).map_err(|error| CommandError::unreadable(from, error))?;
+    install(to, &bytes)
 }
 
 /// Writes an executable file unless it is up to date. Another command may be using the old one.

@@ -148,6 +148,12 @@ impl Dependencies {
         }
     }
 
+    /// Lists a package's direct dependencies.
+    pub fn direct(&self, name: &str) -> impl Iterator<Item = &str> + use<'_> {
+        let direct = self.direct.get(name).into_iter().flatten();
+        direct.map(String::as_str)
+    }
+
     /// Returns some packages with everything that they depend on, without passing through `except`.
     pub fn closure<'a>(&'a self, roots: &[&'a str], except: &[&str]) -> BTreeSet<&'a str> {
         let mut found = BTreeSet::new();
@@ -155,8 +161,7 @@ impl Dependencies {
 
         while let Some(name) = open.pop() {
             if !except.contains(&name) && found.insert(name) {
-                let direct = self.direct.get(name).into_iter().flatten();
-                open.extend(direct.map(String::as_str));
+                open.extend(self.direct(name));
             }
         }
         found
@@ -166,27 +171,62 @@ impl Dependencies {
 /// The option that makes a build print the messages that [`build`] reads.
 pub const JSON_MESSAGES: &str = "--message-format=json-render-diagnostics";
 
-/// Runs a build command with [`JSON_MESSAGES`], and returns the path of a target's executable.
+/// What a build has produced.
+pub struct Artifacts {
+    pub executable: PathBuf,
+    /// The directory with the root module of each library, by package.
+    pub sources: BTreeMap<String, PathBuf>,
+}
+
+/// Runs a build command with [`JSON_MESSAGES`] for a target.
 ///
 /// # Errors
 ///
 /// Returns an error if the target does not build.
-pub fn build(cargo: &mut Command, target: &CargoTarget<'_>) -> Result<PathBuf, CommandError> {
-    for line in run(cargo, target.name)?.lines() {
-        // Procedural macros can print other lines, and a test may share its name with a binary.
-        if let Ok(message) = serde_json::from_str::<Value>(line)
-            && message["target"]["name"] == target.name
-            && message["target"]["src_path"].as_str() == target.source.to_str()
-            && let Some(path) = message["executable"].as_str()
+pub fn build(cargo: &mut Command, target: &CargoTarget<'_>) -> Result<Artifacts, CommandError> {
+    let (mut executable, mut sources) = (None, BTreeMap::new());
+
+    // Procedural macros can print other lines.
+    let output = run(cargo, target.name)?;
+    for message in output.lines().flat_map(serde_json::from_str::<Value>) {
+        let built = &message["target"];
+        let Some(source) = built["src_path"].as_str().map(Path::new) else {
+            continue;
+        };
+
+        // A test may share its name with a binary.
+        if built["name"] == target.name && source == target.source {
+            executable = executable.or(message["executable"].as_str().map(PathBuf::from));
+        }
+
+        if texts(&built["kind"])
+            .iter()
+            .any(|kind| kind.ends_with("lib"))
+            && let Some(name) = message["package_id"].as_str().and_then(package_name)
         {
-            return Ok(path.into());
+            sources.insert(name.to_owned(), source.with_file_name(""));
         }
     }
 
-    Err(CommandError::Internal(format!(
-        "cargo did not report the path of the binary {}",
-        target.name
-    )))
+    let Some(executable) = executable else {
+        return Err(CommandError::Internal(format!(
+            "cargo did not report the path of the binary {}",
+            target.name
+        )));
+    };
+    Ok(Artifacts {
+        executable,
+        sources,
+    })
+}
+
+/// Returns the name in a package ID, which ends in `#name@1.0.0`, or in `/name#1.0.0`.
+fn package_name(id: &str) -> Option<&str> {
+    let (url, fragment) = id.rsplit_once('#')?;
+    match fragment.split_once('@') {
+        Some((name, _)) => Some(name),
+        None => url.split('?').next()?.rsplit('/').next(),
+    }
 }
 
 /// Runs a command for the build of the target `name`, and returns its standard output. The user sees

@@ -3,6 +3,7 @@
 mod build;
 mod cargo;
 mod profile;
+mod source_coverage;
 #[cfg(test)]
 mod tests;
 
@@ -19,6 +20,7 @@ use build::Build;
 #[cfg(test)]
 pub use cargo::read_packages;
 use cargo::{CargoTarget, Package};
+pub use source_coverage::{Instrumented, SourceCoverage};
 
 /// The cargo-fuzz manifest, relative to the project directory.
 const MANIFEST: &str = "fuzz/Cargo.toml";
@@ -92,12 +94,29 @@ impl FuzzProject {
     ///
     /// Returns an error if there is no such target or it does not build.
     pub fn build(&self, name: &str) -> Result<PathBuf, CommandError> {
+        self.with_plan(name, |build| build.run())
+    }
+
+    /// Like [`FuzzProject::build`], but with source coverage.
+    pub fn instrument(
+        &self,
+        name: &str,
+        coverage: &SourceCoverage,
+    ) -> Result<Instrumented, CommandError> {
+        self.with_plan(name, |build| build.run_with(coverage))
+    }
+
+    fn with_plan<T>(
+        &self,
+        name: &str,
+        run: impl FnOnce(&Build<'_>) -> Result<T, CommandError>,
+    ) -> Result<T, CommandError> {
         check_system()?;
         let (fuzz, project) = self.packages()?;
         let build = Build::plan(&fuzz, find_binary(&fuzz, name)?, project.as_ref())?;
 
         check_compiler()?;
-        build.run()
+        run(&build)
     }
 
     /// Returns the cargo-fuzz package, and the project's own package if it has one.

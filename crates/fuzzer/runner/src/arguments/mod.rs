@@ -231,7 +231,31 @@ pub struct CoverageArgs {
     #[arg(long, value_name = "FILE")]
     pub log: Option<String>,
     #[command(flatten)]
+    pub(crate) instrumentation: InstrumentationArgs,
+    #[command(flatten)]
     pub(crate) search: SearchArgs,
+}
+
+/// The arguments for a library's source coverage. `modelfuzz coverage` sets the hidden ones.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct InstrumentationArgs {
+    /// List every function of this Cargo package that never ran (repeatable)
+    #[arg(long, value_name = "NAME")]
+    pub package: Vec<String>,
+    /// The file in which this process keeps its counters
+    #[arg(long, value_name = "FILE", hide = true)]
+    pub counters: Option<PathBuf>,
+    /// The directory with llvm-cov and llvm-profdata
+    #[arg(long, value_name = "DIR", hide = true)]
+    pub llvm_tools: Option<PathBuf>,
+    /// A package to report, and the directory with its sources
+    #[arg(long = "source", value_name = "NAME=DIR", hide = true, value_parser = source)]
+    pub sources: Vec<(String, PathBuf)>,
+}
+
+fn source(text: &str) -> Result<(String, PathBuf), &'static str> {
+    let (name, directory) = text.split_once('=').ok_or("expected NAME=DIR")?;
+    Ok((name.to_owned(), directory.into()))
 }
 
 /// Arguments of `merge`.

@@ -1,6 +1,7 @@
-//! `coverage`: reports which properties hold, and which parts of the spec a corpus reaches.
+//! `coverage`: reports which properties hold, and which parts of the spec and the code a corpus reaches.
 
 mod functions;
+mod library;
 mod report;
 mod source;
 mod statistics;
@@ -10,6 +11,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::Path;
 
 use functions::Functions;
+use library::Library;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::{Profile, Runtime, Target};
 use modelfuzz_engine::execution::Execution;
@@ -48,6 +50,7 @@ pub(super) fn run(target: &dyn Target, args: &CoverageArgs, console: &mut Consol
 
     let (mut report, ledger) = measure(target, &mut inputs, console)?;
     report.log = samples;
+    report.library = Library::measure(&args.instrumentation)?;
 
     let text = match args.format {
         ReportFormat::Text => report.document().markdown(),
@@ -89,7 +92,8 @@ impl Inputs {
         let settings = Settings::from_args(target, &args.search)?;
         let profile = target.profile(&settings.options)?;
 
-        if !target.defaults().model && profile.api.is_none() {
+        let has_counters = args.instrumentation.counters.is_some();
+        if !target.defaults().model && profile.api.is_none() && !has_counters {
             return Err(CommandError::usage(format!(
                 "coverage requires a spec, but target {} has no spec\n\
                  help: `modelfuzz run {}` counts the calls of each operation",

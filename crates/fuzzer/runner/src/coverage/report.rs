@@ -10,6 +10,7 @@ use modelfuzz_report::{Block, Document};
 use serde::Serialize;
 
 use super::functions::Functions;
+use super::library::Library;
 use super::source::SourceCoverage;
 use super::statistics::{Counts, Estimate, Variable};
 use super::{Inputs, Measurements};
@@ -36,6 +37,8 @@ pub(crate) struct Report {
     pub spec: Option<SourceCoverage>,
     /// The functions of native servers, by package.
     pub functions: Functions,
+    /// The functions of a library, by package.
+    pub library: Library,
     /// The events and choices that never occurred.
     pub gaps: Gaps,
     /// Event counts by name.
@@ -99,6 +102,7 @@ impl Report {
             properties: property_table::rows(&ledger),
             spec: model.map(|model| SourceCoverage::new(&branches, model.spec().sources())),
             functions: Functions::default(),
+            library: Library::default(),
             gaps: Gaps::new(target, inputs, &counts),
             events: counts.events.clone(),
             slow_parts: model
@@ -153,6 +157,7 @@ impl Report {
         }
 
         self.functions.add_to(&mut document);
+        self.library.add_to(&mut document);
         self.gaps.add_to(&mut document);
         self.add_reached(&mut document);
         self.add_growth(&mut document);
