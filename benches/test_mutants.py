@@ -162,11 +162,16 @@ def test_a_series_continues_only_with_the_same_code(counter, capsys):
     assert "the unmutated system fails: check: wrong" in capsys.readouterr().err
 
 
+def test_a_fuzz_package_needs_no_lock_file(counter):
+    (counter / "fuzz/Cargo.lock").unlink()
+    assert Project.above(counter, "counting").library(None).name == "counter"
+
+
 def test_an_outdated_lock_file_is_not_changed(counter, capsys):
     (counter / "fuzz/Cargo.lock").write_text("version = 4\n")
 
     assert main(["mutants", "counting"]) == 2
-    assert "run `modelfuzz run counting -runs=1` first" in capsys.readouterr().err
+    assert "run `cargo update --workspace` in" in capsys.readouterr().err
     assert (counter / "fuzz/Cargo.lock").read_text() == "version = 4\n"
 
 

@@ -48,8 +48,13 @@ class Project:
         if target not in binaries:
             raise Error(f"unknown target '{target}': expected one of {', '.join(binaries)}")
 
-        # Without `--locked`, cargo could change the project's lock file.
-        options = [f"--manifest-path={root / MANIFEST}", "--locked"]
+        options = [f"--manifest-path={root / MANIFEST}"]
+
+        # Cargo may create a lock file, but must not change the project's.
+        locate = ["cargo", "locate-project", "--workspace", "--message-format=plain", *options]
+        if Path(run(locate, cwd=root)).with_name("Cargo.lock").exists():
+            options.append("--locked")
+
         if features := binaries[target].get("required-features"):
             options += ["--no-default-features", f"--features={','.join(features)}"]
 
@@ -58,7 +63,9 @@ class Project:
         try:
             metadata = json.loads(run([*command, *options], cwd=root))
         except Error as error:
-            advice = f"if the lock file is outdated, run `modelfuzz run {target} -runs=1` first"
+            advice = (
+                f"if the lock file is outdated, run `cargo update --workspace` in {root / 'fuzz'}"
+            )
             raise Error(f"{error}help: {advice}") from error
         return Project(root, target, options, metadata)
 
