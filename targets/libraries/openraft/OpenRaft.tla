@@ -11,7 +11,7 @@
 (* entries. It also refuses a vote if it knows a leader whose lease has    *)
 (* not expired.                                                            *)
 (***************************************************************************)
-EXTENDS RaftEvents
+EXTENDS OpenRaftMembers
 
 -----------------------------------------------------------------------------
 \* Disks.
@@ -19,15 +19,47 @@ EXTENDS RaftEvents
 \* A vote on a disk. If the vote has won, it is a tuple.
 DiskVote(vote, won) == IF won THEN <<vote>> ELSE vote
 
-OpenOnDisk(i) == [term |-> currentTerm[i], vote |-> DiskVote(votedFor[i], leader[i] # Nil), log |-> log[i]]
+OpenOnDisk(i) ==
+  [term |-> currentTerm[i], vote |-> DiskVote(votedFor[i], leader[i] # Nil), log |-> log[i], pending |-> <<>>]
 
-OpenAnswer(i, reply, held, term, vote, won, l) == Answer(i, reply, held, term, DiskVote(vote, won), l)
+\* Server i answers. The answer must wait for the disk if it depends on a vote or log that is not durable. It may also
+\* wait for other writes, such as a snapshot of entries that the log has.
+OpenAnswer(i, reply, held, term, vote, won, l) ==
+  IF held
+  THEN /\ outbox' = [outbox EXCEPT ![i] = @ \cup {reply}]
+       /\ UNCHANGED messages
+  ELSE Answer(i, reply, FALSE, term, DiskVote(vote, won), l)
+
+\* One write of server i is durable, and its disk now has this vote and a log with this last entry. An action can take
+\* several writes: the vote comes first, and conflicting entries are removed before new ones are added. Only entries
+\* in a durable snapshot may be purged.
+Flushed(i, term, vote, last, lastTerm, purged, snapshot) ==
+  LET source == IF HasEntry(log[i], last, lastTerm) THEN log[i] ELSE durable[i].log
+      disk == [term |-> term, vote |-> vote, log |-> SubSeq(source, 1, last), pending |-> <<>>]
+  IN /\ purged <= snapshot
+     /\ HasEntry(source, last, lastTerm)
+     /\ IF disk = OnDisk(i)
+        THEN Sync(i)
+        ELSE /\ disk = durable[i] \/ (term = currentTerm[i] /\ vote = OnDisk(i).vote)
+             /\ durable' = Set(durable, i, disk)
+             /\ UNCHANGED <<termVars, roleVars, candidateVars, leaderVars, logVars, networkVars>>
+
+\* Server i has finished its writes, and reports its state.
+Idle(i, term, vote, last, lastTerm, commit, members) ==
+  /\ term = currentTerm[i]
+  /\ vote = OnDisk(i).vote
+  /\ last = Len(log[i])
+  /\ lastTerm = LastTerm(log[i])
+  /\ commit = commitIndex[i]
+  /\ members = Members(i)
+  /\ durable[i] = OnDisk(i)
+  /\ UNCHANGED vars
 
 \* A server that is down has the vote on its disk.
 OpenRestart(i, commit) ==
   LET won == \E j \in Server : votedFor[i] = <<j>>
       vote == IF won THEN votedFor[i][1] ELSE votedFor[i]
-      leads == won /\ vote = i
+      leads == won /\ vote = i /\ i \in Nodes(Members(i))
   IN /\ state[i] = "Down"
      /\ commit \in 0..commitIndex[i]
      /\ votedFor' = Set(votedFor, i, vote)
@@ -37,6 +69,9 @@ OpenRestart(i, commit) ==
      /\ matchIndex' = Set(matchIndex, i, IF leads THEN [Nobody EXCEPT ![i] = Len(log[i])] ELSE Nobody)
      /\ commitIndex' = Set(commitIndex, i, commit)
      /\ UNCHANGED <<currentTerm, candidateVars, reads, log, committed, networkVars, durable>>
+
+\* A restarted leader appends the first entry of its term, which the crash has lost.
+AppendNoOp(i) == LastTerm(log[i]) < currentTerm[i] /\ Extend(i, NoOp(currentTerm[i]))
 
 -----------------------------------------------------------------------------
 \* Elections.
@@ -104,16 +139,26 @@ OpenBecomeLeader(i) ==
 
 OpenIsHeartbeat(i, m) == FALSE
 
-\* A separate task sends to each follower. It may not know the latest commit index.
-OpenTellsCommit(i, commit) == commit <= commitIndex[i]
+\* A separate task sends to each follower. It may not know the latest commit index. A leader replaces these tasks when it
+\* changes the members, and the old ones may not know the next index.
+OpenIsAppend(i, m) ==
+  /\ m.mtype = "AppendRequest"
+  /\ m.mterm = currentTerm[i]
+  /\ m.msource = i
+  /\ m.mcommitIndex <= commitIndex[i]
+  /\ m.mprevLogIndex + 1 >= nextIndex[i][m.mdest] \/ HasChangedMembers(i)
+  /\ HasPartOfLog(i, m)
+
+IsFromFormerLeader(i, m) ==
+  /\ m.msource = i
+  /\ m.mdest # i
+  /\ m.mterm < currentTerm[i] \/ (m.mterm = currentTerm[i] /\ state[i] # "Leader")
 
 \* Whether a former leader may still send a message from its old term: a heartbeat, or entries that
 \* were and still are in its log.
 IsLateAppend(i, m) ==
   /\ m.mtype = "AppendRequest"
-  /\ m.msource = i
-  /\ m.mdest # i
-  /\ m.mterm < currentTerm[i] \/ (m.mterm = currentTerm[i] /\ state[i] # "Leader")
+  /\ IsFromFormerLeader(i, m)
   /\ m.mcommitIndex <= Len(committed)
   /\ \/ m.mentries = <<>>
      \/ HasPartOfLog(i, m) /\ \A k \in 1..Len(m.mentries) : m.mentries[k].term <= m.mterm
@@ -124,43 +169,53 @@ SendLate(i, sent) ==
   /\ messages' = messages \cup sent
   /\ UNCHANGED <<termVars, roleVars, candidateVars, leaderVars, logVars, outbox, durable>>
 
-\* Whether an AppendRequest comes from the current or a later term.
+\* Whether a request comes from the current or a later term.
 Accepted(m) == m.mterm >= currentTerm[m.mdest]
 
 OpenAttaches(m) ==
   \/ m.mprevLogIndex <= commitIndex[m.mdest]
   \/ HasEntry(log[m.mdest], m.mprevLogIndex, m.mprevLogTerm)
 
+\* The reply to entries or a snapshot. If the request is from an earlier term, it contains the server's vote.
+ReplicationReply(m, type, success, index) ==
+  LET i == m.mdest IN
+  [mtype     |-> type,
+   mterm     |-> m.mterm,
+   msource   |-> i,
+   mdest     |-> m.msource,
+   msuccess  |-> success,
+   mindex    |-> IF Accepted(m) THEN index ELSE 0,
+   mvoteTerm |-> IF Accepted(m) THEN 0 ELSE currentTerm[i],
+   mvote     |-> IF Accepted(m) THEN Nil ELSE votedFor[i],
+   mwon      |-> ~Accepted(m) /\ leader[i] # Nil]
+
 OpenAppendReply(m) ==
-  LET i == m.mdest
-      success == Accepted(m) /\ OpenAttaches(m)
-  IN [mtype     |-> "AppendResponse",
-      mterm     |-> m.mterm,
-      msource   |-> i,
-      mdest     |-> m.msource,
-      msuccess  |-> success,
-      mindex    |-> IF success THEN m.mprevLogIndex + Len(m.mentries)
-                    ELSE IF Accepted(m) THEN m.mprevLogIndex ELSE 0,
-      mvoteTerm |-> IF Accepted(m) THEN 0 ELSE currentTerm[i],
-      mvote     |-> IF Accepted(m) THEN Nil ELSE votedFor[i],
-      mwon      |-> ~Accepted(m) /\ leader[i] # Nil]
+  LET success == Accepted(m) /\ OpenAttaches(m) IN
+  ReplicationReply(m, "AppendResponse", success, m.mprevLogIndex + (IF success THEN Len(m.mentries) ELSE 0))
 
 \* The number of entries that a follower has accepted from its current leader. The crate stores it in the match index,
 \* which otherwise only leaders use.
 AcceptedBefore(i, m) ==
   IF leader[i] = m.msource /\ currentTerm[i] = m.mterm THEN matchIndex[i][i] ELSE 0
 
-\* Server m.mdest follows the sender of m and has accepted this number of its entries.
+\* Server m.mdest follows the sender of m and has accepted at least this number of its entries.
 FollowSender(m, accepted) ==
   LET i == m.mdest IN
+  /\ ~(leader[i] = i /\ m.mterm = currentTerm[i])
   /\ currentTerm' = Set(currentTerm, i, m.mterm)
   /\ votedFor' = Set(votedFor, i, m.msource)
   /\ leader' = Set(leader, i, m.msource)
   /\ state' = Set(state, i, "Follower")
   /\ votesGranted' = Set(votesGranted, i, {})
   /\ nextIndex' = Set(nextIndex, i, Nobody)
-  /\ matchIndex' = Set(matchIndex, i, [Nobody EXCEPT ![i] = accepted])
+  /\ matchIndex' = Set(matchIndex, i, [Nobody EXCEPT ![i] = Max(AcceptedBefore(i, m), accepted)])
   /\ UNCHANGED <<votesRefused, reads>>
+
+\* Server m.mdest refuses a request from an earlier term.
+RefuseSender(m, reply, held) ==
+  LET i == m.mdest IN
+  /\ OpenAnswer(i, reply, held, currentTerm[i], votedFor[i], leader[i] # Nil, log[i])
+  /\ UNCHANGED <<termVars, roleVars, candidateVars, leaderVars, log, commitIndex>>
 
 \* Server i's log without the entry `prev` and all later entries.
 Without(i, prev) == IF prev > Len(log[i]) THEN log[i] ELSE SubSeq(log[i], 1, prev - 1)
@@ -170,10 +225,8 @@ AcceptAppendRequest(m, reply, held) ==
       prev == m.mprevLogIndex
       attaches == OpenAttaches(m)
       l == IF attaches THEN Merge(log[i], prev, m.mentries) ELSE Without(i, prev)
-      before == AcceptedBefore(i, m)
-      accepted == IF attaches THEN Max(before, prev + Len(m.mentries)) ELSE before
-  IN /\ ~(leader[i] = i /\ m.mterm = currentTerm[i])
-     /\ FollowSender(m, accepted)
+      accepted == IF attaches THEN Max(AcceptedBefore(i, m), prev + Len(m.mentries)) ELSE 0
+  IN /\ FollowSender(m, accepted)
      /\ log' = Set(log, i, l)
      /\ commitIndex' = IF attaches THEN Set(commitIndex, i, Max(commitIndex[i], Min(m.mcommitIndex, accepted)))
                        ELSE commitIndex
@@ -182,27 +235,31 @@ AcceptAppendRequest(m, reply, held) ==
 OpenHandleAppendRequest(m, reply, held) ==
   /\ Arrives(m, "AppendRequest")
   /\ reply = OpenAppendReply(m)
-  /\ IF Accepted(m)
-     THEN AcceptAppendRequest(m, reply, held)
-     ELSE LET i == m.mdest IN
-          /\ OpenAnswer(i, reply, held, currentTerm[i], votedFor[i], leader[i] # Nil, log[i])
-          /\ UNCHANGED <<termVars, roleVars, candidateVars, leaderVars, log, commitIndex>>
+  /\ IF Accepted(m) THEN AcceptAppendRequest(m, reply, held) ELSE RefuseSender(m, reply, held)
   /\ UNCHANGED <<committed, durable>>
 
-\* A leader continues after the match index.
+LeadsTermOf(m) == state[m.mdest] = "Leader" /\ m.mterm = currentTerm[m.mdest]
+
+\* Whether the receiver of m may know less than the responses have told it. It discards the responses to tasks that it
+\* has replaced, and it may not have looked at the response to a snapshot.
+MayLagBehind(m) ==
+  \/ HasChangedMembers(m.mdest)
+  \/ \E n \in messages : n.mtype = "SnapshotResponse" /\ n.mterm = m.mterm /\ n.msource = m.msource
+
+\* A leader counts a response, and continues after the match index.
+CountResponse(m, next) ==
+  LET i == m.mdest
+      j == m.msource
+      match == IF m.msuccess THEN Max(matchIndex[i][j], m.mindex) ELSE matchIndex[i][j]
+  IN /\ next = match + 1 \/ (next <= match /\ MayLagBehind(m))
+     /\ matchIndex' = IF match = matchIndex[i][j] THEN matchIndex ELSE [matchIndex EXCEPT ![i][j] = match]
+     /\ nextIndex' = IF next = nextIndex[i][j] THEN nextIndex ELSE [nextIndex EXCEPT ![i][j] = next]
+     /\ UNCHANGED <<termVars, roleVars, candidateVars, reads, logVars, networkVars, durable>>
+
 OpenHandleAppendResponse(m, next) ==
   /\ Arrives(m, "AppendResponse")
-  /\ LET i == m.mdest
-         j == m.msource
-         leads == state[i] = "Leader" /\ m.mterm = currentTerm[i]
-         match == IF m.msuccess THEN Max(matchIndex[i][j], m.mindex) ELSE matchIndex[i][j]
-     IN IF leads /\ m.mvoteTerm > currentTerm[i]
-        THEN Adopt(i, m.mvoteTerm, m.mvote, m.mwon)
-        ELSE IF leads
-        THEN /\ next = match + 1
-             /\ matchIndex' = IF match = matchIndex[i][j] THEN matchIndex ELSE [matchIndex EXCEPT ![i][j] = match]
-             /\ nextIndex' = IF next = nextIndex[i][j] THEN nextIndex ELSE [nextIndex EXCEPT ![i][j] = next]
-             /\ UNCHANGED <<termVars, roleVars, candidateVars, reads, logVars, networkVars, durable>>
-        ELSE UNCHANGED vars
+  /\ IF ~LeadsTermOf(m) THEN UNCHANGED vars
+     ELSE IF m.mvoteTerm > m.mterm THEN Adopt(m.mdest, m.mvoteTerm, m.mvote, m.mwon)
+     ELSE CountResponse(m, next)
 
 =============================================================================

@@ -1,61 +1,42 @@
-//! A server's state machine. It collects the applied entries for the node.
-
-use std::sync::{Arc, Mutex, PoisonError};
+//! A server's state machine. Only its snapshots are durable: after a crash, it starts from the latest
+//! one, and the crate applies the remaining entries again.
 
 use openraft::storage::RaftStateMachine;
-use openraft::{
-    EntryPayload, LogId, OptionalSend, RaftSnapshotBuilder, Snapshot, SnapshotMeta,
-    StoredMembership,
-};
+use openraft::{EntryPayload, OptionalSend, RaftSnapshotBuilder, StoredMembership};
 
-use crate::storage::unused;
-use crate::types::{Entry, StorageError, Types, record};
+use crate::disk::{Contents, Write};
+use crate::journal::{Effect, Journal, Work};
+use crate::types::{Entry, LogId, Snapshot, SnapshotMeta, StorageError, Types};
 
-/// The entries that were applied since the last call of [`Applied::take`]. Clones share the list.
-#[derive(Clone, Debug, Default)]
-pub struct Applied(Arc<Mutex<Vec<Entry>>>);
-
-impl Applied {
-    pub fn take(&self) -> Vec<Entry> {
-        std::mem::take(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
-    }
-
-    fn push(&self, entry: Entry) {
-        self.0
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .push(entry);
-    }
-}
-
-/// The state machine. After a crash, the crate applies the whole log again.
-#[derive(Debug)]
+#[derive(Clone)]
 pub struct StateMachine {
-    applied: Applied,
-    last: Option<LogId<u64>>,
-    membership: StoredMembership<u64, ()>,
+    journal: Journal,
+    state: Snapshot,
     panics: bool,
 }
 
 impl StateMachine {
-    /// Creates a state machine. `panics` injects a panic when it applies a client's value.
-    pub fn new(applied: Applied, panics: bool) -> StateMachine {
+    /// Loads a state machine. `panics` injects a panic when it applies a client's value.
+    pub fn load(journal: Journal, panics: bool) -> StateMachine {
+        let snapshot = journal.read(|contents| contents.snapshot.clone());
+
         StateMachine {
-            applied,
-            last: None,
-            membership: StoredMembership::default(),
+            journal,
+            state: snapshot.unwrap_or_default(),
             panics,
         }
     }
 }
 
 impl RaftStateMachine<Types> for StateMachine {
-    type SnapshotBuilder = NoSnapshots;
+    /// A snapshot is built from a copy of the state machine.
+    type SnapshotBuilder = StateMachine;
 
     async fn applied_state(
         &mut self,
-    ) -> Result<(Option<LogId<u64>>, StoredMembership<u64, ()>), StorageError> {
-        Ok((self.last, self.membership.clone()))
+    ) -> Result<(Option<LogId>, StoredMembership<u64, ()>), StorageError> {
+        let meta = &self.state.meta;
+        Ok((meta.last_log_id, meta.last_membership.clone()))
     }
 
     async fn apply<I>(&mut self, entries: I) -> Result<Vec<()>, StorageError>
@@ -63,50 +44,75 @@ impl RaftStateMachine<Types> for StateMachine {
         I: IntoIterator<Item = Entry> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
-        let mut responses = Vec::new();
-        for entry in entries {
-            self.last = Some(entry.log_id);
-            if let EntryPayload::Membership(members) = &entry.payload {
-                self.membership = StoredMembership::new(self.last, members.clone());
-            }
+        let entries: Vec<Entry> = entries.into_iter().collect();
+        self.journal.wait_for(Work::Apply).await;
 
-            assert!(
-                !self.panics || record(&entry).value == 0,
-                "injected bug: the state machine panics"
-            );
-            self.applied.push(entry);
-            responses.push(());
+        for entry in &entries {
+            let id = Some(entry.log_id);
+            self.state.meta.last_log_id = id;
+
+            match &entry.payload {
+                EntryPayload::Blank => {}
+                EntryPayload::Normal(value) => {
+                    assert!(!self.panics, "injected bug: the state machine panics");
+                    self.state.values.push(*value);
+                }
+                EntryPayload::Membership(members) => {
+                    self.state.meta.last_membership = StoredMembership::new(id, members.clone());
+                }
+            }
         }
+
+        let responses = vec![(); entries.len()];
+        self.journal.record(Effect::Applied(entries));
         Ok(responses)
     }
 
-    async fn get_snapshot_builder(&mut self) -> NoSnapshots {
-        NoSnapshots
+    async fn get_snapshot_builder(&mut self) -> StateMachine {
+        self.clone()
     }
 
-    async fn begin_receiving_snapshot(&mut self) -> Result<Box<()>, StorageError> {
-        Err(unused("a snapshot"))
+    async fn begin_receiving_snapshot(&mut self) -> Result<Box<Vec<u64>>, StorageError> {
+        Ok(Box::default())
     }
 
     async fn install_snapshot(
         &mut self,
-        _: &SnapshotMeta<u64, ()>,
-        _: Box<()>,
+        meta: &SnapshotMeta,
+        values: Box<Vec<u64>>,
     ) -> Result<(), StorageError> {
-        Err(unused("a snapshot"))
+        self.state = Snapshot {
+            meta: meta.clone(),
+            values: *values,
+        };
+
+        self.journal.record(Effect::Installed(self.state.index()));
+        self.journal
+            .write(Write::Snapshot(self.state.clone()))
+            .await;
+        Ok(())
     }
 
-    async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot<Types>>, StorageError> {
-        Ok(None)
+    async fn get_current_snapshot(
+        &mut self,
+    ) -> Result<Option<openraft::Snapshot<Types>>, StorageError> {
+        let snapshot = self.journal.read(|contents| contents.snapshot.clone());
+        Ok(snapshot.map(Snapshot::into))
     }
 }
 
-/// The logs are never compacted, so there are no snapshots.
-#[derive(Debug)]
-pub struct NoSnapshots;
+impl RaftSnapshotBuilder<Types> for StateMachine {
+    async fn build_snapshot(&mut self) -> Result<openraft::Snapshot<Types>, StorageError> {
+        self.journal.wait_for(Work::Build).await;
 
-impl RaftSnapshotBuilder<Types> for NoSnapshots {
-    async fn build_snapshot(&mut self) -> Result<Snapshot<Types>, StorageError> {
-        Err(unused("a snapshot"))
+        // The server may have installed a later snapshot in the meantime.
+        let last = self.state.meta.last_log_id;
+        if last > self.journal.read(Contents::compacted) {
+            self.journal.record(Effect::Built(last));
+            self.journal
+                .write(Write::Snapshot(self.state.clone()))
+                .await;
+        }
+        Ok(self.state.clone().into())
     }
 }

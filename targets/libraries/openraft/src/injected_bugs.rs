@@ -1,7 +1,7 @@
 //! The injected bugs: writes that do not reach the disk, messages that are sent too early, and a
 //! panic in a task.
 
-use crate::storage::Write;
+use crate::disk::Write;
 use crate::types::Vote;
 
 modelfuzz::injected_bugs! {
@@ -23,12 +23,11 @@ pub fn surviving(write: Write, bug: Option<Bug>) -> Option<Write> {
             committed: false,
             ..vote
         })),
-        (Write::Log(after, mut records), Some(Bug::LastEntry)) => {
-            records.pop();
-            Some(Write::Log(after, records))
+        (Write::Append(mut entries), Some(Bug::LastEntry)) => {
+            entries.pop();
+            Some(Write::Append(entries))
         }
-        // A write without records only truncates the log.
-        (Write::Log(_, records), Some(Bug::Conflict)) if records.is_empty() => None,
+        (Write::Truncate(_), Some(Bug::Conflict)) => None,
         (write, _) => Some(write),
     }
 }

@@ -1,129 +1,99 @@
-//! A server's network. It keeps the server's calls until the node sends them as messages. The
-//! server then waits for the response or gives up.
+//! A server's network. It turns the server's RPCs into messages, and hands it the responses.
 
-use std::future::Future;
+use std::collections::BTreeMap;
+use std::future::{Future, poll_fn};
+use std::pin::pin;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::Poll;
 
+use modelfuzz::NodeId;
+use openraft::OptionalSend;
 use openraft::error::{
     Fatal, NetworkError, RPCError, RaftError, ReplicationClosed, StreamingError,
 };
 use openraft::network::{RPCOption, RaftNetwork, RaftNetworkFactory};
 use openraft::raft::SnapshotResponse;
-use openraft::{OptionalSend, Snapshot};
 use tokio::sync::oneshot;
 
+use crate::journal::{Effect, Journal};
+use crate::message::{Answer, Content, Request, Wire};
 use crate::types::{
-    AppendRequest, AppendResponse, StorageError, Types, Vote, VoteRequest, VoteResponse,
+    AppendRequest, AppendResponse, Snapshot, Types, Vote, VoteRequest, VoteResponse, node,
 };
 
-/// A request to another server.
-#[derive(Clone, Debug)]
-pub enum Request {
-    /// Asks for a vote.
-    Vote(VoteRequest),
-    /// Sends entries. A request without entries is a heartbeat.
-    Append(AppendRequest),
+/// The channels that wait for answers, by the number of the RPC.
+type Waiting = BTreeMap<u64, oneshot::Sender<Answer>>;
+
+/// A server's RPCs. Clones share them.
+#[derive(Clone)]
+pub struct Network {
+    id: NodeId,
+    journal: Journal,
+    numbers: Arc<AtomicU64>,
+    waiting: Arc<Mutex<Waiting>>,
 }
 
-/// A server's answer.
-#[derive(Clone, Debug)]
-pub enum Answer {
-    /// The answer to a vote request.
-    Vote(VoteResponse),
-    /// The answer to an append request.
-    Append(Appended),
-}
-
-/// The crate's answer to an append request. The crate's own type does not implement `Clone`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Appended {
-    /// The server stored the entries.
-    Success,
-    /// The entry before the first sent entry differs.
-    Conflict,
-    /// The server knows a later vote.
-    HigherVote(Vote),
-}
-
-impl Appended {
-    /// Converts the crate's answer. Returns `None` for an answer that the crate never creates
-    /// itself.
-    pub fn of(response: &AppendResponse) -> Option<Appended> {
-        match response {
-            AppendResponse::Success => Some(Appended::Success),
-            AppendResponse::Conflict => Some(Appended::Conflict),
-            AppendResponse::HigherVote(vote) => Some(Appended::HigherVote(*vote)),
-            AppendResponse::PartialSuccess(_) => None,
+impl Network {
+    /// Creates a server's network. `numbers` counts the RPCs of all nodes.
+    pub fn new(id: NodeId, journal: Journal, numbers: Arc<AtomicU64>) -> Network {
+        Network {
+            id,
+            journal,
+            numbers,
+            waiting: Arc::default(),
         }
     }
 
-    fn response(self) -> AppendResponse {
-        match self {
-            Appended::Success => AppendResponse::Success,
-            Appended::Conflict => AppendResponse::Conflict,
-            Appended::HigherVote(vote) => AppendResponse::HigherVote(vote),
-        }
+    /// Passes an answer to the task that waits for it, and returns whether there is one. Nobody waits
+    /// for a duplicate, or for the answer to an RPC that has timed out or was made before a crash.
+    pub fn answer(&self, call: u64, answer: Answer) -> bool {
+        let waiting = self.waiting().remove(&call);
+        waiting.is_some_and(|waiting| waiting.send(answer).is_ok())
+    }
+
+    fn waiting(&self) -> MutexGuard<'_, Waiting> {
+        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// A call that has not been sent.
-#[derive(Debug)]
-pub struct Call {
-    /// The crate's ID for the receiver.
-    pub to: u64,
-    pub request: Request,
-    /// The channel on which the server waits for the answer.
-    pub waiting: oneshot::Sender<Answer>,
-}
-
-/// A server's calls. Clones share the list.
-#[derive(Clone, Debug, Default)]
-pub struct Calls(Arc<Mutex<Vec<Call>>>);
-
-impl Calls {
-    /// Returns the calls since the last time, in order.
-    pub fn take(&self) -> Vec<Call> {
-        std::mem::take(&mut self.lock())
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Vec<Call>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl RaftNetworkFactory<Types> for Calls {
+impl RaftNetworkFactory<Types> for Network {
     type Network = Connection;
 
     async fn new_client(&mut self, to: u64, _: &()) -> Connection {
         Connection {
-            to,
-            calls: self.clone(),
+            to: node(to),
+            network: self.clone(),
         }
     }
 }
 
 /// A server's connection to one peer.
-#[derive(Debug)]
 pub struct Connection {
-    to: u64,
-    calls: Calls,
+    to: NodeId,
+    network: Network,
 }
 
 type CommandError = RPCError<u64, (), RaftError<u64>>;
 
 impl Connection {
-    /// Sends a request and waits for the answer. The crate stops waiting after its own timeout.
-    async fn call(&self, request: Request) -> Result<Answer, CommandError> {
-        let (waiting, answer) = oneshot::channel();
-        self.calls.lock().push(Call {
-            to: self.to,
-            request,
-            waiting,
-        });
+    /// Sends a request and waits for the answer.
+    async fn call(&self, request: Request) -> Result<Answer, NetworkError> {
+        let network = &self.network;
+        let call = network.numbers.fetch_add(1, Ordering::Relaxed);
 
-        answer
-            .await
-            .map_err(|closed| RPCError::Network(NetworkError::new(&closed)))
+        // The server closes a channel when its RPC times out.
+        let (waiting, answer) = oneshot::channel();
+        network.waiting().retain(|_, waiting| !waiting.is_closed());
+        network.waiting().insert(call, waiting);
+
+        network.journal.record(Effect::Request(Wire {
+            from: network.id,
+            to: self.to,
+            call,
+            content: Content::Request(request),
+        }));
+        answer.await.map_err(|closed| NetworkError::new(&closed))
     }
 }
 
@@ -135,7 +105,7 @@ impl RaftNetwork<Types> for Connection {
     ) -> Result<AppendResponse, CommandError> {
         match self.call(Request::Append(request)).await? {
             Answer::Append(answer) => Ok(answer.response()),
-            Answer::Vote(_) => unreachable!("a response always matches its request's kind"),
+            _ => unreachable!("a response always matches its request's kind"),
         }
     }
 
@@ -146,19 +116,34 @@ impl RaftNetwork<Types> for Connection {
     ) -> Result<VoteResponse, CommandError> {
         match self.call(Request::Vote(request)).await? {
             Answer::Vote(answer) => Ok(answer),
-            Answer::Append(_) => unreachable!("a response always matches its request's kind"),
+            _ => unreachable!("a response always matches its request's kind"),
         }
     }
 
-    /// There are no snapshots.
+    /// Sends a snapshot in one message. The crate leaves this RPC's timeout to the network.
     async fn full_snapshot(
         &mut self,
-        _: Vote,
-        _: Snapshot<Types>,
-        _: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
-        _: RPCOption,
+        vote: Vote,
+        snapshot: openraft::Snapshot<Types>,
+        cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
+        option: RPCOption,
     ) -> Result<SnapshotResponse<u64>, StreamingError<Types, Fatal<u64>>> {
-        let error: StorageError = crate::storage::unused("a snapshot");
-        Err(StreamingError::StorageError(error))
+        let snapshot = Snapshot {
+            meta: snapshot.meta,
+            values: *snapshot.snapshot,
+        };
+        let call = self.call(Request::Snapshot(vote, snapshot));
+
+        let mut call = pin!(tokio::time::timeout(option.hard_ttl(), call));
+        let mut cancel = pin!(cancel);
+        let result = poll_fn(|cx| match cancel.as_mut().poll(cx) {
+            Poll::Ready(closed) => Poll::Ready(Err(closed)),
+            Poll::Pending => call.as_mut().poll(cx).map(Ok),
+        });
+
+        match result.await?.map_err(|late| NetworkError::new(&late))?? {
+            Answer::Snapshot(vote) => Ok(SnapshotResponse::new(vote)),
+            _ => unreachable!("a response always matches its request's kind"),
+        }
     }
 }

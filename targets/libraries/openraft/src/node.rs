@@ -1,59 +1,53 @@
 //! A node that runs an openraft server.
 
-use std::cell::Cell;
 use std::collections::BTreeMap;
-use std::rc::Rc;
-use std::sync::Arc;
+use std::time::Duration;
 
-use modelfuzz::{AdapterError, CheckError, Context, Event, Node, NodeId, Persistent, Value};
-use openraft::raft::ClientWriteResult;
-use openraft::{Config, ServerState};
-use tokio::sync::oneshot;
+use modelfuzz::tokio::Runtime;
+use modelfuzz::{AdapterError, CheckError, Context, Node, NodeId, Persistent, Unsynced, Value};
+use openraft::ServerState;
 
-use crate::apply::{Applied, StateMachine};
+use crate::clients::{Call, WRITE};
+use crate::describe;
+use crate::disk::{Contents, Write};
 use crate::injected_bugs::{Bug, surviving};
-use crate::message::{self, Asked, Content, Wire};
-use crate::network::{Answer, Appended, Calls, Request};
-use crate::report::{self, Cause, Outcome, Report, Status};
-use crate::server::{ELECTION_TIMEOUT, HEARTBEAT_TIMEOUT, Parts, Process};
-use crate::storage::{Contents, Storage, Write};
-use crate::types::{Types, Write as ClientWrite};
+use crate::journal::{Effect, Journal, Work};
+use crate::message::{Asked, Content, Request, Wire};
+use crate::output::Output;
+use crate::report::{Cause, Reporter, Status, Step};
+use crate::server::Process;
+use crate::settings::{ELECTION_TIMEOUT, HEARTBEAT_TIMEOUT, Settings};
+use crate::types::{index, number};
 
-/// Cluster settings.
-#[derive(Debug)]
-pub struct Settings {
-    pub bug: Option<Bug>,
-    /// The crate's configuration.
-    pub config: Arc<Config>,
-    /// The number of calls in all nodes. Each call has a unique number, so a response to a call
-    /// from before a crash is ignored. Events do not contain the number.
-    pub calls: Rc<Cell<u64>>,
-}
+/// The decision that makes a write durable at once, so that a crash can separate it from the next.
+const FAST_WRITE: &str = "fast-write";
 
-type WriteReceiver = oneshot::Receiver<ClientWriteResult<Types>>;
+pub const DECISIONS: &[&str] = &[
+    FAST_WRITE,
+    Work::Read.decision(),
+    Work::Apply.decision(),
+    Work::Build.decision(),
+];
 
 pub struct Server {
-    id: NodeId,
-    nodes: u8,
-    bug: Option<Bug>,
-    numbers: Rc<Cell<u64>>,
-    /// The running server, or `None` if its runtime could not be created.
-    process: Option<Process>,
-    storage: Storage,
-    calls: Calls,
-    applied: Applied,
-    /// The channels that wait for answers, by the number of the call.
-    waiting: BTreeMap<u64, oneshot::Sender<Answer>>,
-    /// The writes that have not been acknowledged yet.
-    writes: Vec<(u64, WriteReceiver)>,
-    /// Whether the disk must be synced before others see the effects of the last action.
-    unsynced: bool,
-    /// The events to report after the sync.
-    later: Vec<Event>,
-    /// The writes to acknowledge after the next sync.
-    done: Vec<u64>,
-    /// The error that [`Node::check`] returns.
-    failure: Option<String>,
+    /// The running server, or the reason why it could not start.
+    running: Result<Running, String>,
+}
+
+struct Running {
+    settings: Settings,
+    process: Process,
+    journal: Journal,
+    reporter: Reporter,
+    output: Output,
+    /// The client calls that have not returned, by number.
+    calls: BTreeMap<u64, OpenCall>,
+}
+
+struct OpenCall {
+    /// The term in which the call began.
+    term: u64,
+    changes_members: bool,
 }
 
 impl Persistent for Server {
@@ -67,325 +61,291 @@ impl Node for Server {
     const TICKS_FIRE_TIMERS: bool = false;
 
     fn receive(&mut self, _: NodeId, message: Wire, cx: &mut Context<'_, Server>) {
-        let before = self.status();
-
-        match message.content.clone() {
-            Content::Request(request) => {
-                let asked = Asked::of(&request);
-                let reply = self.answer(request).map(|answer| Wire {
-                    from: message.to,
-                    to: message.from,
-                    call: message.call,
-                    content: Content::Response(asked, answer),
-                });
-                self.settle(Cause::Message(message), before, reply, cx);
-            }
-            Content::Response(_, answer) => {
-                // Nobody waits for a duplicate, or for the answer to a call that has timed out or
-                // was made before a crash.
-                let heard = match self.waiting.remove(&message.call) {
-                    Some(waiting) => waiting.send(answer).is_ok(),
-                    None => false,
-                };
-                // The task that waited for the answer runs now.
-                self.run(async {});
-
-                let cause = if heard { Cause::Message } else { Cause::Late };
-                self.settle(cause(message), before, None, cx);
-            }
+        if let Ok(running) = &mut self.running {
+            running.receive(message, cx);
         }
     }
 
-    /// Advances the clock until the timeout. Then a leader sends heartbeats, and any other server
-    /// starts an election.
     fn timeout(&mut self, cx: &mut Context<'_, Server>) {
-        let before = self.status();
-        if let Some(process) = &self.process
-            && let Some(raft) = &process.raft
-        {
-            let runtime = &process.runtime;
-            let trigger = raft.trigger();
-            if before.role == ServerState::Leader {
-                runtime.advance(HEARTBEAT_TIMEOUT);
-                // This fails only if the server has stopped, which the check detects.
-                runtime.run(async { drop(trigger.heartbeat().await) });
-            } else {
-                runtime.advance(ELECTION_TIMEOUT);
-                runtime.run(async { drop(trigger.elect().await) });
-            }
+        if let Ok(running) = &mut self.running {
+            running.timeout(cx);
         }
-
-        self.settle(Cause::Time, before, None, cx);
     }
 
-    /// Lets all calls and the leader's lease expire. This starts no election, because the crate's
-    /// timers are disabled.
+    /// Lets all RPCs and the leader's lease expire. This starts no election.
     fn tick(&mut self, cx: &mut Context<'_, Server>) {
-        let before = self.status();
-        if let Some(process) = &self.process {
-            process.runtime.advance(ELECTION_TIMEOUT);
+        if let Ok(running) = &mut self.running {
+            running.advance(ELECTION_TIMEOUT, cx);
+            running.settle(Cause::Local, cx);
         }
-
-        self.settle(Cause::Time, before, None, cx);
     }
 
-    fn accepts_call(&self, _: &str) -> bool {
-        self.role() == ServerState::Leader
+    fn accepts_call(&self, operation: &str) -> bool {
+        self.running.as_ref().is_ok_and(|running| {
+            running.leads() && (operation == WRITE || running.settings.changes_members)
+        })
     }
 
     fn call(
         &mut self,
-        write: modelfuzz::Request,
+        request: modelfuzz::Request,
         cx: &mut Context<'_, Server>,
     ) -> Result<(), AdapterError> {
-        let value = write.argument("value")?;
-        let before = self.status();
-        if let Some(process) = &self.process
-            && let Some(raft) = &process.raft
-            && let Some(Ok(receiver)) = process
-                .runtime
-                .run(raft.client_write_ff(ClientWrite(value)))
-        {
-            self.writes.push((value, receiver));
+        match &mut self.running {
+            Ok(running) => running.call(&request, cx),
+            Err(_) => Ok(()),
         }
-
-        self.settle(Cause::Write(value), before, None, cx);
-        Ok(())
     }
 
     fn synced(&mut self, cx: &mut Context<'_, Server>) {
-        if std::mem::take(&mut self.unsynced) {
-            cx.emit(report::synced(self.id, &self.status()));
-            for event in self.later.drain(..) {
-                cx.emit(event);
-            }
-            self.confirm_writes(cx);
+        if let Ok(running) = &mut self.running {
+            running.output.release(cx);
+        }
+    }
+
+    /// If all writes reach the disk, then the server has also taken the steps that led to them.
+    fn crash(mut self, unsynced: Unsynced, cx: &mut Context<'_, Server>) {
+        if let Ok(running) = &mut self.running
+            && unsynced == Unsynced::Kept
+        {
+            running.output.release_events(cx);
         }
     }
 
     fn check(&mut self) -> Result<(), CheckError> {
-        match self.failure.clone() {
-            Some(message) => Err(message.into()),
-            None => Ok(()),
+        let running = self.running.as_ref().map_err(String::clone)?;
+
+        match &running.process.metrics().running_state {
+            Ok(()) => Ok(()),
+            Err(reason) => Err(format!("the server has stopped: {reason}").into()),
         }
     }
 
     fn describe(message: &Wire) -> Value {
-        message::describe(message)
+        describe::message(message)
     }
 }
 
 impl Server {
-    pub(crate) fn start(settings: &Settings, cx: &mut Context<'_, Self>) -> Server {
+    pub(crate) fn start(settings: &Settings, cx: &mut Context<'_, Server>) -> Server {
+        Server {
+            running: Running::start(settings, cx),
+        }
+    }
+
+    /// Returns whether the state machine has all entries that the server knows to be committed.
+    pub(crate) fn has_applied_all(&self) -> bool {
+        self.running.as_ref().is_ok_and(|running| {
+            let applied = running.process.metrics().last_applied;
+            index(applied) == running.journal.read(Contents::commit)
+        })
+    }
+
+    /// Returns whether the server is the leader, and has yet to answer a call from its current term.
+    pub(crate) fn owes_answer(&self) -> bool {
+        self.running.as_ref().is_ok_and(|running| {
+            let term = running.process.metrics().current_term;
+            running.leads() && running.calls.values().any(|call| call.term == term)
+        })
+    }
+}
+
+impl Running {
+    fn start(settings: &Settings, cx: &mut Context<'_, Server>) -> Result<Running, String> {
         let id = cx.id();
-        let nodes = cx.nodes();
+        if !cx.is_restarting() {
+            let first_entry = Write::first_entry(cx.nodes());
+            cx.disk().write(first_entry);
+            cx.disk().sync();
+        }
+
         let contents = cx.disk().contents().clone();
-        let mut node = Server {
-            id,
-            nodes,
-            bug: settings.bug,
-            numbers: Rc::clone(&settings.calls),
-            process: None,
-            storage: Storage::load(contents.clone(), nodes),
-            calls: Calls::default(),
-            applied: Applied::default(),
-            waiting: BTreeMap::new(),
-            writes: Vec::new(),
-            unsynced: false,
-            later: Vec::new(),
-            done: Vec::new(),
-            failure: None,
+        let journal = Journal::new(contents.clone(), settings.bug == Some(Bug::AckBeforeSync));
+
+        let runtime = Runtime::new()
+            .map_err(|error| format!("could not create the runtime of {id}: {error}"))?;
+        let process = Process::start(id, settings, &journal, runtime)
+            .map_err(|error| format!("the crate refuses to start: {error}"))?;
+
+        let reporter = Reporter::new(id, contents, &process.metrics());
+        let mut running = Running {
+            settings: settings.clone(),
+            process,
+            journal,
+            reporter,
+            output: Output::default(),
+            calls: BTreeMap::new(),
         };
 
-        // A server that won its last election continues as the leader after a restart.
-        let vote = contents.vote.unwrap_or_default();
-        let leads = vote.committed && vote.leader_id.voted_for == Some(u64::from(id.0));
-        let role = if leads {
-            ServerState::Leader
-        } else {
-            ServerState::Follower
-        };
-        let before = Status::of(&contents, role);
-
-        node.launch(&settings.config);
         if cx.is_restarting() {
-            node.settle(Cause::Restart(contents), before, None, cx);
-        } else {
-            node.settle(Cause::Time, before, None, cx);
+            running.settle(Cause::Restart, cx);
         }
-        node
+        Ok(running)
     }
 
-    /// Starts the server.
-    fn launch(&mut self, config: &Arc<Config>) {
-        let state_machine =
-            StateMachine::new(self.applied.clone(), self.bug == Some(Bug::ApplyPanics));
-        let parts = Parts {
-            storage: self.storage.clone(),
-            calls: self.calls.clone(),
-            state_machine,
-        };
+    fn leads(&self) -> bool {
+        self.process.metrics().state == ServerState::Leader
+    }
 
-        match Process::start(u64::from(self.id.0), config, parts) {
-            Ok((process, refused)) => {
-                self.process = Some(process);
-                if let Some(error) = refused {
-                    modelfuzz::assert_unreachable!(
-                        "the crate refuses to start",
-                        "{}: {error}",
-                        self.id
-                    );
+    fn run(&mut self, cx: &mut Context<'_, Server>) {
+        self.process.run(|decision| cx.decide(decision));
+    }
+
+    fn advance(&mut self, time: Duration, cx: &mut Context<'_, Server>) {
+        self.process.end_delays();
+        self.process.advance(time);
+        self.run(cx);
+    }
+
+    /// Advances the clock until the timeout. Then a leader sends heartbeats, and any other voter starts
+    /// an election. The triggers fail only if the server has stopped, which the check detects.
+    fn timeout(&mut self, cx: &mut Context<'_, Server>) {
+        if self.leads() {
+            self.advance(HEARTBEAT_TIMEOUT, cx);
+            self.process
+                .spawn(async |raft| raft.trigger().heartbeat().await);
+        } else {
+            self.advance(ELECTION_TIMEOUT, cx);
+            self.process
+                .spawn(async |raft| raft.trigger().elect().await);
+        }
+
+        self.run(cx);
+        self.settle(Cause::Local, cx);
+    }
+
+    fn receive(&mut self, message: Wire, cx: &mut Context<'_, Server>) {
+        match message.content.clone() {
+            Content::Request(request) => {
+                self.handle(request, &message, cx);
+                self.settle(Cause::Message(message), cx);
+            }
+            Content::Response(_, answer) => {
+                if self.process.network.answer(message.call, answer) {
+                    self.run(cx);
+                    self.settle(Cause::Message(message), cx);
+                } else {
+                    self.settle(Cause::Late(message), cx);
                 }
             }
-            Err(error) => self.failure = Some(error),
         }
     }
 
-    fn role(&self) -> ServerState {
-        self.process
-            .as_ref()
-            .map_or(ServerState::Shutdown, Process::role)
-    }
+    /// Lets the server handle the request in a message.
+    fn handle(&mut self, request: Request, message: &Wire, cx: &mut Context<'_, Server>) {
+        let is_snapshot = matches!(request, Request::Snapshot(..));
+        let asked = Asked::of(&request);
+        let Wire { from, to, call, .. } = *message;
 
-    fn status(&self) -> Status {
-        self.storage
-            .with_contents(|contents| Status::of(contents, self.role()))
-    }
-
-    fn run<T>(&self, work: impl Future<Output = T>) -> Option<T> {
-        self.process.as_ref()?.runtime.run(work)
-    }
-
-    /// Lets the server handle a request. Returns `None` if it does not answer.
-    fn answer(&self, request: Request) -> Option<Answer> {
-        let raft = self.process.as_ref()?.raft.as_ref()?;
-        match request {
-            Request::Vote(request) => self.run(raft.vote(request))?.ok().map(Answer::Vote),
-            Request::Append(request) => {
-                let response = self.run(raft.append_entries(request))?.ok()?;
-                Appended::of(&response).map(Answer::Append)
+        let journal = self.journal.clone();
+        self.process.spawn(async move |raft| {
+            if let Some(answer) = request.pass_to(raft).await {
+                journal.record(Effect::Reply(Wire {
+                    from: to,
+                    to: from,
+                    call,
+                    content: Content::Response(asked, answer),
+                }));
             }
+        });
+        self.run(cx);
+
+        // The snapshot may wait behind a delayed apply, but the reply must be part of this step.
+        if is_snapshot {
+            self.process.end_delays();
+            self.process.run(|_| false);
         }
     }
 
-    /// Processes the results of an action and reports the events.
-    fn settle(
+    fn call(
         &mut self,
-        cause: Cause,
-        before: Status,
-        reply: Option<Wire>,
+        request: &modelfuzz::Request,
         cx: &mut Context<'_, Server>,
-    ) {
-        // If the action wrote a vote or entries, its messages and its last events wait for the
-        // sync.
-        let held = self.persist(cx) && self.bug != Some(Bug::AckBeforeSync);
+    ) -> Result<(), AdapterError> {
+        let term = self.process.metrics().current_term;
+        let members = self.process.metrics().membership_config.clone();
+        let call = Call::of(request, members.membership())?;
+        let changes_members = request.name() != WRITE;
 
-        let next = match (&cause, &self.process) {
-            (Cause::Message(wire), Some(process)) => process.next_index(u64::from(wire.from.0)),
-            _ => 0,
-        };
-        let outcome = Outcome {
-            reply,
-            requests: self.take_requests(),
-            held,
-            applied: self.applied.take(),
-            next,
-        };
-
-        let report = Report {
-            id: self.id,
-            nodes: self.nodes,
-            before,
-            now: self.status(),
-            outcome: &outcome,
-        };
-        for event in report.before_sync(&cause) {
-            cx.emit(event);
-        }
-
-        self.collect_done();
-        if held {
-            self.later = report.after_sync();
-        } else {
-            for event in report.after_sync() {
-                cx.emit(event);
-            }
-            self.confirm_writes(cx);
-        }
-
-        for message in outcome.reply.into_iter().chain(outcome.requests) {
-            if held {
-                cx.send_after_sync(message.to, message)
-            } else {
-                cx.send(message.to, message)
-            }
-        }
-        self.detect_failure();
-    }
-
-    /// Writes to disk. Returns whether the disk must be synced before others see the effects.
-    fn persist(&mut self, cx: &mut Context<'_, Server>) -> bool {
-        let mut promises = false;
-        for write in self.storage.take_writes() {
-            // No message promises the commit index.
-            promises |= !matches!(write, Write::Committed(_));
-            if let Some(write) = surviving(write, self.bug) {
-                cx.disk().write(write);
+        // A change takes two entries, and a concurrent call could alter the members in between.
+        if changes_members && self.settings.avoids_blocked_election {
+            let is_changing = self.calls.values().any(|call| call.changes_members);
+            if is_changing || call.may_block_election(number(cx.id()), members.membership()) {
+                cx.fail(request.number(), "avoided because of a known bug");
+                return Ok(());
             }
         }
 
-        self.unsynced |= promises;
-        promises
+        let number = request.number();
+        self.calls.insert(
+            number,
+            OpenCall {
+                term,
+                changes_members,
+            },
+        );
+
+        let journal = self.journal.clone();
+        self.process.spawn(async move |raft| {
+            journal.record(Effect::Returned(number, call.make(raft).await));
+        });
+
+        self.run(cx);
+        self.settle(Cause::Local, cx);
+        Ok(())
     }
 
-    /// Returns the server's calls as messages.
-    fn take_requests(&mut self) -> Vec<Wire> {
-        // The server closes a channel when its call times out.
-        self.waiting.retain(|_, waiting| !waiting.is_closed());
+    /// Carries out the effects of a step, and reports their events.
+    fn settle(&mut self, cause: Cause, cx: &mut Context<'_, Server>) {
+        let effects = self.journal.take_effects();
+        let metrics = self.process.metrics().clone();
+        let step = Step {
+            cause,
+            effects: &effects,
+            metrics: &metrics,
+            status: self.journal.read(Status::of),
+        };
+        self.output.emit(self.reporter.begin(&step), cx);
 
-        let mut requests = Vec::new();
-        for call in self.calls.take() {
-            let number = self.numbers.get() + 1;
-            self.numbers.set(number);
-
-            self.waiting.insert(number, call.waiting);
-            requests.push(Wire {
-                from: self.id,
-                to: message::node(call.to),
-                call: number,
-                content: Content::Request(call.request),
-            });
+        // Consecutive requests share an event.
+        let is_request = |effect: &Effect| matches!(effect, Effect::Request(_));
+        for group in effects.chunk_by(|one, next| is_request(one) && is_request(next)) {
+            for effect in group {
+                self.carry_out(effect, cx);
+                self.output.emit(self.reporter.follow(effect, &step), cx);
+            }
+            self.output.emit(self.reporter.sent(group), cx);
         }
-        requests
-    }
+        self.output.emit(self.reporter.end(&step), cx);
 
-    fn confirm_writes(&mut self, cx: &mut Context<'_, Server>) {
-        // The value of a write is the number of its call.
-        for value in self.done.drain(..) {
-            cx.succeed(value, ());
+        // If an injected bug has dropped the writes, no sync will follow.
+        if !cx.disk().is_dirty() {
+            self.output.release(cx);
         }
     }
 
-    /// Collects the writes that have succeeded. Writes that failed get no answer.
-    fn collect_done(&mut self) {
-        self.writes
-            .retain_mut(|(value, receiver)| match receiver.try_recv() {
-                // The write has no result yet, so it stays in the list.
-                Err(oneshot::error::TryRecvError::Empty) => true,
-                Ok(Ok(_)) => {
-                    self.done.push(*value);
-                    false
+    fn carry_out(&mut self, effect: &Effect, cx: &mut Context<'_, Server>) {
+        match effect {
+            Effect::Submitted(write @ Write::Committed(_)) => cx.disk().write(write.clone()),
+            Effect::Flushed(write) => {
+                if let Some(write) = surviving(write.clone(), self.settings.bug) {
+                    cx.disk().write(write);
                 }
-                _ => false,
-            });
-    }
 
-    /// Checks whether the server has stopped.
-    fn detect_failure(&mut self) {
-        if self.failure.is_none()
-            && let Some(reason) = self.process.as_ref().and_then(Process::stopped)
-        {
-            self.failure = Some(format!("the server has stopped: {reason}"));
+                if !self.output.is_held() && cx.decide(FAST_WRITE) {
+                    cx.disk().sync();
+                } else {
+                    self.output.hold();
+                }
+            }
+            Effect::Request(message) | Effect::Reply(message) => {
+                self.output.send(message.clone(), cx);
+            }
+            Effect::Returned(call, result) => {
+                self.calls.remove(call);
+                self.output.answer(*call, result.clone(), cx);
+            }
+            _ => {}
         }
     }
 }

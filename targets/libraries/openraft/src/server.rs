@@ -1,129 +1,129 @@
-//! An openraft server with its runtime, storage and network.
+//! An openraft server with its runtime.
 
+use std::cell::OnceCell;
+use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use modelfuzz::NodeId;
 use modelfuzz::tokio::Runtime;
-use openraft::{Config, RaftMetrics, ServerState};
-use tokio::sync::watch;
+use tokio::sync::{oneshot, watch};
 
 use crate::apply::StateMachine;
-use crate::network::Calls;
+use crate::injected_bugs::Bug;
+use crate::journal::Journal;
+use crate::network::Network;
+use crate::settings::Settings;
 use crate::storage::Storage;
-use crate::types::Raft;
+use crate::types::{Metrics, Raft, number};
 
-/// The crate's AppendEntries timeout, in milliseconds.
-const HEARTBEAT: u64 = 10;
-
-/// The time in milliseconds that the crate waits for votes. After a message from a leader, a server
-/// refuses votes for the same time.
-const ELECTION: u64 = 20;
-
-/// After this time, a leader's requests have timed out.
-pub const HEARTBEAT_TIMEOUT: Duration = Duration::from_millis(HEARTBEAT + 1);
-
-/// After this time, a server may vote for a new leader and all its calls have timed out.
-pub const ELECTION_TIMEOUT: Duration = Duration::from_millis(ELECTION + 2);
-
-/// The interfaces that a server uses.
-pub struct Parts {
-    /// Log and vote storage.
-    pub storage: Storage,
-    pub calls: Calls,
-    pub state_machine: StateMachine,
-}
-
-/// A running server. If the crate refused to start, only the runtime exists.
+/// A running server.
 pub struct Process {
     /// The server's handle. It must be dropped before the runtime.
-    pub raft: Option<Raft>,
+    raft: Raft,
     /// The state that the server publishes.
-    metrics: Option<watch::Receiver<RaftMetrics<u64, ()>>>,
-    pub runtime: Runtime,
+    metrics: watch::Receiver<Metrics>,
+    pub network: Network,
+    journal: Journal,
+    /// The work that the schedule has delayed. It continues when its sender is dropped.
+    delayed: Vec<oneshot::Sender<()>>,
+    delays_purge: bool,
+    runtime: Runtime,
 }
 
 impl Process {
-    /// Starts a server and runs it until it waits. The second value is the error if the crate
-    /// refused to start.
+    /// Starts a server and runs it until it waits.
     ///
     /// # Errors
     ///
-    /// Fails if the runtime cannot be created.
-    pub(crate) fn start(
-        id: u64,
-        config: &Arc<Config>,
-        parts: Parts,
-    ) -> Result<(Process, Option<String>), String> {
-        let runtime = Runtime::new()
-            .map_err(|error| format!("could not create the runtime of node {id}: {error}"))?;
-
+    /// Fails if the crate refuses to start.
+    pub fn start(
+        id: NodeId,
+        settings: &Settings,
+        journal: &Journal,
+        runtime: Runtime,
+    ) -> Result<Process, String> {
+        let network = Network::new(id, journal.clone(), Arc::clone(&settings.calls));
         let start = Raft::new(
-            id,
-            Arc::clone(config),
-            parts.calls,
-            parts.storage,
-            parts.state_machine,
+            number(id),
+            Arc::clone(&settings.config),
+            network.clone(),
+            Storage(journal.clone()),
+            StateMachine::load(journal.clone(), settings.bug == Some(Bug::ApplyPanics)),
         );
-        let (raft, refused) = match runtime.run(start) {
-            Some(Ok(raft)) => (Some(raft), None),
-            Some(Err(error)) => (None, Some(error.to_string())),
-            None => (None, Some("it blocked during startup".to_owned())),
-        };
 
-        let metrics = raft.as_ref().map(Raft::metrics);
-        let process = Process {
+        let started = Rc::new(OnceCell::new());
+        let result = Rc::clone(&started);
+        runtime.spawn(async move { _ = result.set(start.await) });
+
+        let delays_purge = settings.avoids_early_purge;
+        run_tasks(&runtime, journal, delays_purge, |_| false);
+
+        let raft = match started.get() {
+            Some(Ok(raft)) => raft.clone(),
+            Some(Err(error)) => return Err(error.to_string()),
+            None => return Err("it blocked during startup".to_owned()),
+        };
+        Ok(Process {
+            metrics: raft.metrics(),
             raft,
-            metrics,
+            network,
+            journal: journal.clone(),
+            delayed: Vec::new(),
+            delays_purge,
             runtime,
-        };
-        Ok((process, refused))
+        })
     }
 
-    pub fn role(&self) -> ServerState {
-        self.metrics
-            .as_ref()
-            .map_or(ServerState::Shutdown, |metrics| metrics.borrow().state)
+    pub fn metrics(&self) -> watch::Ref<'_, Metrics> {
+        self.metrics.borrow()
     }
 
-    /// Returns the index from which a leader continues to send entries to another server, or 0 if
-    /// there is none.
-    pub fn next_index(&self, peer: u64) -> u64 {
-        let Some(metrics) = &self.metrics else {
-            return 0;
-        };
-
-        if let Some(replication) = &metrics.borrow().replication
-            && let Some(matching) = replication.get(&peer)
-        {
-            return crate::types::index(*matching) + 1;
-        }
-        0
+    /// Spawns a task that uses the server. It starts in the next call of [`Process::run`].
+    pub fn spawn<F: Future + 'static>(&self, task: impl FnOnce(Raft) -> F) {
+        self.runtime.spawn(task(self.raft.clone()));
     }
 
-    /// Returns the reason if the server has stopped.
-    pub fn stopped(&self) -> Option<String> {
-        let metrics = self.metrics.as_ref()?.borrow();
-        match &metrics.running_state {
-            Ok(()) => None,
-            Err(reason) => Some(reason.to_string()),
-        }
+    /// Runs the tasks until they wait for a message, a timer or delayed work. `decide` makes the
+    /// schedule's decisions.
+    pub fn run(&mut self, decide: impl FnMut(&str) -> bool) {
+        let delayed = run_tasks(&self.runtime, &self.journal, self.delays_purge, decide);
+        self.delayed.extend(delayed);
+    }
+
+    /// Lets the delayed work continue.
+    pub fn end_delays(&mut self) {
+        self.delayed.clear();
+    }
+
+    pub fn advance(&self, time: Duration) {
+        self.runtime.advance(time);
     }
 }
 
-/// Returns the crate's configuration. The crate's timers are disabled, and the range for its
-/// timeout contains one value, so its random numbers do not matter.
-pub fn configuration() -> Arc<Config> {
-    let config = Config {
-        heartbeat_interval: HEARTBEAT,
-        election_timeout_min: ELECTION,
-        election_timeout_max: ELECTION + 1,
-        max_payload_entries: 3,
-        snapshot_policy: openraft::SnapshotPolicy::Never,
-        enable_tick: false,
-        enable_heartbeat: false,
-        enable_elect: false,
-        ..Config::default()
-    };
+/// Runs the tasks and completes their I/O. Returns the work that the schedule has delayed.
+///
+/// A write is flushed only when no task can go on, so that everything that the crate does not hold
+/// back for it comes first in the journal.
+fn run_tasks(
+    runtime: &Runtime,
+    journal: &Journal,
+    delays_purge: bool,
+    mut decide: impl FnMut(&str) -> bool,
+) -> Vec<oneshot::Sender<()>> {
+    let mut delayed = Vec::new();
+    loop {
+        runtime.run(async {});
 
-    Arc::new(config.validate().expect("the constant settings are valid"))
+        let begun = journal.take_work();
+        if begun.is_empty() && !journal.flush_next(delays_purge) {
+            return delayed;
+        }
+
+        for (work, permission) in begun {
+            if decide(work.decision()) {
+                delayed.push(permission);
+            }
+        }
+    }
 }
