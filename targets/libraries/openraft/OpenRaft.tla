@@ -241,9 +241,11 @@ OpenHandleAppendRequest(m, reply, held) ==
 LeadsTermOf(m) == state[m.mdest] = "Leader" /\ m.mterm = currentTerm[m.mdest]
 
 \* Whether the receiver of m may know less than the responses have told it. It discards the responses to tasks that it
-\* has replaced, and it may not have looked at the response to a snapshot.
+\* has replaced, forgets a server as soon as it leaves a joint consensus without it, and may not have looked at the
+\* response to a snapshot.
 MayLagBehind(m) ==
   \/ HasChangedMembers(m.mdest)
+  \/ Len(Members(m.mdest).voters) > 1
   \/ \E n \in messages : n.mtype = "SnapshotResponse" /\ n.mterm = m.mterm /\ n.msource = m.msource
 
 \* A leader counts a response, and continues after the match index.

@@ -58,7 +58,6 @@ impl Node for Server {
     type Message = Wire;
 
     const HAS_TICKS: bool = true;
-    const TICKS_FIRE_TIMERS: bool = false;
 
     fn receive(&mut self, _: NodeId, message: Wire, cx: &mut Context<'_, Server>) {
         if let Ok(running) = &mut self.running {
@@ -72,17 +71,21 @@ impl Node for Server {
         }
     }
 
-    /// Lets all RPCs and the leader's lease expire. This starts no election.
+    /// Lets all RPCs and the leader's lease expire. The crate's own timers decide whether the server
+    /// sends heartbeats or starts an election.
     fn tick(&mut self, cx: &mut Context<'_, Server>) {
         if let Ok(running) = &mut self.running {
+            running.process.enable_timers(true);
             running.advance(ELECTION_TIMEOUT, cx);
+            running.process.enable_timers(false);
+
             running.settle(Cause::Local, cx);
         }
     }
 
     fn accepts_call(&self, operation: &str) -> bool {
         self.running.as_ref().is_ok_and(|running| {
-            running.leads() && (operation == WRITE || running.settings.changes_members)
+            running.leads() && (operation == WRITE || running.accepts_change())
         })
     }
 
@@ -187,6 +190,12 @@ impl Running {
         self.process.metrics().state == ServerState::Leader
     }
 
+    fn accepts_change(&self) -> bool {
+        // A change takes two entries, and a concurrent change would escape the check in `call`.
+        let is_changing = self.calls.values().any(|call| call.changes_members);
+        self.settings.changes_members && !(is_changing && self.settings.avoids_blocked_election)
+    }
+
     fn run(&mut self, cx: &mut Context<'_, Server>) {
         self.process.run(|decision| cx.decide(decision));
     }
@@ -267,13 +276,11 @@ impl Running {
         let call = Call::of(request, members.membership())?;
         let changes_members = request.name() != WRITE;
 
-        // A change takes two entries, and a concurrent call could alter the members in between.
-        if changes_members && self.settings.avoids_blocked_election {
-            let is_changing = self.calls.values().any(|call| call.changes_members);
-            if is_changing || call.may_block_election(number(cx.id()), members.membership()) {
-                cx.fail(request.number(), "avoided because of a known bug");
-                return Ok(());
-            }
+        if self.settings.avoids_blocked_election
+            && call.may_block_election(number(cx.id()), members.membership())
+        {
+            cx.fail(request.number(), "avoided because of a known bug");
+            return Ok(());
         }
 
         let number = request.number();

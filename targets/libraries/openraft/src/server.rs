@@ -96,6 +96,12 @@ impl Process {
         self.delayed.clear();
     }
 
+    /// Sets whether the passing of time causes heartbeats and elections.
+    pub fn enable_timers(&self, enabled: bool) {
+        self.raft.runtime_config().heartbeat(enabled);
+        self.raft.runtime_config().elect(enabled);
+    }
+
     pub fn advance(&self, time: Duration) {
         self.runtime.advance(time);
     }

@@ -98,9 +98,7 @@ fn configuration(options: &Options) -> Result<Config, TargetError> {
         max_payload_entries: 3,
         snapshot_policy,
         max_in_snapshot_log_to_keep: kept,
-        // The schedule triggers heartbeats and elections. The crate's ticks only make a removed leader
-        // step down.
-        enable_tick: true,
+        // The node enables these timers only during a tick.
         enable_heartbeat: false,
         enable_elect: false,
         ..Config::default()
