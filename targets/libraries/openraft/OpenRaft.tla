@@ -264,4 +264,7 @@ OpenHandleAppendResponse(m, next) ==
      ELSE IF m.mvoteTerm > m.mterm THEN Adopt(m.mdest, m.mvoteTerm, m.mvote, m.mwon)
      ELSE CountResponse(m, next)
 
+\* A leader commits its entries without waiting for further writes.
+LeaderCommitsItsLog == \A i \in Server : []<>(state[i] = "Leader" /\ IsMember(i) => commitIndex[i] = Len(log[i]))
+
 =============================================================================

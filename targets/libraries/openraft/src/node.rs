@@ -193,7 +193,14 @@ impl Running {
     fn accepts_change(&self) -> bool {
         // A change takes two entries, and a concurrent change would escape the check in `call`.
         let is_changing = self.calls.values().any(|call| call.changes_members);
-        self.settings.changes_members && !(is_changing && self.settings.avoids_blocked_election)
+        if !self.settings.changes_members || is_changing && self.settings.avoids_blocked_election {
+            return false;
+        }
+
+        // A removed leader would fail a debug assertion: see FINDINGS.md.
+        let metrics = self.process.metrics();
+        let members = metrics.membership_config.membership();
+        members.get_node(&metrics.id).is_some()
     }
 
     fn run(&mut self, cx: &mut Context<'_, Server>) {

@@ -48,7 +48,10 @@ impl Process {
             number(id),
             Arc::clone(&settings.config),
             network.clone(),
-            Storage(journal.clone()),
+            Storage {
+                journal: journal.clone(),
+                avoids_log_gap: settings.avoids_log_gap,
+            },
             StateMachine::load(journal.clone(), settings.bug == Some(Bug::ApplyPanics)),
         );
 

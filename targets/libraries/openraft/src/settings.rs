@@ -37,15 +37,17 @@ pub const OPTIONS: [TargetOption; 2] = [
 ];
 
 /// The known bugs that `--allow-bug` may name, and their names in the spec.
-pub const KNOWN_BUGS: [(&str, &str); 3] = [
+pub const KNOWN_BUGS: [(&str, &str); 4] = [
     ("late_entries", "LateEntries"),
     (EARLY_PURGE, "EarlyPurge"),
     (BLOCKED_ELECTION, "BlockedElection"),
+    (LOG_GAP, "LogGap"),
 ];
 
 /// The known bugs that the adapter works around on request.
 const EARLY_PURGE: &str = "early_purge";
 const BLOCKED_ELECTION: &str = "blocked_election";
+const LOG_GAP: &str = "log_gap";
 
 /// Cluster settings.
 #[derive(Clone, Debug)]
@@ -56,6 +58,7 @@ pub struct Settings {
     pub changes_members: bool,
     pub avoids_early_purge: bool,
     pub avoids_blocked_election: bool,
+    pub avoids_log_gap: bool,
     /// The number of RPCs in all nodes. Each RPC has a unique number, so a response to an RPC from
     /// before a crash is ignored. Events do not contain the number.
     pub calls: Arc<AtomicU64>,
@@ -72,6 +75,7 @@ impl Settings {
             changes_members: options.is_on("membership")?,
             avoids_early_purge: allows(EARLY_PURGE),
             avoids_blocked_election: allows(BLOCKED_ELECTION),
+            avoids_log_gap: allows(LOG_GAP),
             calls: Arc::default(),
         })
     }

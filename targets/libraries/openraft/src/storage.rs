@@ -11,30 +11,37 @@ use crate::journal::{Effect, Journal, Work};
 use crate::types::{Entry, LogId, StorageError, Types, Vote};
 
 #[derive(Clone)]
-pub struct Storage(pub Journal);
+pub struct Storage {
+    pub journal: Journal,
+    /// Whether a replication task gets no entries at all if the first one is purged.
+    pub avoids_log_gap: bool,
+}
 
 impl RaftLogReader<Types> for Storage {
     async fn try_get_log_entries<R: RangeBounds<u64> + Clone + Debug + OptionalSend>(
         &mut self,
         range: R,
     ) -> Result<Vec<Entry>, StorageError> {
-        Ok(self.0.read(|contents| {
+        Ok(self.journal.read(|contents| {
             let entries = contents.log.range(range);
             entries.map(|(_, entry)| entry.clone()).collect()
         }))
     }
 
-    /// Only replication tasks call this method. Apart from the delay, it acts like the default.
+    /// Only replication tasks call this method. It returns the same entries as the default method.
     async fn limited_get_log_entries(
         &mut self,
         start: u64,
         end: u64,
     ) -> Result<Vec<Entry>, StorageError> {
-        self.0.wait_for(Work::Read).await;
+        self.journal.wait_for(Work::Read).await;
 
-        let purged = self.0.read(|contents| contents.purged);
+        let purged = self.journal.read(|contents| contents.purged);
         if purged.is_some_and(|purged| start <= purged.index) {
-            self.0.record(Effect::ReadPurged(start));
+            self.journal.record(Effect::ReadPurged(start));
+            if self.avoids_log_gap {
+                return Ok(Vec::new());
+            }
         }
         self.try_get_log_entries(start..end).await
     }
@@ -44,7 +51,7 @@ impl RaftLogStorage<Types> for Storage {
     type LogReader = Storage;
 
     async fn get_log_state(&mut self) -> Result<LogState<Types>, StorageError> {
-        Ok(self.0.read(|contents| LogState {
+        Ok(self.journal.read(|contents| LogState {
             last_purged_log_id: contents.purged,
             last_log_id: contents.last_in_log(),
         }))
@@ -55,22 +62,22 @@ impl RaftLogStorage<Types> for Storage {
     }
 
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), StorageError> {
-        self.0.write(Write::Vote(*vote)).await;
+        self.journal.write(Write::Vote(*vote)).await;
         Ok(())
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote>, StorageError> {
-        Ok(self.0.read(|contents| contents.vote))
+        Ok(self.journal.read(|contents| contents.vote))
     }
 
     /// Saving the commit index is optional, so this method does not wait for the disk.
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), StorageError> {
-        self.0.submit(Write::Committed(committed));
+        self.journal.submit(Write::Committed(committed));
         Ok(())
     }
 
     async fn read_committed(&mut self) -> Result<Option<LogId>, StorageError> {
-        Ok(self.0.read(|contents| contents.committed))
+        Ok(self.journal.read(|contents| contents.committed))
     }
 
     async fn append<I>(
@@ -83,18 +90,18 @@ impl RaftLogStorage<Types> for Storage {
         I::IntoIter: OptionalSend,
     {
         let write = Write::Append(entries.into_iter().collect());
-        self.0
+        self.journal
             .submit_with(write, || callback.log_io_completed(Ok(())));
         Ok(())
     }
 
     async fn truncate(&mut self, since: LogId) -> Result<(), StorageError> {
-        self.0.write(Write::Truncate(since.index)).await;
+        self.journal.write(Write::Truncate(since.index)).await;
         Ok(())
     }
 
     async fn purge(&mut self, upto: LogId) -> Result<(), StorageError> {
-        self.0.write(Write::Purge(upto)).await;
+        self.journal.write(Write::Purge(upto)).await;
         Ok(())
     }
 }
