@@ -294,7 +294,7 @@ fn chitchat() {
 fn openraft() {
     modelfuzz_testkit::check_parallel_searches(openraft_target::simulation, 1000);
 
-    let ignored = "--allow-bug=late_entries";
+    let ignored = "--allow-bug=late_entries,early_purge,blocked_election,log_gap";
     check("openraft", &format!("--oracles=all {ignored}"));
     check_injected_bugs(
         &openraft_target::simulation(),
@@ -305,7 +305,8 @@ fn openraft() {
         },
     );
 
-    let output = Directory::new().run("openraft", &format!("{RANDOM} -runs=20000"), CRASH);
+    let arguments = format!("{RANDOM} -runs=20000 --snapshots=off --membership=off");
+    let output = Directory::new().run("openraft", &arguments, CRASH);
     output.reports("SendLate needs");
 }
 

@@ -15,5 +15,5 @@ fn the_system_is_deterministic() {
 
 #[test]
 fn small_and_large_clusters_work() {
-    check_sizes(&simulation(), &["allow-bug=late_entries"], 2..=16);
+    check_sizes(&simulation(), &["allow-bug=late_entries"], 1..=16);
 }

@@ -1,9 +1,8 @@
-//! A known bug in the crate, and a panic that tokio would hide.
+//! The known bugs in the crate, and a panic that tokio would hide.
 
 use modelfuzz_testkit::{failure, options, parse_schedule, recorded_schedule};
 use openraft_target::simulation;
 
-/// README.md describes the bug.
 #[test]
 fn late_entries_of_an_old_leader_lose_a_write() {
     let schedule = recorded_schedule(&simulation(), "lost_write.txt");
@@ -26,6 +25,51 @@ fn late_entries_of_an_old_leader_lose_a_write() {
         without_spec.as_deref(),
         Some("durability: a new leader lacks an acknowledged write")
     );
+}
+
+/// Returns the failure of a schedule in `tests/findings`, or an empty string if it passes.
+fn finding(name: &str, changes: &[&str]) -> String {
+    let schedule = recorded_schedule(&simulation(), name);
+    failure(&simulation(), &schedule, &options(&simulation(), changes)).unwrap_or_default()
+}
+
+#[test]
+fn a_crash_after_an_early_purge_prevents_the_restart() {
+    let name = "early_purge.txt";
+    assert_eq!(
+        finding(name, &[]),
+        "conformance: Flushed needs purged <= snapshot"
+    );
+
+    let symptom = finding(name, &["model=off"]);
+    assert!(symptom.contains("the crate refuses to start"), "{symptom}");
+
+    assert_eq!(finding(name, &["allow-bug=early_purge"]), "");
+}
+
+#[test]
+fn a_removed_leader_blocks_all_elections() {
+    let name = "blocked_election.txt";
+    assert_eq!(
+        finding(name, &["nodes=2"]),
+        "liveness: MembersCatchUp is not fulfilled"
+    );
+    assert_eq!(
+        finding(name, &["nodes=2", "allow-bug=blocked_election"]),
+        ""
+    );
+}
+
+#[test]
+fn a_replaced_replication_task_sends_entries_with_a_gap() {
+    let name = "log_gap.txt";
+    let forbidden = finding(name, &["allow-bug=early_purge"]);
+    assert!(
+        forbidden.starts_with("conformance: Send needs m.mentries"),
+        "{forbidden}"
+    );
+
+    assert_eq!(finding(name, &["allow-bug=early_purge,log_gap"]), "");
 }
 
 #[test]
