@@ -14,7 +14,7 @@ use crate::injected_bugs::{Bug, surviving};
 use crate::journal::{Effect, Journal, Work};
 use crate::message::{Asked, Content, Request, Wire};
 use crate::output::Output;
-use crate::report::{Cause, Reporter, Status, Step};
+use crate::report::{self, Cause, Reporter, Status, Step};
 use crate::server::Process;
 use crate::settings::{ELECTION_TIMEOUT, HEARTBEAT_TIMEOUT, Settings};
 use crate::types::{index, number};
@@ -156,7 +156,10 @@ impl Server {
 impl Running {
     fn start(settings: &Settings, cx: &mut Context<'_, Server>) -> Result<Running, String> {
         let id = cx.id();
-        if !cx.is_restarting() {
+        if cx.is_restarting() {
+            let event = report::restarted(id, cx.disk().contents());
+            cx.emit(event);
+        } else {
             let first_entry = Write::first_entry(cx.nodes());
             cx.disk().write(first_entry);
             cx.disk().sync();
@@ -319,7 +322,7 @@ impl Running {
             metrics: &metrics,
             status: self.journal.read(Status::of),
         };
-        self.output.emit(self.reporter.begin(&step), cx);
+        self.output.emit(step.received(), cx);
 
         // Consecutive requests share an event.
         let is_request = |effect: &Effect| matches!(effect, Effect::Request(_));

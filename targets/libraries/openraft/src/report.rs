@@ -48,6 +48,15 @@ pub struct Step<'a> {
 }
 
 impl Step<'_> {
+    /// Returns the event for the message that caused this step, if any.
+    pub fn received(&self) -> Option<Event> {
+        match &self.cause {
+            Cause::Restart | Cause::Local => None,
+            Cause::Message(wire) => Some(self.arrival(wire)),
+            Cause::Late(wire) => Some(Event::new("Ignored").with("m", describe::message(wire))),
+        }
+    }
+
     /// Returns the reply, and whether the server has held it back until its writes were flushed.
     fn reply(&self) -> Option<(&Wire, bool)> {
         let is_promise = |write: &Write| {
@@ -147,6 +156,19 @@ impl Status {
     }
 }
 
+/// Returns the event for a restart from this disk.
+pub fn restarted(id: NodeId, contents: &Contents) -> Event {
+    let status = Status::of(contents);
+    let first = index(contents.compacted()) + 1;
+    let log = contents.log.range(first..).map(|(_, entry)| entry);
+
+    status
+        .add_to(Event::new("Restarted").with("i", Value::Node(id)))
+        .with("commit", status.commit)
+        .with("first", first)
+        .with("log", describe::entries(log))
+}
+
 /// Follows a server through its effects.
 pub struct Reporter {
     id: NodeId,
@@ -168,16 +190,6 @@ impl Reporter {
             leadership: leads.then_some(metrics.vote),
             members: metrics.membership_config.membership().clone(),
             flushed,
-        }
-    }
-
-    /// Returns the event that precedes a step's effects.
-    pub fn begin(&self, step: &Step<'_>) -> Option<Event> {
-        match &step.cause {
-            Cause::Restart => Some(self.restarted()),
-            Cause::Local => None,
-            Cause::Message(wire) => Some(step.arrival(wire)),
-            Cause::Late(wire) => Some(Event::new("Ignored").with("m", describe::message(wire))),
         }
     }
 
@@ -265,18 +277,6 @@ impl Reporter {
             );
         }
         events
-    }
-
-    fn restarted(&self) -> Event {
-        let status = Status::of(&self.flushed);
-        let first = index(self.flushed.compacted()) + 1;
-        let log = self.flushed.log.range(first..).map(|(_, entry)| entry);
-
-        status
-            .add_to(self.event("Restarted"))
-            .with("commit", status.commit)
-            .with("first", first)
-            .with("log", describe::entries(log))
     }
 
     fn voted(&mut self, vote: Vote, step: &Step<'_>) -> Option<Event> {
