@@ -21,7 +21,7 @@ uint64_t rt_term_at(const rt_log *log, uint64_t index) {
     return index == 0 || index > log->last ? 0 : log->at[index - 1].term;
 }
 
-static void copy(rt_log *to, const rt_log *from) {
+void rt_log_copy(rt_log *to, const rt_log *from) {
     reserve(to, from->last);
     if (from->last)
         memcpy(to->at, from->at, from->last * sizeof *to->at);
@@ -29,14 +29,14 @@ static void copy(rt_log *to, const rt_log *from) {
 }
 
 void rt_disk_sync(rt_disk *disk) {
-    copy(&disk->safe, &disk->log);
+    rt_log_copy(&disk->safe, &disk->log);
 }
 
 void rt_disk_crash(rt_disk *disk, int kept) {
     if (kept)
-        copy(&disk->safe, &disk->log);
+        rt_log_copy(&disk->safe, &disk->log);
     else
-        copy(&disk->log, &disk->safe);
+        rt_log_copy(&disk->log, &disk->safe);
 }
 
 static uint64_t mix(uint64_t hash, uint64_t word) {

@@ -1,15 +1,14 @@
 /* Writes the events of a step, in the order of the steps in the spec. */
 #include "schema.h"
 
-static void put_node(mf_words *out, int node) {
+void rt_put_node(mf_words *out, int node) {
     if (node == RT_NONE)
         mf_constant(out, NIL);
     else
         mf_node(out, (uint8_t)node);
 }
 
-/* Starts an event whose first field is the node. */
-static size_t node_event(rt_cluster *c, uint32_t name, uint8_t node) {
+size_t rt_node_event(rt_cluster *c, uint32_t name, uint8_t node) {
     size_t event = mf_event(&c->out, node, name);
     mf_node(&c->out, node);
     return event;
@@ -19,8 +18,7 @@ static const rt_message *sent(const rt_cluster *c, size_t i) {
     return &c->store.at[c->sent.at[i]];
 }
 
-/* Writes the set of messages of the step that have a kind, or that have any other kind. */
-static void put_sent(rt_cluster *c, int kind, int has_kind) {
+void rt_put_sent(rt_cluster *c, int kind, int has_kind) {
     uint32_t count = 0;
     for (size_t i = 0; i < c->sent.length; i++)
         count += (sent(c, i)->kind == kind) == has_kind;
@@ -32,13 +30,12 @@ static void put_sent(rt_cluster *c, int kind, int has_kind) {
 }
 
 void rt_timeout(rt_cluster *c, uint8_t node) {
-    size_t event = node_event(c, TIMEOUT, node);
-    put_sent(c, RT_VOTE_REQUEST, 1);
+    size_t event = rt_node_event(c, TIMEOUT, node);
+    rt_put_sent(c, RT_VOTE_REQUEST, 1);
     mf_end(&c->out, event);
 }
 
-/* Writes the reply of the step, or Nil if there is none or if it waits for the disk. */
-static void put_reply(rt_cluster *c, int kind) {
+void rt_put_reply(rt_cluster *c, int kind) {
     for (size_t i = 0; i < c->sent.length; i++)
         if (sent(c, i)->kind == kind && !sent(c, i)->empty) {
             rt_put_message(c, &c->out, sent(c, i));
@@ -53,7 +50,7 @@ int rt_request(rt_cluster *c, const rt_message *m, const rt_status *after) {
 
     size_t event = mf_event(&c->out, m->to, votes ? RECEIVE_VOTE_REQUEST : RECEIVE_APPEND_REQUEST);
     rt_put_message(c, &c->out, m);
-    put_reply(c, answer);
+    rt_put_reply(c, answer);
     if (!votes) {
         mf_int(&c->out, (int64_t)after->last);
         mf_int(&c->out, (int64_t)after->commit);
@@ -94,16 +91,16 @@ void rt_response(rt_cluster *c, const rt_message *m, const rt_status *before, ui
 }
 
 void rt_client_request(rt_cluster *c, uint8_t node, uint64_t value, const rt_status *after) {
-    size_t event = node_event(c, CLIENT_REQUEST, node);
+    size_t event = rt_node_event(c, CLIENT_REQUEST, node);
     mf_int(&c->out, (int64_t)value);
     mf_int(&c->out, (int64_t)after->last);
     mf_int(&c->out, (int64_t)after->term);
     mf_end(&c->out, event);
 }
 
-static void put_status(mf_words *out, const rt_status *s, uint64_t commit) {
+void rt_put_status(mf_words *out, const rt_status *s, uint64_t commit) {
     mf_int(out, (int64_t)s->term);
-    put_node(out, s->vote);
+    rt_put_node(out, s->vote);
     mf_int(out, (int64_t)s->last);
     mf_int(out, (int64_t)s->last_term);
     mf_int(out, (int64_t)commit);
@@ -111,8 +108,8 @@ static void put_status(mf_words *out, const rt_status *s, uint64_t commit) {
 
 void rt_synced(rt_cluster *c, uint8_t node, const rt_status *now, uint64_t commit,
                const rt_message *reply) {
-    size_t event = node_event(c, DISK_SYNCED, node);
-    put_status(&c->out, now, commit);
+    size_t event = rt_node_event(c, DISK_SYNCED, node);
+    rt_put_status(&c->out, now, commit);
     mf_set(&c->out, reply != NULL);
     if (reply)
         rt_put_message(c, &c->out, reply);
@@ -120,14 +117,14 @@ void rt_synced(rt_cluster *c, uint8_t node, const rt_status *now, uint64_t commi
 }
 
 void rt_started(rt_cluster *c, uint8_t node, const rt_log *log) {
-    size_t event = node_event(c, STARTED, node);
+    size_t event = rt_node_event(c, STARTED, node);
     rt_put_entries(&c->out, log->at, log->last);
     mf_end(&c->out, event);
 }
 
 void rt_restarted(rt_cluster *c, uint8_t node, const rt_status *now, const rt_log *log) {
-    size_t event = node_event(c, RESTARTED, node);
-    put_status(&c->out, now, now->commit);
+    size_t event = rt_node_event(c, RESTARTED, node);
+    rt_put_status(&c->out, now, now->commit);
     rt_put_entries(&c->out, log->at, log->last);
     mf_end(&c->out, event);
 }
@@ -139,26 +136,24 @@ static void report_role(rt_cluster *c, uint8_t node, const rt_status *before,
     int same = before->term == after->term;
 
     if (leads && !(led && same)) {
-        size_t event = node_event(c, BECOME_LEADER, node);
+        size_t event = rt_node_event(c, BECOME_LEADER, node);
         mf_int(&c->out, (int64_t)after->term);
         mf_int(&c->out, appends ? (int64_t)after->last : 0);
         mf_end(&c->out, event);
     } else if (led && !leads && same) {
-        mf_end(&c->out, node_event(c, RESIGN, node));
+        mf_end(&c->out, rt_node_event(c, RESIGN, node));
     }
 }
 
-static void report_commit(rt_cluster *c, uint8_t node, uint64_t commit) {
-    size_t event = node_event(c, ADVANCE_COMMIT, node);
+void rt_decided(rt_cluster *c, uint8_t node, uint64_t commit, uint16_t voters) {
+    size_t event = rt_node_event(c, ADVANCE_COMMIT, node);
     mf_int(&c->out, (int64_t)commit);
-    mf_set(&c->out, c->nodes);
-    for (uint32_t i = 0; i < c->nodes; i++)
-        mf_node(&c->out, (uint8_t)i);
+    rt_put_servers(&c->out, voters);
     mf_end(&c->out, event);
 }
 
-static void report_applied(rt_cluster *c, uint8_t node) {
-    size_t event = node_event(c, APPLY, node);
+void rt_applied(rt_cluster *c, uint8_t node) {
+    size_t event = rt_node_event(c, APPLY, node);
     mf_int(&c->out, (int64_t)c->applied_from);
     rt_put_entries(&c->out, (const rt_entry *)c->applied.at, (uint32_t)c->applied.length / 2);
     mf_end(&c->out, event);
@@ -186,16 +181,16 @@ void rt_rest(rt_cluster *c, uint8_t node, const rt_status *before, const rt_stat
     if (c->synced)
         report_sync(c, node, before, after);
     if (after->role == RT_LEADER && after->commit > before->commit)
-        report_commit(c, node, after->commit);
+        rt_decided(c, node, after->commit, (uint16_t)((1u << c->nodes) - 1));
 
     for (size_t i = 0; i < c->sent.length; i++)
         if (sent(c, i)->kind != explained) {
-            size_t event = node_event(c, SEND, node);
-            put_sent(c, explained, 0);
+            size_t event = rt_node_event(c, SEND, node);
+            rt_put_sent(c, explained, 0);
             mf_end(&c->out, event);
             break;
         }
 
     if (c->applied.length)
-        report_applied(c, node);
+        rt_applied(c, node);
 }

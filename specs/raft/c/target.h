@@ -10,7 +10,23 @@ enum { RT_MAX_NODES = 16, RT_NONE = -1 };
 
 /* ---- Logs and disks ---- */
 
-/* An entry of a log. The value is 0 if the entry comes from no client. */
+/* A configuration: the role of each server, with RT_MAX_NODES bits for each role. No client's
+ * value has the bit RT_ROLES. */
+typedef uint64_t rt_roles;
+#define RT_ROLES (UINT64_C(1) << 63)
+
+enum rt_server_role { RT_VOTER, RT_STANDBY, RT_SPARE, RT_NO_ROLE };
+
+static inline rt_roles rt_with_role(rt_roles roles, uint8_t node, enum rt_server_role role) {
+    return roles | RT_ROLES | UINT64_C(1) << (role * RT_MAX_NODES + node);
+}
+
+/* Returns the servers that have a role, with one bit for each. */
+static inline uint16_t rt_servers(rt_roles roles, enum rt_server_role role) {
+    return (uint16_t)(roles >> (role * RT_MAX_NODES));
+}
+
+/* An entry of a log. The value is a client's value, the rt_roles of a membership change, or 0. */
 typedef struct rt_entry {
     uint64_t term, value;
 } rt_entry;
@@ -31,6 +47,7 @@ typedef struct rt_disk {
 
 void rt_log_append(rt_log *log, rt_entry entry);
 uint64_t rt_term_at(const rt_log *log, uint64_t index); /* returns 0 if there is no entry */
+void rt_log_copy(rt_log *to, const rt_log *from);
 void rt_disk_sync(rt_disk *disk);
 void rt_disk_crash(rt_disk *disk, int kept); /* unsynced writes are lost or kept */
 uint64_t rt_disk_digest(const rt_disk *disk, uint64_t hash);
@@ -39,20 +56,30 @@ void rt_disk_free(rt_disk *disk);
 
 /* ---- Messages ---- */
 
-enum rt_kind { RT_VOTE_REQUEST, RT_VOTE_RESPONSE, RT_APPEND_REQUEST, RT_APPEND_RESPONSE };
+enum rt_kind {
+    RT_VOTE_REQUEST,
+    RT_VOTE_RESPONSE,
+    RT_APPEND_REQUEST,
+    RT_APPEND_RESPONSE,
+    RT_SNAPSHOT_REQUEST, /* its entries are those that the state machine has applied */
+    RT_TIMEOUT_NOW
+};
 
 typedef struct rt_message {
     uint8_t kind, from, to;
     uint8_t empty; /* a reply that waits for the disk; its content is known after the sync */
     uint8_t yes;   /* responses: whether the vote is granted or the entries are stored */
+    uint8_t pre;   /* votes: whether this is a pre-vote */
+    uint8_t disrupts; /* RT_VOTE_REQUEST: whether the leader has asked for the election */
     uint64_t term;
-    uint64_t index;  /* the candidate's last entry, the entry before `entries`, or the index that
-                        matches or was refused */
+    uint64_t index;  /* the last entry of the sender or its snapshot, the entry before `entries`, or
+                        the index that matches or was refused */
     uint64_t before; /* requests: the term of this entry */
     uint64_t hint;   /* refusals of RT_APPEND_REQUEST: the index to try next */
     uint64_t commit; /* RT_APPEND_REQUEST */
     uint64_t tag;    /* other data of the library, which the spec does not use */
-    uint32_t first, count; /* RT_APPEND_REQUEST: the position of its entries in the store */
+    rt_roles roles;  /* RT_SNAPSHOT_REQUEST */
+    uint32_t first, count; /* the position of its entries in the store */
 } rt_message;
 
 /* All messages of an execution, by number. modelfuzz receives only the number. */
@@ -121,6 +148,9 @@ void rt_synced(rt_cluster *cluster, uint8_t node, const rt_status *now, uint64_t
                const rt_message *reply);
 void rt_started(rt_cluster *cluster, uint8_t node, const rt_log *log);
 void rt_restarted(rt_cluster *cluster, uint8_t node, const rt_status *now, const rt_log *log);
+
+void rt_decided(rt_cluster *cluster, uint8_t node, uint64_t commit, uint16_t voters);
+void rt_applied(rt_cluster *cluster, uint8_t node); /* also reports the acknowledged writes */
 
 /* Writes the remaining events of a step: new roles, commits, sent messages and applied entries.
  * `explained` is the kind of the messages that an earlier event contains, or RT_NONE. `appends`

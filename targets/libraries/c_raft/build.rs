@@ -1,17 +1,30 @@
-//! Compiles the adapter if C-Raft is installed, and sets `cfg(libraft)`.
+//! Compiles the adapter if C-Raft is available, and sets `cfg(libraft)`.
+//!
+//! The library is the installed one, unless the variable `C_RAFT_DIR` names a directory with its source.
 
 #![allow(
     clippy::disallowed_methods,
     reason = "a build script asks the C compiler"
 )]
 
-const SOURCES: [&str; 7] = [
+use std::path::Path;
+
+/// The variable that names the source of C-Raft 0.15.0.
+const SOURCE_VARIABLE: &str = "C_RAFT_DIR";
+
+const SOURCES: [&str; 13] = [
     "../../../specs/raft/c/disk.c",
     "../../../specs/raft/c/messages.c",
     "../../../specs/raft/c/report.c",
     "../../../specs/raft/c/schema.c",
-    "c/io.c",
+    "c/calls.c",
+    "c/disk.c",
+    "c/entries.c",
+    "c/events.c",
+    "c/machine.c",
+    "c/network.c",
     "c/node.c",
+    "c/patches.c",
     "c/system.c",
 ];
 
@@ -20,21 +33,65 @@ fn main() {
     println!("cargo:rerun-if-changed=../../../specs/raft/c");
     println!("cargo:rerun-if-changed=../../../sdk/c/modelfuzz.h");
     println!("cargo:rustc-check-cfg=cfg(libraft)");
+    println!("cargo:rerun-if-env-changed={SOURCE_VARIABLE}");
+
+    if let Some(directory) = std::env::var_os(SOURCE_VARIABLE).filter(|value| !value.is_empty()) {
+        let directory = Path::new(&directory);
+        compile_adapter(Some(&directory.join("include")));
+        compile_library(directory);
+        return;
+    }
 
     match has_library() {
         Ok(true) => {
-            cc::Build::new()
-                .files(SOURCES)
-                .includes(["../../../sdk/c", "../../../specs/raft/c"])
-                .warnings(true)
-                .extra_warnings(true)
-                .compile("c_raft");
-            println!("cargo:rustc-cfg=libraft");
+            compile_adapter(None);
             println!("cargo:rustc-link-lib=raft");
         }
         Ok(false) => leave_out("C-Raft is not installed (Debian: libraft-dev)"),
         Err(error) => leave_out(&format!("the C compiler cannot be run: {error}")),
     }
+}
+
+fn compile_adapter(headers: Option<&Path>) {
+    cc::Build::new()
+        .files(SOURCES)
+        .includes(["../../../sdk/c", "../../../specs/raft/c"])
+        .includes(headers)
+        .warnings(true)
+        .extra_warnings(true)
+        .compile("c_raft");
+    println!("cargo:rustc-cfg=libraft");
+}
+
+/// Compiles the protocol. The adapter replaces the library's libuv backend and needs no test fixture.
+fn compile_library(directory: &Path) {
+    let source = directory.join("src");
+    println!("cargo:rerun-if-changed={}", source.display());
+
+    let entries = std::fs::read_dir(&source).unwrap_or_else(|error| {
+        panic!(
+            "cannot read {}: {error}: set {SOURCE_VARIABLE} to the absolute path of C-Raft's source",
+            source.display()
+        )
+    });
+
+    let mut files = Vec::new();
+    for entry in entries {
+        let name = entry.expect("the directory is readable").file_name();
+        let name = name.to_string_lossy();
+
+        let unused = ["uv", "compress", "syscall", "fixture"];
+        if name.ends_with(".c") && !unused.iter().any(|start| name.starts_with(start)) {
+            files.push(source.join(&*name));
+        }
+    }
+    files.sort();
+
+    cc::Build::new()
+        .files(files)
+        .define("_GNU_SOURCE", None)
+        .warnings(false)
+        .compile("raft_from_source");
 }
 
 /// Prints the reason why the system is missing. The missing file makes cargo run this script again

@@ -1,9 +1,13 @@
-/* The steps of a server, and the events that they cause. */
+/* The steps of a server. */
 #include "c_raft.h"
 
-enum { NO_SNAPSHOTS = 1 << 30 };
+/* A server takes a snapshot after this many entries, and keeps this many of those that it covers. */
+enum { SNAPSHOT_EVERY = 2, TRAILING_ENTRIES = 1, NO_SNAPSHOTS = 1 << 30 };
 
-static rt_status status_of(node *n) {
+/* A leader sends a snapshot again after this many milliseconds. The default is 30 seconds. */
+enum { SNAPSHOT_TIMEOUT = 2000 };
+
+status node_status(node *n) {
     raft_index last = raft_last_index(&n->raft);
     int role = RT_FOLLOWER;
     if (n->raft.state == RAFT_LEADER)
@@ -11,7 +15,7 @@ static rt_status status_of(node *n) {
     else if (n->raft.state == RAFT_CANDIDATE)
         role = RT_CANDIDATE;
 
-    return (rt_status){
+    rt_status common = {
         .term = n->raft.current_term,
         .commit = n->raft.commit_index,
         .last = last,
@@ -19,42 +23,54 @@ static rt_status status_of(node *n) {
         .vote = (int)n->raft.voted_for - 1,
         .role = role,
     };
+    return (status){common, roles_of(&n->raft.configuration)};
 }
 
-/* ---- The state machine ---- */
+/* Ends a step: reports the remaining events, the writes and the messages. */
+void node_finish(node *n, const status *before) {
+    rt_cluster *c = &n->system->cluster;
+    disk_finish_reads(n);
+    machine_catch_up(n, n->raft.last_applied);
+    report_rest(n, before);
 
-static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *command, void **result) {
-    node *n = (node *)fsm->data;
-    raft_index index = n->raft.last_applied + 1;
-    rt_entry entry = {rt_term_at(&n->disk.log, index), 0};
-    memcpy(&entry.value, command->base, sizeof entry.value);
+    for (; n->has_begun > 0; n->has_begun--)
+        mf_wrote(&c->out, n->id);
+    rt_post(c, n->id);
+    network_finish_sends(n, 0);
+}
 
-    rt_apply(&n->system->cluster, index, entry);
-    *result = NULL;
+/* ---- Starting and stopping ---- */
+
+static int io_init(struct raft_io *io, raft_id id, const char *address) {
+    (void)io;
+    (void)id;
+    (void)address;
     return 0;
 }
 
-static int fsm_snapshot(struct raft_fsm *fsm, struct raft_buffer **buffers, unsigned *count) {
-    (void)fsm;
-    (void)buffers;
-    (void)count;
-    return RAFT_BUSY;
+static int io_start(struct raft_io *io, unsigned interval, raft_io_tick_cb tick,
+                    raft_io_recv_cb receive) {
+    node *n = of_io(io);
+    (void)interval;
+    n->tick = tick;
+    n->receive = receive;
+    return 0;
 }
 
-static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buffer) {
-    (void)fsm;
-    (void)buffer;
-    return RAFT_IOERR;
+/* The library requires that all its callbacks are called before it frees its memory. */
+static void io_close(struct raft_io *io, raft_io_close_cb closed) {
+    disk_close(of_io(io));
+    if (closed)
+        closed(io);
 }
 
-/* ---- Steps ---- */
+static raft_time io_time(struct raft_io *io) {
+    return of_io(io)->now;
+}
 
-/* Ends a step: reports the remaining events and sends the messages. */
-static void finish(node *n, const rt_status *before, int explained) {
-    rt_status after = status_of(n);
-    rt_rest(&n->system->cluster, n->id, before, &after, explained, 0);
-    rt_post(&n->system->cluster, n->id);
-    io_finish_sends(n, 0);
+/* The election timeout differs between servers, so that ticks alone can elect a leader. */
+static int io_random(struct raft_io *io, int least, int most) {
+    return least + (most - least) * of_io(io)->id / RT_MAX_NODES;
 }
 
 /* A disabled tracer. The library's own tracer may write to standard error. */
@@ -68,53 +84,62 @@ static void emit(struct raft_tracer *tracer, const char *file, int line, const c
 static struct raft_tracer silent = {NULL, false, emit};
 
 static int bootstrap(node *n) {
-    struct mf_system *s = n->system;
-    struct raft_configuration all;
-    raft_configuration_init(&all);
-
-    int failed = 0;
-    for (uint32_t i = 0; i < s->cluster.nodes && !failed; i++)
-        failed = raft_configuration_add(&all, i + 1, s->address[i], RAFT_VOTER);
-    if (!failed && !s->configuration.base)
-        failed = raft_configuration_encode(&all, &s->configuration);
-    if (!failed)
-        failed = raft_bootstrap(&n->raft, &all);
-
+    struct raft_configuration all = configuration_of(n->system, initial_roles(n->system));
+    int failed = raft_bootstrap(&n->raft, &all);
     raft_configuration_close(&all);
     return failed;
 }
 
-int node_start(node *n, int again) {
+static int create(node *n) {
+    const mf_system *s = n->system;
     n->now = 0;
-    n->sending = n->appending = 0;
-    n->held = n->reply = -1;
-    io_init(n);
-    memset(&n->raft, 0, sizeof n->raft);
-    n->fsm = (struct raft_fsm){.version = 1,
-                               .data = n,
-                               .apply = fsm_apply,
-                               .snapshot = fsm_snapshot,
-                               .restore = fsm_restore};
+    n->held = RT_NONE;
+    n->change = n->transfer = (long_call){0};
 
-    int failed = raft_init(&n->raft, &n->io, &n->fsm, n->id + 1u, n->system->address[n->id]);
+    n->io = (struct raft_io){.version = 1,
+                             .impl = n,
+                             .init = io_init,
+                             .start = io_start,
+                             .close = io_close,
+                             .time = io_time,
+                             .random = io_random};
+    disk_init(n);
+    network_init(n);
+    machine_init(n);
+
+    memset(&n->raft, 0, sizeof n->raft);
+    int failed = raft_init(&n->raft, &n->io, &n->fsm, n->id + 1u, s->address[n->id]);
     if (failed)
         return failed;
-    n->raft.tracer = &silent;
-    n->up = 1;
-    raft_set_snapshot_threshold(&n->raft, NO_SNAPSHOTS);
 
-    if (!again)
+    n->up = 1;
+    n->raft.tracer = &silent;
+    raft_set_pre_vote(&n->raft, s->has_pre_vote);
+    raft_set_snapshot_threshold(&n->raft, s->has_snapshots ? SNAPSHOT_EVERY : NO_SNAPSHOTS);
+    raft_set_snapshot_trailing(&n->raft, TRAILING_ENTRIES);
+    raft_set_install_snapshot_timeout(&n->raft, SNAPSHOT_TIMEOUT);
+    return 0;
+}
+
+int node_start(node *n, int again) {
+    int failed = create(n);
+    if (!failed && !again)
         failed = bootstrap(n);
     if (!failed)
         failed = raft_start(&n->raft);
+    if (failed)
+        return failed;
+    patch_start(n);
 
-    rt_status now = status_of(n);
-    if (again)
-        rt_restarted(&n->system->cluster, n->id, &now, &n->disk.log);
-    else
+    status now = node_status(n);
+    if (again) {
+        rt_restarted(&n->system->cluster, n->id, &now.common, &n->disk.log);
+        report_roles(n);
+    } else {
         rt_started(&n->system->cluster, n->id, &n->disk.log);
-    finish(n, &now, RT_NONE);
-    return failed;
+    }
+    node_finish(n, &now);
+    return 0;
 }
 
 void node_stop(node *n) {
@@ -122,81 +147,93 @@ void node_stop(node *n) {
     n->up = 0;
 }
 
-static struct raft_message received(node *n, const rt_message *m) {
-    struct raft_message made = {.server_id = m->from + 1u,
-                                .server_address = n->system->address[m->from]};
-    if (m->kind == RT_VOTE_REQUEST) {
-        made.type = RAFT_IO_REQUEST_VOTE;
-        made.request_vote =
-            (struct raft_request_vote){m->term, m->from + 1u, m->index, m->before, false, false};
-    } else if (m->kind == RT_VOTE_RESPONSE) {
-        made.type = RAFT_IO_REQUEST_VOTE_RESULT;
-        made.request_vote_result =
-            (struct raft_request_vote_result){m->term, m->yes, (raft_tribool)m->tag};
-    } else if (m->kind == RT_APPEND_REQUEST) {
-        struct raft_entry *entries =
-            io_entries(n, rt_entries(&n->system->cluster, m), m->index + 1, m->count);
-        made.type = RAFT_IO_APPEND_ENTRIES;
-        made.append_entries = (struct raft_append_entries){m->term,   m->index, m->before,
-                                                           m->commit, entries,  m->count};
-    } else {
-        made.type = RAFT_IO_APPEND_ENTRIES_RESULT;
-        made.append_entries_result = (struct raft_append_entries_result){
-            m->term, m->yes ? 0 : m->index, m->yes ? m->index : m->hint};
-    }
-    return made;
-}
+/* ---- Messages and writes ---- */
 
-/* A follower answers after its write is durable. The answer is already in the network, and
+/* A follower answers after its write is durable. An empty answer is already in the network, and
  * delivering it makes modelfuzz sync the disk. */
-static void hold_reply(node *n, const rt_message *m) {
+static void hold_reply(node *n, uint64_t request) {
     rt_message held = {.kind = RT_APPEND_RESPONSE,
                        .from = n->id,
-                       .to = m->from,
+                       .to = n->input.from,
                        .empty = 1,
                        .term = n->raft.current_term};
-    if (n->appending)
-        n->held = rt_send(&n->system->cluster, held);
+
+    pending_write *write = &n->writes[n->writing - 1];
+    write->cause = (int64_t)request;
+    write->held = rt_send(&n->system->cluster, held);
 }
 
-/* Returns the next index for a node, or 0 if the server is not a leader. */
-static uint64_t next_index(const node *n, uint8_t to) {
-    return leads(n) ? n->raft.leader_state.progress[to].next_index : 0;
-}
-
-void node_receive(node *n, const rt_message *message) {
+void node_receive(node *n, uint64_t number) {
     /* The message is copied, because sending a reply can move the store. */
-    rt_message m = *message;
-    if (m.empty)
+    n->input = n->system->cluster.store.at[number];
+    if (n->input.empty || patch_ignores(n, &n->input))
         return;
 
-    rt_status before = status_of(n);
-    struct raft_message handed = received(n, &m);
-    /* The library refuses a request of an earlier term, and the patch must not change a refusal. */
-    n->vouched = m.term < before.term ? UINT64_MAX : m.index + m.count;
-    n->receive(&n->io, &handed);
-    if (m.kind == RT_APPEND_REQUEST)
-        hold_reply(n, &m);
+    status before = node_status(n);
+    struct raft_message message = library_message(n, &n->input);
+    patch_receive(n, &message);
 
-    rt_status after = status_of(n);
-    int explained = RT_NONE;
-    if (m.kind == RT_VOTE_REQUEST || m.kind == RT_APPEND_REQUEST)
-        explained = rt_request(&n->system->cluster, &m, &after);
-    else
-        rt_response(&n->system->cluster, &m, &before, next_index(n, m.from));
-    finish(n, &before, explained);
+    int is_from_leader = n->input.kind == RT_APPEND_REQUEST || n->input.kind == RT_SNAPSHOT_REQUEST;
+    if (is_from_leader && n->has_begun && n->writes[n->writing - 1].kind != TAKE_SNAPSHOT)
+        hold_reply(n, number);
+
+    report_received(n, &before);
+    node_finish(n, &before);
 }
+
+/* Returns the reply that the server has sent after a write, or NULL. */
+static const rt_message *reply_after_write(const node *n) {
+    const rt_cluster *c = &n->system->cluster;
+    if (!c->store.at[n->held].empty)
+        return &c->store.at[n->held];
+
+    /* A reply to another server cannot take the place of the empty one. */
+    for (size_t i = 0; i < c->sent.length; i++)
+        if (c->store.at[c->sent.at[i]].kind == RT_APPEND_RESPONSE)
+            return &c->store.at[c->sent.at[i]];
+    return NULL;
+}
+
+/* Tells the library that its oldest write is durable. A follower answers now, and a leader may
+ * commit entries. */
+static void complete_write(node *n) {
+    enum write_kind kind = n->writes[0].kind;
+    int64_t cause = n->writes[0].cause;
+    n->held = n->writes[0].held;
+    if (cause != RT_NONE)
+        n->input = n->system->cluster.store.at[cause];
+
+    status before = node_status(n);
+    report_write_done(n, &before);
+    disk_complete_oldest(n);
+    if (kind == INSTALL_SNAPSHOT)
+        patch_installed(n);
+
+    report_roles(n);
+    if (cause != RT_NONE)
+        report_acknowledgement(n, reply_after_write(n));
+
+    n->held = RT_NONE;
+    node_finish(n, &before);
+}
+
+/* Completes all but the last `left` writes. */
+void node_sync(node *n, uint64_t left) {
+    for (uint64_t count = n->writing - left; count > 0; count--)
+        complete_write(n);
+}
+
+/* ---- Time ---- */
 
 /* Advances the clock and calls the library's tick function. */
 static void pass(node *n, raft_time milliseconds) {
-    rt_status before = status_of(n);
+    status before = node_status(n);
     n->now += milliseconds;
+    patch_tick(n);
     n->tick(&n->io);
 
-    int starts_election = n->raft.state == RAFT_CANDIDATE && n->raft.current_term > before.term;
-    if (starts_election)
-        rt_timeout(&n->system->cluster, n->id);
-    finish(n, &before, starts_election ? RT_VOTE_REQUEST : RT_NONE);
+    report_timeout(n);
+    node_finish(n, &before);
 }
 
 void node_tick(node *n) {
@@ -217,59 +254,6 @@ void node_time_out(node *n) {
     pass(n, waited < least ? least - waited : 0);
 }
 
-/* A request of a client. */
-typedef struct asked {
-    struct raft_apply apply;
-    node *node;
-    uint64_t value;
-} asked;
-
-/* Called when a write is complete or has failed. */
-static void written(struct raft_apply *request, int status, void *result) {
-    asked *a = (asked *)request;
-    (void)result;
-    if (status == 0)
-        mf_put(&a->node->system->cluster.done, a->value);
-    free(a);
-}
-
-void node_write(node *n, uint64_t value) {
-    rt_status before = status_of(n);
-    asked *request = (asked *)calloc(1, sizeof *request);
-    struct raft_buffer command = {raft_malloc(sizeof value), sizeof value};
-    if (!request || !command.base)
-        abort();
-
-    memcpy(command.base, &value, sizeof value);
-    request->node = n;
-    request->value = value;
-    if (raft_apply(&n->raft, &request->apply, &command, 1, written) != 0) {
-        free(request);
-        raft_free(command.base);
-    }
-
-    rt_status after = status_of(n);
-    if (after.last > before.last)
-        rt_client_request(&n->system->cluster, n->id, value, &after);
-    finish(n, &before, RT_NONE);
-}
-
-/* Tells the library that the disk is synced. A follower answers now, and a leader may commit
- * entries, which is a separate event. */
-void node_sync(node *n) {
-    rt_cluster *c = &n->system->cluster;
-    rt_status before = status_of(n);
-    rt_disk_sync(&n->disk);
-
-    n->reply = -1;
-    io_finish_appends(n, 0);
-    n->held = -1;
-
-    rt_synced(c, n->id, &before, leads(n) ? before.commit : n->raft.commit_index,
-              n->reply < 0 ? NULL : &c->store.at[n->reply]);
-    finish(n, &before, RT_NONE);
-}
-
 /* ---- Digest ---- */
 
 static uint64_t mix(uint64_t hash, uint64_t word) {
@@ -278,12 +262,14 @@ static uint64_t mix(uint64_t hash, uint64_t word) {
 
 uint64_t node_digest(const node *n, uint64_t hash) {
     hash = rt_disk_digest(&n->disk, mix(hash, (uint64_t)n->up));
+    hash = mix(mix(mix(hash, n->snapshot.last), n->snapshot.roles), n->safe_snapshot.last);
     if (!n->up)
         return hash;
 
     hash = mix(mix(mix(hash, n->raft.state), n->raft.commit_index), n->raft.last_applied);
+    hash = mix(mix(mix(hash, n->raft.last_stored), n->writing), roles_of(&n->raft.configuration));
     hash = mix(hash, n->now - n->raft.election_timer_start);
-    for (uint32_t i = 0; leads(n) && i < n->system->cluster.nodes; i++) {
+    for (unsigned i = 0; leads(n) && i < n->raft.configuration.n; i++) {
         const struct raft_progress *p = &n->raft.leader_state.progress[i];
         hash = mix(mix(mix(mix(hash, p->state), p->next_index), p->match_index), p->recent_recv);
         hash = mix(hash, n->now - p->last_send);

@@ -3,38 +3,53 @@
 
 #include "c_raft.h"
 
-static const char patch[] = "patch-bug=success_echoes_last_index\n";
-
 uint32_t mf_abi(void) {
     return MF_ABI;
 }
 
 const char *mf_schema(void) {
-    return rt_schema;
+    return c_raft_schema;
+}
+
+static int starts_with(const char *text, const char *start) {
+    return strncmp(text, start, strlen(start)) == 0;
+}
+
+/* Returns whether all options are valid. */
+static int read_options(mf_system *s, const char *options) {
+    for (const char *line = options; *line; line = strchr(line, '\n') + 1) {
+        const char *value = strchr(line, '=') + 1;
+
+        if (starts_with(line, "pre-vote=on\n"))
+            s->has_pre_vote = 1;
+        else if (starts_with(line, "snapshots=on\n"))
+            s->has_snapshots = 1;
+        else if (!starts_with(line, "patch-bug=") || !patch_enable(s, value, strcspn(value, "\n")))
+            return 0;
+    }
+    return 1;
 }
 
 mf_system *mf_create(const mf_config *config) {
-    if (*config->options && strcmp(config->options, patch) != 0)
-        return NULL;
-
     mf_system *s = (mf_system *)calloc(1, sizeof *s);
-    if (!s)
+    if (!s || !read_options(s, config->options)) {
+        free(s);
         return NULL;
+    }
 
     s->cluster.nodes = config->nodes;
-    s->patched = *config->options != 0;
     for (uint32_t i = 0; i < config->nodes; i++) {
         s->node[i].system = s;
         s->node[i].id = (uint8_t)i;
         snprintf(s->address[i], sizeof s->address[i], "%u", i + 1);
-        rt_disk_wipe(&s->node[i].disk);
+        disk_wipe(&s->node[i]);
     }
     return s;
 }
 
 static void crash(node *n, int kept) {
     node_stop(n);
-    rt_disk_crash(&n->disk, kept);
+    disk_crash(n, kept);
     rt_post(&n->system->cluster, n->id);
 }
 
@@ -46,7 +61,7 @@ static int apply(mf_system *s, const mf_step *step) {
     case MF_RESTART:
         return node_start(n, 1);
     case MF_RECEIVE:
-        node_receive(n, rt_message_of(&s->cluster, step->bytes));
+        node_receive(n, *(const uint64_t *)step->bytes);
         break;
     case MF_TIMEOUT:
         node_time_out(n);
@@ -54,11 +69,11 @@ static int apply(mf_system *s, const mf_step *step) {
     case MF_TICK:
         node_tick(n);
         break;
-    case MF_CALL: /* `write` is the only operation */
-        node_write(n, step->value);
+    case MF_CALL:
+        node_call(n, step);
         break;
     case MF_SYNC:
-        node_sync(n);
+        node_sync(n, step->value);
         break;
     case MF_CRASH:
         crash(n, step->value != 0);
@@ -115,24 +130,26 @@ const char *mf_check(mf_system *s) {
 
 const char *mf_error(mf_system *s) {
     return s ? "raft_init, raft_bootstrap or raft_start failed"
-             : "options: patch-bug=success_echoes_last_index";
+             : "invalid option: expected pre-vote=on, snapshots=on or patch-bug=NAME";
 }
 
 void mf_reset(mf_system *s) {
     for (uint32_t i = 0; i < s->cluster.nodes; i++) {
         if (s->node[i].up)
             node_stop(&s->node[i]);
-        rt_disk_wipe(&s->node[i].disk);
+        disk_wipe(&s->node[i]);
     }
+    s->has_changed = 0;
     rt_reset(&s->cluster);
 }
 
 void mf_destroy(mf_system *s) {
     mf_reset(s);
-    for (uint32_t i = 0; i < s->cluster.nodes; i++)
+    for (uint32_t i = 0; i < s->cluster.nodes; i++) {
         rt_disk_free(&s->node[i].disk);
+        free(s->node[i].machine.at);
+    }
 
-    raft_free(s->configuration.base);
     rt_free(&s->cluster);
     free(s);
 }

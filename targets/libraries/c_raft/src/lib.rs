@@ -16,26 +16,59 @@ const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 /// Whether this build contains the system, which needs the library.
 pub const IS_BUILT: bool = cfg!(libraft);
 
-/// The module that describes how C-Raft differs from Raft.tla.
-const MAPPING: (&str, &str) = ("CRaft.tla", include_str!("../CRaft.tla"));
+/// The modules that describe how C-Raft differs from Raft.tla. The first one is the root.
+const MODULES: [(&str, &str); 5] = [
+    ("CRaft.tla", include_str!("../CRaft.tla")),
+    ("CRaftDisks.tla", include_str!("../CRaftDisks.tla")),
+    ("CRaftMembers.tla", include_str!("../CRaftMembers.tla")),
+    ("CRaftElections.tla", include_str!("../CRaftElections.tla")),
+    ("CRaftReplication.tla", include_str!("../CRaftReplication.tla")),
+];
 
 /// The known bugs that `--allow-bug` may name, and their names in the spec.
-const KNOWN_BUGS: [(&str, &str); 4] = [
+const KNOWN_BUGS: [(&str, &str); 5] = [
     ("success_echoes_last_index", "SuccessEchoesLastIndex"),
     ("refusal_reads_as_success", "RefusalReadsAsSuccess"),
     ("old_term_committed", "OldTermCommitted"),
     ("next_index_not_above_match", "NextIndexNotAboveMatch"),
+    ("change_before_first_commit", "ChangeBeforeFirstCommit"),
 ];
 
-/// The known bug that `--patch-bug` may name. The adapter corrects the wrong messages.
-const PATCHED: &str = "success_echoes_last_index";
+/// The known bugs that `--patch-bug` may name. `c/patches.c` corrects them.
+pub const PATCHES: &[&str] = &[
+    "success_echoes_last_index",
+    "old_term_committed",
+    "refusal_reads_as_success",
+    "acknowledgement_reaches_next_leader",
+    "candidate_advertises_unwritten_entries",
+    "candidate_while_appending",
+    "candidate_while_installing",
+    "snapshot_ignored_for_later_term",
+    "snapshot_has_uncommitted_members",
+    "snapshot_leaves_change_pending",
+    "rollback_to_compacted_members",
+    "restart_commits_members",
+    "change_before_first_commit",
+    "second_vote_for_transferee",
+    "pre_vote_refusal_hides_term",
+];
+
+/// The value of `--patch-bug` that names all of them.
+const ALL: &str = "all";
 
 const PATCH_BUG: TargetOption = TargetOption::new(
     "patch-bug",
     NOTHING,
-    "the known bug that the adapter corrects: success_echoes_last_index or `nothing`",
+    "the known bugs that the adapter corrects (comma-separated, `all` or `nothing`)",
 )
+.list()
 .allow_in_schedules();
+
+/// The library's optional features. Membership changes and transfers are operations.
+const FEATURES: [TargetOption; 2] = [
+    TargetOption::varying("pre-vote", &["off", "on"], "enable the pre-vote phase"),
+    TargetOption::varying("snapshots", &["off", "on"], "compact logs and send snapshots"),
+];
 
 /// Returns the `c_raft` target.
 pub fn simulation() -> Simulation<Library> {
@@ -43,6 +76,7 @@ pub fn simulation() -> Simulation<Library> {
         // A single server leads without an election, which the spec does not allow.
         .node_range(2..=16)
         .options([known_bugs::OPTION, PATCH_BUG])
+        .options(FEATURES)
         .spec_from_options(spec)
         // Ignored messages change nothing, and all servers start in the initial state.
         .ignore_events(&["Ignored", "Started"])
@@ -52,20 +86,42 @@ pub fn simulation() -> Simulation<Library> {
 
 fn spec(options: &Options) -> Result<SpecFiles, TargetError> {
     let config = known_bugs::configure(CONFIG.1, options, &KNOWN_BUGS)?;
-    let modules = RAFT.into_iter().chain([EVENTS, PAPER, MAPPING]);
+    let modules = RAFT.into_iter().chain([EVENTS, PAPER]).chain(MODULES);
 
-    SpecFiles::new(modules, MAPPING.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
+    SpecFiles::new(modules, MODULES[0].0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
 }
 
 fn library(options: &Options) -> Result<Library, TargetError> {
-    match options.extra_or(PATCH_BUG.name, NOTHING) {
-        NOTHING => linked_library(),
-        PATCHED => Ok(linked_library()?.with_option(PATCH_BUG.name, PATCHED)),
-        other => {
-            let expected = format!("{NOTHING} or {PATCHED}");
-            Err(TargetError::invalid_value(PATCH_BUG.name, other, expected))
+    let mut library = linked_library()?;
+    for feature in FEATURES {
+        if options.extra_or(feature.name, "off") == "on" {
+            library = library.with_option(feature.name, "on");
         }
     }
+
+    for name in patches(options)? {
+        library = library.with_option(PATCH_BUG.name, name);
+    }
+    Ok(library)
+}
+
+/// Lists the bugs that the adapter corrects.
+fn patches(options: &Options) -> Result<Vec<&str>, TargetError> {
+    let value = options.extra_or(PATCH_BUG.name, NOTHING);
+
+    let mut names = Vec::new();
+    for name in value.split(',') {
+        match name {
+            NOTHING => {}
+            ALL => names.extend(PATCHES),
+            _ if PATCHES.contains(&name) => names.push(name),
+            _ => {
+                let expected = format!("{NOTHING}, {ALL} or some of {}", PATCHES.join(", "));
+                return Err(TargetError::invalid_value(PATCH_BUG.name, value, expected));
+            }
+        }
+    }
+    Ok(names)
 }
 
 #[cfg(libraft)]
