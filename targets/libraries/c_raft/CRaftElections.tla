@@ -48,18 +48,22 @@ CRaftStand(i, requests) ==
 EnterTerm(i, term) == Follow(i, term, IF state[i] = "Follower" THEN leader[i] ELSE Nil)
 
 -----------------------------------------------------------------------------
-\* Whether server m.mdest refuses a request without looking at its term and its log.
-IsUnwelcome(m) == m.mterm < currentTerm[m.mdest] \/ (leader[m.mdest] # Nil /\ ~Disrupts(m))
+\* A server need not vote if it is no voter in its own configuration, which a pending write may be about to change.
+MayAbstain(i) == IsWriting(i) \/ i \notin LatestRoles(log[i]).voters
+
+\* Whether server m.mdest refuses a request without looking at its log. A server that is no voter starts no election, so
+\* only its reply can show that it has given up on its leader.
+IsUnwelcome(m, reply) ==
+  LET i == m.mdest
+      hasGivenUp == leader[i] # i /\ MayAbstain(i) /\ (reply.mgranted \/ reply.mterm > currentTerm[i])
+  IN m.mterm < currentTerm[i] \/ (leader[i] # Nil /\ ~Disrupts(m) /\ ~hasGivenUp)
 
 IsWorthy(m) == IsUpToDate(m.mlastLogTerm, m.mlastLogIndex, log[m.mdest])
-
-\* A server does not vote if it is no voter in its own configuration, which a pending write may be about to change.
-MayAbstain(i) == IsWriting(i) \/ i \notin LatestRoles(log[i]).voters
 
 \* A pre-vote changes nothing. Its answer has the request's term, or the server's if that is later.
 AnswerPreVote(m, reply) ==
   LET i == m.mdest
-      grants == ~IsUnwelcome(m) /\ IsWorthy(m)
+      grants == ~IsUnwelcome(m, reply) /\ IsWorthy(m)
   IN /\ reply.mgranted => grants
      /\ grants => reply.mgranted \/ MayAbstain(i)
      /\ reply.mterm \in {m.mterm, Max(m.mterm, currentTerm[i])}
@@ -87,7 +91,7 @@ AnswerVote(m, reply) ==
 ReceiveVoteRequest(m, reply) ==
   IF m.mtype = "PreVoteRequest"
   THEN AnswerPreVote(m, reply)
-  ELSE IF IsUnwelcome(m)
+  ELSE IF IsUnwelcome(m, reply)
   THEN /\ reply = InOwnTerm(VoteResponse(m, FALSE))
        /\ Refuse(m, reply)
   ELSE AnswerVote(m, reply)

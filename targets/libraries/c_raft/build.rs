@@ -90,6 +90,8 @@ fn compile_library(directory: &Path) {
     cc::Build::new()
         .files(files)
         .define("_GNU_SOURCE", None)
+        // Debian's build has no assertions either, so schedules behave the same in both.
+        .define("NDEBUG", None)
         .warnings(false)
         .compile("raft_from_source");
 }

@@ -150,6 +150,7 @@ void node_sync(node *n, uint64_t left);
 uint64_t node_digest(const node *n, uint64_t hash);
 
 /* calls.c: the calls of its clients. */
+int node_accepts_call(const node *n, const char *operation);
 void node_call(node *n, const mf_step *step);
 
 /* events.c: the events of its steps. */
@@ -171,7 +172,7 @@ int patch_enable(mf_system *s, const char *name, size_t length); /* returns 0 if
 void patch_start(node *n);
 void patch_tick(node *n);
 int patch_ignores(const node *n, const rt_message *m);
-void patch_receive(node *n, struct raft_message *m); /* passes the message to the library */
+void patch_receive(node *n, rt_message m); /* passes the message to the library */
 int patch_send(const node *n, rt_message *m);        /* returns whether to send the message */
 void patch_installed(node *n);
 int patch_delays_snapshot(const node *n);

@@ -106,10 +106,6 @@ static void call_change(node *n, const mf_step *step) {
         refuse(n, step, "the adapter keeps two voters");
         return;
     }
-    if (patch_refuses_change(n)) {
-        refuse(n, step, "the leader has committed no entry of its term");
-        return;
-    }
 
     int error = begin_change(n, server, mf_text_argument(step, "role"));
     if (error == RAFT_CANTCHANGE)
@@ -149,6 +145,13 @@ static void call_transfer(node *n, const mf_step *step) {
 
     n->transfer.number = step->value;
     report_call(n, TRANSFER_CALL);
+}
+
+/* Clients wait while a leader transfers its leadership, because it would refuse their calls. */
+int node_accepts_call(const node *n, const char *operation) {
+    if (strcmp(operation, "change") == 0 && patch_refuses_change(n))
+        return 0;
+    return leads(n) && !n->raft.transfer;
 }
 
 void node_call(node *n, const mf_step *step) {

@@ -151,6 +151,10 @@ void report_received(node *n, const status *before) {
     const rt_message *m = &n->input;
     rt_status after = node_status(n).common;
 
+    /* mf_check reports this failure. */
+    if (n->raft.state == RAFT_UNAVAILABLE)
+        return;
+
     if (m->kind == RT_VOTE_REQUEST)
         rt_request(c, m, &after);
     else if (m->kind == RT_VOTE_RESPONSE)

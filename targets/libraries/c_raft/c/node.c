@@ -143,7 +143,11 @@ int node_start(node *n, int again) {
 }
 
 void node_stop(node *n) {
-    raft_close(&n->raft, NULL);
+    /* A server that has given up may have corrupted its log, which is then unsafe to free. */
+    if (n->raft.state == RAFT_UNAVAILABLE)
+        disk_close(n);
+    else
+        raft_close(&n->raft, NULL);
     n->up = 0;
 }
 
@@ -170,8 +174,7 @@ void node_receive(node *n, uint64_t number) {
         return;
 
     status before = node_status(n);
-    struct raft_message message = library_message(n, &n->input);
-    patch_receive(n, &message);
+    patch_receive(n, n->input);
 
     int is_from_leader = n->input.kind == RT_APPEND_REQUEST || n->input.kind == RT_SNAPSHOT_REQUEST;
     if (is_from_leader && n->has_begun && n->writes[n->writing - 1].kind != TAKE_SNAPSHOT)

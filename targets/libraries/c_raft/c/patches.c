@@ -10,12 +10,14 @@ enum bug {
     CANDIDATE_ADVERTISES_UNWRITTEN_ENTRIES,
     CANDIDATE_WHILE_APPENDING,
     CANDIDATE_WHILE_INSTALLING,
+    FIRST_ENTRY_AFTER_SNAPSHOT,
     SNAPSHOT_IGNORED_FOR_LATER_TERM,
     SNAPSHOT_HAS_UNCOMMITTED_MEMBERS,
     SNAPSHOT_LEAVES_CHANGE_PENDING,
     ROLLBACK_TO_COMPACTED_MEMBERS,
     RESTART_COMMITS_MEMBERS,
     CHANGE_BEFORE_FIRST_COMMIT,
+    PROMOTED_SERVER_DOES_NOT_VOTE,
     SECOND_VOTE_FOR_TRANSFEREE,
     PRE_VOTE_REFUSAL_HIDES_TERM,
     BUGS
@@ -29,12 +31,14 @@ static const char *const names[BUGS] = {
     "candidate_advertises_unwritten_entries",
     "candidate_while_appending",
     "candidate_while_installing",
+    "first_entry_after_snapshot",
     "snapshot_ignored_for_later_term",
     "snapshot_has_uncommitted_members",
     "snapshot_leaves_change_pending",
     "rollback_to_compacted_members",
     "restart_commits_members",
     "change_before_first_commit",
+    "promoted_server_does_not_vote",
     "second_vote_for_transferee",
     "pre_vote_refusal_hides_term",
 };
@@ -65,10 +69,15 @@ static uint64_t last_change(const node *n, uint64_t index) {
 /* Marks the latest configuration as uncommitted, unless the snapshot contains it. */
 void patch_start(node *n) {
     uint64_t latest = last_change(n, n->disk.log.last);
-    if (is_patched(n, RESTART_COMMITS_MEMBERS) && latest > n->raft.commit_index) {
+    if (is_patched(n, RESTART_COMMITS_MEMBERS) && latest > n->raft.commit_index)
         n->raft.configuration_uncommitted_index = latest;
-        n->raft.configuration_index = last_change(n, latest - 1);
-    }
+}
+
+/* A rollback must return to the previous configuration, which a restarted server may not have applied. */
+static void prepare_rollback(node *n) {
+    uint64_t uncommitted = n->raft.configuration_uncommitted_index;
+    if (uncommitted != 0 && uncommitted <= n->disk.log.last)
+        n->raft.configuration_index = last_change(n, uncommitted - 1);
 }
 
 void patch_installed(node *n) {
@@ -128,11 +137,28 @@ void patch_tick(node *n) {
 
 /* ---- Messages ---- */
 
+/* Returns whether an AppendRequest starts with entry 1, which the server has compacted. */
+static int repeats_first_entry(const node *n, const rt_message *m) {
+    return is_patched(n, FIRST_ENTRY_AFTER_SNAPSHOT) && m->kind == RT_APPEND_REQUEST &&
+           m->index == 0 && m->term >= n->raft.current_term && n->raft.log.offset > 0;
+}
+
+static rt_message without_compacted_entries(const node *n, rt_message m) {
+    uint32_t compacted = (uint32_t)n->raft.log.snapshot.last_index;
+    m.index = compacted;
+    m.before = rt_entries(&n->system->cluster, &m)[compacted - 1].term;
+    m.first += compacted;
+    m.count -= compacted;
+    return m;
+}
+
 int patch_ignores(const node *n, const rt_message *m) {
     const struct raft *r = &n->raft;
 
     if (m->kind == RT_TIMEOUT_NOW)
         return must_remain_follower(n);
+    if (repeats_first_entry(n, m))
+        return m->count < r->log.snapshot.last_index;
     if (m->kind == RT_APPEND_REQUEST && m->index == 0 && m->term < r->current_term)
         return is_patched(n, REFUSAL_READS_AS_SUCCESS);
 
@@ -160,22 +186,44 @@ static void receive_as_later_snapshot(node *n, struct raft_message *m) {
         n->raft.log.snapshot.last_term = n->input.before;
 }
 
-void patch_receive(node *n, struct raft_message *m) {
-    const rt_message *input = &n->input;
-    if (is_patched(n, ROLLBACK_TO_COMPACTED_MEMBERS) && input->kind == RT_APPEND_REQUEST)
-        roll_back_to_snapshot(n, input);
+/* A server that is no voter also never forgets its leader, because it starts no election. */
+static void receive_as_voter(node *n, struct raft_message *m) {
+    struct raft *r = &n->raft;
+    if (r->state == RAFT_FOLLOWER && n->now - r->election_timer_start >= r->election_timeout)
+        m->request_vote.disrupt_leader = true;
 
-    int may_commit_old_term = input->kind == RT_APPEND_RESPONSE && leads(n) &&
+    struct raft_configuration own = r->configuration;
+    struct raft_server voter = {r->id, r->address, RAFT_VOTER};
+    r->configuration = (struct raft_configuration){&voter, 1};
+    n->receive(&n->io, m);
+    r->configuration = own;
+}
+
+void patch_receive(node *n, rt_message m) {
+    if (repeats_first_entry(n, &m))
+        m = without_compacted_entries(n, m);
+
+    if (is_patched(n, RESTART_COMMITS_MEMBERS) && m.kind == RT_APPEND_REQUEST)
+        prepare_rollback(n);
+    if (is_patched(n, ROLLBACK_TO_COMPACTED_MEMBERS) && m.kind == RT_APPEND_REQUEST)
+        roll_back_to_snapshot(n, &m);
+
+    int may_commit_old_term = m.kind == RT_APPEND_RESPONSE && leads(n) &&
                               rt_term_at(&n->disk.log, n->raft.last_stored) < n->raft.current_term;
-    int has_later_entry = input->kind == RT_SNAPSHOT_REQUEST &&
-                          rt_term_at(&n->disk.log, input->index) > input->before;
+    int has_later_entry = m.kind == RT_SNAPSHOT_REQUEST &&
+                          rt_term_at(&n->disk.log, m.index) > m.before;
+    int asks_non_voter =
+        m.kind == RT_VOTE_REQUEST && role_of(roles_of(&n->raft.configuration), n->id) != RT_VOTER;
 
+    struct raft_message message = library_message(n, &m);
     if (is_patched(n, OLD_TERM_COMMITTED) && may_commit_old_term)
-        receive_without_committing(n, m);
+        receive_without_committing(n, &message);
     else if (is_patched(n, SNAPSHOT_IGNORED_FOR_LATER_TERM) && has_later_entry)
-        receive_as_later_snapshot(n, m);
+        receive_as_later_snapshot(n, &message);
+    else if (is_patched(n, PROMOTED_SERVER_DOES_NOT_VOTE) && asks_non_voter)
+        receive_as_voter(n, &message);
     else
-        n->receive(&n->io, m);
+        n->receive(&n->io, &message);
 }
 
 static int patch_acknowledgement(const node *n, rt_message *m) {

@@ -103,8 +103,7 @@ int mf_accepts_tick(mf_system *s, uint8_t node) {
 }
 
 int mf_accepts_call(mf_system *s, uint8_t node, const char *operation) {
-    (void)operation;
-    return leads(&s->node[node]);
+    return node_accepts_call(&s->node[node], operation);
 }
 
 const uint64_t *mf_describe(mf_system *s, const void *bytes, uint32_t length, size_t *words) {
