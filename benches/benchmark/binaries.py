@@ -115,7 +115,12 @@ def build_with_bugs(target: str, name: str) -> Path:
 
     DIRECTORY.mkdir(parents=True, exist_ok=True)
     (DIRECTORY / name).unlink(missing_ok=True)
-    changes.build_rust(target, adapters()[target]["package"], known, DIRECTORY / name)
+
+    adapter = adapters()[target]
+    if "debian_source" in adapter:
+        changes.build_c(target, adapter, known, DIRECTORY / name)
+    else:
+        changes.build_rust(target, adapter["package"], known, DIRECTORY / name)
     return DIRECTORY / name
 
 

@@ -61,7 +61,7 @@ const ALL: &str = "all";
 const PATCH_BUG: TargetOption = TargetOption::new(
     "patch-bug",
     NOTHING,
-    "the known bugs that the adapter corrects (comma-separated, `all` or `nothing`)",
+    "the known bugs that the adapter corrects (comma-separated, `nothing`, `all` or `all,-NAME`)",
 )
 .list()
 .allow_in_schedules();
@@ -117,10 +117,13 @@ fn patches(options: &Options) -> Result<Vec<&str>, TargetError> {
             NOTHING => {}
             ALL => names.extend(PATCHES),
             _ if PATCHES.contains(&name) => names.push(name),
-            _ => {
-                let expected = format!("{NOTHING}, {ALL} or some of {}", PATCHES.join(", "));
-                return Err(TargetError::invalid_value(PATCH_BUG.name, value, expected));
-            }
+            _ => match name.strip_prefix('-') {
+                Some(kept) if PATCHES.contains(&kept) => names.retain(|name| *name != kept),
+                _ => {
+                    let expected = format!("{NOTHING}, {ALL} or some of {}", PATCHES.join(", "));
+                    return Err(TargetError::invalid_value(PATCH_BUG.name, value, expected));
+                }
+            },
         }
     }
     Ok(names)
