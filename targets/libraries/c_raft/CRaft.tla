@@ -9,6 +9,46 @@
 (***************************************************************************)
 EXTENDS CRaftElections, CRaftReplication
 
-CRaftNext == FALSE
+-----------------------------------------------------------------------------
+\* For model checking: elections and replication with slow disks.
+
+VoteRequestsFor(i, last) ==
+  {[m EXCEPT !.mlastLogIndex = last, !.mlastLogTerm = TermAt(log[i], last)] : m \in VoteRequests(i, currentTerm[i] + 1)}
+
+\* A server begins to write in the same step in which it changes its log.
+MustWrite(i) == log[i] # IF IsWriting(i) THEN durable[i].pending[Len(durable[i].pending)].log ELSE durable[i].log
+
+CRaftAct(i) ==
+  \/ \E last \in Stored(i)..Len(log[i]) : Timeout(i, VoteRequestsFor(i, last))
+  \/ ~IsWriting(i) /\ BecomeLeader(i)
+  \/ Resign(i)
+  \/ \E v \in Value : ClientRequest(i, v)
+  \/ \E j \in Server \ {i} : \E prev \in (nextIndex[i][j] - 1)..Len(log[i]) :
+       state[i] = "Leader" /\ Send(i, {AppendRequest(i, j, prev, Len(log[i]))})
+  \/ \E c \in 1..Len(log[i]) : AdvanceCommit(i, c)
+  \/ CompleteWrites(i, 1)
+  \/ \E kept \in BOOLEAN : Crash(i, kept)
+  \/ Restart(i, 1)
+
+AppendReplies(m) ==
+  {Nil, Refusal(m), Success(m, Min(Vouched(m), Stored(m.mdest))), Failure(m, m.mprevLogIndex, Len(log[m.mdest]))}
+
+CRaftReceive(m) ==
+  LET i == m.mdest IN
+  \/ /\ m.mtype = "VoteRequest"
+     /\ \E reply \in {VoteResponse(m, TRUE), VoteResponse(m, FALSE), InOwnTerm(VoteResponse(m, FALSE))} :
+          ReceiveVoteRequest(m, reply)
+  \/ /\ m.mtype = "AppendRequest"
+     /\ \E reply \in AppendReplies(m), last \in {Len(log[i]), Vouched(m)}, commit \in {commitIndex[i], CommitAfter(m)} :
+          ReceiveAppendRequest(m, reply, last, commit)
+  \/ /\ m.mtype = "AppendRequest" /\ m.mterm = currentTerm[i] /\ leader[i] = m.msource
+     /\ AcknowledgeEntries(m, Success(m, Vouched(m)), CommitAfter(m))
+  \/ m.mtype \in {"VoteResponse", "AppendResponse"} /\ Receive(m)
+
+CRaftNext ==
+  IF \E i \in Server : MustWrite(i)
+  THEN \E i \in Server : MustWrite(i) /\ QueueWrite(i)
+  ELSE \/ \E i \in Server : CRaftAct(i)
+       \/ \E m \in messages : CRaftReceive(m)
 
 =============================================================================

@@ -25,7 +25,7 @@ AsksVoters(i, type, term, requests) ==
        /\ m.mtype = type /\ m.mterm = term /\ m.msource = i /\ m.mdest # i
        /\ m.mlastLogIndex \in Stored(i)..Len(log[i])
        /\ m.mlastLogTerm = TermAt(log[i], m.mlastLogIndex)
-       /\ {i} \cup {n.mdest : n \in requests} = RolesAt(log[i], m.mlastLogIndex).voters
+  /\ \A m \in requests : {i} \cup {n.mdest : n \in requests} = RolesAt(log[i], m.mlastLogIndex).voters
 
 \* Server i starts an election in a term.
 StandIn(i, term, requests) ==

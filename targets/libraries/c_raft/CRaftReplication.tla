@@ -85,13 +85,11 @@ ReceiveAppendRequest(m, reply, last, commit) ==
 \* valid only in the request's term. It may be missing if the server has moved on.
 AcknowledgeEntries(m, reply, commit) ==
   LET i == m.mdest IN
-  /\ IF reply = Nil
-     THEN /\ currentTerm[i] > m.mterm \/ state[i] # "Follower" \/ IsWriting(i)
-          /\ commit \in commitIndex[i]..CommitAfter(m)
-     ELSE /\ reply.mterm = m.mterm
-          /\ reply = Success(m, Vouched(m))
-          /\ Vouched(m) <= Stored(i)
-          /\ commit = CommitAfter(m)
+  /\ reply = Nil => currentTerm[i] > m.mterm \/ state[i] # "Follower" \/ IsWriting(i)
+  /\ reply # Nil => reply.mterm = m.mterm
+  /\ reply # Nil => Attaches(m) /\ Merge(log[i], m.mprevLogIndex, m.mentries) = log[i] /\ Vouched(m) <= Stored(i)
+  /\ reply # Nil => reply = Success(m, Vouched(m)) /\ commit = CommitAfter(m)
+  /\ commit \in commitIndex[i]..CommitAfter(m)
   /\ commitIndex' = Set(commitIndex, i, commit)
   /\ messages' = With(reply)
   /\ UNCHANGED <<termVars, roleVars, candidateVars, leaderVars, log, committed, outbox, durable>>
@@ -141,9 +139,7 @@ AcknowledgeSnapshot(m, reply, commit) ==
   LET i == m.mdest IN
   /\ commit = m.mlastIndex
   /\ commit <= Stored(i)
-  /\ IF leader[i] \in {Nil, i}
-     THEN reply = Nil
-     ELSE reply = [InOwnTerm(Success(m, m.mlastIndex)) EXCEPT !.mdest = leader[i]]
+  /\ reply = IF leader[i] \in {Nil, i} THEN Nil ELSE [InOwnTerm(Success(m, commit)) EXCEPT !.mdest = leader[i]]
   /\ commitIndex' = Set(commitIndex, i, commit)
   /\ messages' = With(reply)
   /\ UNCHANGED <<termVars, roleVars, candidateVars, leaderVars, log, committed, outbox, durable>>

@@ -92,6 +92,8 @@ fn compile_library(directory: &Path) {
         .define("_GNU_SOURCE", None)
         // Debian's build has no assertions either, so schedules behave the same in both.
         .define("NDEBUG", None)
+        // The library's encoder breaks the aliasing rules, and fails at higher optimisation levels.
+        .flag("-fno-strict-aliasing")
         .warnings(false)
         .compile("raft_from_source");
 }
