@@ -9,12 +9,13 @@ schedule reproduces its bug in the version that has the fix.
 """
 
 import argparse
+import subprocess
 import sys
 
 from . import bugs, project
 from .binaries import Program, prepare
 from .project import ROOT, Error
-from .trial import FAILURE
+from .trial import signature_in
 
 # Exit codes of a completed replay: no failure, a failure, events that differ from the file, or a
 # pass that cannot show a fix. After any other code, the schedule may not have run at all.
@@ -50,5 +51,6 @@ def run(args: argparse.Namespace) -> bool:
 
 def replay(program: Program, schedule: str) -> str | None:
     """Returns the signature of the schedule's failure, if it has one."""
-    lines = project.run(program.repeat("replay", schedule), COMPLETE).splitlines()
-    return next((failure[1] for failure in map(FAILURE.match, lines) if failure), None)
+    # A system that crashes reports this only on standard error.
+    output = project.run(program.repeat("replay", schedule), COMPLETE, stderr=subprocess.STDOUT)
+    return next(filter(None, map(signature_in, output.splitlines())), None)

@@ -336,3 +336,22 @@ fn a_library_keeps_its_signal_handlers() {
     // Each of the 240 choices has room for a call.
     output.reports(" lim: 3840 ");
 }
+
+#[test]
+fn a_sync_of_a_slow_disk_says_how_many_writes_are_pending() {
+    let directory = library("SLOW_DISK");
+    let syncs = |schedule: &str| {
+        directory.write("schedule", schedule);
+        let output = run(&directory, "replay schedule --format=events", SUCCESS);
+
+        let lines = output.stdout.lines();
+        Vec::from_iter(lines.filter_map(|line| Some(line.strip_prefix("Synced")?.to_owned())))
+    };
+
+    // The disk is synced before the fourth call.
+    assert_eq!(
+        syncs("slow-disk n1 3\ncall n1 store x4\n")[..3],
+        ["(left = 2)", "(left = 1)", "(left = 0)"]
+    );
+    assert_eq!(syncs("call n1 store x4\n")[..3], ["(left = 0)"; 3]);
+}

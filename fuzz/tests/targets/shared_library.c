@@ -44,6 +44,8 @@ const char *mf_schema(void) {
         return NULL;
     if (BUG == DECLARATION)
         return "operation get key=keys\n";
+    if (BUG == SLOW_DISK)
+        return "event Synced left\noperation store\ndisks slow\n";
     if (BUG >= CALLS)
         return operations;
     if (BUG == SCHEMA)
@@ -178,9 +180,23 @@ static void handle_call(mf_system *s, const mf_step *step) {
     mf_end(&s->out, start);
 }
 
+/* Each call writes to the disk, and each sync reports the writes that are still pending. */
+static void use_disk(mf_system *s, const mf_step *step) {
+    if (step->kind == MF_CALL)
+        mf_wrote(&s->out, step->node);
+
+    if (step->kind == MF_SYNC) {
+        size_t event = mf_event(&s->out, step->node, 0);
+        mf_int(&s->out, (int64_t)step->value);
+        mf_end(&s->out, event);
+    }
+}
+
 int32_t mf_apply(mf_system *s, const mf_step *steps, size_t count) {
     for (size_t i = 0; i < count; i++) {
-        if (steps[i].kind != MF_CALL)
+        if (BUG == SLOW_DISK)
+            use_disk(s, &steps[i]);
+        if (BUG == SLOW_DISK || steps[i].kind != MF_CALL)
             continue;
 
         if (BUG >= CALLS)

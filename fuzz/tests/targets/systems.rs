@@ -471,22 +471,23 @@ fn c_raft() {
         return check_missing("c_raft", "this build does not contain C-Raft");
     }
 
-    let patched = "--patch-bug=success_echoes_last_index";
-    let ignored =
-        "--allow-bug=old_term_committed,next_index_not_above_match,refusal_reads_as_success";
+    let allowed = "--allow-bug=next_index_not_above_match";
+    check_with_choices("c_raft", &format!("--patch-bug=all {allowed}"), 60);
 
-    // Disable the stable phase, because in longer executions `old_term_committed` soon loses a
-    // committed entry (see the last case below).
-    let options = format!("{patched} {ignored} --oracles=conformance");
-    check_with_choices("c_raft", &options, 60);
-
+    let keeping = |bug: &str| format!("--patch-bug=all,-{bug} {allowed}");
     for (options, failure) in [
-        (ignored.to_owned(), "reply.mindex <= Vouched(m)"),
-        (patched.to_owned(), "log[i][c].term = currentTerm[i]"),
+        (
+            keeping("success_echoes_last_index"),
+            "reply.mindex <= Vouched(m)",
+        ),
+        (
+            keeping("old_term_committed"),
+            "log[i][c].term = currentTerm[i]",
+        ),
         // Figure 8 of the Raft paper: a leader commits an entry of an earlier term, and the entry
         // is lost.
         (
-            format!("{patched} {ignored}"),
+            keeping("old_term_committed") + ",old_term_committed",
             "invariant: LeaderCompleteness",
         ),
     ] {

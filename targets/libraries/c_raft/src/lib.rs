@@ -22,7 +22,10 @@ const MODULES: [(&str, &str); 5] = [
     ("CRaftDisks.tla", include_str!("../CRaftDisks.tla")),
     ("CRaftMembers.tla", include_str!("../CRaftMembers.tla")),
     ("CRaftElections.tla", include_str!("../CRaftElections.tla")),
-    ("CRaftReplication.tla", include_str!("../CRaftReplication.tla")),
+    (
+        "CRaftReplication.tla",
+        include_str!("../CRaftReplication.tla"),
+    ),
 ];
 
 /// The known bugs that `--allow-bug` may name, and their names in the spec.
@@ -35,7 +38,7 @@ const KNOWN_BUGS: [(&str, &str); 5] = [
 ];
 
 /// The known bugs that `--patch-bug` may name. `c/patches.c` corrects them.
-pub const PATCHES: &[&str] = &[
+const PATCHES: &[&str] = &[
     "success_echoes_last_index",
     "old_term_committed",
     "refusal_reads_as_success",
@@ -69,7 +72,11 @@ const PATCH_BUG: TargetOption = TargetOption::new(
 /// The library's optional features. Membership changes and transfers are operations.
 const FEATURES: [TargetOption; 2] = [
     TargetOption::varying("pre-vote", &["off", "on"], "enable the pre-vote phase"),
-    TargetOption::varying("snapshots", &["off", "on"], "compact logs and send snapshots"),
+    TargetOption::varying(
+        "snapshots",
+        &["off", "on"],
+        "compact logs and send snapshots",
+    ),
 ];
 
 /// Returns the `c_raft` target.

@@ -13,7 +13,8 @@ fn choices_have_the_expected_events() {
 #[test]
 fn the_system_is_deterministic() {
     if is_built(IS_BUILT, "C-Raft") {
-        check_determinism(&simulation(), &options(&simulation(), &[]));
+        // Some of the known bugs would end the process.
+        check_determinism(&simulation(), &options(&simulation(), &["patch-bug=all"]));
     }
 }
 
@@ -22,10 +23,7 @@ fn small_and_large_clusters_work() {
     if is_built(IS_BUILT, "C-Raft") {
         check_sizes(
             &simulation(),
-            &[
-                "patch-bug=success_echoes_last_index",
-                "allow-bug=next_index_not_above_match,old_term_committed",
-            ],
+            &["patch-bug=all", "allow-bug=next_index_not_above_match"],
             2..=16,
         );
     }

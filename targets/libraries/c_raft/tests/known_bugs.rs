@@ -3,7 +3,7 @@
 //! The tests are skipped if C-Raft is not installed.
 
 use c_raft_target::{IS_BUILT, simulation};
-use modelfuzz_testkit::{failure, is_built, options, recorded_schedule};
+use modelfuzz_testkit::{failure, is_built, options, parse_schedule, recorded_schedule};
 
 /// Returns the signature of the failure in a recorded schedule.
 fn signature(file: &str, changes: &[&str]) -> Option<String> {
@@ -120,5 +120,91 @@ fn the_patch_changes_no_refusal() {
             "allow-bug=old_term_committed,next_index_not_above_match,refusal_reads_as_success",
         ];
         assert_eq!(signature("patched_refusal", &changes), None);
+    }
+}
+
+/// Returns the signature of a schedule's failure with a value of `--patch-bug`.
+fn signature_with_patches(schedule: &str, nodes: u8, patches: &str) -> Option<String> {
+    let changes = [
+        &format!("nodes={nodes}"),
+        &format!("patch-bug={patches}"),
+        "allow-bug=next_index_not_above_match",
+    ];
+    failure(
+        &simulation(),
+        &parse_schedule(&simulation(), schedule),
+        &options(&simulation(), &changes),
+    )
+}
+
+/// Checks that a schedule passes with all patches, and fails without those in `unpatched`.
+#[track_caller]
+fn check_patch(schedule: &str, nodes: u8, unpatched: &str, expected: &str) {
+    assert_eq!(signature_with_patches(schedule, nodes, "all"), None);
+
+    let signature = signature_with_patches(schedule, nodes, &format!("all,-{unpatched}"));
+    assert!(
+        signature.as_ref().is_some_and(|it| it.contains(expected)),
+        "{unpatched}: {signature:?}"
+    );
+}
+
+/// Reads the schedule with the name of a bug from a directory of the repository.
+fn schedule(directory: &str, bug: &str) -> String {
+    let path = format!("../../../{directory}/{bug}.txt");
+    std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{path}: {error}"))
+}
+
+#[test]
+fn patches_correct_the_bugs_of_the_benchmark() {
+    if !is_built(IS_BUILT, "C-Raft") {
+        return;
+    }
+    let schedule = |bug| schedule("benches/known_bugs/schedules", bug);
+
+    for (bug, expected) in [
+        (
+            "acknowledgement_reaches_next_leader",
+            "reply.mterm = m.mterm",
+        ),
+        ("candidate_while_appending", "UseRoles"),
+        ("candidate_while_installing", "without a valid receiver"),
+        ("restart_commits_members", "UseRoles"),
+        ("second_vote_for_transferee", "reply.mgranted => isFree"),
+        ("snapshot_has_uncommitted_members", "Compact"),
+        ("snapshot_ignored_for_later_term", "HandleSnapshotRequest"),
+        ("snapshot_leaves_change_pending", "RefuseSecondChange"),
+    ] {
+        check_patch(&schedule(bug), 5, bug, expected);
+    }
+
+    // A server that does not campaign during a write cannot advertise it.
+    let bug = "candidate_advertises_unwritten_entries";
+    let unpatched = format!("{bug},-candidate_while_appending");
+    check_patch(&schedule(bug), 5, &unpatched, "m.mlastLogIndex).voters");
+
+    // Without its patch, this bug would end the process.
+    let rollback = schedule("rollback_to_compacted_members");
+    assert_eq!(signature_with_patches(&rollback, 5, "all"), None);
+}
+
+#[test]
+fn patches_correct_the_findings() {
+    if !is_built(IS_BUILT, "C-Raft") {
+        return;
+    }
+
+    for (bug, nodes, expected) in [
+        ("change_before_first_commit", 4, "ChangeMembers"),
+        ("first_entry_after_snapshot", 3, "RAFT_UNAVAILABLE"),
+        ("pre_vote_refusal_hides_term", 3, "MembersCatchUp"),
+        ("promoted_server_does_not_vote", 3, "MembersCatchUp"),
+    ] {
+        check_patch(
+            &schedule("tests/findings/c_raft", bug),
+            nodes,
+            bug,
+            expected,
+        );
     }
 }
