@@ -73,6 +73,9 @@ Replicas(l) == LET roles == LatestRoles(l) IN roles.voters \cup roles.standbys
 \* Whether server i must receive the log. A leader stops sending to it as soon as its own log says so.
 CRaftIsMember(i) == i \in Replicas(committed) /\ \A j \in Server : state[j] = "Leader" => i \in Replicas(log[j])
 
+\* A server can lead before its promotion is committed. A leader that has lost its quorum steps down.
+CRaftServingNodes == Server
+
 CRaftKeepsMembers == \A i \in Server : LastChange(log[i], Len(log[i])) = 0
 
 =============================================================================
