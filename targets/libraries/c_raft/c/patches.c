@@ -10,7 +10,7 @@ enum bug {
     CANDIDATE_ADVERTISES_UNWRITTEN_ENTRIES,
     CANDIDATE_WHILE_APPENDING,
     CANDIDATE_WHILE_INSTALLING,
-    FIRST_ENTRY_AFTER_SNAPSHOT,
+    REQUEST_STARTS_IN_SNAPSHOT,
     SNAPSHOT_IGNORED_FOR_LATER_TERM,
     SNAPSHOT_HAS_UNCOMMITTED_MEMBERS,
     SNAPSHOT_LEAVES_CHANGE_PENDING,
@@ -31,7 +31,7 @@ static const char *const names[BUGS] = {
     "candidate_advertises_unwritten_entries",
     "candidate_while_appending",
     "candidate_while_installing",
-    "first_entry_after_snapshot",
+    "request_starts_in_snapshot",
     "snapshot_ignored_for_later_term",
     "snapshot_has_uncommitted_members",
     "snapshot_leaves_change_pending",
@@ -55,6 +55,11 @@ int patch_enable(mf_system *s, const char *name, size_t length) {
 
 static int is_patched(const node *n, enum bug bug) {
     return n->system->patches >> bug & 1;
+}
+
+/* Returns whether the server no longer knows the term of an entry. */
+static int is_compacted(const node *n, uint64_t index) {
+    return index <= n->raft.log.offset && index < n->raft.log.snapshot.last_index;
 }
 
 /* ---- Membership ---- */
@@ -97,9 +102,9 @@ int patch_refuses_change(const node *n) {
 
 /* Returns whether the server will accept an AppendRequest that replaces the entry at an index. */
 static int replaces_entry(const node *n, const rt_message *m, uint64_t index) {
-    int is_compacted = m->index < n->raft.log.offset ||
-                       (m->index == n->raft.log.offset && m->index != n->raft.log.snapshot.last_index);
-    if (m->term < n->raft.current_term || disk_is_writing(n, INSTALL_SNAPSHOT) || is_compacted ||
+    if (m->term < n->raft.current_term || disk_is_writing(n, INSTALL_SNAPSHOT))
+        return 0;
+    if (is_compacted(n, m->index) ||
         rt_term_at(&n->disk.log, m->index) != m->before)
         return 0;
 
@@ -137,18 +142,18 @@ void patch_tick(node *n) {
 
 /* ---- Messages ---- */
 
-/* Returns whether an AppendRequest starts with entry 1, which the server has compacted. */
-static int repeats_first_entry(const node *n, const rt_message *m) {
-    return is_patched(n, FIRST_ENTRY_AFTER_SNAPSHOT) && m->kind == RT_APPEND_REQUEST &&
-           m->index == 0 && m->term >= n->raft.current_term && n->raft.log.offset > 0;
+/* Returns whether the server would stumble over the first entries of an AppendRequest. */
+static int starts_in_snapshot(const node *n, const rt_message *m) {
+    return is_patched(n, REQUEST_STARTS_IN_SNAPSHOT) && m->kind == RT_APPEND_REQUEST &&
+           m->term >= n->raft.current_term && is_compacted(n, m->index);
 }
 
-static rt_message without_compacted_entries(const node *n, rt_message m) {
-    uint32_t compacted = (uint32_t)n->raft.log.snapshot.last_index;
-    m.index = compacted;
-    m.before = rt_entries(&n->system->cluster, &m)[compacted - 1].term;
-    m.first += compacted;
-    m.count -= compacted;
+static rt_message after_snapshot(const node *n, rt_message m) {
+    uint32_t skipped = (uint32_t)(n->raft.log.snapshot.last_index - m.index);
+    m.before = rt_entries(&n->system->cluster, &m)[skipped - 1].term;
+    m.index += skipped;
+    m.first += skipped;
+    m.count -= skipped;
     return m;
 }
 
@@ -157,10 +162,8 @@ int patch_ignores(const node *n, const rt_message *m) {
 
     if (m->kind == RT_TIMEOUT_NOW)
         return must_remain_follower(n);
-    if (repeats_first_entry(n, m))
-        return m->count < r->log.snapshot.last_index;
-    if (m->kind == RT_APPEND_REQUEST && m->index == 0 && m->term < r->current_term)
-        return is_patched(n, REFUSAL_READS_AS_SUCCESS);
+    if (starts_in_snapshot(n, m))
+        return m->index + m->count < r->log.snapshot.last_index;
 
     if (m->kind == RT_VOTE_REQUEST && !m->pre && r->transfer && r->transfer->id == m->from + 1u) {
         int has_voted = m->term == r->current_term && r->voted_for != 0;
@@ -200,8 +203,8 @@ static void receive_as_voter(node *n, struct raft_message *m) {
 }
 
 void patch_receive(node *n, rt_message m) {
-    if (repeats_first_entry(n, &m))
-        m = without_compacted_entries(n, m);
+    if (starts_in_snapshot(n, &m))
+        m = after_snapshot(n, m);
 
     if (is_patched(n, RESTART_COMMITS_MEMBERS) && m.kind == RT_APPEND_REQUEST)
         prepare_rollback(n);
@@ -214,6 +217,10 @@ void patch_receive(node *n, rt_message m) {
                           rt_term_at(&n->disk.log, m.index) > m.before;
     int asks_non_voter =
         m.kind == RT_VOTE_REQUEST && role_of(roles_of(&n->raft.configuration), n->id) != RT_VOTER;
+
+    /* The library cannot express a refusal of index 0, so it gets one that matches no request. */
+    if (m.kind == RT_APPEND_RESPONSE && !m.yes && m.index == 0)
+        m.index = UINT64_MAX;
 
     struct raft_message message = library_message(n, &m);
     if (is_patched(n, OLD_TERM_COMMITTED) && may_commit_old_term)
@@ -230,9 +237,18 @@ static int patch_acknowledgement(const node *n, rt_message *m) {
     const rt_message *request = &n->input;
     int is_after_write = n->held != RT_NONE;
 
-    /* Without a write, this is a refusal that looks like a success. */
-    if (m->term != request->term)
-        return !(is_after_write && is_patched(n, ACKNOWLEDGEMENT_REACHES_NEXT_LEADER));
+    if (m->term != request->term && is_after_write)
+        return !is_patched(n, ACKNOWLEDGEMENT_REACHES_NEXT_LEADER);
+
+    /* This is a refusal that looks like a success. */
+    if (m->term != request->term) {
+        if (is_patched(n, REFUSAL_READS_AS_SUCCESS)) {
+            m->yes = 0;
+            m->hint = m->index;
+            m->index = 0;
+        }
+        return 1;
+    }
 
     uint64_t vouched = request->index + request->count;
     if (is_patched(n, SUCCESS_ECHOES_LAST_INDEX) && m->index > vouched)

@@ -46,7 +46,7 @@ const PATCHES: &[&str] = &[
     "candidate_advertises_unwritten_entries",
     "candidate_while_appending",
     "candidate_while_installing",
-    "first_entry_after_snapshot",
+    "request_starts_in_snapshot",
     "snapshot_ignored_for_later_term",
     "snapshot_has_uncommitted_members",
     "snapshot_leaves_change_pending",

@@ -194,9 +194,12 @@ fn patches_correct_the_findings() {
         return;
     }
 
+    let stall = schedule("tests/findings/c_raft", "older_snapshot_repeats");
+    check_patch(&stall, 3, "request_starts_in_snapshot", "liveness: ");
+
     for (bug, nodes, expected) in [
         ("change_before_first_commit", 4, "ChangeMembers"),
-        ("first_entry_after_snapshot", 3, "RAFT_UNAVAILABLE"),
+        ("request_starts_in_snapshot", 3, "RAFT_UNAVAILABLE"),
         ("pre_vote_refusal_hides_term", 3, "MembersCatchUp"),
         ("promoted_server_does_not_vote", 3, "MembersCatchUp"),
     ] {
