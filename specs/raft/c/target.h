@@ -67,9 +67,9 @@ enum rt_kind {
 
 typedef struct rt_message {
     uint8_t kind, from, to;
-    uint8_t empty; /* a reply that waits for the disk; its content is known after the sync */
-    uint8_t yes;   /* responses: whether the vote is granted or the entries are stored */
-    uint8_t pre;   /* votes: whether this is a pre-vote */
+    uint8_t empty;    /* a reply that waits for the disk; its content is known after the sync */
+    uint8_t yes;      /* responses: whether the vote is granted or the entries are stored */
+    uint8_t pre;      /* votes: whether this is a pre-vote */
     uint8_t disrupts; /* RT_VOTE_REQUEST: whether the leader has asked for the election */
     uint64_t term;
     uint64_t index;  /* the last entry of the sender or its snapshot, the entry before `entries`, or

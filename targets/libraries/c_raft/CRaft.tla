@@ -30,17 +30,16 @@ CRaftAct(i) ==
   \/ \E kept \in BOOLEAN : Crash(i, kept)
   \/ Restart(i, 1)
 
-AppendReplies(m) ==
-  {Nil, Refusal(m), Success(m, Min(Vouched(m), Stored(m.mdest))), Failure(m, m.mprevLogIndex, Len(log[m.mdest]))}
-
 CRaftReceive(m) ==
   LET i == m.mdest IN
   \/ /\ m.mtype = "VoteRequest"
      /\ \E reply \in {VoteResponse(m, TRUE), VoteResponse(m, FALSE), InOwnTerm(VoteResponse(m, FALSE))} :
           ReceiveVoteRequest(m, reply)
   \/ /\ m.mtype = "AppendRequest"
-     /\ \E reply \in AppendReplies(m), last \in {Len(log[i]), Vouched(m)}, commit \in {commitIndex[i], CommitAfter(m)} :
-          ReceiveAppendRequest(m, reply, last, commit)
+     /\ \/ ReceiveAppendRequest(m, Nil, Vouched(m), commitIndex[i])
+        \/ ReceiveAppendRequest(m, Success(m, Min(Vouched(m), Stored(i))), Len(log[i]), CommitAfter(m))
+        \/ ReceiveAppendRequest(m, Failure(m, m.mprevLogIndex, Len(log[i])), Len(log[i]), commitIndex[i])
+        \/ ReceiveAppendRequest(m, Refusal(m), Len(log[i]), commitIndex[i])
   \/ /\ m.mtype = "AppendRequest" /\ m.mterm = currentTerm[i] /\ leader[i] = m.msource
      /\ AcknowledgeEntries(m, Success(m, Vouched(m)), CommitAfter(m))
   \/ m.mtype \in {"VoteResponse", "AppendResponse"} /\ Receive(m)

@@ -85,6 +85,7 @@ ReceiveAppendRequest(m, reply, last, commit) ==
 \* valid only in the request's term. It may be missing if the server has moved on.
 AcknowledgeEntries(m, reply, commit) ==
   LET i == m.mdest IN
+  /\ Arrives(m, "AppendRequest")
   /\ reply = Nil => currentTerm[i] > m.mterm \/ state[i] # "Follower" \/ IsWriting(i)
   /\ reply # Nil => reply.mterm = m.mterm
   /\ reply # Nil => Attaches(m) /\ Merge(log[i], m.mprevLogIndex, m.mentries) = log[i] /\ Vouched(m) <= Stored(i)
@@ -137,6 +138,7 @@ HandleSnapshotRequest(m, reply, restored) ==
 \* A leader's snapshot is on the disk. All later leaders have its entries, so the answer is valid in any term.
 AcknowledgeSnapshot(m, reply, commit) ==
   LET i == m.mdest IN
+  /\ Arrives(m, "SnapshotRequest")
   /\ commit = m.mlastIndex
   /\ commit <= Stored(i)
   /\ reply = IF leader[i] \in {Nil, i} THEN Nil ELSE [InOwnTerm(Success(m, commit)) EXCEPT !.mdest = leader[i]]

@@ -172,8 +172,8 @@ int patch_enable(mf_system *s, const char *name, size_t length); /* returns 0 if
 void patch_start(node *n);
 void patch_tick(node *n);
 int patch_ignores(const node *n, const rt_message *m);
-void patch_receive(node *n, rt_message m); /* passes the message to the library */
-int patch_send(const node *n, rt_message *m);        /* returns whether to send the message */
+void patch_receive(node *n, rt_message m);    /* passes the message to the library */
+int patch_send(const node *n, rt_message *m); /* returns whether to send the message */
 void patch_installed(node *n);
 int patch_delays_snapshot(const node *n);
 int patch_refuses_change(const node *n);

@@ -143,8 +143,8 @@ static int send_message(struct raft_io *io, struct raft_io_send *request,
         return RAFT_NOCONNECTION;
     }
 
-    int fills_held_reply = n->held != RT_NONE && made.kind == RT_APPEND_RESPONSE &&
-                           made.to == c->store.at[n->held].to;
+    int fills_held_reply =
+        n->held != RT_NONE && made.kind == RT_APPEND_RESPONSE && made.to == c->store.at[n->held].to;
     if (fills_held_reply) {
         c->store.at[n->held] = made;
     } else {

@@ -1,7 +1,8 @@
 /* The steps of a server. */
 #include "c_raft.h"
 
-/* A server takes a snapshot after this many entries, and keeps this many of those that it covers. */
+/* A server takes a snapshot after this many entries, and keeps this many of those that it covers.
+ */
 enum { SNAPSHOT_EVERY = 2, TRAILING_ENTRIES = 1, NO_SNAPSHOTS = 1 << 30 };
 
 /* A leader sends a snapshot again after this many milliseconds. The default is 30 seconds. */

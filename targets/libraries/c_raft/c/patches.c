@@ -78,7 +78,8 @@ void patch_start(node *n) {
         n->raft.configuration_uncommitted_index = latest;
 }
 
-/* A rollback must return to the previous configuration, which a restarted server may not have applied. */
+/* A rollback must return to the previous configuration, which a restarted server may not have
+ * applied. */
 static void prepare_rollback(node *n) {
     uint64_t uncommitted = n->raft.configuration_uncommitted_index;
     if (uncommitted != 0 && uncommitted <= n->disk.log.last)
@@ -104,8 +105,7 @@ int patch_refuses_change(const node *n) {
 static int replaces_entry(const node *n, const rt_message *m, uint64_t index) {
     if (m->term < n->raft.current_term || disk_is_writing(n, INSTALL_SNAPSHOT))
         return 0;
-    if (is_compacted(n, m->index) ||
-        rt_term_at(&n->disk.log, m->index) != m->before)
+    if (is_compacted(n, m->index) || rt_term_at(&n->disk.log, m->index) != m->before)
         return 0;
 
     for (uint32_t i = 0; i < m->count && m->index + 1 + i <= index; i++) {
@@ -213,8 +213,8 @@ void patch_receive(node *n, rt_message m) {
 
     int may_commit_old_term = m.kind == RT_APPEND_RESPONSE && leads(n) &&
                               rt_term_at(&n->disk.log, n->raft.last_stored) < n->raft.current_term;
-    int has_later_entry = m.kind == RT_SNAPSHOT_REQUEST &&
-                          rt_term_at(&n->disk.log, m.index) > m.before;
+    int has_later_entry =
+        m.kind == RT_SNAPSHOT_REQUEST && rt_term_at(&n->disk.log, m.index) > m.before;
     int asks_non_voter =
         m.kind == RT_VOTE_REQUEST && role_of(roles_of(&n->raft.configuration), n->id) != RT_VOTER;
 
