@@ -101,7 +101,7 @@ def run_trial(bug: Bug, program: Program, seed: int, limit: float, kept: Path) -
 def is_find(bug: Bug, program: Program, signature: str, failures: Path) -> bool:
     """Returns whether the failure in a directory is due to the bug."""
     # Different bugs have the same symptoms, so the spec tells which step first went wrong.
-    if program.with_spec and not bug.changes:
+    if program.with_spec and any(bug.signatures):
         return any(map(bug.has_signature, replayed_signatures(program.with_spec, failures)))
 
     return (
