@@ -74,7 +74,8 @@ class Bug:
 
     def labels(self) -> set[str]:
         """Returns the words that select this bug on the command line."""
-        return {self.name, self.group, self.target, self.version} - {None}
+        labels = {self.name, self.group, self.target, self.version}
+        return (labels | {self.group and f"{self.group}/{self.target}"}) - {None}
 
 
 def read(name: str) -> list[Bug]:
@@ -98,7 +99,12 @@ def adapters() -> dict[str, dict]:
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     add("list", choices=LISTS, help="the list of bugs")
-    add("names", nargs="*", metavar="NAME", help="bugs, groups, targets or versions [default: all]")
+    add(
+        "names",
+        nargs="*",
+        metavar="NAME",
+        help="bugs, versions, groups, targets, or GROUP/TARGET [default: all]",
+    )
     add("--fixed", action="store_true", help="use the versions that have a fix")
     add("--binaries", type=Path, metavar="DIRECTORY", help="use prebuilt binaries")
 
