@@ -42,9 +42,15 @@ impl Running {
     pub fn handle(&mut self, input: Input, cx: &mut Context<'_, RaftNode>) {
         self.raft.mut_store().is_slow = self.is_leader() && cx.decide(SLOW_READ);
 
+        // A leader's messages need not wait for this sync, so the spec must see the sync before them.
+        let inbox = match input {
+            Input::Synced(_) if self.is_leader() => Vec::new(),
+            _ => std::mem::take(&mut self.inbox),
+        };
+
         // Unless this is the sync itself, the node goes on while its disk is busy.
         let is_busy = match input {
-            Input::Synced(durable_writes) if self.inbox.is_empty() => {
+            Input::Synced(durable_writes) if inbox.is_empty() => {
                 self.pending.split(durable_writes).1 > 0
             }
             _ => !self.pending.is_empty(),
@@ -55,7 +61,7 @@ impl Running {
         }
 
         let mut reported = Reported::default();
-        for message in std::mem::take(&mut self.inbox) {
+        for message in inbox {
             let step = self.step(Input::Message(message));
             reported = self.report_before_ready(step, &reported, cx);
         }

@@ -101,6 +101,13 @@ fn one_step_appends_a_proposal_and_ends_a_joint_consensus() {
     assert_eq!(signature(&write, &["oracles=all"]), None);
 }
 
+/// A single voter has a message in its batch when the term of its election becomes durable.
+#[test]
+fn a_new_leader_answers_its_batch_after_the_sync() {
+    let schedule = include_str!("batch_before_term.txt");
+    assert_eq!(signature(schedule, &["nodes=5"]), None);
+}
+
 /// Checks that a schedule fails with an injected bug, and only then.
 #[track_caller]
 fn check_injected(bug: &str, option: &str, schedule: &str, expected: &str) {
