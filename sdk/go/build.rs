@@ -18,6 +18,7 @@ const ORDER_PACKAGE: &str = "modelfuzz/order";
 fn main() {
     println!("cargo:rerun-if-changed=../../../sdk/go");
     println!("cargo:rerun-if-env-changed=PATH");
+    println!("cargo:rerun-if-env-changed=GOFLAGS");
     println!("cargo:rustc-check-cfg=cfg(go)");
 
     // Fall back to the Go toolchain that `.ci/setup` installs.

@@ -123,7 +123,7 @@ func mistake(format string, values ...any) string {
 }
 
 // Succeed reports the result of the call with this number. See [Encode] for the supported types.
-// The client receives the result once all of the node's earlier writes are durable.
+// The client receives the result once every [Write] that has returned is durable.
 //
 // Any node may report an outcome at any later time, and the first success or failure wins. If none
 // is reported, the outcome is unknown, so a node that crashes need not report anything.

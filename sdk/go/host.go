@@ -20,12 +20,8 @@ func hostSend(
 //go:noescape
 func hostEvent(bytes unsafe.Pointer, length uint32)
 
-//go:wasmimport modelfuzz write
-//go:noescape
-func hostWrite(bytes unsafe.Pointer, length uint32)
-
-// Send sends a message to another node. The message is held back until all of the sender's earlier
-// writes are durable.
+// Send sends a message to another node. The message is held back until every [Write] that has
+// returned is durable.
 func Send(to int, message Message) {
 	if to == self || to < 0 || to >= nodeCount {
 		panic(fmt.Sprintf(
@@ -49,11 +45,6 @@ func Event(name string, fields ...any) {
 // SetState("term", 2, "votedFor", ID(0)). Once all goroutines are blocked, modelfuzz searches for
 // spec steps that lead to the latest state. [Observer.Settled] is a good place to call it.
 func SetState(fields ...any) { Event("observe State", fields...) }
-
-// Write appends a record to the node's disk. If the node crashes before the disk is synced, the
-// record is lost, along with everything that the node did afterwards. From the node's point of
-// view, the write is complete when Write returns.
-func Write(record []byte) { hostWrite(address(record), uint32(len(record))) }
 
 var (
 	// seen holds the assertion outcomes since the program started. Each is reported only once, so
@@ -88,6 +79,8 @@ var (
 	self, nodeCount int
 	// buffer receives messages and the disk from the host.
 	buffer []byte
+	// steps counts the host's calls that have returned.
+	steps int
 )
 
 //go:wasmexport mf_buffer
@@ -200,6 +193,7 @@ func settle(sleep time.Duration) (accepts uint32) {
 	}
 
 	reportAssertions()
+	steps++
 	return accepts
 }
 

@@ -10,11 +10,12 @@ use super::template::fill;
 pub const GO_VERSION: &str = "1.26";
 
 /// The files of the Go package `modelfuzz`.
-const PACKAGE: [(&str, &str); 8] = [
+const PACKAGE: [(&str, &str); 9] = [
     ("call.go", include_str!("../../sdk/go/call.go")),
     ("node.go", include_str!("../../sdk/go/node.go")),
     ("value.go", include_str!("../../sdk/go/value.go")),
     ("host.go", include_str!("../../sdk/go/host.go")),
+    ("disk.go", include_str!("../../sdk/go/disk.go")),
     ("memory.go", include_str!("../../sdk/go/memory.go")),
     (
         "order_default.go",

@@ -25,6 +25,7 @@ struct Calls {
     receive: TypedFunc<(u32, u32), u32>,
     tick: TypedFunc<(), u32>,
     timeout: TypedFunc<(), u32>,
+    written: TypedFunc<(), u32>,
     declare: TypedFunc<(), u32>,
     call: TypedFunc<(u64, u32), u32>,
 }
@@ -47,6 +48,8 @@ pub(crate) enum Call<'a> {
     Tick,
     /// The node's timer fires.
     Timeout,
+    /// The oldest write that a goroutine waits for is durable.
+    Written,
 }
 
 /// An instance of a program.
@@ -167,6 +170,15 @@ impl Machine {
             .map_err(|error| self.store.data().explain(&error))
     }
 
+    /// Like [`Machine::call`], but each write blocks its goroutine until a [`Call::Written`].
+    pub(crate) fn call_with_slow_disk(&mut self, call: Call<'_>) -> Result<u32, String> {
+        self.store.data_mut().blocks_writes = true;
+        let result = self.call(call);
+
+        self.store.data_mut().blocks_writes = false;
+        result
+    }
+
     fn try_call(&mut self, call: Call<'_>) -> wasmtime::Result<u32> {
         match call {
             Call::Start {
@@ -195,6 +207,7 @@ impl Machine {
             }
             Call::Tick => self.calls.tick.call(&mut self.store, ()),
             Call::Timeout => self.calls.timeout.call(&mut self.store, ()),
+            Call::Written => self.calls.written.call(&mut self.store, ()),
         }
     }
 
@@ -359,6 +372,7 @@ impl Calls {
             receive: function(instance, store, "mf_receive")?,
             tick: function(instance, store, "mf_tick")?,
             timeout: function(instance, store, "mf_timeout")?,
+            written: function(instance, store, "mf_written")?,
             declare: function(instance, store, "mf_declare")?,
             call: function(instance, store, "mf_call")?,
         })

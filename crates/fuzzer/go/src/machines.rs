@@ -7,8 +7,8 @@ use modelfuzz_core::TargetError;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::Operations;
 use modelfuzz_core::system::System;
-use modelfuzz_simulator::NODES;
 use modelfuzz_simulator::foreign::ForeignCode;
+use modelfuzz_simulator::{Faults, NODES};
 
 use crate::machine::{Call, Machine, Snapshot};
 use crate::node::{Disk, find_mistake};
@@ -67,7 +67,8 @@ pub(crate) fn cluster(
     nodes: u8,
     options: &BTreeMap<String, String>,
 ) -> Result<Box<dyn System>, TargetError> {
-    let operations = program.declaration()?.operations();
+    let declaration = program.declaration()?;
+    let operations = declaration.operations();
     if operations.len() > MAX_OPERATIONS {
         return Err(format!(
             "the Go program declares {} operations: expected at most {MAX_OPERATIONS}",
@@ -104,7 +105,10 @@ pub(crate) fn cluster(
         slots: RefCell::new(slots.collect()),
         operations: operations.clone(),
     };
-    Ok(Box::new(GoSystem::new(nodes, machines, operations)?))
+
+    let faults = Faults::foreign(declaration.has_slow_disks);
+    let system = GoSystem::new(nodes, machines, operations, faults)?;
+    Ok(Box::new(system))
 }
 
 /// Starts a new node, and saves its state.

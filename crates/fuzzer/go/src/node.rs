@@ -36,6 +36,24 @@ pub(crate) struct Message {
     content: Rc<[u8]>,
 }
 
+impl Message {
+    fn new(body: Vec<u8>, content: Vec<u8>) -> Message {
+        Message {
+            body: body.into(),
+            content: content.into(),
+        }
+    }
+}
+
+/// What `modelfuzz.Write` does during a call.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Writes {
+    /// It returns at once, and the node's later effects wait for the disk.
+    Return,
+    /// It blocks its goroutine, and the effects of other goroutines do not wait.
+    Block,
+}
+
 /// A node that runs a Go program.
 pub(crate) struct GoNode {
     id: NodeId,
@@ -47,6 +65,9 @@ pub(crate) struct GoNode {
     calls: usize,
     /// The events to report after the next sync.
     unsynced_events: Vec<Event>,
+    /// The number of writes that goroutines are blocked on. If there are any, they are the only
+    /// pending writes.
+    blocked_writes: u64,
     /// The last value passed to `modelfuzz.SetState`.
     state: Option<Value>,
     /// Why the program terminated.
@@ -66,6 +87,7 @@ impl GoNode {
     pub(crate) fn hooks() -> Hooks<Self> {
         Hooks {
             owner: Owner::Modelfuzz,
+            waits_for_disk: |node| node.blocked_writes > 0,
             state: |node| node.state.clone(),
             ..Hooks::default()
         }
@@ -79,6 +101,7 @@ impl GoNode {
             accepts: 0,
             calls: 0,
             unsynced_events: Vec::new(),
+            blocked_writes: 0,
             state: None,
             ended: None,
         };
@@ -100,17 +123,39 @@ impl GoNode {
             let disk = cx.disk().contents();
             let (mut machine, result) = self.machines.restart(self.id, nodes, disk)?;
 
-            self.process(result, machine.take_records(), cx);
+            self.process(result, machine.take_records(), Writes::Return, cx);
             self.running = Running::Restarted(machine);
         } else {
             let started = self.machines.first(self.id);
-            self.process(Ok(started.accepts), started.records.clone(), cx);
+            let records = started.records.clone();
+            self.process(Ok(started.accepts), records, Writes::Return, cx);
             self.running = Running::First(started);
         }
         Ok(())
     }
 
+    /// Passes an input to the program.
     fn run(&mut self, call: Call<'_>, cx: &mut Context<'_, GoNode>) {
+        // Even a slow disk must complete the writes that the program believes to be durable.
+        if self.blocked_writes == 0 && cx.disk().is_dirty() {
+            cx.disk().sync();
+            self.synced(cx);
+        }
+
+        let writes = self.next_writes(cx);
+        self.run_with(call, writes, cx);
+    }
+
+    fn next_writes(&self, cx: &Context<'_, GoNode>) -> Writes {
+        // Writes complete in order, so none can return before an earlier one.
+        if cx.is_disk_slow() || self.blocked_writes > 0 {
+            Writes::Block
+        } else {
+            Writes::Return
+        }
+    }
+
+    fn run_with(&mut self, call: Call<'_>, writes: Writes, cx: &mut Context<'_, GoNode>) {
         let Some(machine) = self.running.machine() else {
             return;
         };
@@ -118,9 +163,33 @@ impl GoNode {
             return;
         }
 
-        let result = machine.call(call);
+        let result = match writes {
+            Writes::Return => machine.call(call),
+            Writes::Block => machine.call_with_slow_disk(call),
+        };
         let records = machine.take_records();
-        self.process(result, records, cx);
+        self.process(result, records, writes, cx);
+    }
+
+    /// Lets the program go on after writes have become durable. With `only_block`, its further
+    /// writes block even if the disk is no longer slow.
+    fn resume(&mut self, only_block: bool, cx: &mut Context<'_, GoNode>) {
+        for event in self.unsynced_events.drain(..) {
+            cx.emit(event);
+        }
+
+        // One goroutine wakes at a time, so that they see their writes complete in order.
+        let pending = cx.disk().writes() - cx.disk().durable_writes();
+        for _ in pending..self.blocked_writes {
+            self.blocked_writes -= 1;
+
+            let writes = if only_block {
+                Writes::Block
+            } else {
+                self.next_writes(cx)
+            };
+            self.run_with(Call::Written, writes, cx);
+        }
     }
 
     fn emit(&mut self, event: Event, cx: &mut Context<'_, GoNode>) {
@@ -134,15 +203,11 @@ impl GoNode {
     }
 
     /// Processes the result of a call.
-    ///
-    /// From the program's point of view, writes are synced one at a time. A crash can therefore
-    /// fall between two writes, and whatever follows a write becomes visible only once that write
-    /// is durable. A call's first few writes are synced immediately; how many varies from call to
-    /// call, and the last write is always left pending.
     fn process(
         &mut self,
         result: Result<u32, String>,
         records: Vec<Record>,
+        writes: Writes,
         cx: &mut Context<'_, GoNode>,
     ) {
         self.calls += 1;
@@ -162,6 +227,43 @@ impl GoNode {
             }
         }
 
+        match writes {
+            Writes::Return => self.hold_back_effects(records, cx),
+            Writes::Block => self.pass_on_effects(records, cx),
+        }
+    }
+
+    /// Applies the effects of a call whose writes have blocked. None of them depends on a pending
+    /// write.
+    fn pass_on_effects(&mut self, records: Vec<Record>, cx: &mut Context<'_, GoNode>) {
+        // A crash can keep a write that no reported state has shown.
+        if self.state.is_some() {
+            cx.report_setup_error(
+                "the adapter declares `disks slow` and calls modelfuzz.SetState\n\
+                 help: report events instead, or remove the declaration",
+            );
+        }
+
+        for record in records {
+            match record {
+                Record::Event(event) if event.name == STATE_EVENT => {}
+                Record::Event(event) => cx.emit(event),
+                Record::Send { to, body, content } => cx.send(to, Message::new(body, content)),
+                Record::Write(record) => {
+                    cx.disk().write(record.into());
+                    self.blocked_writes += 1;
+                }
+            }
+        }
+    }
+
+    /// Applies the effects of a call whose writes have returned at once.
+    ///
+    /// From the program's point of view, writes are synced one at a time. A crash can therefore
+    /// fall between two writes, and whatever follows a write becomes visible only once that write
+    /// is durable. A call's first few writes are synced immediately; how many varies from call to
+    /// call, and the last write is always left pending.
+    fn hold_back_effects(&mut self, records: Vec<Record>, cx: &mut Context<'_, GoNode>) {
         let writes = records
             .iter()
             .filter(|record| matches!(record, Record::Write(_)))
@@ -177,13 +279,7 @@ impl GoNode {
                 Record::Event(event) if event.name == STATE_EVENT => {}
                 Record::Event(event) => self.emit(event, cx),
                 Record::Send { to, body, content } => {
-                    cx.send_after_sync(
-                        to,
-                        Message {
-                            body: body.into(),
-                            content: content.into(),
-                        },
-                    );
+                    cx.send_after_sync(to, Message::new(body, content));
                 }
                 Record::Write(record) => {
                     cx.disk().write(record.into());
@@ -237,15 +333,14 @@ impl Node for GoNode {
     }
 
     fn synced(&mut self, cx: &mut Context<'_, GoNode>) {
-        for event in self.unsynced_events.drain(..) {
-            cx.emit(event);
-        }
+        self.resume(false, cx);
     }
 
-    /// If the writes reached the disk, the effects that followed them also happened.
+    /// If the writes reached the disk, the effects that followed them also happened. Blocked
+    /// goroutines run until their next write, which the crash loses.
     fn crash(mut self, unsynced: Unsynced, cx: &mut Context<'_, GoNode>) {
         if unsynced == Unsynced::Kept {
-            self.synced(cx);
+            self.resume(true, cx);
         }
     }
 
@@ -270,6 +365,7 @@ pub(crate) struct SavedNode {
     accepts: u32,
     calls: usize,
     unsynced_events: Vec<Event>,
+    blocked_writes: u64,
     state: Option<Value>,
     ended: Option<String>,
 }
@@ -285,6 +381,7 @@ impl Restorable for GoNode {
             accepts: self.accepts,
             calls: self.calls,
             unsynced_events: self.unsynced_events.clone(),
+            blocked_writes: self.blocked_writes,
             state: self.state.clone(),
             ended: self.ended.clone(),
         }
@@ -299,6 +396,7 @@ impl Restorable for GoNode {
             accepts: saved.accepts,
             calls: saved.calls,
             unsynced_events: saved.unsynced_events.clone(),
+            blocked_writes: saved.blocked_writes,
             state: saved.state.clone(),
             ended: saved.ended.clone(),
         }

@@ -8,7 +8,7 @@ use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::system::{Applied, Movement, PendingLinks, Status, System};
 use modelfuzz_core::trace::Trace;
 use modelfuzz_core::{CheckError, TargetError};
-use modelfuzz_simulator::{Cluster, Snapshot};
+use modelfuzz_simulator::{Cluster, Faults, Snapshot};
 
 use crate::machines::{Crashes, Machines};
 use crate::node::GoNode;
@@ -39,6 +39,7 @@ impl GoSystem {
         nodes: u8,
         machines: Machines,
         operations: Operations,
+        faults: Faults,
     ) -> Result<GoSystem, TargetError> {
         let machines = Rc::new(machines);
         let shared = Rc::clone(&machines);
@@ -50,7 +51,7 @@ impl GoSystem {
         cluster.reset(&mut Trace::new());
 
         Ok(GoSystem {
-            cluster: cluster.with_operations(operations),
+            cluster: cluster.with_operations(operations).with_faults(faults),
             machines,
             choices: 0,
             saved: None,

@@ -40,6 +40,8 @@ pub(crate) struct World {
     pub panic: Vec<u8>,
     /// The number of clock reads since the program last blocked.
     pub clock_reads: u32,
+    /// Whether a goroutine that writes in this call must wait until the write is durable.
+    pub blocks_writes: bool,
 }
 
 /// A machine's initial wall-clock time, in nanoseconds since the Unix epoch.
@@ -173,11 +175,12 @@ fn report_event(mut caller: Caller<'_>, at: u32, length: u32) -> Result<()> {
     Ok(())
 }
 
-fn write_record(mut caller: Caller<'_>, at: u32, length: u32) -> Result<()> {
+/// Returns 1 if the goroutine must wait for the write.
+fn write_record(mut caller: Caller<'_>, at: u32, length: u32) -> Result<u32> {
     let (memory, world) = parts(&mut caller)?;
     let record = slice(memory, at, length)?.to_vec();
     world.records.push(Record::Write(record));
-    Ok(())
+    Ok(world.blocks_writes.into())
 }
 
 fn args_sizes_get(mut caller: Caller<'_>, count_to: u32, size_to: u32) -> Result<i32> {

@@ -310,7 +310,7 @@ impl<N: Node> Cluster<N> {
 
     /// Syncs a node's disk until this many writes are durable. A slow disk completes the writes of one step
     /// at a time. Each sync releases the messages that were waiting for it.
-    fn sync_up_to(&mut self, id: NodeId, writes: u64, trace: &mut Trace) {
+    pub(crate) fn sync_up_to(&mut self, id: NodeId, writes: u64, trace: &mut Trace) {
         while self.hosts[id.index()].disk.durable_writes() < writes {
             let host = &mut self.hosts[id.index()];
             if !host.disk.is_dirty() {

@@ -112,6 +112,12 @@ impl LastingFaults {
 }
 
 impl<N: Node> Context<'_, N> {
+    /// Returns whether the node's next input will come before its disk is synced.
+    #[doc(hidden)]
+    pub fn is_disk_slow(&self) -> bool {
+        self.faults.early_inputs > 0
+    }
+
     /// Lets the schedule make a decision that would depend on chance or timing in production.
     ///
     /// The result is usually `false`, so use `true` for the unusual case:

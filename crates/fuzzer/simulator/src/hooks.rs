@@ -15,6 +15,9 @@ pub struct Hooks<N: Node> {
     /// Whether the node simulates TCP. If so, it is told about network changes, and can close its
     /// connections in [`Node::crash`].
     pub has_kernel: bool,
+    /// Returns whether part of the node is blocked on a write. If so, a `timeout` choice only
+    /// completes the oldest pending writes.
+    pub waits_for_disk: fn(&N) -> bool,
     /// Returns the node's state, or `None` if it cannot be observed right now.
     pub state: fn(&N) -> Option<Value>,
     /// Returns whether the network may clone a message.
@@ -33,6 +36,7 @@ impl<N: Node> Default for Hooks<N> {
             owner: Owner::System,
             skips_silent_timers: false,
             has_kernel: false,
+            waits_for_disk: |_| false,
             state: |node| Some(Value::from_serde(&node.state())),
             can_duplicate: |_| true,
             lost: |_, _, _| {},

@@ -18,7 +18,11 @@ impl<N: Node> Cluster<N> {
         let id = self.pick_node(node, |_| true)?;
         let mut has_effect = self.hosts[id.index()].disk.is_dirty();
 
-        if has_effect && self.clock.has_timer(id) {
+        if self.fulfils(id, self.hooks.waits_for_disk) {
+            // No message is waiting for these writes, so nothing else could complete only some.
+            let oldest = self.hosts[id.index()].disk.durable_writes() + 1;
+            self.sync_up_to(id, oldest, trace);
+        } else if has_effect && self.clock.has_timer(id) {
             // It must be possible to sync without jumping ahead to a distant timer.
             self.sync_until_clean(id, trace);
         } else if self.hooks.skips_silent_timers && self.clock.has_timer(id) {
