@@ -12,7 +12,7 @@
 EXTENDS RaftEvents
 
 \* On first boot, the log lists the members.
-HashicorpInitialLog == <<[term |-> 1, value |-> 0, members |-> Server]>>
+HashicorpInitialLog == <<[term |-> 1, value |-> 0, members |-> Server, nonVoters |-> {}]>>
 
 -----------------------------------------------------------------------------
 \* Terms and roles.
@@ -48,27 +48,40 @@ Campaign(i) ==
 -----------------------------------------------------------------------------
 \* Votes.
 
-\* Candidate i votes for itself. A server that is not a member does not, but it can still be asked to start an election.
+\* The servers that voted for candidate i in its term. `votesGranted` also contains pre-votes.
+Voters(i) ==
+  {j \in votesGranted[i] :
+     IF j = i THEN votedFor[i] = i
+     ELSE [mtype |-> "VoteResponse", mterm |-> currentTerm[i], msource |-> j, mdest |-> i, mgranted |-> TRUE] \in messages}
+
+\* Whether server i takes server j for a voter, and for a member of any kind. Configurations with membership changes
+\* replace both operators.
+HasVote(i, j) == TRUE
+IsKnown(i, j) == TRUE
+
+\* Candidate i votes for itself. A server that is not a voter does not, but it can still be asked to start an election.
+\* If its disk is slow, other votes may arrive first.
 VoteForItself(i) ==
   /\ state[i] = "Candidate"
   /\ votedFor[i] = Nil
   /\ votedFor' = [votedFor EXCEPT ![i] = i]
-  /\ votesGranted' = [votesGranted EXCEPT ![i] = {i}]
+  /\ votesGranted' = [votesGranted EXCEPT ![i] = Voters(i) \cup {i}]
   /\ UNCHANGED <<currentTerm, roleVars, votesRefused, leaderVars, logVars, networkVars, durable>>
 
-\* Candidate i asks another server for its vote.
+\* Candidate i asks another server for its vote. The request can leave after the election has ended.
 SendVoteRequest(i, m) ==
-  /\ m.mterm = currentTerm[i] => m = PaperVoteRequest(i, m.mdest, currentTerm[i])
+  /\ m.mterm = currentTerm[i] /\ state[i] = "Candidate" => m = PaperVoteRequest(i, m.mdest, currentTerm[i])
   /\ m.mterm <= currentTerm[i]
   /\ messages' = messages \cup {m}
   /\ UNCHANGED <<termVars, roleVars, candidateVars, leaderVars, logVars, outbox, durable>>
 
-\* Server i votes for the sender of m.
+\* Server i votes for the sender of m. Unlike Raft, the library elects only those that it knows as voters.
 StoreVote(i, m) ==
   /\ Arrives(m, "VoteRequest")
   /\ m.mdest = i
   /\ m.mterm = currentTerm[i]
   /\ votedFor[i] = Nil
+  /\ HasVote(i, m.msource)
   /\ IsUpToDate(m.mlastLogTerm, m.mlastLogIndex, log[i])
   /\ votedFor' = [votedFor EXCEPT ![i] = m.msource]
   /\ UNCHANGED <<currentTerm, roleVars, candidateVars, leaderVars, logVars, networkVars, durable>>
@@ -76,10 +89,12 @@ StoreVote(i, m) ==
 \* A server's answer contains its own term.
 HashicorpVoteResponse(m, granted) == [PaperVoteResponse(m, granted) EXCEPT !.mterm = currentTerm[m.mdest]]
 
-\* A server may refuse any request. It grants its vote only after it has stored it.
+\* A server may refuse any request. It grants its vote only after it has stored it. It must adopt a later term (Figure 2),
+\* unless it knows a leader or the sender is not a member.
 HashicorpHandleVoteRequest(m, reply, held) ==
   /\ ~held
   /\ Arrives(m, "VoteRequest")
+  /\ m.mterm > currentTerm[m.mdest] => leader[m.mdest] # Nil \/ ~IsKnown(m.mdest, m.msource)
   /\ \/ reply = HashicorpVoteResponse(m, FALSE)
      \/ /\ reply = HashicorpVoteResponse(m, TRUE)
         /\ m.mterm = currentTerm[m.mdest]
@@ -95,12 +110,6 @@ HashicorpHandleVoteResponse(m) ==
                      ELSE votesGranted
   /\ UNCHANGED <<termVars, roleVars, votesRefused, leaderVars, logVars, networkVars, durable>>
 
-\* The servers that voted for candidate i in its term. `votesGranted` also contains pre-votes.
-Voters(i) ==
-  {j \in votesGranted[i] :
-     IF j = i THEN votedFor[i] = i
-     ELSE [mtype |-> "VoteResponse", mterm |-> currentTerm[i], msource |-> j, mdest |-> i, mgranted |-> TRUE] \in messages}
-
 \* A quorum voted for candidate i. The new leader's first entry is a separate step.
 HashicorpBecomeLeader(i) ==
   /\ state[i] = "Candidate"
@@ -110,10 +119,12 @@ HashicorpBecomeLeader(i) ==
   /\ UNCHANGED <<termVars, votesRefused, leaderVars, commitIndex, committed, networkVars, durable>>
 
 -----------------------------------------------------------------------------
-\* Pre-votes change no term and no vote. A candidate that has the pre-votes of a quorum may start an election.
+\* Pre-votes change no term, no vote and no election timer. A candidate that has the pre-votes of a quorum may start an
+\* election.
 
-HandlePreVoteRequest(m, reply, held) ==
+HandlePreVoteRequest(m, reply, resetsTimer) ==
   /\ state[m.mdest] # "Down"
+  /\ ~resetsTimer
   /\ reply.mgranted => m.mterm >= currentTerm[m.mdest] /\ IsUpToDate(m.mlastLogTerm, m.mlastLogIndex, log[m.mdest])
   /\ UNCHANGED vars
 
@@ -126,6 +137,18 @@ HandlePreVoteResponse(m) ==
 
 \* Replaces MayStartElection.
 HasPreVotes(i) == QuorumOf(i, votesGranted[i] \cup {i})
+
+-----------------------------------------------------------------------------
+\* Leadership transfers. While one is in progress, its server refuses writes, and `messages` has this record.
+Transfer(i) == [mtype |-> "Transfer", msource |-> i]
+
+BeginTransfer(i) ==
+  /\ messages' = messages \cup {Transfer(i)}
+  /\ UNCHANGED <<termVars, roleVars, candidateVars, leaderVars, logVars, outbox, durable>>
+
+EndTransfer(i) ==
+  /\ messages' = messages \ {Transfer(i)}
+  /\ UNCHANGED <<termVars, roleVars, candidateVars, leaderVars, logVars, outbox, durable>>
 
 \* Server i asks another server to start an election immediately. It may no longer be the leader.
 SendTimeoutNow(i, m) ==
@@ -143,6 +166,11 @@ HandleTimeoutNow(m) ==
 \* Replication.
 
 AppendNoOp(i) == Extend(i, NoOp(currentTerm[i]))
+
+\* Leader i stays in office, although only these servers have answered it for several lease periods.
+KeepLease(i, reached) ==
+  /\ QuorumOf(i, reached)
+  /\ UNCHANGED vars
 
 \* Server i sends log entries. Heartbeats contain no entries and no commit index. A former leader
 \* may still send requests for its old term.
@@ -213,6 +241,16 @@ LearnCommit(i, c, m) ==
   /\ commitIndex' = [commitIndex EXCEPT ![i] = c]
   /\ UNCHANGED <<termVars, roleVars, candidateVars, leaderVars, log, committed, networkVars, durable>>
 
+\* `messages` has this record from the time that server i refuses a snapshot or entries that fit its log, until it accepts
+\* entries again. The library refuses entries if it has compacted the one before them.
+Refusal(i, term) == [mtype |-> "Refusal", msource |-> i, mterm |-> term]
+
+WithRefusals(m, success) ==
+  LET refusal == Refusal(m.mdest, m.mterm) IN
+  IF ~success /\ Fits(m.mdest, m) THEN messages \cup {refusal}
+  ELSE IF success /\ m.mprevLogIndex > 0 /\ refusal \in messages THEN messages \ {refusal}
+  ELSE messages
+
 HashicorpHandleAppendRequest(m, reply, held) ==
   /\ ~held
   /\ Arrives(m, "AppendRequest")
@@ -223,7 +261,7 @@ HashicorpHandleAppendRequest(m, reply, held) ==
         /\ success => current /\ HasEntriesOf(m)
         /\ reply = HashicorpAppendResponse(m, success)
         /\ leader' = IF current THEN Set(leader, i, m.msource) ELSE leader
-  /\ messages' = messages \cup {reply}
+  /\ messages' = WithRefusals(m, reply.msuccess) \cup {reply}
   /\ UNCHANGED <<termVars, state, candidateVars, leaderVars, logVars, outbox, durable>>
 
 HashicorpHandleAppendResponse(m, next) ==
@@ -270,6 +308,7 @@ HashicorpReadDone(i, r, index) ==
 
 -----------------------------------------------------------------------------
 \* Membership changes. A server uses the members in the latest entry of its log that has members, committed or not.
+\* In an entry, `members` are the voters. The `nonVoters` only receive the log.
 
 HasMembers(entry) == "members" \in DOMAIN entry
 
@@ -278,23 +317,31 @@ LatestMembers(l) == CHOOSE k \in 1..Len(l) : HasMembers(l[k]) /\ \A later \in (k
 \* Replaces QuorumOf.
 QuorumOfMembers(i, servers) == IsQuorum(servers, log[i][LatestMembers(log[i])].members)
 
+Everyone(entry) == entry.members \cup entry.nonVoters
+
+\* Replace HasVote and IsKnown.
+HasVoteInLog(i, j) == j \in log[i][LatestMembers(log[i])].members
+IsKnownInLog(i, j) == j \in Everyone(log[i][LatestMembers(log[i])])
+
 \* Replace IsMember and KeepsMembers. The first entry has the initial members.
-IsCommittedMember(i) == i \in committed[LatestMembers(committed)].members
+IsCommittedMember(i) == i \in Everyone(committed[LatestMembers(committed)])
 NoLogHasChange == \A i \in Server : \A k \in 2..Len(log[i]) : ~HasMembers(log[i][k])
 
 \* Replaces MayCommit. A leader that was the only member commits the entry that adds a second one before it uses the entry.
+\* And the former members can acknowledge earlier entries while the leader is writing a change.
 MayCommitWithMembers(i, c, servers) ==
   \/ QuorumOfMembers(i, servers)
   \/ c = LatestMembers(log[i]) /\ log[i][LatestMembers(SubSeq(log[i], 1, c - 1))].members = {i}
+  \/ c < LatestMembers(log[i]) /\ IsQuorum(servers, log[i][LatestMembers(SubSeq(log[i], 1, c))].members)
 
-\* Leader i adds or removes at most one member. It has committed an entry from its term and the previous change.
-ChangeMembers(i, members) ==
+\* Leader i adds or removes at most one voter. It has committed an entry from its term and the previous change.
+ChangeMembers(i, members, nonVoters) ==
   LET k == LatestMembers(log[i])
       old == log[i][k].members
   IN /\ HasCommitted(i)
      /\ k <= commitIndex[i]
      /\ Cardinality(members \ old) + Cardinality(old \ members) <= 1
-     /\ Extend(i, [term |-> currentTerm[i], value |-> 0, members |-> members])
+     /\ Extend(i, [term |-> currentTerm[i], value |-> 0, members |-> members, nonVoters |-> nonVoters])
 
 -----------------------------------------------------------------------------
 \* Snapshots. Logs contain all entries in this spec, see RaftSnapshots.tla.
@@ -332,6 +379,13 @@ StoreEntriesOfSnapshot(i, first, last, m) ==
   /\ \A k \in first..last : log[i][k] = m.mentries[k - m.mprevLogIndex]
   /\ UNCHANGED vars
 
+\* The adapter refuses a snapshot that would trigger a known bug, or that the leader keeps resending.
+RefuseSnapshot(m) ==
+  /\ Arrives(m, "SnapshotRequest")
+  /\ leader' = Set(leader, m.mdest, m.msource)
+  /\ messages' = messages \cup {Refusal(m.mdest, m.mterm)}
+  /\ UNCHANGED <<termVars, state, candidateVars, leaderVars, logVars, outbox, durable>>
+
 \* The answer counts like that to an AppendRequest with all entries of the snapshot.
 SnapshotResponse(m, success) ==
   [mtype    |-> "AppendResponse",
@@ -361,11 +415,29 @@ HashicorpCrash(i, kept) ==
   /\ state' = [state EXCEPT ![i] = "Down"]
   /\ leader' = Set(leader, i, Nil)
   /\ ForgetRole(i)
-  /\ UNCHANGED <<termVars, logVars, networkVars, durable>>
+  /\ messages' = messages \ {Transfer(i)}
+  /\ UNCHANGED <<termVars, logVars, outbox, durable>>
 
 \* A quorum stores all committed entries.
 CommittedIsStored ==
   LET n == Len(committed) IN
   IsQuorum({i \in Server : n <= Len(log[i]) /\ log[i][n] = committed[n]}, Server)
+
+-----------------------------------------------------------------------------
+\* Progress, in addition to RaftLiveness.tla.
+
+\* A transfer succeeds or is aborted (Ongaro's thesis, 3.10).
+TransfersEnd == \A i \in Server : []<>(Transfer(i) \notin messages)
+
+\* The known bugs with snapshots can keep a server from catching up before the next term.
+IsStuck(i) ==
+  /\ KnownBugs \cap {"SnapshotConflict", "OlderSnapshot", "SnapshotMembers"} # {}
+  /\ Refusal(i, currentTerm[i]) \in messages
+
+\* Replaces Tolerated.
+HashicorpTolerated ==
+  IF ~CanElect \/ \E i \in Server : IsStuck(i) THEN {}
+  ELSE IF KeepsMembers THEN {away \in SUBSET Server : IsQuorum(Server \ away, Server)}
+  ELSE {{}}
 
 =============================================================================

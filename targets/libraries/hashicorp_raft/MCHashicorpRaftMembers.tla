@@ -6,6 +6,6 @@ EXTENDS MCHashicorpRaft
 
 MembersNext ==
   \/ MCNext
-  \/ \E i \in Server : \E members \in SUBSET Server \ {{}} : ChangeMembers(i, members)
+  \/ \E i \in Server : \E members \in SUBSET Server \ {{}} : ChangeMembers(i, members, {})
 
 =============================================================================

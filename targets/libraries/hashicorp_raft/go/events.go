@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/binary"
 	"strconv"
+	"time"
 
 	"github.com/hashicorp/raft"
 	"modelfuzz"
@@ -10,13 +11,20 @@ import (
 
 func (n *node) self() modelfuzz.ID { return modelfuzz.ID(n.id) }
 
-// observe reports a new role. raft calls it immediately after the change.
+// observe is called by raft as soon as its role has changed, or it has begun to handle a request.
 func (n *node) observe(o *raft.Observation) bool {
-	role, ok := o.Data.(raft.RaftState)
-	if !ok {
-		return false
+	switch data := o.Data.(type) {
+	case raft.RaftState:
+		n.changedRole(data)
+	case raft.RequestPreVoteRequest:
+		n.inbox.current.contact = n.raft.LastContact()
 	}
+	return false
+}
 
+// changedRole reports a new role.
+func (n *node) changedRole(role raft.RaftState) {
+	n.inbox.flush()
 	n.committed()
 	n.role = role
 
@@ -24,11 +32,15 @@ func (n *node) observe(o *raft.Observation) bool {
 	case raft.Follower:
 		modelfuzz.Event("BecomeFollower", "i", n.self())
 	case raft.Candidate:
+		if r := n.inbox.handling(); is[*raft.TimeoutNowRequest](r) {
+			modelfuzz.Event("HandleTimeoutNow", "m", r.content)
+		}
 		modelfuzz.Event("Campaign", "i", n.self())
+		n.inbox.dropRefused()
 	case raft.Leader:
 		modelfuzz.Event("BecomeLeader", "i", n.self(), "term", n.raft.CurrentTerm(), "last", 0)
+		n.lease.renew()
 	}
-	return false
 }
 
 // voted reports that the node stored a vote.
@@ -36,15 +48,15 @@ func (n *node) voted(candidate int) {
 	if candidate == n.id {
 		modelfuzz.Event("VoteForItself", "i", n.self())
 	} else {
-		modelfuzz.Event("StoreVote", "i", n.self(), "m", n.links.handling)
+		modelfuzz.Event("StoreVote", "i", n.self(), "m", n.inbox.current.content)
 	}
 }
 
 // stored reports that the node stored entries: its own as the leader, or those of a request.
 func (n *node) stored(logs []*raft.Log) {
 	n.committed()
-	if n.role != raft.Leader {
-		n.storedFromRequest(logs[0].Index, logs[len(logs)-1].Index)
+	if r := n.inbox.handling(); is[*raft.AppendEntriesRequest](r) {
+		n.storedFromRequest(r, logs[0].Index, logs[len(logs)-1].Index)
 		return
 	}
 
@@ -54,8 +66,10 @@ func (n *node) stored(logs []*raft.Log) {
 			modelfuzz.Event("ClientRequest", "i", n.self(), "v", valueOf(log), "index", log.Index,
 				"term", log.Term)
 		case raft.LogConfiguration:
-			modelfuzz.Event("ChangeMembers", "i", n.self(), "members", membersOf(log),
-				"index", log.Index, "term", log.Term)
+			members := membersOf(log)
+			modelfuzz.Event("ChangeMembers", "i", n.self(), "members", members.voters,
+				"nonVoters", members.nonVoters, "index", log.Index, "term", log.Term)
+			n.lease.renew()
 		default:
 			modelfuzz.Event("AppendNoOp", "i", n.self(), "index", log.Index, "term", log.Term)
 		}
@@ -64,15 +78,15 @@ func (n *node) stored(logs []*raft.Log) {
 
 // storedFromRequest reports that the node stored entries from a request. If its log ended before
 // its snapshot, the snapshot can already contain some of these entries.
-func (n *node) storedFromRequest(first, last uint64) {
+func (n *node) storedFromRequest(r *request, first, last uint64) {
 	snapshot := n.store.snapshots.index()
 	if first <= snapshot {
 		modelfuzz.Event("StoreEntriesOfSnapshot", "i", n.self(), "first", first,
-			"last", min(last, snapshot), "m", n.links.handling)
+			"last", min(last, snapshot), "m", r.content)
 	}
 	if last > snapshot {
 		modelfuzz.Event("StoreEntries", "i", n.self(), "first", max(first, snapshot+1),
-			"last", last, "m", n.links.handling)
+			"last", last, "m", r.content)
 	}
 }
 
@@ -84,43 +98,21 @@ func (n *node) committed() {
 	}
 
 	n.commit = index
-	if n.role == raft.Leader {
-		n.committedTerm = n.raft.CurrentTerm()
-		modelfuzz.Event("AdvanceCommit", "i", n.self(), "c", index, "voters", n.voters())
+	if r := n.inbox.handling(); n.role != raft.Leader && r != nil {
+		modelfuzz.Event("LearnCommit", "i", n.self(), "c", index, "m", r.content)
 	} else {
-		modelfuzz.Event("LearnCommit", "i", n.self(), "c", index, "m", n.links.handling)
+		n.committedTerm = n.raft.CurrentTerm()
+		modelfuzz.Event("AdvanceCommit", "i", n.self(), "c", index, "voters", n.members().voters)
 	}
-}
-
-func (n *node) voters() modelfuzz.Set { return voters(n.raft.GetConfiguration().Configuration()) }
-
-func voters(configuration raft.Configuration) modelfuzz.Set {
-	var voters modelfuzz.Set
-	for _, server := range configuration.Servers {
-		if server.Suffrage == raft.Voter {
-			voters = append(voters, modelfuzz.ID(idOf(server.ID)))
-		}
-	}
-	return voters
-}
-
-// members has the members of each encoded configuration so far, because decoding is slow.
-var members = map[string]modelfuzz.Set{}
-
-// membersOf returns the members in an entry that changes them.
-func membersOf(log *raft.Log) modelfuzz.Set {
-	known, ok := members[string(log.Data)]
-	if !ok {
-		known = voters(raft.DecodeConfiguration(log.Data))
-		members[string(log.Data)] = known
-	}
-	return known
 }
 
 // Settled reports what happened in the background.
 func (n *node) Settled() {
 	n.committed()
 	n.applied()
+	n.transfers.report()
+	n.lease.report()
+	n.inbox.settled()
 
 	if compacted := n.store.compacted; len(compacted) > 0 {
 		modelfuzz.Event("Compact", "i", n.self(), "last", compacted[len(compacted)-1].Index)
@@ -200,7 +192,8 @@ func entries(logs []*raft.Log) modelfuzz.Seq {
 	for i, log := range logs {
 		entry := modelfuzz.Record{"term", log.Term, "value", valueOf(log)}
 		if log.Type == raft.LogConfiguration {
-			entry = append(entry, "members", membersOf(log))
+			members := membersOf(log)
+			entry = append(entry, "members", members.voters, "nonVoters", members.nonVoters)
 		}
 		all[i] = entry
 	}
@@ -208,12 +201,12 @@ func entries(logs []*raft.Log) modelfuzz.Seq {
 }
 
 // handled reports that the node answers a request.
-func (n *node) handled(command any, request, reply modelfuzz.Value) {
+func (n *node) handled(r *request, reply modelfuzz.Value) {
 	n.committed()
 	last := n.raft.LastIndex()
 
 	name := ""
-	switch command.(type) {
+	switch r.rpc.Command.(type) {
 	case *raft.RequestVoteRequest:
 		name = "HandleVoteRequest"
 	case *raft.AppendEntriesRequest:
@@ -221,17 +214,26 @@ func (n *node) handled(command any, request, reply modelfuzz.Value) {
 	case *raft.InstallSnapshotRequest:
 		name = "HandleSnapshotRequest"
 	case *raft.RequestPreVoteRequest:
-		name = "HandlePreVoteRequest"
+		modelfuzz.Event("HandlePreVoteRequest", "m", r.content, "reply", reply,
+			"resetsTimer", !n.raft.LastContact().Equal(r.contact))
+		return
 	default:
 		return
 	}
 
-	modelfuzz.Event(name, "m", request, "reply", reply, "held", false, "last", last,
+	modelfuzz.Event(name, "m", r.content, "reply", reply, "held", false, "last", last,
 		"commit", n.commit)
 }
 
+// failed reports that the node answers a request with an error.
+func (n *node) failed(r *request) {
+	if is[*raft.InstallSnapshotRequest](r) {
+		modelfuzz.Event("RefuseSnapshot", "m", r.content)
+	}
+}
+
 // answered reports that a response arrived for which the node waits.
-func (n *node) answered(response any, message modelfuzz.Value) {
+func (n *node) answered(from int, response any, message modelfuzz.Value) {
 	switch response.(type) {
 	case *raft.RequestVoteResponse:
 		modelfuzz.Event("HandleVoteResponse", "m", message)
@@ -239,5 +241,6 @@ func (n *node) answered(response any, message modelfuzz.Value) {
 		modelfuzz.Event("HandlePreVoteResponse", "m", message)
 	case *raft.AppendEntriesResponse, *raft.InstallSnapshotResponse:
 		modelfuzz.Event("HandleAppendResponse", "m", message, "next", 0)
+		n.lease.heard[from] = time.Now()
 	}
 }

@@ -59,11 +59,12 @@ func (m *machine) Restore(data io.ReadCloser) error {
 // image is a snapshot of the state machine.
 type image []byte
 
-func (i image) Persist(sink raft.SnapshotSink) error {
-	if _, err := sink.Write(i); err != nil {
+func (i image) Persist(to raft.SnapshotSink) error {
+	to.(*sink).isOwn = true
+	if _, err := to.Write(i); err != nil {
 		return err
 	}
-	return sink.Close()
+	return to.Close()
 }
 
 func (image) Release() {}

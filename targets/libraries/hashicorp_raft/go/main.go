@@ -11,7 +11,8 @@ func init() {
 	modelfuzz.Register(start)
 	modelfuzz.Declare(`
 		operation write value=fresh
-		operation read`)
+		operation read
+		disks slow`)
 
 	// raft's codec is slow the first time. Every start of a node begins after the init
 	// functions.

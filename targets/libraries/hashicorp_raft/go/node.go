@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/binary"
-	"slices"
 	"strconv"
 	"time"
 
@@ -13,13 +12,16 @@ import (
 
 // node is a raft server with its stores, its transport and its state machine.
 type node struct {
-	id      int
-	nodes   int
-	raft    *raft.Raft
-	links   *transport
-	store   *store
-	machine *machine
-	parts   parts
+	id        int
+	nodes     int
+	raft      *raft.Raft
+	links     *transport
+	inbox     *inbox
+	store     *store
+	transfers *transfers
+	lease     *lease
+	machine   *machine
+	parts     parts
 	// role is the last role that raft reported.
 	role raft.RaftState
 	// commit is the last reported commit index.
@@ -45,6 +47,8 @@ func start(c modelfuzz.Cluster) modelfuzz.Node {
 	n := &node{id: c.ID, nodes: c.Nodes, parts: partsOf(c.Options), commit: 1}
 	n.machine = &machine{node: n}
 	n.links = newTransport(n)
+	n.inbox = &inbox{node: n, offered: make(chan raft.RPC, 1)}
+	n.lease = &lease{node: n, heard: make([]time.Time, c.Nodes)}
 	n.store = newStore(n)
 
 	config := raft.DefaultConfig()
@@ -68,7 +72,7 @@ func start(c modelfuzz.Cluster) modelfuzz.Node {
 		})
 	}
 	must(raft.BootstrapCluster(config, n.store, n.store, &n.store.snapshots, n.links, servers))
-	members[string(n.store.entry(1).Data)] = voters(servers)
+	decoded[string(n.store.entry(1).Data)] = membersIn(servers)
 
 	n.store.load(c.Disk)
 	n.started(c.Restarted)
@@ -76,6 +80,7 @@ func start(c modelfuzz.Cluster) modelfuzz.Node {
 	started, err := raft.NewRaft(config, n.machine, n.store, n.store, &n.store.snapshots, n.links)
 	must(err)
 	n.raft = started
+	n.transfers = newTransfers(n)
 	n.raft.RegisterObserver(raft.NewObserver(nil, false, n.observe))
 	return n
 }
@@ -98,6 +103,12 @@ func (n *node) Accepts(operation string) bool {
 }
 
 func (n *node) Handle(call modelfuzz.Call) {
+	// The node may have stepped down since it accepted the call, after a write was completed.
+	if !n.Accepts(call.Operation) {
+		modelfuzz.Fail(call.Number, raft.ErrNotLeader)
+		return
+	}
+
 	// The value of a write is the number of its call.
 	if call.Operation == "write" {
 		n.write(call.Number)
@@ -126,11 +137,15 @@ func (n *node) Timeout() {
 
 func (n *node) write(value uint64) {
 	if to, ok := n.parts.transferee(value, n.id, n.nodes); ok {
-		n.raft.LeadershipTransferToServer(raft.ServerID(addressOf(to)), addressOf(to))
+		n.transfers.start(to)
 		return
 	}
 	if member, ok := n.parts.changedMember(value, n.nodes); ok {
-		go n.change(raft.ServerID(addressOf(member)), addressOf(member))
+		go n.changeMember(member)
+		return
+	}
+	if member, ok := n.parts.changedVoter(value, n.nodes); ok {
+		go n.changeVoter(member)
 		return
 	}
 
@@ -161,17 +176,4 @@ func (n *node) read(number uint64) {
 		modelfuzz.Event("ReadDone", "i", n.self(), "r", number, "index", n.raft.AppliedIndex())
 		modelfuzz.Succeed(number, values)
 	}()
-}
-
-// change adds or removes a member. At least two members remain.
-func (n *node) change(id raft.ServerID, address raft.ServerAddress) {
-	members := n.raft.GetConfiguration().Configuration().Servers
-	isMember := slices.ContainsFunc(members,
-		func(server raft.Server) bool { return server.ID == id })
-
-	if !isMember {
-		n.raft.AddVoter(id, address, 0, time.Second)
-	} else if len(members) > 2 {
-		n.raft.RemoveServer(id, 0, time.Second)
-	}
 }

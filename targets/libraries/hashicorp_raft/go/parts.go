@@ -7,7 +7,10 @@ import (
 
 // parts are the target's options: optional parts of raft, and known bugs to avoid.
 type parts struct {
-	preVote, transfer, snapshots, membership bool
+	preVote, transfer, snapshots, membership, nonVoters bool
+	// networkTransport behaves as raft.NetworkTransport does by default. Heartbeats then bypass
+	// raft's main loop, and pipelines have no buffers.
+	networkTransport bool
 	// wholeVotes writes the term and the candidate of a vote in one record. raft writes them
 	// separately, so a crash can leave a new term with an old candidate.
 	wholeVotes bool
@@ -23,6 +26,15 @@ type parts struct {
 	// dropsTransfers drops a request to start an election if the node is already a candidate. raft
 	// accepts the request, and can then start an election without a majority.
 	dropsTransfers bool
+	// transfersOnce asks for only one transfer to each node in a term. A second one can wait forever
+	// for the replication to this node.
+	transfersOnce bool
+	// queuesRoleChanges passes a heartbeat to the main loop if it changes the node's role or term.
+	// Otherwise, the main loop goes on in its former role.
+	queuesRoleChanges bool
+	// buffersResponses lets a pipeline hold responses that raft no longer reads. Otherwise, the
+	// replication to a node can block forever.
+	buffersResponses bool
 }
 
 func partsOf(options map[string]string) parts {
@@ -30,15 +42,20 @@ func partsOf(options map[string]string) parts {
 	ignored := strings.Split(options["allow-bug"], ",")
 
 	return parts{
-		preVote:          on("pre-vote"),
-		transfer:         on("transfer"),
-		snapshots:        on("snapshots"),
-		membership:       on("membership"),
-		wholeVotes:       slices.Contains(ignored, "torn_vote"),
-		refusesConflicts: slices.Contains(ignored, "snapshot_conflict"),
-		refusesOlder:     slices.Contains(ignored, "older_snapshot"),
-		keepsMembers:     slices.Contains(ignored, "snapshot_members"),
-		dropsTransfers:   slices.Contains(ignored, "earlier_members"),
+		preVote:           on("pre-vote"),
+		transfer:          on("transfer"),
+		snapshots:         on("snapshots"),
+		membership:        on("membership"),
+		nonVoters:         on("non-voters"),
+		networkTransport:  on("network-transport"),
+		wholeVotes:        slices.Contains(ignored, "torn_vote"),
+		refusesConflicts:  slices.Contains(ignored, "snapshot_conflict"),
+		refusesOlder:      slices.Contains(ignored, "older_snapshot"),
+		keepsMembers:      slices.Contains(ignored, "snapshot_members"),
+		dropsTransfers:    slices.Contains(ignored, "earlier_members"),
+		transfersOnce:     slices.Contains(ignored, "transfer_flag_outlives_term"),
+		queuesRoleChanges: slices.Contains(ignored, "heartbeat_race"),
+		buffersResponses:  slices.Contains(ignored, "stuck_pipeline"),
 	}
 }
 
@@ -62,4 +79,13 @@ const changeEvery = 4
 // changedMember returns the node that a client request adds or removes. Each node gets its turn.
 func (p parts) changedMember(value uint64, nodes int) (int, bool) {
 	return int(value / changeEvery % uint64(nodes)), p.membership && value%changeEvery == 0
+}
+
+// One in this many client requests changes whether a node votes.
+const suffrageEvery = 5
+
+// changedVoter returns the node that a client request promotes, demotes or adds as a non-voter. Each
+// node gets its turn.
+func (p parts) changedVoter(value uint64, nodes int) (int, bool) {
+	return int(value / suffrageEvery % uint64(nodes)), p.nonVoters && value%suffrageEvery == 0
 }

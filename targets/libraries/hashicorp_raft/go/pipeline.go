@@ -16,8 +16,17 @@ type pipeline struct {
 	closed chan struct{}
 }
 
-// maxPipelined is the number of requests without a response, as in raft's own transport.
-const maxPipelined = 2
+// buffers returns how many requests and how many responses a pipeline can hold. Two more requests
+// can be in flight: the one that is being sent, and the one whose response is next.
+func (p parts) buffers() (requests, responses int) {
+	if !p.networkTransport {
+		requests, responses = 2, 2
+	}
+	if p.buffersResponses {
+		responses = 32
+	}
+	return requests, responses
+}
 
 // pipelined is a request in a pipeline.
 type pipelined struct {
@@ -42,11 +51,12 @@ func (t *transport) AppendEntriesPipeline(
 	_ raft.ServerID,
 	to raft.ServerAddress,
 ) (raft.AppendPipeline, error) {
+	requests, responses := t.node.parts.buffers()
 	p := &pipeline{
 		links:  t,
 		to:     to,
-		sent:   make(chan *pipelined, maxPipelined),
-		done:   make(chan raft.AppendFuture, maxPipelined),
+		sent:   make(chan *pipelined, requests),
+		done:   make(chan raft.AppendFuture, responses),
 		closed: make(chan struct{}),
 	}
 	go p.decode()

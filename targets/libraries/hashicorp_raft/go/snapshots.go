@@ -13,6 +13,10 @@ type snapshots struct {
 	store  *store
 	latest *raft.SnapshotMeta
 	data   []byte
+	// newest is the index of the last snapshot whose write has begun.
+	newest uint64
+	// repeats counts how often a leader has sent the latest snapshot again.
+	repeats int
 }
 
 // sink is a snapshot that raft writes.
@@ -20,6 +24,8 @@ type sink struct {
 	bytes.Buffer
 	snapshots *snapshots
 	meta      raft.SnapshotMeta
+	// isOwn indicates whether the node's state machine wrote the snapshot, rather than a leader.
+	isOwn bool
 }
 
 func (s *snapshots) Create(
@@ -60,7 +66,21 @@ func (s *sink) Cancel() error { return nil }
 // Close stores the snapshot.
 func (s *sink) Close() error {
 	s.meta.Size = int64(s.Len())
-	return s.snapshots.store.storeSnapshot(&s.meta, s.Bytes())
+	return s.snapshots.store.storeSnapshot(&s.meta, s.Bytes(), !s.isOwn)
+}
+
+// isLooping counts a snapshot from a leader, and returns true for every third repetition.
+//
+// raft can resend a snapshot forever without a pause, which would make the stable phase very slow.
+// After an error, it waits. The next attempt is accepted, in case only responses were lost.
+func (s *snapshots) isLooping(meta *raft.SnapshotMeta) bool {
+	if meta.Index != s.index() {
+		s.repeats = 0
+		return false
+	}
+
+	s.repeats++
+	return s.repeats%3 == 0
 }
 
 // index returns the index of the last entry in the latest snapshot, or 0.

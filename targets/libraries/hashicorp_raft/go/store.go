@@ -20,6 +20,8 @@ type store struct {
 	held []byte
 	// compacted has the entries that were replaced by a snapshot since the last report.
 	compacted []*raft.Log
+	// pending is the number of goroutines that are waiting for the disk.
+	pending int
 }
 
 // The kinds of records on disk.
@@ -78,7 +80,10 @@ func (s *store) write(record []byte) {
 		record = append(s.held, record...)
 		s.held = nil
 	}
+
+	s.pending++
 	modelfuzz.Write(record)
+	s.pending--
 }
 
 // reports indicates whether raft runs, so that changes are steps of the protocol.
@@ -94,7 +99,8 @@ func (s *store) Set(key, value []byte) error {
 }
 
 func (s *store) SetUint64(key []byte, value uint64) error {
-	old, _ := s.GetUint64(key)
+	s.node.inbox.flush()
+
 	record := buffer[:0].number(recordNumber).bytes(key).number(value)
 	if s.node.parts.wholeVotes && string(key) == "LastVoteTerm" {
 		s.held = bytes.Clone(record)
@@ -102,6 +108,7 @@ func (s *store) SetUint64(key []byte, value uint64) error {
 		s.write(record)
 	}
 
+	old, _ := s.GetUint64(key)
 	err := s.InmemStore.SetUint64(key, value)
 	if s.reports() && string(key) == "CurrentTerm" && value != old {
 		modelfuzz.Event("StoreTerm", "i", s.node.self(), "term", value)
@@ -121,6 +128,7 @@ func (s *store) Get(key []byte) ([]byte, error) {
 func (s *store) StoreLog(log *raft.Log) error { return s.StoreLogs([]*raft.Log{log}) }
 
 func (s *store) StoreLogs(logs []*raft.Log) error {
+	s.node.inbox.flush()
 	s.write(buffer[:0].number(recordEntries).entries(logs))
 	err := s.InmemStore.StoreLogs(logs)
 	if s.reports() {
@@ -139,7 +147,7 @@ func (s *store) DeleteRange(first, last uint64) error {
 	if first > s.node.raft.CommitIndex() && first > s.snapshots.index() {
 		err := s.delete(first, last)
 		modelfuzz.Event("DeleteEntries", "i", s.node.self(), "from", first,
-			"m", s.node.links.handling)
+			"m", s.node.inbox.current.content)
 		return err
 	}
 
@@ -160,8 +168,12 @@ func (s *store) delete(first, last uint64) error {
 }
 
 // storeSnapshot stores a snapshot of this node, or the one that a leader sent.
-func (s *store) storeSnapshot(meta *raft.SnapshotMeta, data []byte) error {
-	installing := s.node.links.installing
+func (s *store) storeSnapshot(meta *raft.SnapshotMeta, data []byte, installing bool) error {
+	// The node's own snapshot must not replace a later one that has overtaken it.
+	if !installing && meta.Index < s.snapshots.newest {
+		return nil
+	}
+
 	if installing && s.node.parts.refusesConflicts && s.conflicts(meta) {
 		return errors.New("the log differs from the snapshot")
 	}
@@ -172,11 +184,16 @@ func (s *store) storeSnapshot(meta *raft.SnapshotMeta, data []byte) error {
 		return errors.New("the log has newer members than the snapshot")
 	}
 
+	if installing && s.snapshots.isLooping(meta) {
+		return errors.New("the leader keeps sending the same snapshot")
+	}
+
+	s.snapshots.newest = meta.Index
 	s.write(buffer[:0].number(recordSnapshot).snapshot(meta, data))
 	s.snapshots.latest, s.snapshots.data = meta, data
 	if installing {
 		s.node.commit = max(s.node.commit, meta.Index)
-		modelfuzz.Event("StoreSnapshot", "i", s.node.self(), "m", s.node.links.handling)
+		modelfuzz.Event("StoreSnapshot", "i", s.node.self(), "m", s.node.inbox.current.content)
 	}
 	return nil
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
@@ -12,18 +11,13 @@ import (
 	"modelfuzz"
 )
 
-// transport sends raft's RPCs and their responses as messages.
+// transport sends raft's RPCs as messages, and passes those of other nodes to the [inbox].
 type transport struct {
-	node     *node
-	requests chan raft.RPC
+	node *node
 	// calls is the number of the last call. It starts at a random number, so an answer to a call
 	// from before a crash belongs to no call.
 	calls   uint64
 	waiting map[uint64]chan answer
-	// handling is the request that raft handles.
-	handling modelfuzz.Value
-	// installing indicates whether this request is a snapshot.
-	installing bool
 	// elections has a value after the node started an election.
 	elections chan struct{}
 }
@@ -47,10 +41,8 @@ func newTransport(n *node) *transport {
 
 	return &transport{
 		node:      n,
-		requests:  make(chan raft.RPC, 64),
 		calls:     binary.LittleEndian.Uint64(first[:]),
 		waiting:   map[uint64]chan answer{},
-		handling:  modelfuzz.Encode(modelfuzz.Constant("Nil")),
 		elections: make(chan struct{}, 1),
 	}
 }
@@ -119,13 +111,13 @@ func (t *transport) receive(from int, message modelfuzz.Message) {
 	in := input{message.Body}
 	call := in.number()
 	if isResponse := in.bool(); isResponse {
-		t.receiveResponse(call, in, message)
+		t.receiveResponse(from, call, in, message)
 	} else {
-		t.receiveRequest(from, call, in, message)
+		t.node.inbox.receive(from, call, in, message.Content)
 	}
 }
 
-func (t *transport) receiveResponse(call uint64, in input, message modelfuzz.Message) {
+func (t *transport) receiveResponse(from int, call uint64, in input, message modelfuzz.Message) {
 	failure := string(in.bytes())
 	answers := t.waiting[call]
 	if answers == nil {
@@ -139,46 +131,8 @@ func (t *transport) receiveResponse(call uint64, in input, message modelfuzz.Mes
 		return
 	}
 	response := in.command()
-	t.node.answered(response, message.Content)
+	t.node.answered(from, response, message.Content)
 	answers <- answer{response: response}
-}
-
-func (t *transport) receiveRequest(from int, call uint64, in input, message modelfuzz.Message) {
-	command := in.command()
-	_, transfers := command.(*raft.TimeoutNowRequest)
-	if transfers && t.node.parts.dropsTransfers && t.node.raft.State() == raft.Candidate {
-		return
-	}
-
-	answers := make(chan raft.RPCResponse, 1)
-	t.handling = message.Content
-	_, t.installing = command.(*raft.InstallSnapshotRequest)
-	if transfers {
-		modelfuzz.Event("HandleTimeoutNow", "m", message.Content)
-	}
-	t.requests <- raft.RPC{Command: command, Reader: bytes.NewReader(in.bytes()), RespChan: answers}
-
-	go func() {
-		got := <-answers
-		t.installing = false
-
-		body := buffer[:0].number(call).bool(true)
-		if got.Error != nil {
-			body = body.bytes([]byte(got.Error.Error()))
-			modelfuzz.Send(from, modelfuzz.Message{
-				Body:    body,
-				Content: modelfuzz.Encode(got.Error.Error()),
-			})
-			return
-		}
-
-		reply := content(t.node.id, from, got.Response, command)
-		t.node.handled(command, message.Content, reply)
-		modelfuzz.Send(from, modelfuzz.Message{
-			Body:    body.bytes(nil).command(got.Response),
-			Content: reply,
-		})
-	}()
 }
 
 func (t *transport) RequestVote(
@@ -231,7 +185,7 @@ func (t *transport) TimeoutNow(
 	return call(t, to, request, response, nil)
 }
 
-func (t *transport) Consumer() <-chan raft.RPC     { return t.requests }
+func (t *transport) Consumer() <-chan raft.RPC     { return t.node.inbox.offered }
 func (t *transport) LocalAddr() raft.ServerAddress { return addressOf(t.node.id) }
 
 func (t *transport) EncodePeer(_ raft.ServerID, address raft.ServerAddress) []byte {
@@ -242,4 +196,4 @@ func (t *transport) DecodePeer(address []byte) raft.ServerAddress {
 	return raft.ServerAddress(address)
 }
 
-func (t *transport) SetHeartbeatHandler(func(raft.RPC)) {}
+func (t *transport) SetHeartbeatHandler(handler func(raft.RPC)) { t.node.inbox.heartbeat = handler }

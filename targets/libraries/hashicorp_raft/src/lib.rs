@@ -20,13 +20,16 @@ const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 pub const IS_BUILT: bool = cfg!(go);
 
 /// The known bugs that `--allow-bug` may name, and their names in the spec.
-const KNOWN_BUGS: [(&str, &str); 6] = [
+const KNOWN_BUGS: [(&str, &str); 9] = [
     ("torn_vote", "TornVote"),
     ("snapshot_conflict", "SnapshotConflict"),
     ("older_snapshot", "OlderSnapshot"),
     ("earlier_members", "EarlierMembers"),
     ("stale_read", "StaleRead"),
     ("snapshot_members", "SnapshotMembers"),
+    ("transfer_flag_outlives_term", "TransferFlagOutlivesTerm"),
+    ("heartbeat_race", "HeartbeatRace"),
+    ("stuck_pipeline", "StuckPipeline"),
 ];
 
 /// The option that replaces the included node program.
@@ -36,9 +39,9 @@ const PROGRAM: TargetOption = TargetOption::new(
     "an alternative node program, such as one built with a modified library",
 );
 
-/// The optional parts of raft. Each is an option that is `on` or `off`, and adds text to the spec
-/// configuration.
-const PARTS: [(&str, &str, &str); 4] = [
+/// The optional parts of raft. Each is an option that is `on` or `off`, and may add text to the
+/// spec configuration.
+const PARTS: [(&str, &str, &str); 6] = [
     (
         "pre-vote",
         "enable the pre-vote phase: on or off",
@@ -57,10 +60,22 @@ const PARTS: [(&str, &str, &str); 4] = [
     (
         "membership",
         "enable single-server membership changes: on or off",
-        "CONSTANTS\n  QuorumOf <- QuorumOfMembers\n  MayCommit <- MayCommitWithMembers\n  \
-         IsMember <- IsCommittedMember\n  KeepsMembers <- NoLogHasChange\n",
+        "",
+    ),
+    (
+        "non-voters",
+        "add non-voters, promote them and demote voters: on or off",
+        "",
+    ),
+    (
+        "network-transport",
+        "handle heartbeats and pipelines as raft's NetworkTransport does: on or off",
+        "",
     ),
 ];
+
+/// The addition to the spec configuration if the members can change.
+const MEMBERSHIP: &str = include_str!("../Membership.cfg");
 
 /// The invariant that a quorum of all nodes stores each committed entry. It assumes that all nodes
 /// are members.
@@ -128,8 +143,8 @@ fn configuration(options: &Options) -> Result<String, TargetError> {
             config.push_str(addition);
         }
     }
-    if options.is_on("membership")? {
-        config = config.replace(STORED, "");
+    if options.is_on("membership")? || options.is_on("non-voters")? {
+        config = config.replace(STORED, "") + MEMBERSHIP;
     }
     Ok(config)
 }
