@@ -15,6 +15,7 @@ use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_core::{Options, SpecFiles, TargetError};
 use modelfuzz_engine::model::Model;
 use modelfuzz_go::Program;
+use modelfuzz_simulator::Faults;
 use modelfuzz_simulator::foreign::ForeignCode;
 
 /// The operations that the program declares.
@@ -59,7 +60,10 @@ fn cluster(test: &str) -> Option<Result<Box<dyn System>, TargetError>> {
 
 /// Applies choices that must have an effect, and returns their events.
 fn apply(system: &mut dyn System, choices: &[&str]) -> Trace {
-    let format = TextFormat::from(OPERATIONS.get().unwrap().clone());
+    let format = TextFormat {
+        faults: Faults::foreign_table(),
+        ..TextFormat::from(OPERATIONS.get().unwrap().clone())
+    };
 
     let mut trace = Vec::new();
     for choice in choices {
@@ -217,6 +221,99 @@ fn adapter_mistakes_are_setup_errors() {
         apply(system, &[PUT]);
         let expected = format!("the adapter reads the argument {expected}");
         assert_eq!(system.setup_error(), Some(expected));
+    }
+}
+
+/// Applies choices, and returns the events that the program itself has named.
+fn own_events(system: &mut dyn System, choices: &[&str]) -> Vec<String> {
+    let events = apply(system, choices);
+    let texts = events.iter().map(Event::to_string);
+    texts
+        .filter(|text| !text.starts_with("observe") && !text.starts_with("Crash"))
+        .collect()
+}
+
+/// Two goroutines are each blocked on the first of their two writes.
+const BLOCKED: [&str; 3] = ["slow-disk n1 8", "call n1 write", "call n1 write"];
+
+#[test]
+fn a_slow_disk_blocks_only_the_goroutine_that_writes() {
+    let Some(system) = cluster("writes in goroutines") else {
+        return;
+    };
+    let system = &mut *system.unwrap();
+    system.reset(&mut Vec::new());
+    assert!(own_events(system, &BLOCKED).is_empty());
+
+    // The second message was sent during the first write, and arrives without completing it.
+    let choices = ["deliver n1->n2 1", "deliver n1->n2 1", "tick n1 1"];
+    assert!(own_events(system, &choices).is_empty());
+    assert!(system.save_snapshot());
+
+    for _ in 0..2 {
+        assert_eq!(own_events(system, &["timeout n1"]), ["First(of = 1)"]);
+        assert_eq!(
+            own_events(system, &["heal", "tick n1 1"]),
+            ["First(of = 2)", "Second(of = 1)", "Second(of = 2)"]
+        );
+        system.restore_snapshot();
+    }
+}
+
+#[test]
+fn a_crash_keeps_the_completed_writes() {
+    let Some(system) = cluster("writes in goroutines") else {
+        return;
+    };
+    let system = &mut *system.unwrap();
+
+    let kept = ["First(of = 2)", "Second(of = 1)", "Restarted(records = 3)"];
+    for (crash, expected) in [
+        ("crash n1 lose", &["Restarted(records = 1)"][..]),
+        ("crash n1 keep", &kept),
+    ] {
+        system.reset(&mut Vec::new());
+        apply(system, &BLOCKED);
+        apply(system, &["timeout n1"]);
+
+        assert_eq!(own_events(system, &[crash, "restart n1"]), expected);
+    }
+}
+
+#[test]
+fn writes_that_have_returned_are_durable_before_the_next_input() {
+    let Some(system) = cluster("writes in goroutines") else {
+        return;
+    };
+    let system = &mut *system.unwrap();
+    system.reset(&mut Vec::new());
+
+    let choices = ["call n1 write", "slow-disk n1 8", "call n1 write"];
+    assert_eq!(
+        own_events(system, &choices),
+        ["First(of = 1)", "Second(of = 1)"]
+    );
+    assert_eq!(
+        own_events(system, &["crash n1 lose", "restart n1"]),
+        ["Restarted(records = 2)"]
+    );
+}
+
+#[test]
+fn misusing_a_slow_disk_is_a_setup_error() {
+    for (test, call, expected) in [
+        ("", PUT, "the adapter waits for a slow disk in a method"),
+        ("counts", "tick n1 1", "the adapter declares `disks slow`"),
+    ] {
+        let Some(system) = cluster(test) else {
+            return;
+        };
+        let system = &mut *system.unwrap();
+        system.reset(&mut Vec::new());
+
+        apply(system, &["slow-disk n1 8", call]);
+        let error = system.setup_error().unwrap();
+        assert!(error.starts_with(expected), "{error}");
     }
 }
 
