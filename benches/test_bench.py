@@ -12,6 +12,7 @@ from benchmark import (
     depth,
     experiment,
     find,
+    go_changes,
     project,
     signatures,
     state_matching,
@@ -300,6 +301,16 @@ def test_one_copy_has_the_changes_of_all_bugs(tmp_path):
 
     files = changes.apply(both, tmp_path, {"BUG(": "is({name}, "})
     assert files == {tmp_path / "lib.rs": "fn one() { is(a, z) } fn two() { x || is(b, y) }"}
+
+
+def test_a_changed_go_file_imports_the_switches(tmp_path):
+    (tmp_path / "a.go").write_text("// The package a.\npackage a\n\nfunc one() { x }\n")
+    change = {"file": "a.go", "after": "func one", "replace": "x", "with": "BUG($0)"}
+
+    files = go_changes.changed_files([Bug("b", "target", changes=[change])], tmp_path, "m")
+    assert files[Path("a.go")] == (
+        '// The package a.\npackage a; import "m/knownbug"\n\nfunc one() { knownbug.Acts("b", x) }\n'
+    )
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ import shutil
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from . import bugs, changes
+from . import bugs, changes, go_changes
 from .bugs import Bug, adapters
 from .project import ROOT, Error, run
 from .versions import write_workspace
@@ -115,7 +115,12 @@ def build_with_bugs(target: str, name: str) -> Path:
 
     DIRECTORY.mkdir(parents=True, exist_ok=True)
     (DIRECTORY / name).unlink(missing_ok=True)
-    changes.build_rust(target, adapters()[target]["package"], known, DIRECTORY / name)
+
+    adapter = adapters()[target]
+    if "module" in adapter:
+        go_changes.build_go(target, adapter, known, DIRECTORY / name)
+    else:
+        changes.build_rust(target, adapter["package"], known, DIRECTORY / name)
     return DIRECTORY / name
 
 

@@ -16,12 +16,14 @@ the condition so that it holds only where the faulty code acts differently. The 
 does, the program prints `FAULTY_BRANCH`, which the search never sees. Magma calls this a canary
 (Hazimeh, Herrera and Payer, SIGMETRICS 2021, section 4.3). `HAS_BUG` only tests the variable, for
 the parts of a change that are harmless on their own.
+
+This module builds Rust libraries, and go_changes.py builds Go libraries.
 """
 
 from pathlib import Path
 
 from .bugs import Bug
-from .cargo import Project
+from .cargo import Crate, Project
 from .project import ROOT, Error
 from .rewritten import below, compile_target, copy_of
 
@@ -106,11 +108,17 @@ def build_rust(target: str, package: str, bugs: list[Bug], binary: Path) -> None
     files = apply(bugs, crate.directory, RUST_SWITCHES)
     root = files.get(crate.root) or crate.root.read_text(encoding="utf-8")
     files[crate.root] = root + RUST_RUNTIME
+    build_changed_crate(project, crate, files, binary, {})
 
+
+def build_changed_crate(
+    project: Project, crate: Crate, files: dict[Path, str], binary: Path, variables: dict[str, str]
+) -> None:
+    """Builds the project's target with these files in a crate, and these environment variables."""
     sources = {path: text.encode() for path, text in files.items()}
-    with copy_of(sources, project.target_directory / "known_bugs" / package) as copy:
-        errors = compile_target(project, crate, below(copy, crate.root), binary)
+    with copy_of(sources, project.target_directory / "known_bugs" / crate.name) as copy:
+        errors = compile_target(project, crate, below(copy, crate.root), binary, variables)
 
     if errors is not None:
         texts = "".join(error["rendered"] for error in errors)
-        raise Error(f"could not build {target} with the bugs of {package}\n{texts}")
+        raise Error(f"could not build {project.target} with the changes to {crate.name}\n{texts}")

@@ -70,13 +70,16 @@ def link_other_entries(directory: Path, copy: Path) -> None:
                 below(copy, entry).symlink_to(entry)
 
 
-def compile_target(project: Project, crate: Crate, root: Path, binary: Path) -> list[dict] | None:
+def compile_target(
+    project: Project, crate: Crate, root: Path, binary: Path, more_variables: dict | None = None
+) -> list[dict] | None:
     """Runs cargo with another root file for the library. Returns the errors if the build fails."""
     command = ["cargo", "build", "--release", f"--bin={project.target}", *project.options]
     command += [f"--config=profile.release.package.{crate.name}.{UNUSUAL_SETTING}"]
     command += ["--message-format=json"]
 
     variables = {"RUSTC_WRAPPER": WRAPPER, "REWRITTEN_ORIGINAL": crate.root, "REWRITTEN_COPY": root}
+    variables |= more_variables or {}
     output = run(command, (0, CARGO_ERROR), project.root, env=os.environ | variables)
 
     # Procedural macros can print other lines.

@@ -26,6 +26,7 @@ fn main() {
     println!("cargo:rerun-if-changed=go");
     println!("cargo:rerun-if-changed=../../../sdk/c/modelfuzz.h");
     println!("cargo:rerun-if-env-changed=PATH");
+    println!("cargo:rerun-if-env-changed=GOFLAGS");
     println!("cargo:rerun-if-env-changed={VARIABLE}");
     println!("cargo:rustc-check-cfg=cfg(go)");
     println!("cargo:rustc-check-cfg=cfg(contexts_name_reads)");
