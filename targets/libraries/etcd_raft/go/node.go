@@ -94,6 +94,10 @@ func (n *node) start(quiet raft.Logger) error {
 		Logger:                    quiet,
 		DisableProposalForwarding: true,
 	}
+	if n.parts.limitsBytes {
+		// This is the lowest limit that the library accepts.
+		config.MaxInflightBytes = maxSize
+	}
 
 	node, err := raft.NewRawNode(&config)
 	n.raft = node

@@ -13,6 +13,8 @@ type parts struct {
 	retryReads, preVote, transfer, snapshots bool
 	// membership enables single-server changes, and joint enables joint consensus.
 	membership, joint bool
+	// limitsBytes limits the size of the entries in flight to a follower.
+	limitsBytes bool
 }
 
 func (p parts) changesMembers() bool { return p.membership || p.joint }
@@ -23,12 +25,13 @@ func partsOf(options string) parts {
 	on := func(name string) bool { return slices.Contains(lines, name+"=on") }
 
 	return parts{
-		retryReads: on("retry-reads"),
-		preVote:    on("pre-vote"),
-		transfer:   on("transfer"),
-		snapshots:  on("snapshots"),
-		membership: on("membership"),
-		joint:      slices.Contains(lines, "membership=joint"),
+		retryReads:  on("retry-reads"),
+		preVote:     on("pre-vote"),
+		transfer:    on("transfer"),
+		snapshots:   on("snapshots"),
+		membership:  on("membership"),
+		joint:       slices.Contains(lines, "membership=joint"),
+		limitsBytes: on("limit-bytes"),
 	}
 }
 

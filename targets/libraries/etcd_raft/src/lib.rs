@@ -7,7 +7,7 @@
 //! modelfuzz run etcd_raft --nodes=5
 //! ```
 
-use modelfuzz::{Library, Options, Simulation, SpecFiles, TargetError};
+use modelfuzz::{Library, Options, Simulation, SpecFiles, TargetError, TargetOption};
 use raft_spec::{EVENTS, PAPER, PARTS, Parts, RAFT, RETRIED_READS};
 
 const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
@@ -24,6 +24,13 @@ const MAPPING: (&str, &str) = ("EtcdRaft.tla", include_str!("../EtcdRaft.tla"));
 /// The same module with all optional parts.
 const WITH_PARTS: (&str, &str) = ("EtcdRaftParts.tla", include_str!("../EtcdRaftParts.tla"));
 
+/// The option that sets the library's `MaxInflightBytes`.
+const LIMIT_BYTES: TargetOption = TargetOption::varying(
+    "limit-bytes",
+    &["off", "on"],
+    "limit the size of the entries in flight to a follower",
+);
+
 /// Returns the `etcd_raft` target.
 pub fn simulation() -> Simulation<Library> {
     Simulation::foreign("etcd_raft", library)
@@ -31,6 +38,7 @@ pub fn simulation() -> Simulation<Library> {
         // not describe.
         .node_range(3..=16)
         .options(Parts::OPTIONS)
+        .options([LIMIT_BYTES])
         .api(raft_spec::api())
         .spec_from_options(spec)
         // Ignored messages change nothing.
@@ -54,7 +62,9 @@ fn library(options: &Options) -> Result<Library, TargetError> {
     for (name, value) in Parts::from_options(options)?.library_options() {
         library = library.with_option(&name, &value);
     }
-    Ok(library)
+
+    let limit = options.extra_or(LIMIT_BYTES.name, "off");
+    Ok(library.with_option(LIMIT_BYTES.name, limit))
 }
 
 #[cfg(not(go))]
