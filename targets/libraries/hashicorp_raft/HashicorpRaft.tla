@@ -172,6 +172,13 @@ KeepLease(i, reached) ==
   /\ QuorumOf(i, reached)
   /\ UNCHANGED vars
 
+\* Whether m is a former leader's request that ends at a committed index. The library keeps the end of its old log when it
+\* installs a snapshot, so m can name an entry that was replaced. LearnCommit checks that this does no harm.
+EndsInSnapshot(i, m) ==
+  /\ m.mterm < currentTerm[i]
+  /\ m.mentries = <<>>
+  /\ m.mprevLogIndex <= commitIndex[i]
+
 \* Server i sends log entries. Heartbeats contain no entries and no commit index. A former leader
 \* may still send requests for its old term.
 HashicorpSend(i, sent) ==
@@ -181,7 +188,7 @@ HashicorpSend(i, sent) ==
        /\ m.mdest # i
        /\ m.mterm <= currentTerm[i]
        /\ m.mcommitIndex <= commitIndex[i]
-       /\ HasPartOfLog(i, m)
+       /\ HasPartOfLog(i, m) \/ EndsInSnapshot(i, m)
   /\ messages' = messages \cup sent
   /\ UNCHANGED <<termVars, roleVars, candidateVars, leaderVars, logVars, outbox, durable>>
 
@@ -433,6 +440,14 @@ TransfersEnd == \A i \in Server : []<>(Transfer(i) \notin messages)
 IsStuck(i) ==
   /\ KnownBugs \cap {"SnapshotConflict", "OlderSnapshot", "SnapshotMembers"} # {}
   /\ Refusal(i, currentTerm[i]) \in messages
+
+\* Replaces CanElect. A server refuses a candidate if it has missed the change that made this one a voter.
+HasElectableServer ==
+  \/ "UnknownCandidate" \notin KnownBugs
+  \/ \E i \in Server :
+       \/ state[i] = "Leader"
+       \/ /\ HasVote(i, i)
+          /\ QuorumOf(i, {j \in Server : HasVote(j, i) /\ IsUpToDate(LastTerm(log[i]), Len(log[i]), log[j])})
 
 \* Replaces Tolerated.
 HashicorpTolerated ==

@@ -39,7 +39,6 @@ func (n *node) changedRole(role raft.RaftState) {
 		n.inbox.dropRefused()
 	case raft.Leader:
 		modelfuzz.Event("BecomeLeader", "i", n.self(), "term", n.raft.CurrentTerm(), "last", 0)
-		n.lease.renew()
 	}
 }
 
@@ -72,6 +71,7 @@ func (n *node) stored(logs []*raft.Log) {
 			n.lease.renew()
 		default:
 			modelfuzz.Event("AppendNoOp", "i", n.self(), "index", log.Index, "term", log.Term)
+			n.lease.renew()
 		}
 	}
 }

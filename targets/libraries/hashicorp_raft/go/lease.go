@@ -18,7 +18,7 @@ type lease struct {
 // but a request that times out can renew it once.
 const silence = 1500 * time.Millisecond
 
-// renew gives all nodes more time, after an election or a membership change.
+// renew gives all nodes more time, after a leader has stored its first entry or a membership change.
 func (l *lease) renew() {
 	for id := range l.heard {
 		l.heard[id] = time.Now()

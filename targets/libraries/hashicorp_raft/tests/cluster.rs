@@ -4,7 +4,7 @@ use hashicorp_raft_target::{IS_BUILT, simulation};
 use modelfuzz_core::Target;
 use modelfuzz_engine::scheduler::Kinds;
 use modelfuzz_testkit::{
-    check_snapshots, failure, is_built, options, random_traces, recorded_schedule,
+    check_snapshots, failure, is_built, options, parse_schedule, random_traces, recorded_schedule,
 };
 
 const GO: &str = "Go 1.26 or newer";
@@ -17,10 +17,13 @@ const ALL_PARTS: [&str; 5] = [
     "membership=on",
 ];
 
+/// The parts that the older schedules were recorded without.
+const NEWER_PARTS: [&str; 2] = ["non-voters=on", "network-transport=on"];
+
 #[test]
 fn the_system_is_deterministic() {
     if is_built(IS_BUILT, GO) {
-        let options = options(&simulation(), &ALL_PARTS);
+        let options = options(&simulation(), &[&ALL_PARTS[..], &NEWER_PARTS].concat());
         let run = || random_traces(&simulation(), &options, 100);
         let traces = run();
 
@@ -101,6 +104,76 @@ fn known_bugs_are_found() {
         "nothing",
         "conformance: StoreTerm needs",
     );
+    check_bug(
+        "heartbeat_race",
+        &["network-transport=on"],
+        "nothing",
+        "conformance: BecomeLeader needs",
+    );
+}
+
+#[test]
+fn known_stalls_are_found() {
+    if !is_built(IS_BUILT, GO) {
+        return;
+    }
+
+    let transfer = parse_schedule(
+        &simulation(),
+        include_str!("../../../../benches/known_bugs/schedules/transfer_flag_outlives_term.txt"),
+    );
+    let pipeline = recorded_schedule(&simulation(), "stuck_pipeline.txt");
+    let election = recorded_schedule(&simulation(), "unknown_candidate.txt");
+    let all_parts = [&ALL_PARTS[1..], &NEWER_PARTS].concat();
+
+    for (bug, schedule, parts, property) in [
+        (
+            "transfer_flag_outlives_term",
+            transfer,
+            &all_parts[..],
+            "TransfersEnd",
+        ),
+        (
+            "stuck_pipeline",
+            pipeline,
+            &["network-transport=on"],
+            "MembersCatchUp",
+        ),
+        (
+            "unknown_candidate",
+            election,
+            &["membership=on"],
+            "MembersCatchUp",
+        ),
+    ] {
+        let mut options = options(&simulation(), parts);
+        let expected = format!("liveness: {property} is not fulfilled");
+        assert_eq!(failure(&simulation(), &schedule, &options), Some(expected));
+
+        options.extra.insert("allow-bug".to_owned(), bug.to_owned());
+        assert_eq!(failure(&simulation(), &schedule, &options), None, "{bug}");
+    }
+}
+
+#[test]
+fn a_slow_disk_lets_a_follower_apply_uncommitted_entries() {
+    if is_built(IS_BUILT, GO) {
+        let schedule = recorded_schedule(&simulation(), "uncommitted.txt");
+        let found = failure(&simulation(), &schedule, &options(&simulation(), &[]));
+
+        let expected = "conformance: LearnCommit needs log[i][c] = committed[c]";
+        assert_eq!(found.as_deref(), Some(expected));
+    }
+}
+
+#[test]
+fn a_lease_begins_once_the_first_entry_is_stored() {
+    if is_built(IS_BUILT, GO) {
+        let schedule = recorded_schedule(&simulation(), "slow_first_entry.txt");
+        let options = options(&simulation(), &[]);
+
+        assert_eq!(failure(&simulation(), &schedule, &options), None);
+    }
 }
 
 #[test]
