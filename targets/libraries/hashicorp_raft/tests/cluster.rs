@@ -124,7 +124,7 @@ fn known_stalls_are_found() {
     );
     let pipeline = recorded_schedule(&simulation(), "stuck_pipeline.txt");
     let election = recorded_schedule(&simulation(), "unknown_candidate.txt");
-    let all_parts = [&ALL_PARTS[1..], &NEWER_PARTS].concat();
+    let all_parts = [&ALL_PARTS[1..], &NEWER_PARTS, &["allow-bug=stuck_pipeline"]].concat();
 
     for (bug, schedule, parts, property) in [
         (
@@ -150,7 +150,8 @@ fn known_stalls_are_found() {
         let expected = format!("liveness: {property} is not fulfilled");
         assert_eq!(failure(&simulation(), &schedule, &options), Some(expected));
 
-        options.extra.insert("allow-bug".to_owned(), bug.to_owned());
+        let allowed = format!("{},{bug}", options.extra_or("allow-bug", "nothing"));
+        options.extra.insert("allow-bug".to_owned(), allowed);
         assert_eq!(failure(&simulation(), &schedule, &options), None, "{bug}");
     }
 }
