@@ -7,7 +7,7 @@ import shutil
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from . import bugs, changes
+from . import bugs, c_changes, changes, go_changes
 from .bugs import Bug, adapters
 from .project import ROOT, Error, run
 from .versions import write_workspace
@@ -118,7 +118,9 @@ def build_with_bugs(target: str, name: str) -> Path:
 
     adapter = adapters()[target]
     if "debian_source" in adapter:
-        changes.build_c(target, adapter, known, DIRECTORY / name)
+        c_changes.build_c(target, adapter, known, DIRECTORY / name)
+    elif "module" in adapter:
+        go_changes.build_go(target, adapter, known, DIRECTORY / name)
     else:
         changes.build_rust(target, adapter["package"], known, DIRECTORY / name)
     return DIRECTORY / name
