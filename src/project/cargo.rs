@@ -176,6 +176,8 @@ pub struct Artifacts {
     pub executable: PathBuf,
     /// The directory with the root module of each library, by package.
     pub sources: BTreeMap<String, PathBuf>,
+    /// Each compiled library, with its package.
+    pub rlibs: Vec<(String, PathBuf)>,
 }
 
 /// Runs a build command with [`JSON_MESSAGES`] for a target.
@@ -184,7 +186,7 @@ pub struct Artifacts {
 ///
 /// Returns an error if the target does not build.
 pub fn build(cargo: &mut Command, target: &CargoTarget<'_>) -> Result<Artifacts, CommandError> {
-    let (mut executable, mut sources) = (None, BTreeMap::new());
+    let (mut executable, mut sources, mut rlibs) = (None, BTreeMap::new(), Vec::new());
 
     // Procedural macros can print other lines.
     let output = run(cargo, target.name)?;
@@ -205,6 +207,12 @@ pub fn build(cargo: &mut Command, target: &CargoTarget<'_>) -> Result<Artifacts,
             && let Some(name) = message["package_id"].as_str().and_then(package_name)
         {
             sources.insert(name.to_owned(), source.with_file_name(""));
+
+            for file in texts(&message["filenames"]) {
+                if file.ends_with(".rlib") {
+                    rlibs.push((name.to_owned(), PathBuf::from(file)));
+                }
+            }
         }
     }
 
@@ -217,6 +225,7 @@ pub fn build(cargo: &mut Command, target: &CargoTarget<'_>) -> Result<Artifacts,
     Ok(Artifacts {
         executable,
         sources,
+        rlibs,
     })
 }
 

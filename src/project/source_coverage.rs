@@ -121,6 +121,11 @@ impl SourceCoverage {
                 options.push(option(&format!("--source={package}="), directory));
             }
         }
+        for (package, rlib) in &artifacts.rlibs {
+            if packages.contains(package.as_str()) {
+                options.push(option("--rlib=", rlib));
+            }
+        }
         Instrumented { command, options }
     }
 }

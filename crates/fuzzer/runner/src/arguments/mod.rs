@@ -251,6 +251,9 @@ pub(crate) struct InstrumentationArgs {
     /// A package to report, and the directory with its sources
     #[arg(long = "source", value_name = "NAME=DIR", hide = true, value_parser = source)]
     pub sources: Vec<(String, PathBuf)>,
+    /// The compiled library of a package to report
+    #[arg(long = "rlib", value_name = "FILE", hide = true)]
+    pub rlibs: Vec<PathBuf>,
 }
 
 fn source(text: &str) -> Result<(String, PathBuf), &'static str> {

@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::{env, fs};
+use std::{env, fs, io};
 
 use modelfuzz_report::Document;
 use serde::{Deserialize, Serialize};
@@ -86,20 +86,8 @@ impl Library {
             ));
         };
 
-        let directory = tempfile::tempdir()?;
-        let merged = directory.path().join("merged.profdata");
-        let mut merge = Command::new(tools.join("llvm-profdata"));
-        run(merge.args(["merge", "-o"]).arg(&merged).arg(counters))?;
+        let instances = read_instances(tools, counters, &env::current_exe()?, &args.rlibs)?;
         fs::remove_file(counters)?;
-
-        let mut export = Command::new(tools.join("llvm-cov"));
-        export.args(["export", "-skip-expansions", "-instr-profile"]);
-        let json = run(export.arg(&merged).arg(env::current_exe()?))?;
-
-        let export: Export = serde_json::from_slice(&json).map_err(|error| {
-            CommandError::Internal(format!("`llvm-cov export` printed unknown JSON: {error}"))
-        })?;
-        let instances = export.data.into_iter().flat_map(|binary| binary.functions);
 
         Ok(Library {
             packages: group(instances, &args.sources),
@@ -147,6 +135,52 @@ impl Library {
     }
 }
 
+/// Returns every function in an executable and its libraries, with the number of its calls.
+fn read_instances(
+    tools: &Path,
+    counters: &Path,
+    executable: &Path,
+    rlibs: &[PathBuf],
+) -> Result<Vec<Instance>, CommandError> {
+    let directory = tempfile::tempdir()?;
+    let merged = directory.path().join("merged.profdata");
+    let mut merge = Command::new(tools.join("llvm-profdata"));
+    run(merge.args(["merge", "-o"]).arg(&merged).arg(counters))?;
+
+    let mut export = Command::new(tools.join("llvm-cov"));
+    export.args(["export", "-skip-expansions", "-instr-profile"]);
+    export.arg(&merged).arg(executable);
+
+    // The linker leaves out objects that nothing refers to, and their functions would be in neither list.
+    for rlib in rlibs {
+        let mut unpack = Command::new(tools.join("llvm-ar"));
+        unpack.args(["x", "--output"]).arg(directory.path());
+        run(unpack.arg(rlib))?;
+    }
+    for object in machine_code_in(directory.path())? {
+        export.arg("-object").arg(object);
+    }
+
+    let export: Export = serde_json::from_slice(&run(&mut export)?).map_err(|error| {
+        CommandError::Internal(format!("`llvm-cov export` printed unknown JSON: {error}"))
+    })?;
+    let instances = export.data.into_iter().flat_map(|binary| binary.functions);
+    Ok(instances.collect())
+}
+
+/// Returns the object files in a directory, except the bitcode for link-time optimisation, which `llvm-cov`
+/// cannot read.
+fn machine_code_in(directory: &Path) -> io::Result<BTreeSet<PathBuf>> {
+    let mut objects = BTreeSet::new();
+    for entry in fs::read_dir(directory)? {
+        let path = entry?.path();
+        if path.extension() == Some("o".as_ref()) && !fs::read(&path)?.starts_with(b"BC") {
+            objects.insert(path);
+        }
+    }
+    Ok(objects)
+}
+
 /// Runs one of LLVM's tools, and returns its standard output.
 fn run(command: &mut Command) -> Result<Vec<u8>, CommandError> {
     let program = Path::new(command.get_program()).display().to_string();
@@ -165,15 +199,15 @@ fn run(command: &mut Command) -> Result<Vec<u8>, CommandError> {
 }
 
 /// Merges the instances of each function, and sorts the functions into packages.
-fn group(instances: impl Iterator<Item = Instance>, sources: &[(String, PathBuf)]) -> Vec<Package> {
-    let mut functions: BTreeMap<_, (bool, BTreeSet<u64>)> = BTreeMap::new();
+fn group(instances: Vec<Instance>, sources: &[(String, PathBuf)]) -> Vec<Package> {
+    let mut by_name: BTreeMap<_, (bool, BTreeSet<u64>)> = BTreeMap::new();
     for instance in instances {
         let Some((package, file)) = locate(&instance.filenames[0], sources) else {
             continue;
         };
 
         let key = (package, file, source_name(&instance.name));
-        let (has_run, lines) = functions.entry(key).or_default();
+        let (has_run, lines) = by_name.entry(key).or_default();
         *has_run |= instance.count > 0;
 
         // The other files hold macros that the function expands.
@@ -182,14 +216,23 @@ fn group(instances: impl Iterator<Item = Instance>, sources: &[(String, PathBuf)
         }
     }
 
-    let mut packages: BTreeMap<String, [Vec<Function>; 2]> = BTreeMap::new();
-    for ((package, file, name), (has_run, lines)) in functions {
-        packages.entry(package).or_default()[usize::from(has_run)].push(Function {
+    // A default method or a blanket implementation has another name for each type that uses it.
+    let mut by_place: BTreeMap<_, (bool, Function)> = BTreeMap::new();
+    for ((package, file, name), (has_run, lines)) in by_name {
+        let function = Function {
             name: short_name(&name),
-            file,
+            file: file.clone(),
             line: *lines.first().expect("a function has a region"),
             lines: lines.len(),
-        });
+        };
+
+        let key = (package, file, function.line, last_segment(&name).to_owned());
+        by_place.entry(key).or_insert((false, function)).0 |= has_run;
+    }
+
+    let mut packages: BTreeMap<String, [Vec<Function>; 2]> = BTreeMap::new();
+    for ((package, ..), (has_run, function)) in by_place {
+        packages.entry(package).or_default()[usize::from(has_run)].push(function);
     }
 
     let mut result = Vec::new();
@@ -247,18 +290,20 @@ fn source_name(symbol: &str) -> String {
 
 /// Shortens `<raft::Raft as core::Clone>::clone` to `Raft::clone`, and `raft::util::max` to `max`.
 fn short_name(name: &str) -> String {
-    let last = |path: &str| path.rsplit("::").next().unwrap_or(path).to_owned();
-
     match name.strip_prefix('<').and_then(|rest| rest.split_once('>')) {
         Some((implementation, method)) => {
             let owner = implementation
                 .split(" as ")
                 .next()
                 .unwrap_or(implementation);
-            last(owner) + method
+            format!("{}{method}", last_segment(owner))
         }
-        None => last(name),
+        None => last_segment(name).to_owned(),
     }
+}
+
+fn last_segment(path: &str) -> &str {
+    path.rsplit("::").next().unwrap_or(path)
 }
 
 #[cfg(test)]
@@ -277,7 +322,7 @@ mod tests {
     #[test]
     fn instances_and_closures_count_as_their_function() {
         let file = "/log/src/store.rs";
-        let instances = [
+        let instances = vec![
             // `<log::Store<u8>>::put`, and the same for `u64`.
             instance("_RNvMC3logINtC3log5StorehE3put", file, [1, 3], 0),
             instance("_RNvMC3logINtC3log5StoreyE3put", file, [1, 3], 7),
@@ -291,7 +336,7 @@ mod tests {
 
         let sources = [("log".to_owned(), "/log/src".into())];
         let mut lines = Vec::new();
-        for package in group(instances.into_iter(), &sources) {
+        for package in group(instances, &sources) {
             for (verb, list) in [("ran", package.reached), ("missed", package.missed)] {
                 lines.extend(list.iter().map(|it| {
                     let Function {
@@ -313,6 +358,66 @@ mod tests {
                 "log missed trim store.rs:5 4",
                 "/c missed elect tick.c:4 2",
             ]
+        );
+    }
+
+    /// Every function is generic, so the program refers to none of the library's objects.
+    const GENERIC_LIBRARY: &str = "
+        pub struct Log<T>(pub T);
+        impl<T> Log<T> {
+            pub fn append(&self) {}
+            pub fn compact(&self) {}
+            pub async fn install_snapshot(&self) {
+                self.compact();
+            }
+        }
+
+        pub trait Store {
+            fn sync(&self) {}
+            fn close(&self) {}
+        }
+        impl Store for u8 {}
+    ";
+
+    const PROGRAM: &str = "fn main() { log::Log(1).append(); log::Store::sync(&1u8); }";
+
+    #[test]
+    fn functions_that_the_linker_leaves_out_are_listed_once() {
+        let libraries = run(Command::new("rustc").arg("--print=target-libdir")).unwrap();
+        let libraries = String::from_utf8(libraries).unwrap();
+        let tools = Path::new(libraries.trim_end()).with_file_name("bin");
+        if !tools.join("llvm-cov").is_file() {
+            return modelfuzz_testkit::skip("run `rustup component add llvm-tools`");
+        }
+
+        let directory = tempfile::tempdir().unwrap();
+        let path = |name: &str| directory.path().join(name);
+        fs::create_dir(path("log")).unwrap();
+        fs::write(path("log/log.rs"), GENERIC_LIBRARY).unwrap();
+        fs::write(path("main.rs"), PROGRAM).unwrap();
+
+        for (source, option) in [
+            ("log/log.rs", "--crate-type=lib"),
+            ("main.rs", "--extern=log=liblog.rlib"),
+        ] {
+            let mut rustc = Command::new("rustc");
+            rustc.args(["--edition=2021", "-Cinstrument-coverage", option]);
+            run(rustc.arg(path(source)).current_dir(directory.path())).unwrap();
+        }
+        run(Command::new(path("main")).env("LLVM_PROFILE_FILE", path("counters"))).unwrap();
+
+        let rlibs = [path("liblog.rlib")];
+        let instances = read_instances(&tools, &path("counters"), &path("main"), &rlibs).unwrap();
+        let package = &group(instances, &[("log".to_owned(), path("log"))])[0];
+
+        let names = |list: &[Function]| -> Vec<String> {
+            let names = list.iter().map(|function| last_segment(&function.name));
+            names.map(str::to_owned).collect()
+        };
+        assert_eq!(names(&package.reached), ["append", "sync"]);
+        assert_eq!(
+            names(&package.missed),
+            ["install_snapshot", "compact", "close"]
         );
     }
 }
