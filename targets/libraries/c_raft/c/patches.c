@@ -91,9 +91,11 @@ void patch_installed(node *n) {
         n->raft.configuration_uncommitted_index = 0;
 }
 
+/* After a rollback, the configuration counts as committed even if the server has not applied it. */
 int patch_delays_snapshot(const node *n) {
     return is_patched(n, SNAPSHOT_HAS_UNCOMMITTED_MEMBERS) &&
-           n->raft.configuration_uncommitted_index != 0;
+           (n->raft.configuration_uncommitted_index != 0 ||
+            last_change(n, n->disk.log.last) > n->raft.last_applied);
 }
 
 int patch_refuses_change(const node *n) {

@@ -197,6 +197,9 @@ fn patches_correct_the_findings() {
     let stall = schedule("tests/findings/c_raft", "older_snapshot_repeats");
     check_patch(&stall, 3, "request_starts_in_snapshot", "liveness: ");
 
+    let rollback = schedule("tests/findings/c_raft", "snapshot_after_rollback");
+    check_patch(&rollback, 5, "snapshot_has_uncommitted_members", "Compact");
+
     for (bug, nodes, expected) in [
         ("change_before_first_commit", 4, "ChangeMembers"),
         ("request_starts_in_snapshot", 3, "RAFT_UNAVAILABLE"),
