@@ -54,6 +54,7 @@ impl Running {
 
         let cause = match input {
             _ if self.must_skip(&input) => Cause::Other,
+            Input::Message(message) if self.is_disruptive(&message) => Cause::Other,
             Input::Restart => Cause::Restart,
             Input::Tick => self.tick(),
             Input::Timeout => self.time_out(),
@@ -104,6 +105,19 @@ impl Running {
         may_campaign
             && (is_installing && bug != Some(Bug::TickDuringSnapshot)
                 || wins_early && bug != Some(Bug::CampaignsBeforeSync))
+    }
+
+    /// Returns whether a removed node should ignore a vote request from another removed node, which has missed
+    /// its removal. That node campaigns for ever (Ongaro's thesis, 4.2.3). Our election timeouts are fixed, so it
+    /// could stay ahead of a member that still needs this node's vote.
+    fn is_disruptive(&self, message: &Message) -> bool {
+        let raft = &self.raft.raft;
+        let is_removed = |id| raft.prs().get(id).is_none();
+
+        message.msg_type == MessageType::MsgRequestVote
+            && is_removed(raft.id)
+            && is_removed(message.from)
+            && message.index < raft.raft_log.committed
     }
 
     /// Turns merging off while a message without entries waits for the next `Ready`. The crate would

@@ -166,3 +166,16 @@ fn a_decision_with_a_hyphen_can_be_replayed() {
     let schedule = parse_schedule(&target, "decide n1 1 slow-read");
     assert_eq!(failure(&target, &schedule, &options(&target, &[])), None);
 }
+
+/// The only member needs the votes of removed nodes, and another removed node has a shorter election timeout.
+#[test]
+fn a_removed_candidate_does_not_block_the_election() {
+    let changes = ["nodes=5", "allow-bug=next_index_not_above_match"];
+
+    for schedule in [
+        include_str!("removed_candidate.txt"),
+        include_str!("removed_candidate_later.txt"),
+    ] {
+        assert_eq!(signature(schedule, &changes), None);
+    }
+}
