@@ -167,12 +167,22 @@ def test_a_fuzz_package_needs_no_lock_file(counter):
     assert Project.above(counter, "counting").library(None).name == "counter"
 
 
+def test_a_lock_file_with_only_the_library_is_completed(counter):
+    (counter / "fuzz/Cargo.lock").write_text(lock_file_with("counter"))
+    assert Project.above(counter, "counting").library(None).name == "counter"
+
+
+def lock_file_with(package: str) -> str:
+    return f'version = 4\n[[package]]\nname = "{package}"\nversion = "0.0.0"\n'
+
+
 def test_an_outdated_lock_file_is_not_changed(counter, capsys):
-    (counter / "fuzz/Cargo.lock").write_text("version = 4\n")
+    outdated = lock_file_with(project.read_toml(counter / "fuzz/Cargo.toml")["package"]["name"])
+    (counter / "fuzz/Cargo.lock").write_text(outdated)
 
     assert main(["mutants", "counting"]) == 2
     assert "run `cargo update --workspace` in" in capsys.readouterr().err
-    assert (counter / "fuzz/Cargo.lock").read_text() == "version = 4\n"
+    assert (counter / "fuzz/Cargo.lock").read_text() == outdated
 
 
 @pytest.mark.parametrize(

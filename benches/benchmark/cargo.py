@@ -5,7 +5,7 @@ import tomllib
 from dataclasses import dataclass
 from pathlib import Path
 
-from .project import Error, run
+from .project import Error, read_toml, run
 
 MANIFEST = "fuzz/Cargo.toml"
 
@@ -50,9 +50,11 @@ class Project:
 
         options = [f"--manifest-path={root / MANIFEST}"]
 
-        # Cargo may create a lock file, but must not change the project's.
+        # Cargo must not change the project's lock file. It may create one, or complete the one in
+        # which `modelfuzz new` has only copied the library's versions.
         locate = ["cargo", "locate-project", "--workspace", "--message-format=plain", *options]
-        if Path(run(locate, cwd=root)).with_name("Cargo.lock").exists():
+        lock_file = Path(run(locate, cwd=root)).with_name("Cargo.lock")
+        if manifest["package"]["name"] in locked_packages(lock_file):
             options.append("--locked")
 
         if features := binaries[target].get("required-features"):
@@ -91,3 +93,9 @@ class Project:
                 "use --crate to name one library of the system"
             )
         return crates[0]
+
+
+def locked_packages(lock_file: Path) -> list[str]:
+    if not lock_file.exists():
+        return []
+    return [package["name"] for package in read_toml(lock_file).get("package", [])]
