@@ -21,10 +21,15 @@ pub fn observe(event: &Event, seen: &mut Vec<Observation>) -> Result<(), Adapter
                     entry: Entry { term, value: 0 },
                 });
             }
-            seen.push(Observation::Leader {
-                node: node()?,
-                term,
-            });
+
+            // A single voter wins before its term is durable. If it crashes then, nobody has seen it lead, and
+            // another node may win the same term.
+            if fields.get("alone") != Some(&Value::Bool(true)) {
+                seen.push(Observation::Leader {
+                    node: node()?,
+                    term,
+                });
+            }
         }
         "ClientRequest"
         | "ChangeMembers"

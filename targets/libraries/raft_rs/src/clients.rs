@@ -34,6 +34,8 @@ pub struct Clients {
     early_reads: Vec<(u64, u64)>,
     /// The index that the latest dropped membership change would have had.
     dropped_change: u64,
+    /// Whether the latest write stood for a transfer.
+    has_transferred: bool,
 }
 
 impl Clients {
@@ -63,11 +65,16 @@ impl Running {
     pub fn write(&mut self, value: u64) -> Cause {
         let parts = &self.settings.parts;
 
+        // The stable phase calls the nodes in turn, so a leader may get only numbers that stand for transfers.
+        let follows_transfer = std::mem::take(&mut self.clients.has_transferred);
+        let is_starved = follows_transfer && transferee(value, self.id, self.nodes).is_some();
+
         // A follower may not know the current members, so it only forwards plain writes.
-        if self.is_leader() {
+        if self.is_leader() && !is_starved {
             if parts.has(Part::Transfer)
                 && let Some(to) = transferee(value, self.id, self.nodes)
             {
+                self.clients.has_transferred = true;
                 return self.transfer(to);
             }
             if parts.has(Part::Membership)

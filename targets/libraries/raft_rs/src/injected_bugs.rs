@@ -33,6 +33,8 @@ modelfuzz::injected_bugs! {
         "with single-voter=on, a leader may send before its term is durable (see FINDINGS.md)"),
     CampaignsBeforeSync("campaigns_before_sync",
         "with single-voter=on, timers run while a follower's entries are pending (see FINDINGS.md)"),
+    SilentNonVoter("silent_non_voter",
+        "a node ignores an old leader that gets no vote requests from it (see FINDINGS.md)"),
     Segfault("segfault", "a write to an invalid address, after a leader committed an entry"),
     Hang("hang", "an endless loop, after a leader committed an entry"),
     StackOverflow("stack_overflow", "an endless recursion, after a leader committed an entry"),

@@ -8,6 +8,7 @@
 //! modelfuzz run raft_rs --nodes=5
 //! ```
 
+mod backoff;
 mod change;
 mod clients;
 mod disk;
@@ -61,7 +62,8 @@ pub fn simulation() -> Simulation<RaftNode> {
         // Ignored messages change nothing.
         .ignore_events(&["Ignored"])
         .ignore_fields(&[
-            "commit", "first", "index", "last", "log", "outgoing", "restored", "term", "voters",
+            "alone", "commit", "first", "index", "last", "log", "outgoing", "restored", "term",
+            "voters",
         ])
         .observe(&[], raft_spec::observe)
 }

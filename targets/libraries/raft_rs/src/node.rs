@@ -6,6 +6,7 @@ use modelfuzz::{AdapterError, Context, Node, NodeId, Persistent, Request, Value}
 use raft::eraftpb::{Entry, Message};
 use raft::{INVALID_ID, RawNode, SoftState, StateRole};
 
+use crate::backoff::Backoff;
 use crate::clients::Clients;
 use crate::disk::Contents;
 use crate::message;
@@ -50,6 +51,7 @@ pub(crate) struct Running {
     pub failed_snapshots: Vec<u64>,
     pub clients: Clients,
     pub timers: Timers,
+    pub backoff: Backoff,
 }
 
 impl Persistent for RaftNode {
@@ -153,6 +155,7 @@ impl RaftNode {
             failed_snapshots: Vec::new(),
             clients: Clients::default(),
             timers: Timers::default(),
+            backoff: Backoff::default(),
         };
         if cx.is_restarting() {
             node.handle(Input::Restart, cx);

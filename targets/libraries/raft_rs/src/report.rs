@@ -407,11 +407,7 @@ impl Report<'_> {
             (PreCandidate, Candidate) => {
                 return Some(self.asks_for("WinPreVote", MessageType::MsgRequestVote, emit));
             }
-            (_, Leader) => emit(
-                self.event("BecomeLeader")
-                    .with("term", Value::uint(self.raft.term))
-                    .with("last", Value::uint(self.raft.raft_log.last_index())),
-            ),
+            (_, Leader) => emit(self.elected()),
             (Candidate | PreCandidate, Follower) if gave_up && self.learned_of_change() => {
                 emit(self.event("StepDownForChange"));
             }
@@ -420,6 +416,19 @@ impl Report<'_> {
             _ => {}
         }
         None
+    }
+
+    fn elected(&self) -> Event {
+        let event = self
+            .event("BecomeLeader")
+            .with("term", Value::uint(self.raft.term))
+            .with("last", Value::uint(self.raft.raft_log.last_index()));
+
+        if self.raft.prs().is_singleton() {
+            event.with("alone", true)
+        } else {
+            event
+        }
     }
 
     /// Reports the sent messages that no earlier event contains.

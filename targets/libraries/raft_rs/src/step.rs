@@ -54,7 +54,7 @@ impl Running {
 
         let cause = match input {
             _ if self.must_skip(&input) => Cause::Other,
-            Input::Message(message) if self.is_disruptive(&message) => Cause::Other,
+            Input::Tick if self.backoff.skips_tick(&self.raft.raft) => Cause::Other,
             Input::Restart => Cause::Restart,
             Input::Tick => self.tick(),
             Input::Timeout => self.time_out(),
@@ -107,19 +107,6 @@ impl Running {
                 || wins_early && bug != Some(Bug::CampaignsBeforeSync))
     }
 
-    /// Returns whether a removed node should ignore a vote request from another removed node, which has missed
-    /// its removal. That node campaigns for ever (Ongaro's thesis, 4.2.3). Our election timeouts are fixed, so it
-    /// could stay ahead of a member that still needs this node's vote.
-    fn is_disruptive(&self, message: &Message) -> bool {
-        let raft = &self.raft.raft;
-        let is_removed = |id| raft.prs().get(id).is_none();
-
-        message.msg_type == MessageType::MsgRequestVote
-            && is_removed(raft.id)
-            && is_removed(message.from)
-            && message.index < raft.raft_log.committed
-    }
-
     /// Turns merging off while a message without entries waits for the next `Ready`. The crate would
     /// add entries that do not follow the index of this message: see FINDINGS.md.
     fn guard_merges(&mut self) {
@@ -166,13 +153,25 @@ impl Running {
             _ => {}
         }
 
+        self.backoff.observe(&message);
+
         let arrival = Arrival::of(&message, self.protects_leader_from(&message));
         let forges = self.settings.bug == Some(Bug::DoubleVote)
             && message.msg_type == MessageType::MsgRequestVoteResponse
             && !message.reject;
 
+        // An old leader that gets no vote requests from this node must learn the term from an answer, which
+        // the crate sends only with `check_quorum` or pre-votes: see FINDINGS.md.
+        let raft = &mut self.raft.raft;
+        if message.term < raft.term && self.settings.bug != Some(Bug::SilentNonVoter) {
+            let asks_sender =
+                raft.promotable() && raft.prs().conf().voters().contains(message.from);
+            raft.check_quorum |= !asks_sender;
+        }
+
         // The crate accepts all messages from known nodes. Later events show how it handles them.
         let _ = self.raft.step(message);
+        self.raft.raft.check_quorum = self.settings.checks_quorum;
         if forges {
             injected_bugs::forge_vote(&mut self.raft);
         }

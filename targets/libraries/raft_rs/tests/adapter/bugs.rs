@@ -68,6 +68,20 @@ fn the_crate_fails_without_the_workarounds_of_the_adapter() {
     }
 }
 
+/// This bug needs five nodes.
+#[test]
+fn the_cluster_stalls_if_removed_nodes_ignore_an_old_leader() {
+    let target = simulation();
+    let schedule = recorded_schedule(&target, "silent_non_voter.txt");
+    let run = |changes| failure(&target, &schedule, &options(&target, changes));
+
+    assert_eq!(run(&["nodes=5"]), None);
+    assert_eq!(
+        run(&["nodes=5", "inject=silent_non_voter"]).unwrap(),
+        "liveness: no call of write succeeds"
+    );
+}
+
 /// The adapter must report the transfer before the entry that ends the joint consensus.
 #[test]
 fn one_response_completes_a_transfer_and_ends_a_joint_consensus() {
@@ -167,15 +181,33 @@ fn a_decision_with_a_hyphen_can_be_replayed() {
     assert_eq!(failure(&target, &schedule, &options(&target, &[])), None);
 }
 
-/// The only member needs the votes of removed nodes, and another removed node has a shorter election timeout.
+/// The only node that can win needs the votes of others, and a node that cannot has a shorter election timeout.
 #[test]
-fn a_removed_candidate_does_not_block_the_election() {
+fn a_candidate_that_cannot_win_does_not_block_the_election() {
     let changes = ["nodes=5", "allow-bug=next_index_not_above_match"];
 
     for schedule in [
         include_str!("removed_candidate.txt"),
         include_str!("removed_candidate_later.txt"),
+        include_str!("lagging_candidate.txt"),
+        include_str!("candidate_has_caught_up.txt"),
+        include_str!("candidate_ignores_leader.txt"),
     ] {
         assert_eq!(signature(schedule, &changes), None);
+    }
+}
+
+/// A single voter crashes before its term is durable, or is left with every third write of the stable phase.
+#[test]
+fn a_single_voter_passes_the_checks_without_a_spec() {
+    let target = simulation();
+    let options = options(&target, &["nodes=5", "oracles=all", "model=off"]);
+
+    for schedule in [
+        include_str!("single_voter_loses_term.txt"),
+        include_str!("single_voter_takes_writes.txt"),
+    ] {
+        let schedule = parse_schedule(&target, schedule);
+        assert_eq!(failure(&target, &schedule, &options), None);
     }
 }
