@@ -1,5 +1,6 @@
 """Runs the benchmark with shell scripts in place of the target binaries."""
 
+import re
 import sys
 from pathlib import Path
 
@@ -8,6 +9,7 @@ from bench import main
 from benchmark import (
     bugs,
     build_time,
+    canaries,
     changes,
     depth,
     experiment,
@@ -45,7 +47,7 @@ def trial(tmp_path):
 @pytest.mark.parametrize("name", bugs.LISTS)
 def test_the_lists_name_existing_files(name):
     for bug in bugs.read(name):
-        assert any(bug.signatures) or bug.changes or bug.mutant, bug.name
+        assert any(bug.signatures) or bug.changes or bug.mutant or bug.canaries, bug.name
         assert (ROOT / f"fuzz/fuzz_targets/{bug.target}.rs").is_file()
 
         for path in filter(None, [bug.schedule, bug.cluster]):
@@ -246,11 +248,42 @@ def trials(*seconds: float) -> list[Result]:
 
 def test_trials_without_a_find_count_as_time():
     pairs = [(trials(10, 10), trials(20, 60))]
-    assert (speedup(pairs), *interval(pairs)) == pytest.approx((8, 2, 12))
+    assert (speedup(pairs), *interval([pairs])) == pytest.approx((8, 2, 12))
+
+
+def test_canaries_of_the_same_trials_do_not_narrow_the_interval():
+    pair = (trials(10, 10), trials(20, 60))
+    assert interval([[pair] * 20]) == pytest.approx((2, 12))
+    assert interval([[pair]] * 20)[0] > 4
+
+
+def test_one_trial_times_each_canary(tmp_path, capsys):
+    script = """
+        [ "$1" = -runs=0 ] && exit
+        echo "canary: stale_vote" >&2
+        while :; do :; done
+        """
+    write_script(tmp_path / "raft_rs_canaries", script)
+    options = [f"--binaries={tmp_path}", "--trials=1", "--limit=0.3"]
+
+    assert main(["find", "search", "tuning-canaries", *options]) == 0
+    table = capsys.readouterr().out
+    assert "| `stale_vote` (canary) | 1 of 1 |" in table
+    assert "| `pre_vote_could_elect` (canary) | 0 of 1 | none in 0.3 |" in table
+
+
+def test_the_canaries_fit_the_adapter_and_are_all_listed():
+    files = canaries.changed_adapter(project.ROOT / "targets/libraries/raft_rs/src")
+    scenarios = set(re.findall(r'canary!\(\s*"(\w+)"', "".join(files.values())))
+    historical = {bug.name for bug in bugs.read("known") if bug.changes}
+
+    listed = [name for bug in bugs.read("search") for name in bug.canaries]
+    assert sorted(set(listed) - historical) == sorted(scenarios)
+    assert len(listed) == len(set(listed))
 
 
 def test_shallow_bugs_are_reported_as_seconds_lost(capsys):
-    find.print_comparison("other", [(trials(3), trials(1)), (trials(5), trials(50))])
+    find.print_comparison("other", [[(trials(3), trials(1))], [(trials(5), trials(50))]])
     assert capsys.readouterr().out.endswith("Seconds lost on each shallow bug: 2.0.\n")
 
 

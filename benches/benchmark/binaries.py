@@ -7,7 +7,7 @@ import shutil
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from . import bugs, c_changes, changes, go_changes
+from . import bugs, c_changes, canaries, changes, go_changes
 from .bugs import Bug, adapters
 from .project import ROOT, Error, run
 from .versions import write_workspace
@@ -48,6 +48,11 @@ class Program:
 
 def prepare(bug: Bug, binaries: Path | None) -> Program:
     """Returns the program for the version a bug affects, building it unless given a directory."""
+    if bug.canaries:
+        name = f"{bug.target}_canaries"
+        binary = binary_of(name, None, binaries) if binaries else build_with_canaries(name)
+        return Program(binary, bug.options)
+
     if bug.changes:
         name = f"{bug.target}_bugs"
         binary = binary_of(name, None, binaries) if binaries else build_with_bugs(bug.target, name)
@@ -123,6 +128,15 @@ def build_with_bugs(target: str, name: str) -> Path:
         go_changes.build_go(target, adapter, known, DIRECTORY / name)
     else:
         changes.build_rust(target, adapter["package"], known, DIRECTORY / name)
+    return DIRECTORY / name
+
+
+@functools.cache
+def build_with_canaries(name: str) -> Path:
+    DIRECTORY.mkdir(parents=True, exist_ok=True)
+    (DIRECTORY / name).unlink(missing_ok=True)
+
+    canaries.build(DIRECTORY / name)
     return DIRECTORY / name
 
 

@@ -12,6 +12,7 @@ LISTS = {
     "hard": "benches/hard_bugs/bugs.toml",
     "known": "benches/known_bugs/*.toml",
     "mutants": "benches/slow_mutants.toml",
+    "search": "benches/search.toml",
     "servers": "benches/server_bugs/bugs.toml",
 }
 
@@ -35,6 +36,9 @@ class Bug:
     changes: list[dict] = field(default_factory=list)
     # The further options with which the target checks symptoms instead of the spec.
     symptom_options: list[str] = field(default_factory=list)
+
+    # The canaries that each trial times, in place of one bug. benches/canaries explains them.
+    canaries: list[str] = field(default_factory=list)
 
     # The number of a mutant in the target's suite, in benches/mutants.toml.
     mutant: int | None = None
@@ -79,11 +83,26 @@ class Bug:
 
 
 def read(name: str) -> list[Bug]:
-    """Returns the bugs in a list, with the `defaults` table of their file applied."""
+    """Returns the bugs in a list, with the `defaults` table of their file applied.
+
+    An entry with the key `list` refers to a bug of that list, and overrides some of its keys.
+    """
     bugs = []
     for table in tables(name):
-        bugs += [Bug(**(table.get("defaults", {}) | entry)) for entry in table["bugs"]]
+        for entry in table["bugs"]:
+            keys = table.get("defaults", {}) | entry
+            if other := keys.pop("list", None):
+                bugs.append(replace(named(keys["name"], other), **keys))
+            else:
+                bugs.append(Bug(**keys))
     return bugs
+
+
+def named(name: str, list_name: str) -> Bug:
+    for bug in read(list_name):
+        if bug.name == name:
+            return bug
+    raise Error(f"the list '{list_name}' has no bug '{name}': correct the entry that refers to it")
 
 
 def tables(name: str) -> list[dict]:

@@ -25,7 +25,7 @@ from pathlib import Path
 from .bugs import Bug
 from .cargo import Crate, Project
 from .project import ROOT, Error
-from .rewritten import below, compile_target, copy_of
+from .rewritten import compile_target, copy_of
 
 VARIABLE = "MODELFUZZ_BUG"
 FAULTY_BRANCH = "known bug: the faulty branch is taken"
@@ -108,17 +108,22 @@ def build_rust(target: str, package: str, bugs: list[Bug], binary: Path) -> None
     files = apply(bugs, crate.directory, RUST_SWITCHES)
     root = files.get(crate.root) or crate.root.read_text(encoding="utf-8")
     files[crate.root] = root + RUST_RUNTIME
-    build_changed_crate(project, crate, files, binary, {})
+    build_changed_crates(project, [crate], files, binary, {})
 
 
-def build_changed_crate(
-    project: Project, crate: Crate, files: dict[Path, str], binary: Path, variables: dict[str, str]
+def build_changed_crates(
+    project: Project,
+    crates: list[Crate],
+    files: dict[Path, str],
+    binary: Path,
+    variables: dict[str, str],
 ) -> None:
-    """Builds the project's target with these files in a crate, and these environment variables."""
+    """Builds the project's target with these files in its crates, and these environment variables."""
+    names = "+".join(crate.name for crate in crates)
     sources = {path: text.encode() for path, text in files.items()}
-    with copy_of(sources, project.target_directory / "known_bugs" / crate.name) as copy:
-        errors = compile_target(project, crate, below(copy, crate.root), binary, variables)
+    with copy_of(sources, project.target_directory / "known_bugs" / names) as copy:
+        errors = compile_target(project, crates, copy, binary, variables)
 
     if errors is not None:
         texts = "".join(error["rendered"] for error in errors)
-        raise Error(f"could not build {project.target} with the changes to {crate.name}\n{texts}")
+        raise Error(f"could not build {project.target} with the changes to {names}\n{texts}")

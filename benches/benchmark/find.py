@@ -4,7 +4,7 @@
   bench.py find hard micro_raft --binaries=target/release --trials=3 --limit=20
   bench.py find servers etcd-14370 --trials=5 --compare=--coverage=none
   bench.py find known historical --moments
-  bench.py find hard tuning --against=../older/target/bench
+  bench.py find search tuning --against=../older/target/bench
 
 Each trial starts from an empty corpus, with consecutive seeds. Failing schedules are kept in
 target/bench/failures.
@@ -22,7 +22,7 @@ from . import bugs, journal, mutants
 from .binaries import DIRECTORY, Program, prepare
 from .bugs import Bug
 from .project import ROOT, Error, print_table
-from .speedup import Pair, interval, speedup, time_per_find
+from .speedup import Block, Pair, interval, pairs_in, speedup, time_per_find
 from .trial import Result, run_trial
 
 DEFAULT = "default"
@@ -32,6 +32,9 @@ FAILURES = DIRECTORY / "failures"
 
 # A bug is shallow if both searches find it within this many CPU-seconds.
 SHALLOW_SECONDS = 10
+
+# A bug is hard if one of the searches takes more CPU-seconds than this.
+HARD_SECONDS = 30
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -66,14 +69,14 @@ def run(args: argparse.Namespace) -> bool:
     selected = bugs.select(args)
     searches = [searches_for(bug, args) for bug in selected]
 
-    results = {}
+    measured = []
     for bug, programs in zip(selected, searches, strict=True):
-        system = f"{bug.target} {bug.version or ''}".strip()
-        results[f"`{bug.name}` ({system})"] = measure(bug, programs, args)
+        measured.append(rows_of(bug, measure(bug, programs, args)))
 
-    print_results(results, args.moments)
+    print_results({row: trials for rows in measured for row, trials in rows.items()}, args.moments)
     for name in list(searches[0])[1:]:
-        print_comparison(name, [(trials[DEFAULT], trials[name]) for trials in results.values()])
+        blocks = [[(row[DEFAULT], row[name]) for row in rows.values()] for rows in measured]
+        print_comparison(name, blocks)
     return True
 
 
@@ -118,6 +121,20 @@ def measure(
     return results
 
 
+def rows_of(bug: Bug, searches: dict[str, list[Result]]) -> dict[str, dict[str, list[Result]]]:
+    """Returns the trials of each search for a bug, or for each of its canaries."""
+    if not bug.canaries:
+        system = f"{bug.target} {bug.version or ''}".strip()
+        return {f"`{bug.name}` ({system})": searches}
+
+    rows = {}
+    for canary in bug.canaries:
+        rows[f"`{canary}` (canary)"] = {
+            name: [trial.of_canary(canary) for trial in trials] for name, trials in searches.items()
+        }
+    return rows
+
+
 def fill_caches(program: Program) -> None:
     """Starts a target once, so that no trial pays for compiling a Go program."""
     with tempfile.TemporaryDirectory() as directory:
@@ -129,6 +146,9 @@ def fill_caches(program: Program) -> None:
 
 def print_trial(name: str, result: Result) -> None:
     outcome = "found" if result.is_found else "not found"
+    if result.canaries:
+        outcome = f"{len(result.canaries)} canaries"
+
     work = f"{result.cpu_seconds:.1f} CPU-seconds and {result.executions} executions"
     print(f"{name}: {outcome} in {work}", file=sys.stderr)
     if result.signature:
@@ -189,14 +209,22 @@ def first_failure(trials: list[Result]) -> str:
     return ", ".join(sorted(kinds))
 
 
-def print_comparison(name: str, pairs: list[Pair]) -> None:
-    low, high = interval(pairs)
-    within = f"95% interval: {low:.2f} to {high:.2f}"
-    print(f"\nSpeedup over {show(name)}: {speedup(pairs):.2f} ({within}).")
+def print_comparison(name: str, blocks: list[Block]) -> None:
+    print(f"\nSpeedup over {show(name)}: {describe_speedup(blocks)}.")
+
+    # Selecting by the other search's time alone would pick the bugs on which it was unlucky.
+    def is_hard(pair: Pair) -> bool:
+        is_found = any(trial.is_found for trials in pair for trial in trials)
+        return is_found and max(map(time_per_find, pair)) > HARD_SECONDS
+
+    hard = [list(filter(is_hard, block)) for block in blocks]
+    if count := sum(map(len, hard)):
+        which = f"the {count} that take one of the searches more than {HARD_SECONDS} CPU-seconds"
+        print(f"On {which}: {describe_speedup(hard)}.")
 
     # For a shallow bug, a ratio exaggerates a difference that no user would notice.
     losses = []
-    for pair in pairs:
+    for pair in pairs_in(blocks):
         ours, theirs = map(time_per_find, pair)
         both_find = all(any(trial.is_found for trial in trials) for trials in pair)
         if both_find and max(ours, theirs) < SHALLOW_SECONDS:
@@ -204,6 +232,11 @@ def print_comparison(name: str, pairs: list[Pair]) -> None:
 
     if losses:
         print(f"Seconds lost on each shallow bug: {', '.join(losses)}.")
+
+
+def describe_speedup(blocks: list[Block]) -> str:
+    low, high = interval(blocks)
+    return f"{speedup(pairs_in(blocks)):.2f} (95% interval: {low:.2f} to {high:.2f})"
 
 
 def summarise(trials: list[Result]) -> list[str]:

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from .bugs import Bug
 from .cargo import Project
-from .changes import FAULTY_BRANCH, RUST_RUNTIME, VARIABLE, apply, build_changed_crate
+from .changes import FAULTY_BRANCH, RUST_RUNTIME, VARIABLE, apply, build_changed_crates
 from .project import ROOT, run
 
 SWITCHES = {
@@ -90,7 +90,7 @@ def build_go(target: str, adapter: dict, bugs: list[Bug], binary: Path) -> None:
     host = project.library("modelfuzz-go")
     host_files = apply([Bug("the host", target, changes=[HOST_FUNCTIONS])], host.directory, {})
     host_files[host.root] = host.root.read_text(encoding="utf-8") + RUST_RUNTIME
-    build_changed_crate(project, host, host_files, binary, {"GOFLAGS": flags})
+    build_changed_crates(project, [host], host_files, binary, {"GOFLAGS": flags})
 
 
 def changed_files(bugs: list[Bug], original: Path, module: str) -> dict[Path, str]:

@@ -1,4 +1,4 @@
-"""Builds a target with a rewritten copy of one Rust library, without modifying the project.
+"""Builds a target with rewritten copies of Rust libraries, without modifying the project.
 
 Cargo builds the project as usual, but `rustc-wrapper` gives rustc the copy. This works for a
 library from any source, and reuses the builds of all crates that do not depend on the library.
@@ -64,21 +64,28 @@ def copy_of(sources: dict[Path, bytes], directory: Path) -> Iterator[Path]:
 
 def link_other_entries(directory: Path, copy: Path) -> None:
     # A user may be allowed to enter a directory such as /home, but not to list it.
-    with suppress(PermissionError):
+    # A rewritten file may also be in a new directory.
+    with suppress(PermissionError, FileNotFoundError):
         for entry in directory.iterdir():
             if not below(copy, entry).exists():
                 below(copy, entry).symlink_to(entry)
 
 
 def compile_target(
-    project: Project, crate: Crate, root: Path, binary: Path, more_variables: dict | None = None
+    project: Project,
+    crates: list[Crate],
+    copy: Path,
+    binary: Path,
+    more_variables: dict | None = None,
 ) -> list[dict] | None:
-    """Runs cargo with another root file for the library. Returns the errors if the build fails."""
+    """Runs cargo with these libraries taken from a copy. Returns the errors if the build fails."""
     command = ["cargo", "build", "--release", f"--bin={project.target}", *project.options]
-    command += [f"--config=profile.release.package.{crate.name}.{UNUSUAL_SETTING}"]
+    for crate in crates:
+        command += [f"--config=profile.release.package.{crate.name}.{UNUSUAL_SETTING}"]
     command += ["--message-format=json"]
 
-    variables = {"RUSTC_WRAPPER": WRAPPER, "REWRITTEN_ORIGINAL": crate.root, "REWRITTEN_COPY": root}
+    roots = "\n".join(str(crate.root) for crate in crates)
+    variables = {"RUSTC_WRAPPER": WRAPPER, "REWRITTEN_ROOTS": roots, "REWRITTEN_COPY": copy}
     variables |= more_variables or {}
     output = run(command, (0, CARGO_ERROR), project.root, env=os.environ | variables)
 

@@ -9,7 +9,7 @@ from collections import Counter, deque
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from . import cpu, project
+from . import canaries, cpu, project
 from .binaries import Program
 from .bugs import Bug
 from .changes import FAULTY_BRANCH
@@ -49,8 +49,14 @@ class Result:
     signature: str | None = None
     # The CPU-seconds after which a bug's changes first had an effect.
     branch_seconds: float | None = None
+    # The CPU-seconds after which each canary was first reached.
+    canaries: dict[str, float] = field(default_factory=dict)
     # The signatures of all other failures.
     others: Counter = field(default_factory=Counter)
+
+    def of_canary(self, name: str) -> "Result":
+        """Returns the result of a trial that would have ended at a canary."""
+        return Result(name in self.canaries, self.canaries.get(name, self.cpu_seconds))
 
 
 def run_trial(bug: Bug, program: Program, seed: int, limit: float, kept: Path) -> Result:
@@ -75,9 +81,12 @@ def run_trial(bug: Bug, program: Program, seed: int, limit: float, kept: Path) -
             command = program.command(*flags, f"-artifact_prefix={failures}/", corpus)
 
             before = cpu.seconds_of_children()
-            signature, executions, branch_seconds = fuzz(command, limit - result.cpu_seconds)
-            if result.branch_seconds is None and branch_seconds is not None:
-                result.branch_seconds = result.cpu_seconds + branch_seconds
+            signature, executions, moments = fuzz(command, limit - result.cpu_seconds)
+            for moment, seconds in moments.items():
+                if moment != FAULTY_BRANCH:
+                    result.canaries.setdefault(moment, result.cpu_seconds + seconds)
+                elif result.branch_seconds is None:
+                    result.branch_seconds = result.cpu_seconds + seconds
             result.cpu_seconds += cpu.seconds_of_children() - before
 
             # libFuzzer counts the schedules of the corpus as executions.
@@ -85,7 +94,7 @@ def run_trial(bug: Bug, program: Program, seed: int, limit: float, kept: Path) -
             if signature is None or result.cpu_seconds > limit:
                 break
 
-            result.is_found = is_find(bug, program, signature, failures)
+            result.is_found = not bug.canaries and is_find(bug, program, signature, failures)
             shutil.copytree(failures, kept, dirs_exist_ok=True)
             if result.is_found:
                 result.signature = signature
@@ -117,9 +126,12 @@ def keep_newest(corpus: Path) -> None:
         path.unlink()
 
 
-def fuzz(command: list[str], limit: float) -> tuple[str | None, int, float | None]:
-    """Runs one process, and returns its failure signature, executions and `branch_seconds`."""
-    signature, executions, branch_seconds = None, 0, None
+def fuzz(command: list[str], limit: float) -> tuple[str | None, int, dict[str, float]]:
+    """Runs one process, and returns its failure signature and its executions.
+
+    It also returns the CPU-seconds after which it reached each canary, and `FAULTY_BRANCH`.
+    """
+    signature, executions, moments = None, 0, {}
     last_lines = deque(maxlen=20)
 
     with cpu.counting_orphans():
@@ -138,14 +150,20 @@ def fuzz(command: list[str], limit: float) -> tuple[str | None, int, float | Non
                 signature = signature or signature_in(line)
                 if count := EXECUTIONS.match(line):
                     executions = int(count[1])
-                if branch_seconds is None and FAULTY_BRANCH in line:
-                    branch_seconds = cpu.seconds_of_running_descendants()
+                if (moment := moment_in(line)) and moment not in moments:
+                    moments[moment] = cpu.seconds_of_running_descendants()
 
     # An error must count neither as a bug nor as a trial without a bug.
     code = process.returncode
     if code == INTERNAL_ERROR or not (signature or stopped.is_set()):
         raise Error(f"`{shlex.join(command)}` ended with exit code {code}\n{''.join(last_lines)}")
-    return signature, executions, branch_seconds
+    return signature, executions, moments
+
+
+def moment_in(line: str) -> str | None:
+    if reached := canaries.REACHED.match(line):
+        return reached[1]
+    return FAULTY_BRANCH if FAULTY_BRANCH in line else None
 
 
 def signature_in(line: str) -> str | None:

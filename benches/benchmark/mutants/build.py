@@ -20,7 +20,7 @@ def build(
     while True:
         mutants, sources = rewrite(crate, files, left_out)
         with copy_of(sources, project.target_directory / "mutants" / crate.name) as copy:
-            errors = compile_target(project, crate, below(copy, crate.root), binary)
+            errors = compile_target(project, [crate], copy, binary)
         if errors is None:
             return mutants, left_out
 

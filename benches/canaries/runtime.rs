@@ -1,0 +1,25 @@
+// This file is appended to the library's lib.rs.
+
+/// Prints a canary's name the first time that its condition holds. Returns whether it holds.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! canary {
+    ($name:literal, $condition:expr) => {{
+        static FIRST: std::sync::Once = std::sync::Once::new();
+
+        let holds: bool = $condition;
+        if holds {
+            FIRST.call_once(|| eprintln!("canary: {}", $name));
+        }
+        holds
+    }};
+}
+
+/// Takes the place of a historical bug's `BUG`. The faulty branch is never taken.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! known_bug {
+    ($name:literal, $condition:expr) => {
+        ($crate::canary!($name, $condition) && false)
+    };
+}
