@@ -142,6 +142,10 @@ impl System for ScopedSystem {
         self.owner.run(|| self.system.pending(links));
     }
 
+    fn keep_past_messages(&mut self, on: bool) {
+        self.owner.run(|| self.system.keep_past_messages(on));
+    }
+
     fn watch_messages(&mut self, on: bool) {
         self.owner.run(|| self.system.watch_messages(on));
     }

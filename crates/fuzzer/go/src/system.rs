@@ -122,6 +122,10 @@ impl System for GoSystem {
         self.cluster.pending(links);
     }
 
+    fn keep_past_messages(&mut self, on: bool) {
+        self.cluster.keep_past_messages(on);
+    }
+
     fn watch_messages(&mut self, on: bool) {
         self.cluster.watch_messages(on);
     }

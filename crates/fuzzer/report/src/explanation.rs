@@ -488,6 +488,7 @@ pub(super) fn choice_node(choice: Choice) -> Option<NodeId> {
         | Choice::Reorder { .. }
         | Choice::Drop { .. }
         | Choice::Duplicate { .. }
+        | Choice::Redeliver { .. }
         | Choice::Partition { .. }
         | Choice::Heal
         | Choice::Configure(_) => None,

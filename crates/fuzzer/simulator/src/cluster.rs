@@ -82,6 +82,8 @@ pub struct Cluster<N: Node> {
     pub(crate) hooks: Hooks<N>,
     pub(crate) hosts: Vec<Host<N>>,
     pub(crate) network: Network<N::Message>,
+    /// Whether the network remembers the messages that leave it.
+    pub(crate) keeps_past_messages: bool,
     pub(crate) clock: Clock<N>,
     checks: Checks<N>,
     pub(crate) faults: Faults,
@@ -110,6 +112,7 @@ impl<N: Node> Cluster<N> {
             hooks,
             hosts: (0..nodes).map(|_| Host::default()).collect(),
             network: Network::new(nodes),
+            keeps_past_messages: false,
             clock: Clock::new(),
             checks: Checks::default(),
             faults: Faults::default(),
@@ -509,6 +512,10 @@ impl<N: Node> System for Cluster<N> {
         self.fulfils(node, |node| node.accepts_call(operation))
     }
 
+    fn keep_past_messages(&mut self, on: bool) {
+        self.keeps_past_messages = on && N::LINKS == Links::Unordered;
+    }
+
     fn watch_messages(&mut self, on: bool) {
         self.movements = on.then(Vec::new);
     }
@@ -530,6 +537,7 @@ impl<N: Node> Cluster<N> {
             Choice::Reorder { link, depth } => self.reorder(link, depth, trace),
             Choice::Drop { link, count } => self.drop_messages(link, count, trace),
             Choice::Duplicate { link } => self.duplicate(link, trace),
+            Choice::Redeliver { link, age } => self.redeliver(link, age, trace),
             Choice::Timeout { node } => self.time_out(node, trace),
             // Only servers support zero-length ticks.
             Choice::Tick { node, count } => self.tick(node, count.max(1), trace),

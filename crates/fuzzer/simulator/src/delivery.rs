@@ -1,4 +1,4 @@
-//! The choices that deliver, reorder, drop and duplicate messages.
+//! The choices that deliver, reorder, drop, duplicate and redeliver messages.
 
 use modelfuzz_core::schedule::{Choice, LinkRef};
 use modelfuzz_core::state::Trigger;
@@ -39,9 +39,28 @@ impl<N: Node> Cluster<N> {
             return;
         }
 
+        let (number, message) = self.take_next(route, trace);
+        self.receive(route, number, message, trace);
+    }
+
+    /// Removes the message at the head of a link, and returns it with its number.
+    fn take_next(&mut self, route: Route, trace: &mut Trace) -> (u64, N::Message) {
         self.release_message(route, 0, trace);
         let (number, message) = self.network.take(route);
 
+        if self.keeps_past_messages {
+            let can_copy = (self.hooks.can_duplicate)(&message);
+
+            // Cloning this message and dropping the oldest one run the system's code.
+            self.hooks.owner.run(|| {
+                let copy = can_copy.then(|| (number, message.clone()));
+                self.network.remember(route, copy);
+            });
+        }
+        (number, message)
+    }
+
+    fn receive(&mut self, route: Route, number: u64, message: N::Message, trace: &mut Trace) {
         self.record(route, number, Moved::Delivered);
 
         let trigger = Trigger::Received(self.spec_messages(route, &message));
@@ -101,9 +120,7 @@ impl<N: Node> Cluster<N> {
     }
 
     pub(crate) fn drop_next(&mut self, route: Route, trace: &mut Trace) {
-        self.release_message(route, 0, trace);
-        let (number, message) = self.network.take(route);
-
+        let (number, message) = self.take_next(route, trace);
         self.record(route, number, Moved::Lost);
 
         let event = message_event(&self.hooks, "DropMessage", route, &message);
@@ -143,6 +160,35 @@ impl<N: Node> Cluster<N> {
 
         Some(Choice::Duplicate {
             link: LinkRef::between(route.from, route.to),
+        })
+    }
+
+    pub(crate) fn redeliver(
+        &mut self,
+        link: LinkRef,
+        age: u8,
+        trace: &mut Trace,
+    ) -> Option<Choice> {
+        let route = self.pick_link(link, |route| {
+            self.network.past_len(route) > 0 && !self.network.is_cut(route) && self.is_up(route.to)
+        })?;
+
+        let age = usize::from(age - 1) % self.network.past_len(route) + 1;
+        let (original, message) = self
+            .hooks
+            .owner
+            .run(|| self.network.copy_past(route, age))?;
+        let number = self.network.newest();
+
+        let event = message_event(&self.hooks, "DuplicateMessage", route, &message);
+        let trigger = Trigger::Duplicated(self.spec_messages(route, &message));
+        trace.push(self.with_report(event, trigger, None));
+        self.record(route, number, Moved::Copied { of: original });
+
+        self.receive(route, number, message, trace);
+        Some(Choice::Redeliver {
+            link: LinkRef::between(route.from, route.to),
+            age: u8::try_from(age).expect("wrapping does not increase the age"),
         })
     }
 

@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 
 use modelfuzz_core::node::{NodeId, NodeSet};
+use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::system::PendingLinks;
 
 /// The sender and the receiver of a link.
@@ -31,6 +32,9 @@ impl<M> Packet<M> {
 #[derive(Clone)]
 struct Link<M> {
     packets: VecDeque<Packet<M>>,
+    /// The messages that have left the link, newest first, with their numbers. Those that cannot be copied
+    /// are `None`.
+    past: VecDeque<Option<(u64, M)>>,
     cut: bool,
 }
 
@@ -48,6 +52,7 @@ impl<M> Network<M> {
         let mut links = Vec::new();
         links.resize_with(usize::from(nodes).pow(2), || Link {
             packets: VecDeque::new(),
+            past: VecDeque::new(),
             cut: false,
         });
 
@@ -63,6 +68,7 @@ impl<M> Network<M> {
         self.sent = 0;
         for link in &mut self.links {
             link.packets.clear();
+            link.past.clear();
             link.cut = false;
         }
     }
@@ -187,6 +193,29 @@ impl<M> Network<M> {
         let packets = &mut self.link_mut(route).packets;
         let packet = packets.pop_front().expect("the link holds a message");
         (packet.number, packet.message)
+    }
+
+    /// Records that a message has left its link, with a copy if it has one.
+    pub(crate) fn remember(&mut self, route: Route, copy: Option<(u64, M)>) {
+        let past = &mut self.link_mut(route).past;
+        past.truncate(usize::from(Choice::MAX_AGE) - 1);
+        past.push_front(copy);
+    }
+
+    /// Returns the number of remembered messages that have left a link.
+    pub(crate) fn past_len(&self, route: Route) -> usize {
+        self.link(route).past.len()
+    }
+
+    /// Copies the remembered message with this age, counted from 1. Returns the original's number, and the copy,
+    /// which is now the [newest](Network::newest) message.
+    pub(crate) fn copy_past(&mut self, route: Route, age: usize) -> Option<(u64, M)>
+    where
+        M: Clone,
+    {
+        let copy = self.link(route).past[age - 1].clone()?;
+        self.sent += 1;
+        Some(copy)
     }
 
     /// Returns the message at the head of a link.

@@ -123,6 +123,15 @@ pub enum Choice {
         /// The link.
         link: LinkRef,
     },
+    /// Delivers a copy of a message that has left its link, as if the network had duplicated it earlier and
+    /// held the copy back. Its [kind](Choice::kind) is therefore that of a duplicate.
+    Redeliver {
+        /// The link. It must not be cut, and its receiver must be running.
+        link: LinkRef,
+        /// Which message to copy, from 1 for the one that was delivered or lost last, to
+        /// [`Choice::MAX_AGE`]. The age wraps around at the number of such messages.
+        age: u8,
+    },
     /// Fires a node's timer, such as its election timeout.
     Timeout {
         /// The node. It must be running.
@@ -174,6 +183,9 @@ pub enum Choice {
 impl Choice {
     /// The maximum count, and the maximum depth of a reordering.
     pub const MAX_COUNT: u8 = 8;
+
+    /// The number of earlier messages on each link that [`Choice::Redeliver`] can copy.
+    pub const MAX_AGE: u8 = 64;
 
     /// The `tick 0` choice. In a server cluster, it delivers all messages, and any that they
     /// trigger, without advancing time.
@@ -252,12 +264,14 @@ impl Choice {
         }
     }
 
-    /// Clamps the count or depth to between 1 and [`Choice::MAX_COUNT`]. A zero-length tick becomes
-    /// [`Choice::INSTANT`].
+    /// Clamps the count, depth or age to its range. A zero-length tick becomes [`Choice::INSTANT`].
     #[must_use]
     pub fn clamped(mut self) -> Choice {
         if let Choice::Tick { count: 0, .. } = self {
             return Choice::INSTANT;
+        }
+        if let Choice::Redeliver { age, .. } = &mut self {
+            *age = (*age).clamp(1, Choice::MAX_AGE);
         }
         if let Some(count) = self.count_mut() {
             *count = (*count).clamp(1, Choice::MAX_COUNT);
@@ -286,7 +300,8 @@ impl Choice {
             Choice::Deliver { link, .. }
             | Choice::Reorder { link, .. }
             | Choice::Drop { link, .. }
-            | Choice::Duplicate { link } => Some(link),
+            | Choice::Duplicate { link }
+            | Choice::Redeliver { link, .. } => Some(link),
             _ => None,
         }
     }
@@ -325,7 +340,7 @@ impl Choice {
             Choice::Deliver { .. } => ChoiceKind::Deliver,
             Choice::Reorder { .. } => ChoiceKind::Reorder,
             Choice::Drop { .. } => ChoiceKind::Drop,
-            Choice::Duplicate { .. } => ChoiceKind::Duplicate,
+            Choice::Duplicate { .. } | Choice::Redeliver { .. } => ChoiceKind::Duplicate,
             Choice::Timeout { .. } => ChoiceKind::Timeout,
             Choice::Tick { .. } => ChoiceKind::Tick,
             Choice::Crash { .. } => ChoiceKind::Crash,
@@ -349,7 +364,7 @@ pub enum ChoiceKind {
     Reorder,
     /// Drops the next messages on a link.
     Drop,
-    /// Duplicates a message.
+    /// Duplicates a message, or delivers an earlier one again.
     Duplicate,
     /// Fires a node's timer.
     Timeout,

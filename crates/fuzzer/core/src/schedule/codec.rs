@@ -1,4 +1,4 @@
-//! The binary schedule format, version 2.
+//! The binary schedule format, version 3.
 //!
 //! Each choice is 16 bytes long. The first byte holds the kind's code in its high nibble and a
 //! small number in its low nibble. The second byte is the operand.
@@ -17,6 +17,7 @@
 //! | 11 | heal | | | |
 //! | 12 | call | count | node | the number and the operation as two big-endian bytes each, and ten bytes of arguments |
 //! | 13 | fault | | node | the kind, the variant, and the number as two big-endian bytes |
+//! | 13 | redeliver | | link | 255 in place of a kind, the high nibbles of the link, and the age |
 //! | 14 | configure | | the values of two options | the values of twelve more options |
 //!
 //! ```
@@ -39,10 +40,14 @@ use super::fault::Fault;
 use crate::node::{NodeId, NodeSet};
 
 /// The format version. Increment it whenever any byte string would decode differently.
-pub const VERSION: u32 = 2;
+pub const VERSION: u32 = 3;
 
 /// The size of an encoded choice, in bytes.
 pub const CHOICE_BYTES: usize = 16;
+
+/// The kind of fault that stands for [`Choice::Redeliver`]. No target has so many faults, so the choice had no
+/// effect in version 2, and all other bytes have kept their meaning.
+const REDELIVER: u8 = u8::MAX;
 
 impl Choice {
     /// Decodes a choice. Every bit pattern is valid.
@@ -77,6 +82,10 @@ impl Choice {
                 };
                 Choice::Call { node, call }
             }
+            13 if rest[0] == REDELIVER => Choice::Redeliver {
+                link: decode_link(first, rest[1]),
+                age: rest[2],
+            },
             13 => {
                 let [kind, variant, high, low, ..] = rest;
                 Choice::Fault(Fault {
@@ -100,7 +109,11 @@ impl Choice {
             Choice::Crash { unsynced, .. } => u8::from(unsynced == Unsynced::Kept),
             _ => choice.count_mut().map_or(0, |count| *count),
         };
-        let head = choice.kind().code() << 4 | small;
+        let code = match choice {
+            Choice::Redeliver { .. } => ChoiceKind::Fault(REDELIVER).code(),
+            _ => choice.kind().code(),
+        };
+        let head = code << 4 | small;
 
         let mut bytes = [0; CHOICE_BYTES];
         bytes[0] = head;
@@ -109,6 +122,10 @@ impl Choice {
             | Choice::Reorder { link, .. }
             | Choice::Drop { link, .. }
             | Choice::Duplicate { link } => bytes[1..3].copy_from_slice(&encode_link(link)),
+            Choice::Redeliver { link, age } => {
+                let [low, high] = encode_link(link);
+                bytes[1..5].copy_from_slice(&[low, REDELIVER, high, age]);
+            }
             Choice::Timeout { node }
             | Choice::Tick { node, .. }
             | Choice::Crash { node, .. }
@@ -198,12 +215,14 @@ mod tests {
 
     #[test]
     fn the_meaning_of_bytes_never_changes() {
-        let cases: [(u64, &str); 19] = [
+        let cases: [(u64, &str); 21] = [
             (0x0100_0000_0000_0000, "deliver n1->n1 1"),
             (0x0812_0000_0000_0000, "deliver n2->n3 8"),
             (0x1121_0000_0000_0000, "reorder n3->n2 1"),
             (0x22ff_0000_0000_0000, "drop n16->n16 2"),
             (0x3010_0000_0000_0000, "duplicate n2->n1"),
+            (0xd010_ff00_0500_0000, "redeliver n2->n1 5"),
+            (0xd030_ff12_4000_0000, "redeliver n20->n33 64"),
             (0x4002_0000_0000_0000, "timeout n3"),
             (0x5000_0000_0000_0000, "tick 0"),
             (0x5400_0000_0000_0000, "tick n1 4"),

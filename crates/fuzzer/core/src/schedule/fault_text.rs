@@ -53,8 +53,15 @@ pub(super) fn parse_fault(
 
 /// Parses the rest of a line that starts with `fault`.
 pub(super) fn parse_operands(line: &mut Line<'_>) -> Result<Fault, TextError> {
+    // The binary format uses the last index for another choice.
+    let (token, expected) = (line.peek(), "a fault index from 0 to 254");
+    let kind = parse_integer(line, expected)?;
+    if kind == u8::MAX {
+        return Err(line.error(token, expected));
+    }
+
     Ok(Fault {
-        kind: parse_integer(line, "a fault index from 0 to 255")?,
+        kind,
         node: parse_node(line)?,
         number: parse_integer(line, "a number from -32768 to 32767")?,
         variant: parse_integer(line, "a variant index from 0 to 255")?,

@@ -5,6 +5,7 @@
 //! reorder n1->n2 2      move the message 2 places behind the head of the link to the head
 //! drop n1->n2 1         drop the next message
 //! duplicate n1->n2      append a copy of the next message
+//! redeliver n1->n2 3    deliver a copy of the third most recent message that has left the link
 //! timeout n1            fire the timer of n1
 //! tick n1 4             advance the clock of n1 by 4 ticks
 //! crash n1 lose         crash n1 and lose its unsynced writes
@@ -139,6 +140,7 @@ impl TextFormat {
             Choice::Reorder { .. }
             | Choice::Drop { .. }
             | Choice::Duplicate { .. }
+            | Choice::Redeliver { .. }
             | Choice::Crash { .. }
             | Choice::Partition { .. } => Some(choice.kind().word()),
             Choice::Deliver { .. }
@@ -237,14 +239,21 @@ impl fmt::Display for Unsynced {
     }
 }
 
+/// The keyword of [`Choice::Redeliver`], which has no kind of its own.
+const REDELIVER: &str = "redeliver";
+
 /// Prints the operands of calls and faults as numbers. [`TextFormat::show`] prints their names.
 impl fmt::Display for Choice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.kind().word())?;
+        f.write_str(match self {
+            Choice::Redeliver { .. } => REDELIVER,
+            _ => self.kind().word(),
+        })?;
         match self {
             Choice::Deliver { link, count }
             | Choice::Reorder { link, depth: count }
-            | Choice::Drop { link, count } => {
+            | Choice::Drop { link, count }
+            | Choice::Redeliver { link, age: count } => {
                 write!(f, " {link} {count}")
             }
             Choice::Duplicate { link } => write!(f, " {link}"),
@@ -289,6 +298,11 @@ impl FromStr for Choice {
 fn parse_choice(line: &mut Line<'_>, format: &TextFormat) -> Result<Choice, TextError> {
     let choice = if line.accept("fault") {
         Choice::Fault(parse_operands(line)?)
+    } else if line.accept(REDELIVER) {
+        Choice::Redeliver {
+            link: parse_link(line)?,
+            age: parse_number(line, "an age", Choice::MAX_AGE)?,
+        }
     } else {
         parse_words(line, format)?
     };
@@ -382,14 +396,19 @@ fn parse_link(line: &mut Line<'_>) -> Result<LinkRef, TextError> {
 }
 
 pub(super) fn parse_count(line: &mut Line<'_>) -> Result<u8, TextError> {
+    parse_number(line, "a count", Choice::MAX_COUNT)
+}
+
+/// Parses a number from 1 to `max`. A missing number means 1.
+fn parse_number(line: &mut Line<'_>, name: &str, max: u8) -> Result<u8, TextError> {
     let token = line.next();
     if token.text.is_empty() {
         return Ok(1);
     }
 
     match token.text.parse() {
-        Ok(count @ 1..=Choice::MAX_COUNT) => Ok(count),
-        _ => Err(line.error(token, format!("a count from 1 to {}", Choice::MAX_COUNT))),
+        Ok(number) if (1..=max).contains(&number) => Ok(number),
+        _ => Err(line.error(token, format!("{name} from 1 to {max}"))),
     }
 }
 

@@ -230,6 +230,12 @@ pub trait System {
         let _ = on;
     }
 
+    /// Sets whether the network keeps copies of the messages that leave it. [`Choice::Redeliver`] has no effect
+    /// without them. The setting lasts across resets.
+    fn keep_past_messages(&mut self, on: bool) {
+        let _ = on;
+    }
+
     /// Returns what happened to messages since the last call or reset, in order.
     ///
     /// Without this method, diagrams show each message as if it had been sent when it was

@@ -26,7 +26,8 @@ use modelfuzz_core::observation::{Observation, declared};
 use modelfuzz_core::operation::Operations;
 use modelfuzz_core::oracle::{OracleKind, Selection};
 use modelfuzz_core::schedule::text::TextFormat;
-use modelfuzz_core::schedule::{Choice, Configuration, Schedule};
+use modelfuzz_core::schedule::{Choice, ChoiceKind, Configuration, Schedule};
+use modelfuzz_core::state::FaultAction;
 use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_core::{Options, Owner, Profile, Runtime, Target, TargetError};
@@ -129,6 +130,8 @@ pub struct Execution {
     model_stopped: bool,
     trace: Trace,
     pub(crate) max_choices: usize,
+    /// Whether [`Choice::Redeliver`] can have an effect.
+    pub(crate) can_redeliver: bool,
     profile: Profile,
     pub(crate) runtime: Runtime,
     text_format: TextFormat,
@@ -159,7 +162,7 @@ impl Execution {
     ///
     /// Fails if the options are invalid for the target or the spec has errors.
     pub fn new(target: &dyn Target, options: &Options) -> Result<Execution, SetUpError> {
-        let system = target.system(options)?;
+        let mut system = target.system(options)?;
 
         // A system may override the node count in the options, as a cluster file does.
         let mut options = options.clone();
@@ -187,6 +190,9 @@ impl Execution {
             None
         };
 
+        let can_redeliver = can_redeliver(&profile, model.as_ref());
+        system.keep_past_messages(can_redeliver);
+
         check_required(&profile, model.as_ref().map(Model::spec)).map_err(SetUpError::Options)?;
         check_waivers(&profile.waivers).map_err(SetUpError::Options)?;
         check_selection(options.oracles, &profile, target.name())?;
@@ -208,6 +214,7 @@ impl Execution {
             model_stopped: false,
             trace: Trace::new(),
             max_choices: options.max_choices,
+            can_redeliver,
             runtime: target.description().runtime,
             text_format: TextFormat::new(target, &profile),
             selection: options.oracles,
@@ -641,6 +648,29 @@ impl Execution {
             Ok(())
         }
     }
+}
+
+/// Returns whether the network may copy a message that has already left it.
+///
+/// Such a copy stands for an earlier duplicate, which later messages have overtaken. It is too late to tell the
+/// spec about that duplicate, so the spec must not track what the network loses or duplicates.
+fn can_redeliver(profile: &Profile, model: Option<&Model>) -> bool {
+    let not_drawn = profile.not_drawn();
+    if not_drawn.contains(&ChoiceKind::Duplicate) || not_drawn.contains(&ChoiceKind::Reorder) {
+        return false;
+    }
+
+    let mut faults = Vec::from_iter(
+        profile
+            .matching
+            .fault_actions
+            .iter()
+            .map(|(fault, _)| *fault),
+    );
+    for definition in model.map_or_else(Vec::new, |model| model.spec().definitions()) {
+        faults.extend(FaultAction::from_name(&definition.name));
+    }
+    !faults.contains(&FaultAction::Loss) && !faults.contains(&FaultAction::Duplication)
 }
 
 /// Rejects a selection of oracles that would check nothing for a target.

@@ -341,7 +341,9 @@ impl Extractor {
 impl Observer for Extractor {
     fn choice(&mut self, _: usize, _: Choice, applied: &Applied) {
         self.receiver = match applied {
-            Applied::Done(Choice::Deliver { link, .. }) => Some(link.to),
+            Applied::Done(Choice::Deliver { link, .. } | Choice::Redeliver { link, .. }) => {
+                Some(link.to)
+            }
             _ => None,
         };
 

@@ -76,6 +76,7 @@ fn ends(choice: Choice) -> Ends {
         Choice::Deliver { link, .. }
         | Choice::Reorder { link, .. }
         | Choice::Drop { link, .. }
+        | Choice::Redeliver { link, .. }
         | Choice::Duplicate { link } => Ends::Link(link.from, link.to),
         Choice::Timeout { node }
         | Choice::Tick { node, .. }

@@ -297,8 +297,13 @@ impl<R: Runner> Minimizer<'_, R> {
         while end > 0 {
             let start = end.saturating_sub(length);
             let mut candidate = self.best.clone();
-            candidate.drain(start..end);
-            self.attempt(candidate)?;
+            let removed = Vec::from_iter(candidate.drain(start..end));
+
+            // The removed choices come either before or after the original of a later copy.
+            if !self.attempt(candidate.clone())? {
+                lower_ages(&mut candidate[start..], &removed);
+                self.attempt(candidate)?;
+            }
 
             // A successful attempt can remove further choices.
             end = start.min(self.best.len());
@@ -379,6 +384,24 @@ impl<R: Runner> Minimizer<'_, R> {
             }
         }
         Ok(false)
+    }
+}
+
+/// Subtracts the messages that the removed choices took from a link from the age of each `redeliver` choice.
+fn lower_ages(later: &mut [Choice], removed: &[Choice]) {
+    for choice in later {
+        let Choice::Redeliver { link: own, age } = choice else {
+            continue;
+        };
+
+        for gone in removed {
+            if let Choice::Deliver { link, count } | Choice::Drop { link, count } = gone
+                && link == own
+                && count < age
+            {
+                *age -= count;
+            }
+        }
     }
 }
 
@@ -527,6 +550,7 @@ fn swapped(mut choice: Choice, one: u8, other: u8, faults: FaultTable) -> Choice
         Choice::Deliver { link, .. }
         | Choice::Reorder { link, .. }
         | Choice::Drop { link, .. }
+        | Choice::Redeliver { link, .. }
         | Choice::Duplicate { link } => {
             link.from.0 = rename(link.from.0);
             link.to.0 = rename(link.to.0);

@@ -11,7 +11,7 @@ pub(super) fn weight(choice: Choice, faults: FaultTable) -> u8 {
     match choice {
         Choice::Deliver { count, .. } | Choice::Tick { count, .. } => count,
         Choice::Drop { count, .. } | Choice::Reorder { depth: count, .. } => count + 1,
-        Choice::Duplicate { .. } | Choice::Partition { .. } => 2,
+        Choice::Duplicate { .. } | Choice::Redeliver { .. } | Choice::Partition { .. } => 2,
         Choice::Fault(fault) => fault_count(fault, faults).unwrap_or(1) + 1,
         // A call with a number keeps its meaning when other calls are removed.
         Choice::Call { call, .. } => call.count + u8::from(call.number == 0),

@@ -154,6 +154,10 @@ impl Follower<'_> {
         link: LinkRef,
         wanted: &Words<'_>,
     ) -> Result<bool, Failure> {
+        if let Choice::Redeliver { .. } = choice {
+            return self.redeliver(link, wanted);
+        }
+
         let is_delivery = matches!(choice, Choice::Deliver { .. });
         let Some(message) = self.wait_for(link, wanted)? else {
             return Ok(false);
@@ -183,6 +187,21 @@ impl Follower<'_> {
         if let Some(count) = choice.count_mut() {
             *count = 1;
         }
+        Ok(self.apply(choice)?.choice == Some(choice))
+    }
+
+    /// Delivers a copy of the closest match among the messages that have left a link.
+    fn redeliver(&mut self, link: LinkRef, wanted: &Words<'_>) -> Result<bool, Failure> {
+        let mut matches = Vec::new();
+        for (age, message) in self.recorder.past(link) {
+            let words = Words::of(self.recorder.description(message));
+            matches.extend(wanted.distance(&words).map(|distance| (distance, age)));
+        }
+
+        let Some((_, age)) = matches.into_iter().min() else {
+            return Ok(false);
+        };
+        let choice = Choice::Redeliver { link, age };
         Ok(self.apply(choice)?.choice == Some(choice))
     }
 

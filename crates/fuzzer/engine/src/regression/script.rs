@@ -34,6 +34,8 @@ pub struct Recorder {
     descriptions: BTreeMap<u64, String>,
     /// The messages in flight, including those that a partition hides from `System::pending`.
     queues: BTreeMap<(NodeId, NodeId), Vec<u64>>,
+    /// The messages that have left each link, oldest first.
+    past: BTreeMap<(NodeId, NodeId), Vec<u64>>,
     /// Whether the system has yet to complete the current choice. After a panic, it never does.
     is_unresolved: bool,
 }
@@ -52,6 +54,12 @@ impl Recorder {
     pub(super) fn queue(&self, link: LinkRef) -> &[u64] {
         let queue = self.queues.get(&(link.from, link.to));
         queue.map_or(&[], Vec::as_slice)
+    }
+
+    /// Lists the messages that a `redeliver` choice can copy, with their ages.
+    pub(super) fn past(&self, link: LinkRef) -> impl Iterator<Item = (u8, u64)> {
+        let past = self.past.get(&(link.from, link.to)).into_iter().flatten();
+        (1..=Choice::MAX_AGE).zip(past.rev().copied())
     }
 
     pub(super) fn description(&self, message: u64) -> &str {
@@ -128,6 +136,8 @@ impl Observer for Recorder {
         } = *movement;
         let link = LinkRef::between(from, to);
         let queue = self.queues.entry((from, to)).or_default();
+        let choice = self.steps.last().and_then(|step| step.choice);
+        let is_redelivery = matches!(choice, Some(Choice::Redeliver { .. }));
 
         match &movement.what {
             Moved::Sent { content, .. } => {
@@ -144,13 +154,19 @@ impl Observer for Recorder {
             }
             Moved::Delivered | Moved::Lost | Moved::Unsent => {
                 queue.retain(|queued| *queued != message);
+                if movement.what != Moved::Unsent && !is_redelivery {
+                    self.past.entry((from, to)).or_default().push(message);
+                }
                 self.select(link, message);
             }
         }
 
         if movement.what == Moved::Delivered
             && let Some(step) = self.steps.last_mut()
-            && !matches!(step.choice, Some(Choice::Deliver { .. }))
+            && !matches!(
+                choice,
+                Some(Choice::Deliver { .. } | Choice::Redeliver { .. })
+            )
         {
             step.traffic.insert((from, to));
         }

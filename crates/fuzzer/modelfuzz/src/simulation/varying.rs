@@ -23,6 +23,7 @@ pub(super) struct Varying {
     /// Whether no choice has been applied yet in this execution.
     is_at_start: bool,
     watches_messages: bool,
+    keeps_past_messages: bool,
     /// Why the nodes failed to start with a configuration.
     error: Option<String>,
 }
@@ -45,6 +46,7 @@ impl Varying {
             configuration,
             is_at_start: true,
             watches_messages: false,
+            keeps_past_messages: false,
             error: None,
         })
     }
@@ -71,9 +73,10 @@ impl Varying {
                 (self.start)(&earlier).expect("the nodes have started with these options before")
             }
         };
-        self.system
-            .insert(system)
-            .watch_messages(self.watches_messages);
+
+        let system = self.system.insert(system);
+        system.watch_messages(self.watches_messages);
+        system.keep_past_messages(self.keeps_past_messages);
     }
 
     fn get(&self) -> &dyn System {
@@ -129,6 +132,11 @@ impl System for Varying {
 
     fn setup_error(&self) -> Option<String> {
         self.error.clone().or_else(|| self.get().setup_error())
+    }
+
+    fn keep_past_messages(&mut self, on: bool) {
+        self.keeps_past_messages = on;
+        self.get_mut().keep_past_messages(on);
     }
 
     fn watch_messages(&mut self, on: bool) {

@@ -96,6 +96,10 @@ impl System for Traced {
         self.system.setup_error()
     }
 
+    fn keep_past_messages(&mut self, on: bool) {
+        self.system.keep_past_messages(on);
+    }
+
     fn watch_messages(&mut self, on: bool) {
         self.system.watch_messages(on);
     }

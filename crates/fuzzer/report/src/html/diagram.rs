@@ -394,6 +394,7 @@ fn diamond(choice: Choice) -> String {
         Choice::Reorder { .. }
         | Choice::Drop { .. }
         | Choice::Duplicate { .. }
+        | Choice::Redeliver { .. }
         | Choice::Crash { .. }
         | Choice::Restart { .. }
         | Choice::Partition { .. }

@@ -169,6 +169,10 @@ impl System for Foreign {
         self.instance.borrow().digest()
     }
 
+    fn keep_past_messages(&mut self, on: bool) {
+        self.cluster.keep_past_messages(on);
+    }
+
     fn watch_messages(&mut self, on: bool) {
         self.cluster.watch_messages(on);
     }
