@@ -49,10 +49,10 @@ SendLateSnapshot(i, m) ==
   /\ messages' = messages \cup {m}
   /\ UNCHANGED <<termVars, roleVars, candidateVars, leaderVars, logVars, outbox, durable>>
 
-\* A replication task asks for a purged entry. A leader keeps the entries that it is about to send, so the task must be
-\* left over from an earlier term or from earlier members.
-ReadPurged(i) ==
-  /\ state[i] # "Leader" \/ HasChangedMembers(i)
+\* A replication task from this term asks for a purged entry. A leader keeps the entries that it is about to send, so the
+\* task must be left over from an earlier term or from earlier members.
+ReadPurged(i, term) ==
+  /\ state[i] # "Leader" \/ term < currentTerm[i] \/ HasChangedMembers(i)
   /\ UNCHANGED vars
 
 =============================================================================

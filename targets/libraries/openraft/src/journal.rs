@@ -24,8 +24,11 @@ pub enum Effect {
     Built(Option<LogId>),
     /// The server has installed a snapshot up to this index.
     Installed(u64),
-    /// A replication task has asked for the entry with this index, which is purged.
-    ReadPurged(u64),
+    /// A replication task has asked for the entry with this index, which is purged. The task began in this term.
+    ReadPurged {
+        index: u64,
+        term: u64,
+    },
     /// The client call with this number has returned.
     Returned(u64, Result<(), String>),
 }

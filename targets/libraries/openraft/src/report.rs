@@ -208,7 +208,10 @@ impl Reporter {
                 Some(event.with("lastTerm", term(*last)))
             }
             Effect::Installed(index) => Some(self.event("Installed").with("index", *index)),
-            Effect::ReadPurged(index) => Some(self.event("ReadPurged").with("index", *index)),
+            Effect::ReadPurged { index, term } => {
+                let event = self.event("ReadPurged").with("index", *index);
+                Some(event.with("term", *term))
+            }
             Effect::Submitted(_) | Effect::Request(_) | Effect::Reply(_) | Effect::Returned(..) => {
                 None
             }

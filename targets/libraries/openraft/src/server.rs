@@ -51,6 +51,7 @@ impl Process {
             Storage {
                 journal: journal.clone(),
                 avoids_log_gap: settings.avoids_log_gap,
+                term: 0,
             },
             StateMachine::load(journal.clone(), settings.bug == Some(Bug::ApplyPanics)),
         );

@@ -15,6 +15,8 @@ pub struct Storage {
     pub journal: Journal,
     /// Whether a replication task gets no entries at all if the first one is purged.
     pub avoids_log_gap: bool,
+    /// The term in which a replication task has received this reader.
+    pub term: u64,
 }
 
 impl RaftLogReader<Types> for Storage {
@@ -38,7 +40,10 @@ impl RaftLogReader<Types> for Storage {
 
         let purged = self.journal.read(|contents| contents.purged);
         if purged.is_some_and(|purged| start <= purged.index) {
-            self.journal.record(Effect::ReadPurged(start));
+            self.journal.record(Effect::ReadPurged {
+                index: start,
+                term: self.term,
+            });
             if self.avoids_log_gap {
                 return Ok(Vec::new());
             }
@@ -58,7 +63,11 @@ impl RaftLogStorage<Types> for Storage {
     }
 
     async fn get_log_reader(&mut self) -> Storage {
-        self.clone()
+        let vote = self.journal.read(|contents| contents.vote);
+        Storage {
+            term: vote.unwrap_or_default().leader_id.term,
+            ..self.clone()
+        }
     }
 
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), StorageError> {

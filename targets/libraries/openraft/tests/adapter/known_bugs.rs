@@ -96,3 +96,13 @@ fn a_panic_of_a_task_is_found() {
         "{signature}"
     );
 }
+
+/// A leader's delayed read outlasts its term, a compaction and its next election.
+#[test]
+fn a_task_from_an_earlier_term_may_read_purged_entries() {
+    let target = simulation();
+    let options = options(&target, &["allow-bug=early_purge,log_gap"]);
+
+    let schedule = parse_schedule(&target, include_str!("read_after_reelection.txt"));
+    assert_eq!(failure(&target, &schedule, &options), None);
+}
