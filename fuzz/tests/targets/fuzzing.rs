@@ -189,7 +189,7 @@ fn the_users_flags_win_over_default_flags() {
         last.split(' ').next().unwrap().parse::<usize>().unwrap()
     };
 
-    assert_eq!(limit(""), 3840, "16 bytes for each of 240 choices");
+    assert_eq!(limit(""), 7680, "16 bytes for each of 480 choices");
     assert_eq!(limit("--max-choices=20"), 320);
     assert_eq!(limit("-max_len=20"), 20);
 }

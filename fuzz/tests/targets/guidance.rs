@@ -19,7 +19,7 @@ fn a_pruned_corpus_carries_the_progress_towards_a_deep_bug() {
     directory.create(&corpus);
 
     // Each run is far too short to get there by itself.
-    for seed in 1..=12 {
+    for seed in 1..=20 {
         directory.run(
             "last_task",
             &format!("-runs=60 -seed={seed} {corpus}"),

@@ -582,7 +582,9 @@ fn a_disk_that_is_full_at_the_start() {
 #[test]
 fn a_log_that_reaches_the_file_size_limit() {
     let corpus = Corpus::new();
-    let script = format!("ulimit -f 8; exec \"$0\" {BASE} -runs=200 --log=log");
+
+    // The inputs must stay below the limit.
+    let script = format!("ulimit -f 8; exec \"$0\" {BASE} -runs=200 --max-choices=240 --log=log");
     let output = corpus.shell("sh", &["-c"], &script).with_code(SUCCESS);
     assert_eq!(
         output

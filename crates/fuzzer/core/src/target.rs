@@ -8,7 +8,7 @@ use crate::system::System;
 use crate::{Description, Profile, SpecFiles, TargetError};
 
 /// The default for [`Options::max_choices`].
-const DEFAULT_CHOICES: usize = 240;
+const DEFAULT_CHOICES: usize = 480;
 
 /// The options of an execution. Any release may add fields, so start from [`Options::default`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,7 +45,7 @@ pub struct Options {
 }
 
 impl Default for Options {
-    /// Returns options for three nodes and 240 choices, with the default oracles.
+    /// Returns options for three nodes and 480 choices, with the default oracles.
     fn default() -> Options {
         Options {
             nodes: 3,

@@ -40,7 +40,12 @@ impl RandomSchedules {
         let mut schedule = self.factory.random_schedule(rng, self.options.max_choices);
 
         if let Some(first) = schedule.0.first_mut()
-            && let Some(configuration) = Configuration::draw(&self.varying, &self.options, rng)
+            && let Some(configuration) = Configuration::draw(
+                &self.varying,
+                &self.options,
+                Configuration::FEW_OPTIONS,
+                rng,
+            )
         {
             *first = Choice::Configure(configuration);
         }

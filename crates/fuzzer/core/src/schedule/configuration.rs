@@ -21,9 +21,6 @@ use super::text::TextError;
 use super::{Choice, Rng};
 use crate::{Options, TargetOption};
 
-/// The possible percentages of further options that get a random value rather than their first.
-const DRAWN_PERCENTS: [u8; 3] = [0, 25, 100];
-
 /// A four-bit value index for each of a target's [varying](TargetOption::varying) options. The
 /// default selects every option's first value.
 ///
@@ -46,20 +43,25 @@ impl Configuration {
         }
     }
 
+    /// The percentages for [`Configuration::draw`] with which two thirds of the draws vary only a few options.
+    /// Uniform draws would almost never produce a plain configuration, in which no option masks a bug.
+    pub const FEW_OPTIONS: &[u8] = &[0, 25, 100];
+
     /// Draws values for the options that `options` does not pin. Returns `None` if all are pinned.
     ///
-    /// Most bugs need few options, and some are masked by others. Uniform draws would almost never
-    /// produce a plain configuration, so two thirds of the draws vary only one or a few options.
+    /// One option always gets a random value. Each other option gets one with a probability that is drawn from
+    /// `percents`, and otherwise keeps its first value.
     pub fn draw(
         varying: &[TargetOption],
         options: &Options,
+        percents: &[u8],
         rng: &mut Rng,
     ) -> Option<Configuration> {
         let mut free = Vec::from_iter(0..varying.len());
         free.retain(|index| varying[*index].is_free(options));
 
         let always = *rng.pick(&free)?;
-        let percent = DRAWN_PERCENTS[rng.below(DRAWN_PERCENTS.len())];
+        let percent = *rng.pick(percents).expect("there are percentages");
 
         let mut configuration = Configuration::default();
         for index in free {
@@ -195,7 +197,8 @@ mod tests {
 
         let rng = &mut super::Rng::new(1);
         let draw = |_| {
-            let configuration = Configuration::draw(varying, &options, rng).unwrap();
+            let configuration =
+                Configuration::draw(varying, &options, Configuration::FEW_OPTIONS, rng).unwrap();
             let values = configuration.values_text(varying);
             values.matches('=').count()
         };

@@ -43,6 +43,13 @@ pub struct Mix {
     /// The lengths of tails, in choices. Short tails try more prefixes, and long tails reach bugs
     /// whose last steps have no rare features.
     pub tail_lengths: [usize; 4],
+    /// The lengths of new schedules, as percentages of the maximum. Short schedules repeat the first steps more
+    /// often, and long ones reach bugs that need a history.
+    pub length_percents: &'static [usize],
+    /// The percentages with which new schedules [draw](crate::schedule::Configuration::draw) their options.
+    pub option_percents: &'static [u8],
+    /// The percentage of new schedules in which the search also releases messages, timers and faults itself.
+    pub release_percent: u8,
     /// The schedulers. At least one needs a positive weight for tails, and one for new schedules.
     pub schedulers: Vec<WeightedScheduler>,
 }

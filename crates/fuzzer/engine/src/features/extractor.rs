@@ -238,20 +238,7 @@ impl Extractor {
 
         if let (Some(reader), Some(state)) = (&mut self.reader, state) {
             reader.read(state, &mut self.units);
-
-            let (global, nodes) = self
-                .groups
-                .split_last_mut()
-                .expect("the global group exists");
-            for scalar in reader.scalars() {
-                match scalar.node.and_then(|node| nodes.get_mut(node.index())) {
-                    Some(node) => node.add(scalar),
-                    None => global.add(scalar),
-                }
-            }
-            for node in nodes {
-                node.add_conflicts(global, state.evaluator());
-            }
+            Group::fill(&mut self.groups, reader.scalars(), state.evaluator());
         }
 
         for (group, remembered) in self.groups.iter_mut().zip(&self.traffic.remembered) {

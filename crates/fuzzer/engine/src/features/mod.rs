@@ -23,6 +23,7 @@
 //! source that finds something new in most executions, which `vocabulary` mutes.
 
 mod api;
+mod arrivals;
 mod counters;
 mod extractor;
 mod magnitude;
@@ -36,6 +37,7 @@ mod tests;
 mod traffic;
 mod vocabulary;
 
+pub(crate) use arrivals::{Arrivals, Message};
 pub use counters::{COUNTERS, Counters, Feature, SIZE};
 pub(crate) use extractor::Extractor;
 pub(crate) use magnitude::Magnitude;

@@ -61,6 +61,25 @@ impl Group {
         self.about_peers.clear();
     }
 
+    /// Adds a state's scalars to the groups of their nodes. The last group gets those that belong to no node.
+    pub fn fill<'a>(
+        groups: &mut [Group],
+        scalars: impl Iterator<Item = &'a Scalar>,
+        evaluator: &FastEvaluator,
+    ) {
+        let (global, nodes) = groups.split_last_mut().expect("the global group exists");
+        for scalar in scalars {
+            match scalar.node.and_then(|node| nodes.get_mut(node.index())) {
+                Some(node) => node.add(scalar),
+                None => global.add(scalar),
+            }
+        }
+
+        for node in nodes {
+            node.add_conflicts(global, evaluator);
+        }
+    }
+
     #[inline]
     pub fn add(&mut self, scalar: &Scalar) {
         if scalar.peer.is_some() {
@@ -83,7 +102,7 @@ impl Group {
     ///
     /// For example, a log may contradict the committed entries. The index of the first difference
     /// then becomes another number of the node.
-    pub fn add_conflicts(&mut self, global: &Group, evaluator: &FastEvaluator) {
+    fn add_conflicts(&mut self, global: &Group, evaluator: &FastEvaluator) {
         let mut first_conflict = None;
         for one in &self.sequences {
             for other in global
@@ -183,6 +202,35 @@ impl Group {
             compare(&one, earlier, relations);
             earlier.push(one);
         }
+    }
+
+    /// Hashes how a message's number compares with this node's first number of the same unit, and with its
+    /// numbers about the sender. Comparing it with all numbers would make nearly every message look unique.
+    pub fn position_of(&self, scalar: &Scalar, sender: NodeId) -> u64 {
+        let Some(one) = number(scalar) else { return 0 };
+
+        let own = self.numbers.iter().find(|other| other.unit == one.unit);
+        let about_sender = self
+            .about_peers
+            .iter()
+            .filter(|other| other.peer == Some(sender));
+
+        let mut hash = 1;
+        for other in own
+            .copied()
+            .into_iter()
+            .chain(about_sender.filter_map(number))
+        {
+            if other.unit == one.unit {
+                hash = relation(
+                    Form::Order,
+                    hash,
+                    other.path,
+                    one.value.cmp(&other.value) as i64,
+                );
+            }
+        }
+        hash
     }
 
     fn value(&self, path: u64) -> i64 {

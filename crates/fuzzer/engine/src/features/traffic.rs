@@ -164,7 +164,8 @@ fn remember(remembered: &mut Vec<Scalar>, mut scalar: Scalar) {
     }
 }
 
-fn kind_of(message: &Value, root: Place, units: &mut Units) -> u64 {
+/// Returns the label of a message's first string, or 0.
+pub fn kind_of(message: &Value, root: Place, units: &mut Units) -> u64 {
     match message {
         Value::Str(text) | Value::Constant(text) => units.label(root, text),
         Value::Record(fields) => {
@@ -175,7 +176,8 @@ fn kind_of(message: &Value, root: Place, units: &mut Units) -> u64 {
     }
 }
 
-fn read(value: &Value, place: Place, units: &mut Units, scalars: &mut Vec<Scalar>) {
+/// Appends the scalars of a message or of one of its parts.
+pub fn read(value: &Value, place: Place, units: &mut Units, scalars: &mut Vec<Scalar>) {
     if place.is_too_deep() || scalars.len() >= MAX_SCALARS {
         return;
     }

@@ -661,6 +661,44 @@ mod tests {
     }
 
     #[test]
+    fn a_copy_keeps_its_original_when_later_messages_are_removed() {
+        /// Fails if the first message on a link is delivered again.
+        struct FirstAgain;
+
+        impl Runner for FirstAgain {
+            type Error = String;
+
+            fn run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, String> {
+                let mut delivered = 0;
+                for choice in &schedule.0 {
+                    match choice {
+                        Choice::Deliver { count, .. } => delivered += count,
+                        Choice::Redeliver { age, .. } if *age == delivered => {
+                            let signature = Signature {
+                                oracle: "toy",
+                                detail: "a late copy".to_owned(),
+                            };
+                            let done = schedule.0.clone();
+                            return Ok(Some(FailedRun { signature, done }));
+                        }
+                        _ => {}
+                    }
+                }
+                Ok(None)
+            }
+
+            fn max_choices(&self) -> usize {
+                usize::MAX
+            }
+        }
+
+        let text = "deliver n1->n2 1\n".repeat(30) + "redeliver n1->n2 30";
+        let minimized = minimize(&mut FirstAgain, &text.parse().unwrap(), &FAULTS.into(), 500);
+        let schedule = minimized.unwrap().unwrap().schedule;
+        assert_eq!(schedule.to_string(), "deliver n1->n2 1\nredeliver n1->n2 1");
+    }
+
+    #[test]
     fn minimisation_is_deterministic() {
         assert_eq!(minimized(300), minimized(300));
     }

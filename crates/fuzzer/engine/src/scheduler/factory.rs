@@ -53,6 +53,11 @@ impl Factory {
         mix
     }
 
+    /// Returns the kinds of choice that schedulers draw.
+    pub(crate) fn kinds(&self) -> &Kinds {
+        &self.kinds
+    }
+
     /// Creates the policy's own source of features, if it has one.
     pub(crate) fn features(&self) -> Option<Box<dyn FeatureSource>> {
         self.policy.features()

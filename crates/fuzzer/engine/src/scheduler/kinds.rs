@@ -61,6 +61,19 @@ impl Kinds {
         &self.additional
     }
 
+    /// Lists each variant of the faults that replace no other choice, with a count of 1 on the first node.
+    pub(crate) fn additional_variants(&self) -> impl Iterator<Item = Fault> {
+        self.additional.iter().flat_map(|kind| {
+            let variants = self.faults.0[usize::from(*kind)].variants.len().max(1);
+            (0..variants as u8).map(|variant| Fault {
+                kind: *kind,
+                node: NodeRef(0),
+                number: 1,
+                variant,
+            })
+        })
+    }
+
     /// Lists the faults that replace restarts, with their weights.
     pub fn restart_faults(&self) -> &[(u8, u32)] {
         &self.restarts

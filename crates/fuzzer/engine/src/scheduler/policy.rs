@@ -46,6 +46,10 @@ impl SearchPolicy for DefaultPolicy {
         Mix {
             tails_per_prefix: 6,
             tail_lengths: [64, 96, 160, 160],
+            length_percents: &[25, 50, 100, 100],
+            // Most rare bugs need two or three options.
+            option_percents: &[0, 25, 100, 100, 100, 100, 100, 100],
+            release_percent: 67,
             schedulers: vec![
                 weighted(Box::new(Swarm::new(nodes, &self.kinds)), 20),
                 weighted(Box::new(Rounds::new(nodes, &self.kinds)), 80),

@@ -1,4 +1,9 @@
 //! Divides search effort between strategies.
+//!
+//! Continuing a prefix pays only if the search can return to it several times. A small spec has a hundred
+//! prefixes, and the archive climbs from one to the next. Raft has thousands within seconds, nearly all of which are
+//! rare by accident, and new schedules then find bugs sooner. The archive's share therefore falls with its size, and
+//! grows again in a long run.
 
 /// A way to begin the next schedule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -15,16 +20,15 @@ pub enum Strategy {
     Input,
 }
 
-/// How the strategies split their work, in per cent. Guidance is several times better for some bugs, and
-/// new schedules for others. [`Strategy::Input`] competes for the archive's share.
-const SHARES: [(Strategy, u64); 3] = [
-    (Strategy::New, 8),
-    (Strategy::CheckOnly, 25),
-    (Strategy::Archive, 67),
-];
+/// The greatest percentage of the work that continues earlier schedules.
+const MAX_ARCHIVE_SHARE: u64 = 67;
+
+/// An archive can use all the work if it has this many prefixes, and one more for this many plans so far.
+const FEW_PREFIXES: u64 = 200;
+const PLANS_PER_PREFIX: u64 = 8;
 
 /// The shares for a slow system, where features are cheap enough to compute for every schedule.
-const SLOW_SHARES: [(Strategy, u64); 2] = [(Strategy::New, 44), (Strategy::Archive, 56)];
+const SLOW_SHARES: [u64; 3] = [44, 0, 56];
 
 /// The number of discoveries after which earlier results count half.
 const HALF_LIFE: u64 = 64;
@@ -68,7 +72,9 @@ pub struct Budget {
 #[derive(Debug)]
 struct Account {
     strategy: Strategy,
+    /// The percentage of the work that the strategy should get now.
     share: u64,
+    /// The sum of all work, each divided by the share at its time.
     spent: u64,
 }
 
@@ -87,14 +93,30 @@ impl Yield {
     }
 }
 
+/// Returns the percentages for [`Strategy::New`], [`Strategy::CheckOnly`] and [`Strategy::Archive`].
+/// [`Strategy::Input`] competes for the archive's share.
+fn shares(archive: u64) -> [u64; 3] {
+    // The features of new schedules are needed in proportion, but the corpus must always keep growing.
+    let new = (archive / 8).max(3);
+    [new, 100 - new - archive, archive]
+}
+
 impl Budget {
     pub fn new(has_archive: bool, is_slow: bool) -> Budget {
-        let shares: &[_] = if is_slow { &SLOW_SHARES } else { &SHARES };
-        let accounts = shares.iter().map(|&(strategy, share)| Account {
-            strategy,
-            share,
-            spent: 0,
-        });
+        let strategies = [Strategy::New, Strategy::CheckOnly, Strategy::Archive];
+        let shares = if is_slow {
+            SLOW_SHARES
+        } else {
+            shares(MAX_ARCHIVE_SHARE)
+        };
+        let accounts = strategies
+            .into_iter()
+            .zip(shares)
+            .map(|(strategy, share)| Account {
+                strategy,
+                share,
+                spent: 0,
+            });
 
         Budget {
             accounts: accounts.collect(),
@@ -109,6 +131,19 @@ impl Budget {
         }
     }
 
+    /// Sets the shares for an archive with this many prefixes.
+    pub fn adapt(&mut self, prefixes: usize) {
+        if self.is_slow || !self.has_archive {
+            return;
+        }
+
+        let affordable = FEW_PREFIXES + self.plans / PLANS_PER_PREFIX;
+        let archive = (100 * affordable / (prefixes as u64 + 1)).clamp(1, MAX_ARCHIVE_SHARE);
+        for (account, share) in self.accounts.iter_mut().zip(shares(archive)) {
+            account.share = share;
+        }
+    }
+
     /// Selects the strategy that is furthest behind its share.
     pub fn select(&mut self, has_input: bool) -> Strategy {
         let is_guided = self.has_archive || has_input;
@@ -116,8 +151,9 @@ impl Budget {
             .accounts
             .iter()
             .enumerate()
+            .filter(|(_, account)| account.share > 0)
             .filter(|(_, account)| is_guided || account.strategy != Strategy::Archive)
-            .min_by_key(|(_, account)| account.spent / account.share)
+            .min_by_key(|(_, account)| account.spent)
             .expect("new schedules are always possible");
 
         let is_input_due = !self.has_archive || self.input.price() < self.archive.price();
@@ -168,7 +204,8 @@ impl Budget {
         };
         let work = relative_time * u64::from(count);
 
-        self.accounts[self.current].spent += work;
+        let account = &mut self.accounts[self.current];
+        account.spent += 100 * work / account.share;
         if let Some(current) = self.current_yield() {
             current.work += work;
         }
@@ -211,19 +248,37 @@ mod tests {
     }
 
     #[test]
+    fn a_large_archive_gets_little_work_until_the_run_is_long() {
+        let archive_share = |prefixes, plans, is_slow| {
+            let mut budget = Budget::new(true, is_slow);
+            budget.plans = plans;
+            budget.adapt(prefixes);
+            budget.accounts[2].share
+        };
+
+        assert_eq!(archive_share(150, 10, false), MAX_ARCHIVE_SHARE);
+        assert!(archive_share(10_000, 5_000, false) < 10);
+        assert!(archive_share(30_000, 150_000, false) > 50);
+        assert_eq!(archive_share(10_000, 5_000, true), SLOW_SHARES[2]);
+    }
+
+    #[test]
     fn shares_measure_work_rather_than_executions() {
         let mut budget = Budget::new(true, false);
+        let mut work = [0; 3];
         for _ in 0..10_000 {
-            match budget.select(false) {
-                Strategy::Archive => budget.spend(Work::Model, 20),
-                _ => budget.spend(Work::Features, 240),
-            }
+            let count = match budget.select(false) {
+                Strategy::Archive => 20,
+                _ => 240,
+            };
+            budget.spend(Work::Model, count);
+            work[budget.current] += u64::from(count);
         }
 
-        let total: u64 = budget.accounts.iter().map(|account| account.spent).sum();
-        for account in &budget.accounts {
+        let total: u64 = work.iter().sum();
+        for (account, work) in budget.accounts.iter().zip(work) {
             assert!(
-                account.share.abs_diff(100 * account.spent / total) <= 1,
+                account.share.abs_diff(100 * work / total) <= 1,
                 "{account:?}"
             );
         }

@@ -4,12 +4,14 @@ use std::ops::Range;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, Configuration, Rng};
+use modelfuzz_core::system::Applied;
 use modelfuzz_core::trace::Event;
 
 use super::Recorder;
 use super::abstractions::{Abstractions, Half};
 use super::archive::Archive;
 use super::budget::{Budget, Work};
+use super::releases::Releases;
 use super::views::Views;
 use crate::execution::Execution;
 use crate::failure::Failure;
@@ -77,6 +79,7 @@ pub struct Run<'a> {
     /// The number of choices repeated from an earlier execution.
     pub repeated: usize,
     pub tail: Option<Tail<'a>>,
+    pub releases: &'a mut Releases,
     pub totals: &'a mut Totals,
     pub observer: &'a mut dyn Observer,
     pub record: &'a mut Recorder<'a>,
@@ -355,19 +358,7 @@ impl Run<'_> {
 
     /// Applies and checks one choice. Returns its cost, which is 1 plus the number of its events.
     fn step(&mut self, index: usize, observer: &mut dyn Observer) -> Result<u32, Failure> {
-        let (choice, applied) = match &mut self.tail {
-            Some(tail) if index >= tail.start => choose_effective(tail.scheduler, |scheduler| {
-                let choice = scheduler.next(self.execution.system(), tail.rng);
-                self.choices[index] = choice;
-                (self.record)(index, choice);
-                (choice, self.execution.apply_unchecked(choice))
-            }),
-            _ => {
-                let choice = self.choices[index];
-                (self.record)(index, choice);
-                (choice, self.execution.apply_unchecked(choice))
-            }
-        };
+        let (choice, applied) = self.choose_and_apply(index);
 
         let cost = 1 + self.execution.unchecked_events() as u32;
         self.observed(observer, |execution, observer| {
@@ -376,13 +367,40 @@ impl Run<'_> {
         Ok(cost)
     }
 
-    /// Calls the execution with an observer that also informs the scheduler, the totals and the
-    /// caller of the search.
+    /// Applies the choice with this index. In a tail, it comes from a release or from the scheduler.
+    fn choose_and_apply(&mut self, index: usize) -> (Choice, Applied) {
+        let planned = self.choices[index];
+        let mut apply = |execution: &mut Execution, choice| {
+            self.choices[index] = choice;
+            (self.record)(index, choice);
+            (choice, execution.apply_unchecked(choice))
+        };
+
+        let Some(tail) = self.tail.as_mut().filter(|tail| index >= tail.start) else {
+            return apply(self.execution, planned);
+        };
+
+        if let Some(choice) = self.releases.next(self.execution, tail.rng) {
+            let released = apply(self.execution, choice);
+            if released.1 != Applied::Skipped {
+                return released;
+            }
+        }
+
+        choose_effective(tail.scheduler, |scheduler| {
+            let choice = scheduler.next(self.execution.system(), tail.rng);
+            apply(self.execution, choice)
+        })
+    }
+
+    /// Calls the execution with an observer that also informs the scheduler, the releases, the totals and
+    /// the caller of the search.
     fn observed(
         &mut self,
         observer: &mut dyn Observer,
         call: impl FnOnce(&mut Execution, &mut dyn Observer) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
+        let observer = &mut (&mut *self.releases, observer);
         let mut others = (&mut *self.observer, observer);
         let observer = &mut (&mut *self.totals, &mut others);
         match &mut self.tail {

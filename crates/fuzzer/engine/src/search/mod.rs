@@ -34,6 +34,7 @@ mod budget;
 mod feedback;
 mod inputs;
 mod mutation;
+mod releases;
 #[cfg(test)]
 mod tests;
 mod undecided;
@@ -54,12 +55,16 @@ use budget::{Budget, Strategy};
 use feedback::{Feedback, Run, Tail};
 use inputs::Inputs;
 pub use mutation::{MutateBytes, Mutation, Mutator};
+use releases::Releases;
 use undecided::Shortener;
 pub use undecided::Undecided;
 use views::Views;
 
 /// The number of choices that a long prefix leaves for its tail, unless schedules are very short.
 const MIN_TAIL_LENGTH: usize = 20;
+
+/// The shortest new schedule, unless the limit is lower.
+const MIN_LENGTH: usize = 60;
 
 /// The percentage of plans that mutate the rest of an input rather than replace it with a tail.
 const MUTATION_PERCENT: u8 = 20;
@@ -106,6 +111,7 @@ pub struct Plan {
     scheduler: usize,
     /// Whether the stable phase must run, even if the search would skip it to save time.
     needs_stable_phase: bool,
+    has_releases: bool,
     rng: Rng,
 }
 
@@ -119,6 +125,7 @@ impl Plan {
             strategy,
             scheduler: 0,
             needs_stable_phase: false,
+            has_releases: false,
             rng,
         }
     }
@@ -136,6 +143,7 @@ impl Plan {
 pub struct Search {
     feedback: Feedback,
     mix: Mix,
+    releases: Releases,
     options: Options,
     /// The options that a schedule can choose.
     varying: Vec<TargetOption>,
@@ -209,9 +217,12 @@ impl Search {
         feedback.counts_states =
             coverage == CoverageSource::Model && !execution.profile().has_generic_spec;
 
+        let releases = Releases::new(execution, factory.kinds(), feedback.counts_states);
+
         Search {
             feedback,
             mix: factory.mix(nodes),
+            releases,
             options: options.clone(),
             varying: execution.text_format().varying.clone(),
             mutator: Mutator::new(factory),
@@ -280,6 +291,7 @@ impl Search {
 
     /// Selects the strategy and the prefix of the next plans.
     fn select_prefix(&mut self, rng: &mut Rng) {
+        self.feedback.budget.adapt(self.feedback.archive.prefixes());
         self.strategy = self.feedback.budget.select(self.inputs.has_selection());
         self.tails_left = self.mix.tails_per_prefix;
         self.prefix_check = PrefixCheck::Unneeded;
@@ -321,7 +333,13 @@ impl Search {
     fn continue_prefix(&mut self, limit: usize, mut rng: Rng) -> Plan {
         let tail = match self.strategy {
             Strategy::Archive | Strategy::Input => one_of(self.mix.tail_lengths, &mut rng),
-            Strategy::New | Strategy::CheckOnly => limit,
+            Strategy::New | Strategy::CheckOnly if limit <= MIN_LENGTH => limit,
+            Strategy::New | Strategy::CheckOnly => {
+                let percent = rng
+                    .pick(self.mix.length_percents)
+                    .expect("a mix has lengths");
+                MIN_LENGTH.max(limit * percent / 100)
+            }
         };
 
         // Truncate a long prefix to leave room for a tail.
@@ -349,6 +367,10 @@ impl Search {
         let decided = choices.len();
         choices.resize(limit.min(decided + tail), Choice::Heal);
 
+        // A prefix may come from a checkpoint, in which case the guide has not seen its messages.
+        let percent = self.mix.release_percent;
+        let has_releases = repeated == 0 && percent > 0 && rng.percent(percent);
+
         Plan {
             schedule: Schedule(choices),
             repeated,
@@ -356,6 +378,7 @@ impl Search {
             strategy: self.strategy,
             scheduler,
             needs_stable_phase: false,
+            has_releases,
             rng,
         }
     }
@@ -377,6 +400,7 @@ impl Search {
             strategy: Strategy::Input,
             scheduler,
             needs_stable_phase: true,
+            has_releases: false,
             rng,
         }
     }
@@ -404,7 +428,8 @@ impl Search {
         }
 
         if !matches!(choices.first(), Some(Choice::Configure(_)))
-            && let Some(configuration) = Configuration::draw(&self.varying, &self.options, rng)
+            && let Some(configuration) =
+                Configuration::draw(&self.varying, &self.options, self.mix.option_percents, rng)
         {
             choices.insert(0, Choice::Configure(configuration));
         }
@@ -452,6 +477,7 @@ impl Search {
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
         self.begin(execution, false);
+        self.releases.begin(plan.has_releases);
         self.feedback.needs_stable_phase =
             plan.needs_stable_phase || matches!(self.prefix_check, PrefixCheck::Running { .. });
         self.totals.begin(plan.repeated..plan.schedule.0.len());
@@ -475,6 +501,7 @@ impl Search {
                 scheduler,
                 rng: &mut plan.rng,
             }),
+            releases: &mut self.releases,
             totals: &mut self.totals,
             observer,
             record,
@@ -518,6 +545,7 @@ impl Search {
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
         self.begin(execution, true);
+        self.releases.begin(false);
 
         let mut choices = schedule.0.clone();
         choices.truncate(self.options.max_choices);
@@ -527,6 +555,7 @@ impl Search {
             choices: &mut choices,
             repeated: 0,
             tail: None,
+            releases: &mut self.releases,
             totals: &mut self.totals,
             observer,
             record,

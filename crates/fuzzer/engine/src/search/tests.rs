@@ -221,6 +221,7 @@ fn noticed_reads(target: &Sum, is_from_corpus: bool) -> Vec<usize> {
                 strategy: Strategy::New,
                 scheduler: 0,
                 needs_stable_phase: false,
+                has_releases: false,
                 rng: Rng::new(1),
             };
             search.run(&mut execution, &mut plan, &mut |_, _| {})
@@ -284,6 +285,7 @@ fn run_tail(search: &mut Search, execution: &mut Execution, tail: &[&str]) -> Op
         strategy: Strategy::Archive,
         scheduler: 0,
         needs_stable_phase: false,
+        has_releases: false,
         rng: Rng::new(1),
     };
     search.run(execution, &mut plan, &mut |_, _| {}).unwrap();

@@ -144,7 +144,7 @@ impl<N> Simulation<N> {
         self
     }
 
-    /// Sets the maximum number of choices in a schedule. The default is 240.
+    /// Sets the maximum number of choices in a schedule. The default is 480.
     pub fn max_choices(mut self, choices: usize) -> Self {
         self.description.defaults.max_choices = choices;
         self

@@ -6,6 +6,7 @@
 mod connections;
 mod determinism;
 mod events;
+mod late_messages;
 mod liveness;
 mod lock;
 mod observations;

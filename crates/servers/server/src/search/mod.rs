@@ -23,7 +23,7 @@ mod replies;
 mod toy;
 
 use modelfuzz_core::Profile;
-use modelfuzz_core::schedule::{Choice, Rng};
+use modelfuzz_core::schedule::{Choice, Configuration, Rng};
 use modelfuzz_core::search::{FeatureSource, Mix, Scheduler, SearchPolicy, WeightedScheduler};
 use modelfuzz_engine::scheduler::{Kinds, Random, Swarm};
 
@@ -142,6 +142,10 @@ impl SearchPolicy for ServerPolicy {
         Mix {
             tails_per_prefix: 4,
             tail_lengths: [20, 28, 40, 100],
+            length_percents: &[100],
+            option_percents: Configuration::FEW_OPTIONS,
+            // A tick delivers all messages, so hardly any are pending.
+            release_percent: 0,
             schedulers,
         }
     }

@@ -44,6 +44,8 @@ pub struct Archive {
     /// The multiplier for the hit counts of each abstraction's states. New abstractions are missing.
     penalties: Vec<f64>,
     prefixes: Vec<Prefix>,
+    /// The number of prefixes that cheaper ones have replaced for all their features.
+    replaced: usize,
     /// The last known scores with the indices of their prefixes. Scores rarely fall, so they
     /// are updated on demand.
     queue: BinaryHeap<Reverse<(u64, u32)>>,
@@ -112,6 +114,7 @@ impl Archive {
             cost_features: Map::default(),
             penalties: Vec::new(),
             prefixes: Vec::new(),
+            replaced: 0,
             queue: BinaryHeap::new(),
             picked: 0,
             common_hits,
@@ -123,6 +126,11 @@ impl Archive {
 
     pub fn features(&self) -> usize {
         self.records.len() + self.cost_features.len()
+    }
+
+    /// Returns the number of prefixes that are the cheapest for some feature.
+    pub fn prefixes(&self) -> usize {
+        self.prefixes.len() - self.replaced
     }
 
     pub fn used_counters(&self) -> usize {
@@ -250,6 +258,7 @@ impl Archive {
             if former.owned == 0 {
                 // This frees the memory of the choices.
                 *former = Prefix::default();
+                self.replaced += 1;
             }
 
             record.cost = current.cost;
