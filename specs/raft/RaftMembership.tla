@@ -74,11 +74,15 @@ ApplyChange(i, k, members) ==
      ELSE UNCHANGED <<matchIndex, nextIndex>>
   /\ UNCHANGED <<termVars, roleVars, candidateVars, reads, logVars, networkVars, durable>>
 
-\* A server ignores a reply from a non-member, whatever its term.
+\* A server ignores a reply from a non-member, whatever its term. A follower with a slow disk may have
+\* several committed changes left to apply.
 HandleResponseOfOther(m) ==
   /\ m.mtype \in {"AppendResponse", "HeartbeatResponse", "VoteResponse", "PreVoteResponse"}
   /\ Arrives(m, m.mtype)
-  /\ \E members \in MayGoBy(m.mdest) : m.msource \notin members
+  /\ LET i == m.mdest IN
+     IF state[i] = "Follower"
+     THEN \E k \in 0..commitIndex[i] : m.msource \notin MembersAt(log[i], k)
+     ELSE \E members \in MayGoBy(i) : m.msource \notin members
   /\ UNCHANGED vars
 
 \* Replaces MayDecline: the server is not a member, or it has not applied a committed change.

@@ -2,7 +2,7 @@
 
 #![cfg(feature = "last_task")]
 
-use crate::runner::{CRASH, Directory, SUCCESS};
+use crate::runner::{CRASH, Directory, Output, SUCCESS};
 
 #[test]
 fn cargo_test_finds_a_deep_bug() {
@@ -19,7 +19,7 @@ fn a_pruned_corpus_carries_the_progress_towards_a_deep_bug() {
     directory.create(&corpus);
 
     // Each run is far too short to get there by itself.
-    for seed in 1..=20 {
+    for seed in 1..=12 {
         directory.run(
             "last_task",
             &format!("-runs=60 -seed={seed} {corpus}"),
@@ -32,9 +32,16 @@ fn a_pruned_corpus_carries_the_progress_towards_a_deep_bug() {
         corpus = pruned;
     }
 
-    let run = "--inject=unchecked_task -runs=100 -seed=1";
-    directory.run("last_task", &format!("{run} corpus-0"), SUCCESS);
-    directory.run("last_task", &format!("{run} {corpus}"), CRASH);
+    // Even from the deepest state, the last steps take some luck.
+    let finds_bug = |name: &str, seeds: &str, seed: u32| {
+        let found = format!("{name}-{seed}");
+        directory.create(&found);
+
+        let run = format!("--inject=unchecked_task -runs=100 -seed={seed} {found} {seeds}");
+        Output::of(&mut directory.command("last_task", &run)).code == Some(CRASH)
+    };
+    assert!(!(1..=5).any(|seed| finds_bug("afresh", "", seed)));
+    assert!((1..=5).any(|seed| finds_bug("continued", &corpus, seed)));
 }
 
 /// Searches with a view, and returns how many values of `CommittedTerms` the corpus reaches.

@@ -68,6 +68,16 @@ fn the_crate_fails_without_the_workarounds_of_the_adapter() {
     }
 }
 
+/// A follower's slow disk keeps it from applying three committed changes.
+#[test]
+fn a_follower_may_ignore_a_member_that_it_does_not_know_yet() {
+    let schedule = include_str!("several_changes_behind.txt");
+    assert_eq!(
+        signature(schedule, &["allow-bug=next_index_not_above_match"]),
+        None
+    );
+}
+
 /// This bug needs five nodes.
 #[test]
 fn the_cluster_stalls_if_removed_nodes_ignore_an_old_leader() {
