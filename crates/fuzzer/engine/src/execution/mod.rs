@@ -500,6 +500,14 @@ impl Execution {
         if self.profile.disabled.contains(choice) {
             return Applied::Skipped;
         }
+
+        // State matching also finds fault actions that `can_redeliver` cannot see, such as those of an instance.
+        if matches!(choice, Choice::Redeliver { .. })
+            && let Some(matcher) = self.model().and_then(Model::matcher)
+            && (matcher.models(FaultAction::Loss) || matcher.models(FaultAction::Duplication))
+        {
+            return Applied::Skipped;
+        }
         self.system.apply(choice, &mut self.trace)
     }
 

@@ -79,6 +79,8 @@ fn simulation(version: Version) -> Simulation<Peer> {
         .disable(&[ChoiceKind::Crash])
 }
 
+const CONFIG: (&str, &str) = ("Notes.cfg", "INIT Init NEXT Next CONSTANT Node = {n1, n2}");
+
 /// Returns a spec with further definitions.
 fn spec(definitions: &str) -> SpecFiles {
     let module = format!(
@@ -91,12 +93,7 @@ fn spec(definitions: &str) -> SpecFiles {
         {definitions}
         ===="
     );
-    let config = "INIT Init NEXT Next CONSTANT Node = {n1, n2}";
-    SpecFiles::new(
-        [("Notes.tla", &*module)],
-        "Notes.tla",
-        ("Notes.cfg", config),
-    )
+    SpecFiles::new([("Notes.tla", &*module)], "Notes.tla", CONFIG)
 }
 
 const LATE_COPY: &str = "timeout n1\ndeliver n1->n2 2\nredeliver n1->n2 2";
@@ -149,6 +146,37 @@ fn a_target_that_rules_out_a_late_copy_never_gets_one() {
     ] {
         let simulation = simulation(Version::Panics).spec(spec(definition));
         assert_eq!(fails(&simulation, LATE_COPY), expected, "{definition}");
+    }
+}
+
+#[test]
+fn a_fault_action_of_a_named_instance_rules_out_a_late_copy_too() {
+    let inner = r"---- MODULE Network ----
+        VARIABLES notes, net
+        DuplicateMessage == \E m \in net : net' = net \cup {m} /\ UNCHANGED notes
+        ====";
+    let outer = r#"---- MODULE Notes ----
+        EXTENDS Naturals
+        CONSTANT Node
+        VARIABLES notes, net
+        Net == INSTANCE Network
+        Init == notes = [i \in Node |-> 0] /\ net = {"First"}
+        Send == net' = net \cup {"Note"} /\ UNCHANGED notes
+        Count(i) == "Note" \in net /\ notes' = [notes EXCEPT ![i] = @ + 1] /\ UNCHANGED net
+        Next == Send \/ Net!DuplicateMessage \/ \E i \in Node : Count(i)
+        ===="#;
+
+    for (action, expected) in [("Stutter", true), ("DuplicateMessage", false)] {
+        let [outer, inner] = [outer, inner].map(|text| text.replace("DuplicateMessage", action));
+        let modules = [("Notes.tla", &*outer), ("Network.tla", &*inner)];
+
+        let simulation =
+            simulation(Version::Panics).spec(SpecFiles::new(modules, "Notes.tla", CONFIG));
+        assert_eq!(
+            fails(&simulation.message_variable("net"), LATE_COPY),
+            expected,
+            "{action}"
+        );
     }
 }
 

@@ -335,7 +335,8 @@ impl Matcher {
         self.network.is_some_and(|network| network.counts_copies)
     }
 
-    fn models(&self, fault: FaultAction) -> bool {
+    /// Returns whether the spec has an action for a fault.
+    pub(crate) fn models(&self, fault: FaultAction) -> bool {
         self.actions
             .iter()
             .any(|action| action.fault == Some(fault))

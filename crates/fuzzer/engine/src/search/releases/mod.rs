@@ -207,7 +207,6 @@ impl Observer for Releases {
 
     fn choice(&mut self, _: usize, _: Choice, applied: &Applied) {
         let Applied::Done(choice) = *applied else {
-            self.rest.clear();
             return;
         };
 
