@@ -23,7 +23,7 @@ pub fn observe(event: &Event, seen: &mut Vec<Observation>) -> Result<(), Adapter
             }
 
             // A single voter wins before its term is durable. If it crashes then, nobody has seen it lead, and
-            // another node may win the same term.
+            // another node may win the same term. It counts as a leader once it commits.
             if fields.get("alone") != Some(&Value::Bool(true)) {
                 seen.push(Observation::Leader {
                     node: node()?,
@@ -103,6 +103,12 @@ fn advanced_commit(
         index,
         voters,
     };
+
+    // A single voter's term is durable by now.
+    if fields.get("aloneIn").is_some() {
+        let term = fields.read("aloneIn")?;
+        seen.push(Observation::Leader { node, term });
+    }
 
     seen.push(decided_by(fields.read("voters")?));
     // In joint consensus, the old members need a majority too.
@@ -200,4 +206,32 @@ fn numbered(records: Vec<Fields<'_>>, first: u64) -> Result<Vec<(u64, Entry)>, A
         entries.push((index, Entry { term, value }));
     }
     Ok(entries)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_single_voter_leads_from_its_first_commit() {
+        let node = NodeId(0);
+        let leads = |event: Event| {
+            let mut seen = Vec::new();
+            observe(&event.with("i", node), &mut seen).expect("the event is complete");
+            seen.contains(&Observation::Leader { node, term: 2 })
+        };
+
+        let elected = Event::new("BecomeLeader")
+            .with("term", 2_u64)
+            .with("last", 1_u64);
+        assert!(leads(elected.clone()));
+        assert!(!leads(elected.with("alone", true)));
+
+        let voters = Value::Set(vec![node.into()]);
+        let committed = Event::new("AdvanceCommit")
+            .with("c", 1_u64)
+            .with("voters", voters);
+        assert!(!leads(committed.clone()));
+        assert!(leads(committed.with("aloneIn", 2_u64)));
+    }
 }

@@ -62,8 +62,8 @@ pub fn simulation() -> Simulation<RaftNode> {
         // Ignored messages change nothing.
         .ignore_events(&["Ignored"])
         .ignore_fields(&[
-            "alone", "commit", "first", "index", "last", "log", "outgoing", "restored", "term",
-            "voters",
+            "alone", "aloneIn", "commit", "first", "index", "last", "log", "outgoing", "restored",
+            "term", "voters",
         ])
         .observe(&[], raft_spec::observe)
 }

@@ -142,7 +142,11 @@ impl Report<'_> {
         // Messages of this type are already part of an event, so `Send` must leave them out.
         let explained = self.role(is_tick, &mut emit).or(caused);
         if self.leader_committed() {
-            emit(self.advanced());
+            let mut event = self.advanced();
+            if self.raft.prs().is_singleton() {
+                event = event.with("aloneIn", self.raft.term);
+            }
+            emit(event);
         }
         self.sent(explained, &mut emit);
 
