@@ -10,6 +10,7 @@ import sys
 from benchmark import (
     admissions,
     build_time,
+    continuous,
     depth,
     determinism,
     experiment,
@@ -29,6 +30,7 @@ COMMANDS = {
     "page": page,
     "find": find,
     "depth": depth,
+    "continuous": continuous,
     "replay": replay,
     "signatures": signatures,
     "experiment": experiment,

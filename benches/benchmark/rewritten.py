@@ -71,6 +71,12 @@ def link_other_entries(directory: Path, copy: Path) -> None:
                 below(copy, entry).symlink_to(entry)
 
 
+def wrapper_variables(crates: list[Crate], copy: Path) -> dict:
+    """Returns the environment variables that make cargo take these libraries from a copy."""
+    roots = "\n".join(str(crate.root) for crate in crates)
+    return {"RUSTC_WRAPPER": WRAPPER, "REWRITTEN_ROOTS": roots, "REWRITTEN_COPY": copy}
+
+
 def compile_target(
     project: Project,
     crates: list[Crate],
@@ -84,9 +90,7 @@ def compile_target(
         command += [f"--config=profile.release.package.{crate.name}.{UNUSUAL_SETTING}"]
     command += ["--message-format=json"]
 
-    roots = "\n".join(str(crate.root) for crate in crates)
-    variables = {"RUSTC_WRAPPER": WRAPPER, "REWRITTEN_ROOTS": roots, "REWRITTEN_COPY": copy}
-    variables |= more_variables or {}
+    variables = wrapper_variables(crates, copy) | (more_variables or {})
     output = run(command, (0, CARGO_ERROR), project.root, env=os.environ | variables)
 
     # Procedural macros can print other lines.

@@ -20,6 +20,18 @@ macro_rules! canary {
 #[macro_export]
 macro_rules! known_bug {
     ($name:literal, $condition:expr) => {
-        ($crate::canary!($name, $condition) && false)
+        ($crate::canaries::apart(
+            #[inline(always)]
+            || $crate::canary!($name, $condition),
+        ) && false)
     };
+}
+
+#[doc(hidden)]
+pub mod canaries {
+    /// Tests a condition in a function of its own, whose edge coverage can be hidden.
+    #[inline(never)]
+    pub fn apart(condition: impl FnOnce() -> bool) -> bool {
+        condition()
+    }
 }
