@@ -21,7 +21,7 @@ mod trial;
 
 use std::cell::RefCell;
 
-use libfuzzer_sys::{Corpus, fuzz_crossover, fuzz_mutator, fuzz_target};
+use libfuzzer_sys::{Corpus, fuzz_mutator, fuzz_target};
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::features::{COUNTERS, CoverageSource};
@@ -55,15 +55,6 @@ fuzz_mutator!(
         let bytes = step(&input, seed);
         data[..bytes.len()].copy_from_slice(&bytes);
         bytes.len()
-    }
-);
-
-// Returning 0 makes libFuzzer fall back to the mutator.
-fuzz_crossover!(
-    |_first: &[u8], second: &[u8], _out: &mut [u8], _seed: u32| {
-        let second = Schedule::from_bytes(second, usize::MAX);
-        TRIAL.with(|trial| trial.borrow_mut().search.mutator_mut().other_input = second);
-        0
     }
 );
 

@@ -7,7 +7,7 @@ use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::features::{CoverageSource, Feature};
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::scheduler::Factory;
-use modelfuzz_engine::search::{Mutation, Search};
+use modelfuzz_engine::search::Search;
 
 use crate::measure::{Measure, Reached};
 use crate::queue::{Guide, Queue};
@@ -31,7 +31,7 @@ pub struct Trial {
     contender: Contender,
     runner: Runner<'static>,
     factory: Factory,
-    pub search: Search,
+    search: Search,
     pub measure: Measure,
     /// The schedule that libFuzzer may keep, and its new features.
     pub schedule: Schedule,
@@ -52,9 +52,7 @@ impl Trial {
         };
 
         let mut runner = Runner::new(target, options)?;
-        let mut search = runner.new_search(coverage);
-        search.mutator_mut().mutate_bytes =
-            Some(|buffer, size| libfuzzer_sys::fuzzer_mutate(buffer, size, buffer.len()));
+        let search = runner.new_search(coverage);
 
         Ok(Trial {
             contender,
@@ -97,9 +95,9 @@ impl Trial {
             Contender::Schedules(queue) => {
                 let schedule = match queue.next_parent() {
                     Some(mut schedule) => {
-                        let mutator = self.search.mutator_mut();
+                        let count = schedule.0.len();
                         for _ in 0..SWAPS {
-                            mutator.apply(Mutation::Swap, &mut schedule.0, rng);
+                            schedule.0.swap(rng.below(count), rng.below(count));
                         }
                         schedule
                     }

@@ -1,4 +1,4 @@
-//! Dictionaries: sequences of choices that the mutator inserts.
+//! Dictionaries: sequences of choices with which the search starts some schedules and tails.
 
 use crate::runner::{CRASH, Directory, SUCCESS, USAGE, repository};
 

@@ -2,7 +2,7 @@
 
 #![cfg(feature = "last_task")]
 
-use crate::runner::{CRASH, Directory, Output, SUCCESS};
+use crate::runner::{Directory, SUCCESS};
 
 #[test]
 fn cargo_test_finds_a_deep_bug() {
@@ -15,33 +15,36 @@ fn cargo_test_finds_a_deep_bug() {
 #[test]
 fn a_pruned_corpus_carries_the_progress_towards_a_deep_bug() {
     let directory = Directory::new();
-    let mut corpus = "corpus-0".to_owned();
-    directory.create(&corpus);
-
-    // Each run is far too short to get there by itself.
-    for seed in 1..=12 {
-        directory.run(
-            "last_task",
-            &format!("-runs=60 -seed={seed} {corpus}"),
-            SUCCESS,
-        );
-
-        let pruned = format!("corpus-{seed}");
-        directory.create(&pruned);
-        directory.run("last_task", &format!("-merge=1 {pruned} {corpus}"), SUCCESS);
-        corpus = pruned;
-    }
-
-    // Even from the deepest state, the last steps take some luck.
-    let finds_bug = |name: &str, seeds: &str, seed: u32| {
-        let found = format!("{name}-{seed}");
-        directory.create(&found);
-
-        let run = format!("--inject=unchecked_task -runs=100 -seed={seed} {found} {seeds}");
-        Output::of(&mut directory.command("last_task", &run)).code == Some(CRASH)
+    let run = |arguments: String| {
+        directory.run("last_task", &format!("{arguments} --depth=200"), SUCCESS)
     };
-    assert!(!(1..=5).any(|seed| finds_bug("afresh", "", seed)));
-    assert!((1..=5).any(|seed| finds_bug("continued", &corpus, seed)));
+    let progress = |corpus: &str| {
+        let report = run(format!(
+            "coverage --view=Progress --coverage=none --format=json {corpus}"
+        ));
+        let report: serde_json::Value = serde_json::from_str(&report.stdout).unwrap();
+        report["states"]["distinct"].as_u64().unwrap()
+    };
+
+    // A single seed can go either way.
+    let (mut continued, mut afresh) = (0, 0);
+    for seed in 1..=4 {
+        let [first, pruned, empty] = ["first", "pruned", "empty"].map(|it| format!("{it}-{seed}"));
+        for name in [&first, &pruned, &empty] {
+            directory.create(name);
+        }
+
+        run(format!("-runs=120 -seed={seed} {first}"));
+        run(format!("-merge=1 {pruned} {first}"));
+        assert_eq!(progress(&pruned), progress(&first));
+
+        for corpus in [&pruned, &empty] {
+            run(format!("-runs=120 -seed=1{seed} {corpus}"));
+        }
+        continued += progress(&pruned);
+        afresh += progress(&empty).max(progress(&first));
+    }
+    assert!(continued > afresh, "{continued} and {afresh}");
 }
 
 /// Searches with a view, and returns how many values of `CommittedTerms` the corpus reaches.

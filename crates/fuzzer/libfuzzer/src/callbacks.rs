@@ -4,7 +4,7 @@
 //! mutators of an ordinary fuzz target.
 
 pub use crate::driver::test_bytes;
-pub use crate::engine::{cross_over, initialize, mutate};
+pub use crate::engine::{initialize, mutate};
 pub use crate::system_exit::exit_immediately;
 
 /// Defines the functions that libFuzzer calls. A binary that calls [`run`](crate::run) needs them.
@@ -29,21 +29,6 @@ macro_rules! define_callbacks {
             ) -> usize {
                 // SAFETY: libFuzzer passes its own buffer.
                 unsafe { $crate::callbacks::mutate(data, size, max_size, seed) }
-            }
-
-            #[unsafe(no_mangle)]
-            unsafe extern "C" fn LLVMFuzzerCustomCrossOver(
-                _first: *const u8,
-                _first_size: usize,
-                second: *const u8,
-                second_size: usize,
-                _out: *mut u8,
-                _max_size: usize,
-                _seed: c_uint,
-            ) -> usize {
-                // SAFETY: libFuzzer passes a corpus input, which is never empty.
-                let second = unsafe { ::std::slice::from_raw_parts(second, second_size) };
-                $crate::callbacks::cross_over(second)
             }
 
             #[unsafe(no_mangle)]

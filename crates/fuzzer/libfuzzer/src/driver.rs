@@ -33,7 +33,7 @@ use modelfuzz_tla::hash::{Set, stable128};
 
 #[cfg(any(fuzzing, test))]
 use crate::edges::HiddenEdges;
-use crate::engine::{self, Input};
+use crate::engine::Input;
 use crate::leaks::LeakCheck;
 use crate::parent::{self, Parent};
 use crate::repetition::Repetition;
@@ -134,8 +134,6 @@ impl Driver {
             search.report_all_features();
         }
 
-        search.mutator_mut().mutate_bytes = Some(engine::mutate_bytes);
-
         let file = settings.repro_file(&mut runner, &Schedule::default());
         let runs_named_files = !line.artifacts.files().is_empty();
         let original_signature = OriginalSignature::find();
@@ -183,7 +181,7 @@ impl Driver {
         if let Some(path) = &line.dictionary {
             let mut entries = dictionary::read(path)?;
             entries.retain(|entry| driver.admit(entry));
-            driver.search.mutator_mut().dictionary = entries;
+            driver.search.set_dictionary(entries);
         }
         Ok(driver)
     }
@@ -238,8 +236,7 @@ impl Driver {
             return Ok(REJECT);
         }
 
-        // A crossover can also pick up choices beyond the execution's length limit.
-        if is_loaded && !self.admit(&Schedule::from_bytes(input.bytes(), usize::MAX)) {
+        if is_loaded && !self.admit(&Schedule::from_bytes(input.bytes(), self.choices)) {
             return Ok(REJECT);
         }
 
@@ -605,11 +602,6 @@ pub(crate) fn plan(input: &Schedule, limit: usize, seed: u64) -> Plan {
         &[]
     };
     driver.search.plan(input, limit, seed)
-}
-
-/// Sets the second input for the next crossovers.
-pub(crate) fn set_other_input(input: Schedule) {
-    driver().borrow_mut().search.mutator_mut().other_input = input;
 }
 
 fn driver() -> &'static RefCell<Driver> {

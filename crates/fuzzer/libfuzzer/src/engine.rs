@@ -98,18 +98,6 @@ thread_local! {
     static STDERR: Cell<Option<OwnedFd>> = const { Cell::new(None) };
 }
 
-/// Saves the second crossover input for our mutator. Returns 0 so that libFuzzer falls back to
-/// [`mutate`], which decides whether to use it.
-pub fn cross_over(second: &[u8]) -> usize {
-    driver::set_other_input(Schedule::from_bytes(second, usize::MAX));
-    0
-}
-
-/// Applies libFuzzer's own mutator to the first `size` bytes, and returns the new length.
-pub(crate) fn mutate_bytes(buffer: &mut [u8], size: usize) -> usize {
-    libfuzzer_sys::fuzzer_mutate(buffer, size, buffer.len())
-}
-
 /// Mutates the first `size` bytes in place, to at most `max_size` bytes. `max_size` is less than
 /// `size` when libFuzzer minimises.
 ///

@@ -46,7 +46,6 @@ unsafe extern "C" fn LLVMFuzzerCustomMutator(
     _: usize,
     _: c_uint,
 ) -> usize {
-    eprintln!("callback: mutate");
     BUFFER.store(data, Ordering::Relaxed);
 
     // SAFETY: libFuzzer's buffer has room for at least one byte.
@@ -54,23 +53,7 @@ unsafe extern "C" fn LLVMFuzzerCustomMutator(
     1
 }
 
-#[unsafe(no_mangle)]
-extern "C" fn LLVMFuzzerCustomCrossOver(
-    _first: *const u8,
-    _first_size: usize,
-    _second: *const u8,
-    _second_size: usize,
-    _out: *mut u8,
-    _max_size: usize,
-    _seed: c_uint,
-) -> usize {
-    eprintln!("callback: cross over");
-    0
-}
-
 unsafe extern "C" fn execute(data: *mut u8, _: usize) -> c_int {
-    eprintln!("callback: execute");
-
     let buffer = BUFFER.swap(std::ptr::null_mut(), Ordering::Relaxed);
     if !buffer.is_null() {
         // SAFETY: the mutator has written one byte to the buffer, and `data` is libFuzzer's copy.
@@ -125,11 +108,4 @@ fn the_sanitizer_warnings_are_all_that_precedes_initialization() {
         "{log}"
     );
     assert!(!shown.contains(WARNING), "{log}");
-}
-
-#[test]
-fn an_empty_crossover_falls_back_to_the_mutator() {
-    let (log, _) = fuzz();
-    assert!(log.contains("cross over\ncallback: mutate\n"), "{log}");
-    assert!(!log.contains("cross over\ncallback: execute\n"), "{log}");
 }

@@ -1,4 +1,4 @@
-//! Dictionaries: sequences of choices that the mutator inserts into schedules.
+//! Dictionaries: sequences of choices with which the search starts some schedules and tails.
 //!
 //! ```text
 //! # timeout n1

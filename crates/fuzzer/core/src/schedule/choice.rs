@@ -214,7 +214,14 @@ impl Choice {
     /// Draws a choice with a random count, and a random node, link or partition.
     pub fn random(kind: ChoiceKind, rng: &mut Rng) -> Choice {
         let mut choice = Choice::from_parts(kind, rng.byte(), 0);
-        choice.redraw_operand(rng);
+
+        if let Some(node) = choice.node_mut() {
+            *node = NodeRef(rng.byte());
+        } else if let Some(link) = choice.link_mut() {
+            *link = LinkRef::random(rng);
+        } else if let Choice::Partition { side } = &mut choice {
+            side.0.fill_with(|| rng.byte());
+        }
         choice
     }
 
@@ -317,21 +324,6 @@ impl Choice {
             | Choice::Call { node, .. } => Some(node),
             _ => None,
         }
-    }
-
-    /// Replaces the node, link or partition with a random one. Returns `false` if the choice has no
-    /// such operand.
-    pub fn redraw_operand(&mut self, rng: &mut Rng) -> bool {
-        if let Some(node) = self.node_mut() {
-            *node = NodeRef(rng.byte());
-        } else if let Some(link) = self.link_mut() {
-            *link = LinkRef::random(rng);
-        } else if let Choice::Partition { side } = self {
-            side.0.fill_with(|| rng.byte());
-        } else {
-            return false;
-        }
-        true
     }
 
     /// Returns the kind of the choice.

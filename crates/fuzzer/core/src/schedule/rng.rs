@@ -1,4 +1,4 @@
-//! The random number generator for drawing and mutating schedules.
+//! The random number generator for drawing schedules.
 
 use rand_pcg::Pcg32;
 use rand_pcg::rand_core::RngCore;

@@ -8,7 +8,7 @@ mod scheduler;
 
 use std::fmt;
 
-pub use scheduler::{Effect, Place, Scheduler};
+pub use scheduler::{Effect, Scheduler};
 
 use crate::schedule::{Choice, Rng};
 use crate::trace::Event;
@@ -22,7 +22,7 @@ pub trait SearchPolicy: fmt::Debug {
     fn mix(&self, nodes: u8) -> Mix;
 
     /// Creates the scheduler for random schedules, which are drawn without a running system.
-    /// Mutations and `check-target` use them.
+    /// `check-target` and `coverage` use them.
     fn random_scheduler(&self) -> Box<dyn Scheduler>;
 
     /// Changes the last choices of a random schedule, for example to repair its faults.
@@ -48,7 +48,7 @@ pub struct Mix {
     pub length_percents: &'static [usize],
     /// The percentages with which new schedules [draw](crate::schedule::Configuration::draw) their options.
     pub option_percents: &'static [u8],
-    /// The percentage of new schedules in which the search also releases messages, timers and faults itself.
+    /// The percentage of new schedules and tails in which the search also releases messages and faults itself.
     pub release_percent: u8,
     /// The schedulers. At least one needs a positive weight for tails, and one for new schedules.
     pub schedulers: Vec<WeightedScheduler>,

@@ -7,9 +7,9 @@ use crate::trace::Event;
 
 /// Makes choices while an execution runs.
 pub trait Scheduler {
-    /// Prepares to make `choices` choices. If the prefix reached a rare feature, `focus` is its
-    /// location.
-    fn begin(&mut self, choices: usize, focus: Option<Place>, rng: &mut Rng);
+    /// Prepares to make `choices` choices. If the prefix reached a rare feature, `focus` is the
+    /// node that it belongs to.
+    fn begin(&mut self, choices: usize, focus: Option<NodeId>, rng: &mut Rng);
 
     /// Returns the next choice for the current state of the system.
     fn next(&mut self, system: &dyn System, rng: &mut Rng) -> Choice;
@@ -34,13 +34,4 @@ pub enum Effect<'a> {
     Event(&'a Event),
     /// A node printed a line.
     Line(NodeId, &'a str),
-}
-
-/// The node or message that a feature belongs to.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Place {
-    /// The node, or the receiver of the message.
-    pub node: NodeId,
-    /// The sender, if the feature belongs to a message.
-    pub sender: Option<NodeId>,
 }

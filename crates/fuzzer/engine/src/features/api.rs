@@ -5,34 +5,24 @@
 //! the call `watch` has received an item
 //! ```
 //!
-//! Together, these two relations form one feature. Every update to a call yields the relations in
-//! the API spec's state, plus one for the update itself.
+//! This is one feature. Every update to a call is combined with each relation in the API spec's state.
 
+use modelfuzz_history::{Call, Outcome};
 use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::types::Types;
 
-use super::Sink;
-use super::pairs::{RelationSet, Round, Table};
 use super::relations::Group;
 use super::scalar::{Units, mix};
 use super::state::StateReader;
 use crate::observer::ApiVisit;
-use modelfuzz_history::{Call, Outcome};
 
-/// This table's kind, distinct from those the extractor uses.
-const API: u64 = 3;
-
-/// Tracks the API spec's relations across executions.
+/// Reads the API spec's states.
 #[derive(Debug, Default)]
 pub struct ApiFeatures {
     /// Created on the first visit.
     reader: Option<StateReader>,
     units: Units,
     group: Group,
-    table: Table,
-    /// The relations of each visit since the last report.
-    visits: Vec<Vec<u64>>,
-    set: RelationSet,
 }
 
 impl ApiFeatures {
@@ -41,23 +31,8 @@ impl ApiFeatures {
         self.units.begin();
     }
 
-    /// Forgets the visits that are not yet reported.
-    pub fn clear(&mut self) {
-        self.visits.clear();
-    }
-
-    /// Returns the number of known relations.
-    pub fn len(&self) -> usize {
-        self.table.len()
-    }
-
-    /// Forgets which features are common.
-    pub fn forget_common(&mut self) {
-        self.table = Table::default();
-    }
-
-    /// Computes the relations of a visit.
-    pub fn visit(&mut self, visit: ApiVisit<'_>) {
+    /// Appends the features of a visit.
+    pub fn visit(&mut self, visit: ApiVisit<'_>, features: &mut Vec<u64>) {
         let reader = self.reader.get_or_insert_with(|| {
             let types = Types::infer(visit.spec);
             let reader = StateReader::new(visit.spec, &types, visit.initial, 0);
@@ -68,25 +43,20 @@ impl ApiFeatures {
         reader.read(visit.state, &mut self.units);
 
         self.group.clear();
-        for scalar in reader.scalars_without(visit.result) {
+        for scalar in reader.scalars(Some(visit.result)) {
             self.group.add(scalar);
         }
 
-        let mut relations = vec![relation_of_call(visit.call)];
+        let mut relations = Vec::new();
         self.group.own_relations(&mut relations);
-        self.visits.push(relations);
-    }
 
-    /// Reports the features of the visits since the last report.
-    pub fn report(&mut self, round: Round, sink: &mut dyn Sink) {
-        for relations in self.visits.drain(..) {
-            self.table.collect(API, &relations, &mut self.set);
-            self.table.report_pairs(&self.set, round, sink);
-        }
+        let update = hash_of_update(visit.call);
+        features.push(update);
+        features.extend(relations.into_iter().map(|relation| mix(update, relation)));
     }
 }
 
-fn relation_of_call(call: &Call) -> u64 {
+fn hash_of_update(call: &Call) -> u64 {
     let progress = match call.outcome {
         _ if !call.items.is_empty() => 0,
         Outcome::Open => 1,

@@ -1,18 +1,17 @@
 //! Features: the coverage that guides the search.
 //!
-//! For example, these are two relations about node `i` in a Raft spec:
+//! For example, this is a feature of a Raft spec, which stands for a stale leader:
 //!
 //! ```text
-//! state[i] = "Leader"
-//! commitIndex[i] < Len(committed)
+//! state[i] = "Leader"    commitIndex[i] < Len(committed)
 //! ```
 //!
-//! Together they form one feature: a stale leader. A feature is any pair of relations about one
-//! node, or about a message in flight compared with its receiver. The spec needs no annotations:
+//! It combines a node's *role* with one of its *relations*. The role is also combined with the *signature* of each
+//! message that is in flight to the node, or was just redelivered to it. The spec needs no annotations:
 //!
 //! 1. `state` and `traffic` split the state and the messages into scalars.
 //! 2. `relations` compares numbers that have the same [type](modelfuzz_tla::types) in the spec.
-//! 3. `pairs` hashes each pair of relations to a [`Feature`].
+//! 3. `extractor` hashes each combination to a [`Feature`].
 //! 4. [`Counters`] exposes the features to libFuzzer.
 //!
 //! Relations cannot tell 2 from 20, so each `magnitude` in the state is a feature too, as is the hash of
@@ -23,11 +22,10 @@
 //! source that finds something new in most executions, which `vocabulary` mutes.
 
 mod api;
-mod arrivals;
 mod counters;
 mod extractor;
 mod magnitude;
-mod pairs;
+mod reader;
 mod relations;
 mod scalar;
 mod source;
@@ -37,21 +35,11 @@ mod tests;
 mod traffic;
 mod vocabulary;
 
-pub(crate) use arrivals::{Arrivals, Message};
 pub use counters::{COUNTERS, Counters, Feature, SIZE};
 pub(crate) use extractor::Extractor;
 pub(crate) use magnitude::Magnitude;
-pub use modelfuzz_core::search::Place;
+pub(crate) use reader::Reader;
 pub use scalar::mix;
 pub use source::CoverageSource;
 pub(crate) use vocabulary::MAX_REJECTED;
 pub use vocabulary::Vocabulary;
-
-/// A receiver of features.
-pub(crate) trait Sink {
-    /// Sets the location of the next features. Some features belong to no node.
-    fn set_place(&mut self, _: Option<Place>) {}
-
-    /// Adds a feature. Returns whether the feature is so common that later executions may skip it.
-    fn add(&mut self, feature: Feature) -> bool;
-}

@@ -9,8 +9,7 @@ use modelfuzz_tla::types::Type;
 
 use super::scalar::{Content, Scalar, Unit, mix};
 
-/// The maximum number of scalars in a group. The number of features grows with the
-/// fourth power of the number of scalars.
+/// The maximum number of scalars in a group. The number of relations grows with its square.
 const MAX_SCALARS: usize = 48;
 
 /// The forms of relations. Each form has its own hashes.
@@ -23,78 +22,73 @@ enum Form {
     ConflictWithPeers,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug)]
 struct Number {
     path: u64,
     unit: Unit,
     value: i64,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug)]
 struct Sequence {
     length: Number,
     items: Word,
     item_type: Type,
 }
 
-/// Memory that [`Group::message_relations`] reuses.
-#[derive(Debug, Default)]
-pub struct NumberBuffer(Vec<Number>);
-
 /// The scalars of one node, or the scalars that belong to no node.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default)]
 pub struct Group {
+    role: Option<u64>,
     /// The relations about single scalars.
     simple: Vec<u64>,
     /// The numbers other than 0, which usually means "none".
     numbers: Vec<Number>,
     sequences: Vec<Sequence>,
-    /// The scalars about other nodes, such as `matchIndex[i][j]`.
-    about_peers: Vec<Scalar>,
+    /// The numbers about other nodes, such as `matchIndex[i][j]`.
+    about_peers: Vec<(Number, NodeId)>,
 }
 
 impl Group {
     pub fn clear(&mut self) {
+        self.role = None;
         self.simple.clear();
         self.numbers.clear();
         self.sequences.clear();
         self.about_peers.clear();
     }
 
-    /// Adds a state's scalars to the groups of their nodes. The last group gets those that belong to no node.
-    pub fn fill<'a>(
-        groups: &mut [Group],
-        scalars: impl Iterator<Item = &'a Scalar>,
-        evaluator: &FastEvaluator,
-    ) {
-        let (global, nodes) = groups.split_last_mut().expect("the global group exists");
-        for scalar in scalars {
-            match scalar.node.and_then(|node| nodes.get_mut(node.index())) {
-                Some(node) => node.add(scalar),
-                None => global.add(scalar),
-            }
-        }
-
-        for node in nodes {
-            node.add_conflicts(global, evaluator);
-        }
+    /// Returns a hash of the group's first string or model value, such as `state[i] = "Leader"`, or 0.
+    pub fn role(&self) -> u64 {
+        self.role.unwrap_or(0)
     }
 
     #[inline]
     pub fn add(&mut self, scalar: &Scalar) {
         if scalar.peer.is_some() {
-            self.about_peers.push(*scalar);
+            self.about_peers.extend(number(scalar).zip(scalar.peer));
         } else if self.simple.len() < MAX_SCALARS {
+            self.role = self.role.or(scalar.name());
             self.simple.extend(simple(scalar));
-            self.numbers.extend(number(scalar));
-            if let Content::Sequence(items, item_type) = scalar.content {
-                let length = *self.numbers.last().expect("a sequence follows its length");
-                self.sequences.push(Sequence {
-                    length,
-                    items,
-                    item_type,
-                });
-            }
+            self.add_comparable(scalar);
+        }
+    }
+
+    /// Adds a scalar only if other nodes are compared with it.
+    #[inline]
+    pub fn add_comparable(&mut self, scalar: &Scalar) {
+        if scalar.peer.is_some() {
+            return;
+        }
+
+        self.numbers.extend(number(scalar));
+        if let Content::Sequence(items, item_type) = scalar.content {
+            let length = *self.numbers.last().expect("a sequence follows its length");
+            self.sequences.push(Sequence {
+                length,
+                items,
+                item_type,
+            });
         }
     }
 
@@ -102,7 +96,7 @@ impl Group {
     ///
     /// For example, a log may contradict the committed entries. The index of the first difference
     /// then becomes another number of the node.
-    fn add_conflicts(&mut self, global: &Group, evaluator: &FastEvaluator) {
+    pub fn add_conflicts(&mut self, global: &Group, evaluator: &FastEvaluator) {
         let mut first_conflict = None;
         for one in &self.sequences {
             for other in global
@@ -173,64 +167,36 @@ impl Group {
         }
     }
 
-    /// Adds the relations of a message that is in flight to this node.
-    pub fn message_relations(
-        &self,
-        message: &[Scalar],
-        sender: NodeId,
-        global: &Group,
-        buffer: &mut NumberBuffer,
-        relations: &mut Vec<u64>,
-    ) {
-        // Collect the numbers about the sender first, then those in the message.
-        let earlier = &mut buffer.0;
-        earlier.clear();
-
-        let about_peers = self.about_peers.iter();
-        let about_sender = about_peers.filter(|scalar| scalar.peer == Some(sender));
-        for scalar in about_sender.take(MAX_SCALARS) {
-            relations.extend(simple(scalar));
-            earlier.extend(number(scalar));
-        }
-
+    /// Returns the signature of a message to this node.
+    ///
+    /// Each number is compared with the node's first number of the same unit, and with its numbers about the sender.
+    /// Comparing it with all numbers would make nearly every message look unique.
+    pub fn signature(&self, message: &[Scalar], sender: NodeId) -> u64 {
+        let mut signature = 0;
         for scalar in message {
-            relations.extend(simple(scalar));
-            let Some(one) = number(scalar) else { continue };
-
-            compare(&one, &self.numbers, relations);
-            compare(&one, &global.numbers, relations);
-            compare(&one, earlier, relations);
-            earlier.push(one);
+            signature = match scalar.content {
+                Content::Name(label) | Content::Label(label) => mix(signature, label),
+                _ => mix(
+                    signature,
+                    number(scalar).map_or(0, |one| self.position(one, sender)),
+                ),
+            };
         }
+        signature
     }
 
-    /// Hashes how a message's number compares with this node's first number of the same unit, and with its
-    /// numbers about the sender. Comparing it with all numbers would make nearly every message look unique.
-    pub fn position_of(&self, scalar: &Scalar, sender: NodeId) -> u64 {
-        let Some(one) = number(scalar) else { return 0 };
+    /// Encodes the results of these comparisons as the digits of a number.
+    fn position(&self, one: Number, sender: NodeId) -> u64 {
+        let digit = |other: &Number| (2 + one.value.cmp(&other.value) as i64) as u64;
 
         let own = self.numbers.iter().find(|other| other.unit == one.unit);
-        let about_sender = self
-            .about_peers
-            .iter()
-            .filter(|other| other.peer == Some(sender));
-
-        let mut hash = 1;
-        for other in own
-            .copied()
-            .into_iter()
-            .chain(about_sender.filter_map(number))
-        {
-            if other.unit == one.unit {
-                hash = relation(
-                    Form::Order,
-                    hash,
-                    other.path,
-                    one.value.cmp(&other.value) as i64,
-                );
+        let mut position = 4 + own.map_or(0, digit);
+        for (other, peer) in &self.about_peers {
+            if *peer == sender && other.unit == one.unit {
+                position = position.rotate_left(2) | digit(other);
             }
         }
-        hash
+        position
     }
 
     fn value(&self, path: u64) -> i64 {
@@ -242,7 +208,7 @@ impl Group {
 #[inline]
 fn simple(scalar: &Scalar) -> Option<u64> {
     match scalar.content {
-        Content::Label(label) => Some(mix(scalar.path, label)),
+        Content::Name(label) | Content::Label(label) => Some(mix(scalar.path, label)),
         Content::Number(value, _) => Some(relation(Form::Sign, scalar.path, 0, value.signum())),
         Content::Sequence(..) => None,
     }

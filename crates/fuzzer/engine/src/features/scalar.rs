@@ -31,12 +31,24 @@ pub struct Scalar {
     pub content: Content,
 }
 
+impl Scalar {
+    /// Returns the hash of a string or a model value, unless it is an identifier.
+    pub fn name(&self) -> Option<u64> {
+        match self.content {
+            Content::Name(hash) if hash != 0 => Some(hash),
+            _ => None,
+        }
+    }
+}
+
 /// The value of a scalar.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Content {
     /// An integer or the length of a sequence.
     Number(i64, Unit),
-    /// One of a few values, such as a role, a truth value or the size of a small set.
+    /// The hash of a string or a model value, such as `"Leader"`.
+    Name(u64),
+    /// Another of a few values, such as a truth value or the size of a small set.
     Label(u64),
     /// A sequence that is not empty, with the type of its items.
     Sequence(Word, Type),
@@ -84,6 +96,10 @@ impl Place {
 
     pub fn label(self, value: u64) -> Scalar {
         self.scalar(Content::Label(value))
+    }
+
+    pub fn name(self, hash: u64) -> Scalar {
+        self.scalar(Content::Name(hash))
     }
 
     pub fn scalar(self, content: Content) -> Scalar {

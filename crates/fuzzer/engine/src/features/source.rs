@@ -8,14 +8,14 @@ use crate::UnknownName;
 /// The coverage that guides the search. In an instrumented binary, libFuzzer adds code coverage.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum CoverageSource {
-    /// Pairs of relations in spec states, API spec states and messages, plus `VIEW` hashes. Without
-    /// a spec, the relations come from events.
+    /// The relations in spec states and API spec states, the messages in flight, and `VIEW` hashes.
+    /// Without a spec, the relations come from events.
     #[default]
     Model,
     /// Hashes of the spec's `VIEW`, or of whole states if it has none. This is the coverage of
     /// "Model-guided Fuzzing of Distributed Systems" (OOPSLA 2025).
     View,
-    /// Pairs of relations in events and messages. The spec still checks the executions.
+    /// The relations in events, and the messages in flight. The spec still checks the executions.
     Events,
     /// No coverage. The search has no archive.
     None,

@@ -24,7 +24,7 @@ const MAX_ELEMENTS: usize = 16;
 /// simulated network is a better source for what is in flight.
 const MESSAGE_FIELDS: usize = 4;
 
-/// The maximum number of scalars in a variable.
+/// The maximum number of scalars in a [`Piece`].
 const MAX_SCALARS: usize = 512;
 
 /// Labels for values that refer to a node.
@@ -34,94 +34,118 @@ const OTHER_NODE: u64 = 3;
 /// The scalars of the current state.
 #[derive(Debug)]
 pub struct StateReader {
-    variables: Vec<Variable>,
+    pieces: Vec<Piece>,
     /// The fingerprints of the constants `n1`, `n2` and so on.
     names: Vec<u64>,
     nodes: usize,
-    /// The magnitudes in the variables that had changed at the last [`StateReader::read`].
-    pub magnitudes: Vec<Magnitude>,
 }
 
+/// A variable, or one node's entry in it. Most steps change only a few pieces.
 #[derive(Debug)]
-struct Variable {
+struct Piece {
+    variable: usize,
+    /// The position of the entry, if the variable has one for each node in the initial state.
+    entry: Option<usize>,
     place: Place,
-    /// Whether the variable has one value for each node in the initial state.
-    is_per_node: bool,
     /// The value that `scalars` describes, with its fingerprint, since the model may clear its
     /// memory and reuse the word.
     value: Option<(Word, u64)>,
     scalars: Vec<Scalar>,
+    /// The magnitudes that are not among the scalars.
+    sizes: Vec<Magnitude>,
+    /// Whether the value has changed since [`StateReader::take_magnitudes`].
+    is_new: bool,
 }
 
 impl StateReader {
     pub fn new(spec: &Spec, types: &Types, initial: ModelState<'_>, nodes: u8) -> StateReader {
         let evaluator = initial.evaluator();
-        let mut variables = Vec::new();
+        let mut pieces = Vec::new();
         for (index, (name, value)) in spec.variables().iter().zip(initial.values()).enumerate() {
             // A function over `1..N` is stored as a sequence, and one over strings as a record.
             // Only a true record has fields known to type inference.
-            let is_function = match evaluator.kind(*value) {
-                Kind::Function | Kind::Seq | Kind::Record => {
-                    types.part(types.variable(index), Part::Item).is_some()
-                }
-                _ => false,
-            };
+            let is_function = types.part(types.variable(index), Part::Item).is_some();
 
-            variables.push(Variable {
+            let mut entries = vec![None];
+            if is_function && has_entries(evaluator, *value, nodes.into()) {
+                entries = (0..nodes.into()).map(Some).collect();
+            }
+
+            pieces.extend(entries.into_iter().map(|entry| Piece {
+                variable: index,
+                entry,
                 place: Place::root(name.as_str(), Some(types.variable(index))),
-                is_per_node: is_function && evaluator.parts(*value).len() == usize::from(nodes),
                 value: None,
                 scalars: Vec::new(),
-            });
+                sizes: Vec::new(),
+                is_new: false,
+            }));
         }
 
         let names = (0..nodes).map_while(|node| spec.constant(&NodeId(node).to_string()));
         StateReader {
-            variables,
+            pieces,
             names: names.map(|name| name.fingerprint()).collect(),
             nodes: usize::from(nodes),
-            magnitudes: Vec::new(),
         }
     }
 
     /// Starts an execution. The words of earlier executions are no longer valid.
     pub fn begin(&mut self) {
-        for variable in &mut self.variables {
-            variable.value = None;
-            variable.scalars.clear();
+        for piece in &mut self.pieces {
+            piece.value = None;
+            piece.is_new = false;
         }
     }
 
-    /// Reads the variables that have changed since the last call.
+    /// Reads the pieces that have changed since the last call.
     pub fn read(&mut self, state: ModelState<'_>, units: &mut Units) {
-        self.magnitudes.clear();
-
         let evaluator = state.evaluator();
-        for (variable, value) in self.variables.iter_mut().zip(state.values()) {
-            let current = Some((*value, evaluator.fingerprint(*value)));
-            if variable.value == current {
+        for piece in &mut self.pieces {
+            let whole = state.values()[piece.variable];
+            let entry = piece
+                .entry
+                .filter(|_| has_entries(evaluator, whole, self.nodes));
+            let value = entry.map_or(whole, |entry| evaluator.parts(whole)[entry]);
+
+            let current = Some((value, evaluator.fingerprint(value)));
+            if piece.value == current {
                 continue;
             }
 
-            variable.value = current;
-            variable.scalars.clear();
+            piece.value = current;
+            piece.is_new = true;
+            piece.scalars.clear();
+            piece.sizes.clear();
+
             let mut walk = Walk {
                 evaluator,
                 units,
                 names: &self.names,
-                scalars: &mut variable.scalars,
-                magnitudes: &mut self.magnitudes,
+                scalars: &mut piece.scalars,
+                magnitudes: &mut piece.sizes,
             };
+            match (entry, piece.entry) {
+                (Some(entry), _) => walk.entry_of_node(whole, entry, piece.place),
+                // If the variable has changed its shape, its first piece reads all of it.
+                (None, None | Some(0)) => walk.value(whole, piece.place),
+                (None, Some(_)) => {}
+            }
+        }
+    }
 
-            if variable.is_per_node && evaluator.parts(*value).len() == self.nodes {
-                walk.function_of_nodes(*value, variable.place);
-            } else {
-                walk.value(*value, variable.place);
+    /// Returns the magnitudes in the pieces that have changed since the last call.
+    pub fn take_magnitudes(&mut self) -> Vec<Magnitude> {
+        let mut magnitudes = Vec::new();
+        for piece in &mut self.pieces {
+            if !std::mem::take(&mut piece.is_new) {
+                continue;
             }
 
-            for scalar in &variable.scalars {
+            magnitudes.extend(&piece.sizes);
+            for scalar in &piece.scalars {
                 if let Content::Number(value, _) = scalar.content {
-                    self.magnitudes.push(Magnitude {
+                    magnitudes.push(Magnitude {
                         quantity: scalar.path,
                         node: scalar.node,
                         value,
@@ -129,22 +153,29 @@ impl StateReader {
                 }
             }
         }
+        magnitudes
     }
 
-    pub fn scalars(&self) -> impl Iterator<Item = &Scalar> {
-        self.variables.iter().flat_map(|variable| &variable.scalars)
-    }
-
-    /// Returns the scalars of all variables except the variable with this index.
-    pub fn scalars_without(&self, index: usize) -> impl Iterator<Item = &Scalar> {
-        let others = self.variables[..index]
+    /// Returns the scalars of all variables, or of all but the one with this index.
+    pub fn scalars(&self, except: Option<usize>) -> impl Iterator<Item = &Scalar> {
+        let pieces = self
+            .pieces
             .iter()
-            .chain(&self.variables[index + 1..]);
-        others.flat_map(|variable| &variable.scalars)
+            .filter(move |piece| Some(piece.variable) != except);
+        pieces.flat_map(|piece| &piece.scalars)
     }
 }
 
-/// A walk over the value of one variable.
+/// Returns whether a value is a function with this many entries, and at least one.
+fn has_entries(evaluator: &FastEvaluator, value: Word, count: usize) -> bool {
+    let is_function = matches!(
+        evaluator.kind(value),
+        Kind::Function | Kind::Seq | Kind::Record
+    );
+    is_function && count > 0 && evaluator.parts(value).len() == count
+}
+
+/// A walk over the value of one piece.
 struct Walk<'a> {
     evaluator: &'a FastEvaluator,
     units: &'a mut Units,
@@ -165,7 +196,9 @@ impl Walk<'_> {
             Kind::Seq if self.units.is_tuple(place) => self.tuple(value, place),
             Kind::Seq => self.sequence(value, place),
             _ if self.node(self.evaluator.key(value, 0)).is_some() => {
-                self.function_of_nodes(value, place);
+                for position in 0..self.evaluator.parts(value).len() {
+                    self.entry_of_node(value, position, place);
+                }
             }
             Kind::Record if !self.is_indexed(place) => self.record(value, place),
             Kind::Record | Kind::Function => self.function(value, place),
@@ -173,27 +206,21 @@ impl Walk<'_> {
     }
 
     fn simple(&mut self, value: Word, place: Place) {
-        if let Some(number) = value.to_int() {
-            self.scalars.push(place.number(number));
-            return;
-        }
-
-        let label = if let Some(truth) = value.to_bool() {
-            u64::from(truth)
+        let scalar = if let Some(number) = value.to_int() {
+            place.number(number)
+        } else if let Some(truth) = value.to_bool() {
+            place.label(u64::from(truth))
         } else if let Some(node) = self.node(value) {
-            if place.node == Some(node) {
-                SAME_NODE
-            } else {
-                OTHER_NODE
-            }
+            let is_owner = place.node == Some(node);
+            place.label(if is_owner { SAME_NODE } else { OTHER_NODE })
         } else if let Some(text) = self.evaluator.text(value) {
-            self.units.label(place, text)
+            place.name(self.units.label(place, text))
         } else if self.evaluator.kind(value) == Kind::Model {
-            self.evaluator.fingerprint(value)
+            place.name(self.evaluator.fingerprint(value))
         } else {
             return;
         };
-        self.scalars.push(place.label(label));
+        self.scalars.push(scalar);
     }
 
     fn set(&mut self, set: Word, place: Place) {
@@ -350,16 +377,13 @@ impl Walk<'_> {
         }
     }
 
-    fn function_of_nodes(&mut self, function: Word, place: Place) {
-        let inside = self.units.part(place, Part::Item);
-        for (position, value) in self.evaluator.parts(function).iter().enumerate() {
-            // If the spec names its nodes differently, identify them by position.
-            let named = self.node(self.evaluator.key(function, position));
-            let node = named.unwrap_or(NodeId(position as u8));
+    fn entry_of_node(&mut self, function: Word, position: usize, place: Place) {
+        // If the spec names its nodes differently, identify them by position.
+        let named = self.node(self.evaluator.key(function, position));
+        let node = named.unwrap_or(NodeId(position as u8));
 
-            if let Some(inside) = enter_node(inside, node) {
-                self.value(*value, inside);
-            }
+        if let Some(inside) = enter_node(self.units.part(place, Part::Item), node) {
+            self.value(self.evaluator.parts(function)[position], inside);
         }
     }
 

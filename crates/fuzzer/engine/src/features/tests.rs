@@ -44,13 +44,6 @@ const DEFAULTS: [(&str, &str); 6] = [
     ("OTHER", "0"),
 ];
 
-impl Sink for BTreeSet<Feature> {
-    fn add(&mut self, feature: Feature) -> bool {
-        self.insert(feature);
-        false
-    }
-}
-
 /// Returns the features of the initial state with these values, after `observe` has run.
 fn features(
     source: CoverageSource,
@@ -58,7 +51,9 @@ fn features(
     observe: impl FnOnce(&mut Extractor),
 ) -> BTreeSet<Feature> {
     let mut features = BTreeSet::new();
-    report(source, values, observe, &mut features);
+    report(source, values, observe, |feature, _| {
+        features.insert(feature);
+    });
     features
 }
 
@@ -66,7 +61,7 @@ fn report(
     source: CoverageSource,
     values: &[(&str, &str)],
     observe: impl FnOnce(&mut Extractor),
-    sink: &mut dyn Sink,
+    add: impl FnMut(Feature, Option<NodeId>),
 ) {
     let mut spec = SPEC.to_owned();
     for (name, value) in values.iter().chain(&DEFAULTS) {
@@ -84,27 +79,31 @@ fn report(
     let model = Model::load(&files, &[], &Options::default()).unwrap();
 
     let mut extractor = Extractor::new(source, Some(&model), 2, FAULTS);
-    extractor.begin(true);
+    extractor.begin();
     observe(&mut extractor);
-    extractor.report(model.initial_state(), sink);
+    extractor.report(model.initial_state(), add);
 }
 
 fn of_state(values: &[(&str, &str)]) -> BTreeSet<Feature> {
     features(CoverageSource::Model, values, |_| {})
 }
 
-/// Returns the features after some movements of numbered messages from `n1` to `n2`.
+/// Reports some movements of numbered messages from `n1` to `n2`.
+fn move_messages(extractor: &mut Extractor, movements: Vec<(u64, Moved)>) {
+    for (message, what) in movements {
+        let (from, to) = (NodeId(0), NodeId(1));
+        extractor.movement(&Movement {
+            message,
+            from,
+            to,
+            what,
+        });
+    }
+}
+
 fn of_messages(movements: Vec<(u64, Moved)>) -> BTreeSet<Feature> {
     features(CoverageSource::Model, &[], |extractor| {
-        for (message, what) in movements {
-            let (from, to) = (NodeId(0), NodeId(1));
-            extractor.movement(&Movement {
-                message,
-                from,
-                to,
-                what,
-            });
-        }
+        move_messages(extractor, movements)
     })
 }
 
@@ -117,44 +116,39 @@ fn sent(term: i64) -> Moved {
     }
 }
 
-/// A sink that lists the locations with features.
-#[derive(Default)]
-struct Places {
-    current: Option<Place>,
-    with_features: Vec<Option<Place>>,
-}
+#[test]
+fn the_feature_of_a_message_belongs_to_its_receiver() {
+    let send = |extractor: &mut Extractor| move_messages(extractor, vec![(1, sent(5))]);
 
-impl Sink for Places {
-    fn set_place(&mut self, place: Option<Place>) {
-        self.current = place;
-    }
-
-    fn add(&mut self, _: Feature) -> bool {
-        if !self.with_features.contains(&self.current) {
-            self.with_features.push(self.current);
+    let of_state = of_state(&[]);
+    let mut nodes = Vec::new();
+    report(CoverageSource::Model, &[], send, |feature, node| {
+        if !of_state.contains(&feature) {
+            nodes.push(node);
         }
-        false
-    }
+    });
+    assert_eq!(nodes, [Some(NodeId(1))]);
 }
 
 #[test]
-fn features_are_attributed_to_their_node_or_message() {
-    let (n1, n2) = (NodeId(0), NodeId(1));
-    let send = |extractor: &mut Extractor| {
-        extractor.movement(&Movement {
-            message: 1,
-            from: n1,
-            to: n2,
-            what: sent(5),
-        });
+fn relations_and_messages_are_combined_with_the_role_of_their_node() {
+    let roles = |first, second| format!("(n1 :> {first:?} @@ n2 :> {second:?})");
+    let (leads, follows) = (roles("Leader", "Follower"), roles("Follower", "Leader"));
+
+    // The same two roles and the same relations occur in both states.
+    let with_roles = |roles| of_state(&[("OTHER", roles), ("TERM1", "6")]);
+    assert_ne!(with_roles(&leads), with_roles(&follows));
+
+    let with_message = |roles| {
+        features(CoverageSource::Model, &[("OTHER", roles)], |extractor| {
+            move_messages(extractor, vec![(1, sent(5))]);
+        })
     };
-
-    let mut places = Places::default();
-    report(CoverageSource::Model, &[("TERM2", "9")], send, &mut places);
-
-    let place = |node, sender| Some(Place { node, sender });
-    let expected = [None, place(n1, None), place(n2, None), place(n2, Some(n1))];
-    assert_eq!(places.with_features, expected);
+    assert_eq!(
+        of_state(&[("OTHER", &leads)]),
+        of_state(&[("OTHER", &follows)])
+    );
+    assert_ne!(with_message(&leads), with_message(&follows));
 }
 
 #[test]
@@ -217,6 +211,30 @@ fn only_messages_in_flight_have_features() {
 }
 
 #[test]
+fn a_redelivered_message_is_a_feature_until_the_next_choice() {
+    let after = |term, choices: &[&str]| {
+        features(CoverageSource::Model, &[], |extractor| {
+            let mut movements = vec![
+                vec![(1, sent(term)), (1, Moved::Delivered)],
+                vec![(2, Moved::Copied { of: 1 }), (2, Moved::Delivered)],
+            ]
+            .into_iter();
+
+            for text in choices {
+                let choice = TextFormat::from(FAULTS).parse(text).unwrap().0[0];
+                extractor.choice(0, choice, &Applied::Done(choice));
+                move_messages(extractor, movements.next().unwrap_or_default());
+            }
+        })
+    };
+
+    let choices = ["deliver n1->n2 1", "redeliver n1->n2 1", "heal"];
+    assert_eq!(after(3, &choices[..2]), after(4, &choices[..2]));
+    assert_ne!(after(4, &choices[..2]), after(5, &choices[..2]));
+    assert_eq!(after(4, &choices), of_state(&[]));
+}
+
+#[test]
 fn an_action_is_a_feature_even_if_the_state_stays_the_same() {
     let after_action = features(CoverageSource::Model, &[], |extractor| {
         extractor.event(&Event::new("Ping"));
@@ -236,36 +254,15 @@ fn event_coverage_ignores_the_spec_state() {
 }
 
 #[test]
-fn a_failing_disk_is_paired_with_the_state_of_its_node() {
+fn a_failing_disk_is_combined_with_the_role_of_its_node() {
     let after = |text: &str| {
         let choice = TextFormat::from(FAULTS).parse(text).unwrap().0[0];
-        features(CoverageSource::Model, &[("TERM1", "6")], |extractor| {
+        let roles = r#"(n1 :> "Leader" @@ n2 :> "Follower")"#;
+        features(CoverageSource::Model, &[("OTHER", roles)], |extractor| {
             extractor.choice(0, choice, &Applied::Done(choice));
         })
     };
     assert_ne!(after("disk n1 full"), after("disk n2 full"));
-}
-
-#[test]
-fn the_features_of_a_node_follow_the_changes_of_its_scalars() {
-    let apply = |extractor: &mut Extractor, text: &str| {
-        let schedule = TextFormat::from(FAULTS).parse(text).unwrap();
-        let choice = schedule.0[0];
-        extractor.choice(0, choice, &Applied::Done(choice));
-    };
-    let fresh = features(CoverageSource::Events, &[], |extractor| {
-        apply(extractor, "disk n1 full");
-    });
-
-    // The first report has a different fault on the same node.
-    let changed = features(CoverageSource::Events, &[], |extractor| {
-        apply(extractor, "disk n1 fails");
-        extractor.report(None, &mut BTreeSet::new());
-        apply(extractor, "disk n1 full");
-    });
-
-    assert!(!fresh.is_empty());
-    assert_eq!(changed, fresh);
 }
 
 /// Returns a word of letters that differs for each number, like an ID in Base64.
@@ -285,9 +282,11 @@ fn late_features(observe: impl Fn(&mut Extractor, String)) -> usize {
         if number == 3000 {
             early = features.len();
         }
-        extractor.begin(false);
+        extractor.begin();
         observe(&mut extractor, random_word(number));
-        extractor.report(None, &mut features);
+        extractor.report(None, |feature, _| {
+            features.insert(feature);
+        });
     }
 
     assert!(early > 50, "the first words count");
@@ -296,20 +295,13 @@ fn late_features(observe: impl Fn(&mut Extractor, String)) -> usize {
 
 #[test]
 fn random_words_in_messages_and_events_stop_counting() {
-    let (from, to) = (NodeId(0), NodeId(1));
-
     let send = |extractor: &mut Extractor, word: String| {
         let what = Moved::Sent {
             content: Value::record([("id", word.into())]),
             label: None,
             waits: false,
         };
-        extractor.movement(&Movement {
-            message: 1,
-            from,
-            to,
-            what,
-        });
+        move_messages(extractor, vec![(1, what)]);
     };
     let emit = |extractor: &mut Extractor, word: String| {
         extractor.event(&Event::new("Ping").with("id", word));

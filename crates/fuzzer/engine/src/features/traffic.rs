@@ -3,7 +3,7 @@
 //! Message fields take their units from the spec fields of the same name. If no spec describes a
 //! field, its latest value stands in for the sender's state.
 
-use std::rc::Rc;
+use std::ops::Range;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Choice;
@@ -19,59 +19,105 @@ use super::scalar::{Content, MAX_SET_SIZE, Place, Scalar, Unit, Units, mix};
 /// The limit on scalars per message and on remembered fields per node.
 const MAX_SCALARS: usize = 32;
 
-/// A message in flight.
+/// A message of the current execution.
 #[derive(Clone, Debug)]
 pub struct Message {
     number: u64,
     /// The label of the message's first string, such as `"AppendRequest"`.
     pub kind: u64,
-    pub scalars: Rc<[Scalar]>,
-    /// Whether the message's features were computed for its receiver's current state.
-    pub is_covered: bool,
+    /// The positions of its scalars in [`Traffic::scalars`].
+    scalars: Range<usize>,
 }
 
-/// The messages in flight, and the last values that each node reported.
+/// The messages from one node to another, oldest first.
+#[derive(Clone, Debug, Default)]
+pub struct Link {
+    pub in_flight: Vec<Message>,
+    /// The messages that were delivered or lost.
+    past: Vec<Message>,
+}
+
+impl Link {
+    pub fn find(&self, number: u64) -> Option<&Message> {
+        let mut newest_first = self.in_flight.iter().chain(self.past.iter().rev());
+        newest_first.find(|message| message.number == number)
+    }
+
+    /// Returns the message that [`Choice::Redeliver`] would copy.
+    pub fn at_age(&self, age: u8) -> Option<&Message> {
+        let remembered = self.past.len().min(Choice::MAX_AGE.into());
+        let back = usize::from(age - 1).checked_rem(remembered)?;
+        Some(&self.past[self.past.len() - 1 - back])
+    }
+}
+
+/// The messages of an execution, and the last values that each node reported.
 #[derive(Clone, Debug)]
 pub struct Traffic {
-    /// The messages by receiver and then by sender, oldest first.
-    pub inboxes: Vec<Vec<Vec<Message>>>,
+    /// The links by receiver and then by sender.
+    links: Vec<Vec<Link>>,
+    /// The scalars of all messages.
+    scalars: Vec<Scalar>,
+    /// Whether the current choice delivers a copy, which does not become a past message itself.
+    is_redelivering: bool,
+    /// The copy that it has delivered, with its sender and its receiver.
+    pub redelivered: Option<(Message, NodeId, NodeId)>,
     /// The last value of each field, for each node.
-    pub remembered: Vec<Vec<Scalar>>,
+    pub(super) remembered: Vec<Vec<Scalar>>,
     buffer: Vec<Scalar>,
 }
 
 impl Traffic {
-    pub fn new(nodes: usize) -> Traffic {
+    pub fn new(nodes: u8) -> Traffic {
+        let nodes = usize::from(nodes);
         Traffic {
-            inboxes: vec![vec![Vec::new(); nodes]; nodes],
+            links: vec![vec![Link::default(); nodes]; nodes],
+            scalars: Vec::new(),
+            is_redelivering: false,
+            redelivered: None,
             remembered: vec![Vec::new(); nodes],
             buffer: Vec::new(),
         }
     }
 
     pub fn clear(&mut self) {
-        self.inboxes.iter_mut().flatten().for_each(Vec::clear);
+        for link in self.links.iter_mut().flatten() {
+            link.in_flight.clear();
+            link.past.clear();
+        }
+        self.scalars.clear();
+        self.redelivered = None;
         self.remembered.iter_mut().for_each(Vec::clear);
     }
 
-    pub fn movement(&mut self, movement: &Movement, units: &mut Units) {
+    pub fn link(&self, from: NodeId, to: NodeId) -> &Link {
+        &self.links[to.index()][from.index()]
+    }
+
+    pub(super) fn scalars(&self, message: &Message) -> &[Scalar] {
+        &self.scalars[message.scalars.clone()]
+    }
+
+    pub(super) fn movement(&mut self, movement: &Movement, units: &mut Units) {
+        // A node can address a message to one that does not exist.
         let (from, to) = (movement.from.index(), movement.to.index());
-        if from.max(to) >= self.inboxes.len() {
+        if from.max(to) >= self.links.len() {
             return;
         }
 
-        let link = &mut self.inboxes[to][from];
+        let (link, number) = (&mut self.links[to][from], movement.message);
         match &movement.what {
             Moved::Sent { content, .. } => {
                 let root = Place::root("", None);
                 self.buffer.clear();
                 read(content, root, units, &mut self.buffer);
-                link.push(Message {
-                    number: movement.message,
-                    kind: kind_of(content, root, units),
-                    scalars: self.buffer[..].into(),
-                    is_covered: false,
+
+                link.in_flight.push(Message {
+                    number,
+                    kind: self.buffer.iter().find_map(Scalar::name).unwrap_or(0),
+                    scalars: self.scalars.len()..self.scalars.len() + self.buffer.len(),
                 });
+                self.scalars.extend(&self.buffer);
 
                 for scalar in &self.buffer {
                     if let Content::Number(_, Unit::Name(_)) = scalar.content {
@@ -80,17 +126,21 @@ impl Traffic {
                 }
             }
             Moved::Copied { of } => {
-                if let Some(original) = link.iter().find(|message| message.number == *of) {
-                    link.push(Message {
-                        number: movement.message,
-                        ..original.clone()
-                    });
+                if let Some(original) = link.find(*of).cloned() {
+                    link.in_flight.push(Message { number, ..original });
                 }
             }
             Moved::Delivered | Moved::Lost | Moved::Unsent => {
-                let mut numbers = link.iter().map(|message| message.number);
-                if let Some(position) = numbers.position(|number| number == movement.message) {
-                    link.remove(position);
+                let Some(position) = link.in_flight.iter().position(|it| it.number == number)
+                else {
+                    return;
+                };
+
+                let message = link.in_flight.remove(position);
+                if self.is_redelivering {
+                    self.redelivered = Some((message, movement.from, movement.to));
+                } else if movement.what != Moved::Unsent {
+                    link.past.push(message);
                 }
             }
         }
@@ -98,6 +148,9 @@ impl Traffic {
 
     /// Remembers faults and calls, because specs and messages do not show them.
     pub fn choice(&mut self, choice: Choice, faults: FaultTable) {
+        self.is_redelivering = matches!(choice, Choice::Redeliver { .. });
+        self.redelivered = None;
+
         let (node, label) = match choice {
             Choice::Fault(fault) => match faults.row_of(fault) {
                 Some(row) => (fault.node, (row.feature)(fault)),
@@ -116,7 +169,7 @@ impl Traffic {
     }
 
     /// Records the name and simple fields of a node's event or state report.
-    pub fn event(&mut self, event: &Event, node: NodeId, units: &mut Units) {
+    pub(super) fn event(&mut self, event: &Event, node: NodeId, units: &mut Units) {
         let Some(remembered) = self.remembered.get_mut(node.index()) else {
             return;
         };
@@ -126,8 +179,7 @@ impl Traffic {
 
         // A report follows every step, so its name would replace that of every other event.
         if event.name != STATE_EVENT {
-            self.buffer
-                .push(root.label(stable64(event.name.as_bytes())));
+            self.buffer.push(root.name(stable64(event.name.as_bytes())));
         }
 
         let states = event.report.iter().flat_map(|report| &report.nodes);
@@ -164,20 +216,8 @@ fn remember(remembered: &mut Vec<Scalar>, mut scalar: Scalar) {
     }
 }
 
-/// Returns the label of a message's first string, or 0.
-pub fn kind_of(message: &Value, root: Place, units: &mut Units) -> u64 {
-    match message {
-        Value::Str(text) | Value::Constant(text) => units.label(root, text),
-        Value::Record(fields) => {
-            let mut kinds = fields.iter().map(|(_, value)| kind_of(value, root, units));
-            kinds.find(|kind| *kind != 0).unwrap_or(0)
-        }
-        _ => 0,
-    }
-}
-
 /// Appends the scalars of a message or of one of its parts.
-pub fn read(value: &Value, place: Place, units: &mut Units, scalars: &mut Vec<Scalar>) {
+fn read(value: &Value, place: Place, units: &mut Units, scalars: &mut Vec<Scalar>) {
     if place.is_too_deep() || scalars.len() >= MAX_SCALARS {
         return;
     }
@@ -186,7 +226,7 @@ pub fn read(value: &Value, place: Place, units: &mut Units, scalars: &mut Vec<Sc
         Value::Bool(truth) => scalars.push(place.label(u64::from(*truth))),
         Value::Int(number) => scalars.push(place.number(*number)),
         Value::Str(text) | Value::Constant(text) => {
-            scalars.push(place.label(units.label(place, text)))
+            scalars.push(place.name(units.label(place, text)))
         }
         Value::Node(_) => {}
         Value::Set(items) => scalars.push(place.label(items.len().min(MAX_SET_SIZE) as u64)),

@@ -1,7 +1,7 @@
 //! Varies a script to make up for changes that its messages do not reveal, such as a longer timeout
 //! or a different leader.
 //!
-//! The search's own mutations aim for new behaviour. These keep the scenario, and add no faults.
+//! The search's tails aim for new behaviour. These keep the scenario, and add no faults.
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::fault::{FaultTable, Number};

@@ -4,11 +4,11 @@
 //! kinds, and no scheduler knows about variants.
 
 use modelfuzz_core::Disabled;
+use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, Rng};
 use modelfuzz_core::system::System;
 
 use super::{Effect, Scheduler};
-use crate::features::Place;
 
 /// Caps consecutive draws, in case a target disables everything.
 const MAX_DRAWS: usize = 100;
@@ -22,7 +22,7 @@ pub(super) struct Allowed {
 // A method that is not forwarded would silently fall back to its default.
 #[deny(clippy::missing_trait_methods)]
 impl Scheduler for Allowed {
-    fn begin(&mut self, choices: usize, focus: Option<Place>, rng: &mut Rng) {
+    fn begin(&mut self, choices: usize, focus: Option<NodeId>, rng: &mut Rng) {
         self.inner.begin(choices, focus, rng);
     }
 

@@ -10,6 +10,7 @@
 
 use std::collections::BTreeSet;
 
+use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::{Domain, Operation, Operations, OptionalPart};
 use modelfuzz_core::schedule::{Call, Choice, NodeRef, Rng};
 use modelfuzz_core::system::System;
@@ -17,7 +18,6 @@ use modelfuzz_core::system::System;
 use super::arguments::Arguments;
 use super::sessions::{STATEMENTS_PER_CALL, Sessions, is_end};
 use super::{Effect, Scheduler, one_of};
-use crate::features::Place;
 
 /// Per-execution multipliers for an operation's weight. As in swarm testing, some executions omit
 /// an operation that would mask the effects of others.
@@ -249,7 +249,7 @@ struct WithCalls {
 // A method that is not forwarded would silently fall back to its default.
 #[deny(clippy::missing_trait_methods)]
 impl Scheduler for WithCalls {
-    fn begin(&mut self, choices: usize, focus: Option<Place>, rng: &mut Rng) {
+    fn begin(&mut self, choices: usize, focus: Option<NodeId>, rng: &mut Rng) {
         self.calls.draw_weights(rng);
         self.calls.begin(rng);
         self.inner.begin(choices, focus, rng);

@@ -72,19 +72,15 @@ impl Factory {
         Box::new(Allowed { inner, disabled })
     }
 
-    /// Returns whether a choice may appear only in hand-written schedules. The system need not
-    /// survive a disabled optional fault or a zero-weight operation.
-    pub(crate) fn is_turned_off(&self, choice: Choice) -> bool {
-        match (choice, &self.operations) {
+    /// Returns whether a choice may appear only in hand-written schedules, but an execution would still apply it.
+    /// The system need not survive a disabled optional fault or a zero-weight operation.
+    pub(crate) fn is_only_for_replay(&self, choice: Choice) -> bool {
+        let is_turned_off = match (choice, &self.operations) {
             (Choice::Fault(fault), _) => self.kinds.is_turned_off(fault),
             (Choice::Call { call, .. }, Some(operations)) => has_no_weight(call, operations),
-            _ => self.disabled.contains(choice),
-        }
-    }
-
-    /// Returns whether a choice is disabled, but an execution would still apply it.
-    pub(crate) fn is_only_for_replay(&self, choice: Choice) -> bool {
-        self.is_turned_off(choice) && !self.disabled.contains(choice)
+            _ => false,
+        };
+        is_turned_off && !self.disabled.contains(choice)
     }
 
     /// Draws a whole schedule of independent choices and macros. No system runs.

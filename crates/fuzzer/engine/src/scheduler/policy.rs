@@ -44,8 +44,8 @@ impl SearchPolicy for DefaultPolicy {
 
         // Most plans use rounds, which reach rare states more often than the other schedulers do.
         Mix {
-            tails_per_prefix: 6,
-            tail_lengths: [64, 96, 160, 160],
+            tails_per_prefix: 3,
+            tail_lengths: [160, 240, 400, 400],
             length_percents: &[25, 50, 100, 100],
             // Most rare bugs need two or three options.
             option_percents: &[0, 25, 100, 100, 100, 100, 100, 100],

@@ -1,8 +1,8 @@
 //! Random schedules.
 
 use super::{Kinds, Scheduler};
-use crate::features::Place;
 use crate::scheduler::macros::Macro;
+use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, Rng, Schedule};
 use modelfuzz_core::system::System;
 
@@ -110,7 +110,7 @@ fn random_choice(rng: &mut Rng) -> Choice {
 }
 
 impl Scheduler for Random {
-    fn begin(&mut self, _: usize, _: Option<Place>, _: &mut Rng) {
+    fn begin(&mut self, _: usize, _: Option<NodeId>, _: &mut Rng) {
         self.rest.clear();
     }
 

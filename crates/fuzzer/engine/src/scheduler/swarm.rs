@@ -6,7 +6,7 @@
 
 use super::macros::Macro;
 use super::{Kinds, Scheduler, one_of};
-use crate::features::Place;
+use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, LinkRef, NodeRef, Rng};
 use modelfuzz_core::system::{Pending, PendingLinks, System};
 
@@ -175,7 +175,7 @@ impl Swarm {
 }
 
 impl Scheduler for Swarm {
-    fn begin(&mut self, _: usize, _: Option<Place>, rng: &mut Rng) {
+    fn begin(&mut self, _: usize, _: Option<NodeId>, rng: &mut Rng) {
         self.rest.clear();
         self.keeps_kinds = rng.percent(50);
         self.draw_kinds(rng);

@@ -8,19 +8,22 @@
 //!
 //! - A quantity *drifts* if it keeps growing in random schedules, as Raft's terms do. Its high values are
 //!   rare only because schedules end, so they wait until little else is rare.
-//! - A view with a dozen values must prevail over thousands of rare pairs, or it would not steer. One
-//!   with thousands of values must not crowd out those pairs.
+//! - A view with a dozen values must prevail over thousands of rare features, or it would not steer. One
+//!   with thousands of values must not crowd them out.
 
-use modelfuzz_tla::hash::{Map, Set};
+use modelfuzz_tla::hash::Map;
 
-use super::archive::{Archive, HIGH_PENALTY};
-use crate::features::{Feature, Magnitude, Place, Sink};
+use super::archive::Archive;
+use crate::features::{Feature, Magnitude};
 
 /// The index of the view among the abstractions. Quantities follow in the order of their discovery.
-const VIEW: u16 = 0;
+pub const VIEW: u16 = 0;
 
 /// The cap on quantities. Only a spec that keeps generating field names reaches it.
 const MAX_QUANTITIES: usize = 1 << 10;
+
+/// The penalty of a quantity that drifts.
+const DRIFT_PENALTY: f64 = 16.0;
 
 /// The number of views at which each counts as much as any other feature.
 const NEUTRAL_VIEWS: f64 = 256.0;
@@ -41,8 +44,6 @@ pub struct Abstractions {
     quantities: Vec<Quantity>,
     /// The position in `quantities` of each [`Magnitude::quantity`].
     positions: Map<u64, usize>,
-    /// The abstract states of the current execution.
-    visited: Set<Feature>,
 }
 
 /// How many values a quantity first took in each half of a random schedule, summed over the schedules.
@@ -57,15 +58,13 @@ impl Quantity {
     /// soon gets stuck, has few.
     fn penalty(&self) -> f64 {
         let drifts = 3 * self.late > self.early;
-        if drifts { HIGH_PENALTY } else { 1.0 }
+        if drifts { DRIFT_PENALTY } else { 1.0 }
     }
 }
 
 impl Abstractions {
-    /// Starts an execution, and updates the penalties. `views` is the number of distinct views so far.
-    pub fn begin(&mut self, views: usize, archive: &mut Archive) {
-        self.visited.clear();
-
+    /// Updates the archive's penalties. `views` is the number of distinct views so far.
+    pub fn set_penalties(&self, views: usize, archive: &mut Archive) {
         // A state's share of the picks falls with the square root of its penalty, so the view's total
         // share stays about the same as it grows.
         let size = views.max(MIN_VIEWS) as f64 / NEUTRAL_VIEWS;
@@ -75,14 +74,6 @@ impl Abstractions {
         archive.set_penalties(penalties);
     }
 
-    /// Adds the view of the current state.
-    pub fn add_view(&mut self, view: Feature, archive: &mut Archive) {
-        if self.visited.insert(view) {
-            archive.set_place(None);
-            archive.add_state(view, VIEW);
-        }
-    }
-
     /// Adds a magnitude of the current state. `half` is `None` unless the whole schedule is random.
     pub fn add_magnitude(
         &mut self,
@@ -90,22 +81,23 @@ impl Abstractions {
         half: Option<Half>,
         archive: &mut Archive,
     ) {
-        let state = Feature::from_hash(magnitude.hash());
-        if !self.visited.insert(state) {
-            return;
-        }
         let Some(position) = self.position(magnitude.quantity) else {
             return;
         };
+
+        let (state, abstraction) = (
+            Feature::from_hash(magnitude.hash()),
+            VIEW + 1 + position as u16,
+        );
+        if !archive.add(state, magnitude.node, Some(abstraction)) {
+            return;
+        }
 
         match half {
             Some(Half::First) => self.quantities[position].early += 1,
             Some(Half::Second) => self.quantities[position].late += 1,
             None => {}
         }
-
-        archive.set_place(magnitude.node.map(|node| Place { node, sender: None }));
-        archive.add_state(state, VIEW + 1 + position as u16);
     }
 
     fn position(&mut self, quantity: u64) -> Option<usize> {
@@ -125,7 +117,7 @@ mod tests {
 
     /// Runs a random schedule of 40 choices in which a quantity takes these values.
     fn penalty_of(value_after: impl Fn(i64) -> i64) -> f64 {
-        let (mut abstractions, mut archive) = (Abstractions::default(), Archive::new(16));
+        let (mut abstractions, mut archive) = (Abstractions::default(), Archive::default());
         for choices in 0..40 {
             let magnitude = Magnitude {
                 quantity: 1,
@@ -156,18 +148,18 @@ mod tests {
     #[test]
     fn a_small_view_comes_before_equally_rare_features_and_a_large_one_after_them() {
         for (views, expected_length) in [(10, 2), (2000, 1)] {
-            let (mut abstractions, mut archive) = (Abstractions::default(), Archive::new(16));
-            abstractions.begin(views, &mut archive);
+            let mut archive = Archive::default();
+            Abstractions::default().set_penalties(views, &mut archive);
 
             archive.add_prefix(&[Choice::Heal], 1, |archive| {
-                archive.add(Feature::from_hash(1));
+                archive.add(Feature::from_hash(1), None, None);
             });
             archive.add_prefix(&[Choice::Heal; 2], 2, |archive| {
-                abstractions.add_view(Feature::from_hash(2), archive);
+                archive.add(Feature::from_hash(2), None, Some(VIEW));
             });
 
             for _ in 0..20 {
-                assert_eq!(archive.pick().len(), expected_length);
+                assert_eq!(archive.pick().unwrap().len(), expected_length);
             }
         }
     }

@@ -15,8 +15,7 @@ pub enum Strategy {
     CheckOnly,
     /// Continues a prefix of the archive with a tail.
     Archive,
-    /// Keeps the start of the input that libFuzzer selected, and either mutates the rest or
-    /// replaces it with a tail.
+    /// Continues a prefix of the input that libFuzzer selected.
     Input,
 }
 
@@ -30,8 +29,8 @@ const PLANS_PER_PREFIX: u64 = 8;
 /// The shares for a slow system, where features are cheap enough to compute for every schedule.
 const SLOW_SHARES: [u64; 3] = [44, 0, 56];
 
-/// The number of discoveries after which earlier results count half.
-const HALF_LIFE: u64 = 64;
+/// One in this many prefixes comes from libFuzzer's input, and the others from the archive.
+const INPUT_INTERVAL: u64 = 3;
 
 /// A unit of work.
 #[derive(Clone, Copy, Debug)]
@@ -42,24 +41,18 @@ pub enum Work {
     Model,
     /// A choice or an event that the model checks, and whose features the search computes.
     Features,
-    /// A feature hit counted by the archive. These can dominate early in a run, when no feature is
-    /// common yet.
-    Hit,
 }
 
 /// The work that each strategy has done.
 ///
-/// The budget counts choices, events and hits rather than time, so that a seed reproduces a run.
+/// The budget counts choices and events rather than time, so that a seed reproduces a run.
 #[derive(Debug)]
 pub struct Budget {
     accounts: Vec<Account>,
     /// The index of the account that pays for the current execution.
     current: usize,
-    /// The strategy of the current execution.
-    strategy: Strategy,
-    /// The recent results of the two guided strategies.
-    archive: Yield,
-    input: Yield,
+    /// The number of prefixes that were continued.
+    prefixes: u64,
     has_archive: bool,
     /// The total number of plans.
     pub plans: u64,
@@ -78,23 +71,8 @@ struct Account {
     spent: u64,
 }
 
-#[derive(Debug, Default)]
-struct Yield {
-    work: u64,
-    /// The number of executions with new features.
-    discoveries: u64,
-}
-
-impl Yield {
-    /// Keeping this equal for two strategies makes their work proportional to their discoveries per unit
-    /// of work. Neither starves, because its price stays the same while it waits.
-    fn price(&self) -> f64 {
-        self.work as f64 / (self.discoveries as f64 + 1.0).sqrt()
-    }
-}
-
 /// Returns the percentages for [`Strategy::New`], [`Strategy::CheckOnly`] and [`Strategy::Archive`].
-/// [`Strategy::Input`] competes for the archive's share.
+/// [`Strategy::Input`] is part of the archive's share.
 fn shares(archive: u64) -> [u64; 3] {
     // The features of new schedules are needed in proportion, but the corpus must always keep growing.
     let new = (archive / 8).max(3);
@@ -121,9 +99,7 @@ impl Budget {
         Budget {
             accounts: accounts.collect(),
             current: 0,
-            strategy: Strategy::New,
-            archive: Yield::default(),
-            input: Yield::default(),
+            prefixes: 0,
             has_archive,
             plans: 0,
             input_plans: 0,
@@ -156,34 +132,17 @@ impl Budget {
             .min_by_key(|(_, account)| account.spent)
             .expect("new schedules are always possible");
 
-        let is_input_due = !self.has_archive || self.input.price() < self.archive.price();
         self.current = index;
-        self.strategy = match account.strategy {
-            Strategy::Archive if has_input && is_input_due => Strategy::Input,
-            strategy => strategy,
-        };
-        self.strategy
-    }
-
-    /// Credits the selected strategy with an execution that had new features.
-    pub fn count_discovery(&mut self) {
-        if let Some(current) = self.current_yield() {
-            current.discoveries += 1;
+        if account.strategy != Strategy::Archive {
+            return account.strategy;
         }
 
-        if self.archive.discoveries + self.input.discoveries == 2 * HALF_LIFE {
-            for recent in [&mut self.archive, &mut self.input] {
-                recent.work /= 2;
-                recent.discoveries /= 2;
-            }
-        }
-    }
-
-    fn current_yield(&mut self) -> Option<&mut Yield> {
-        match self.strategy {
-            Strategy::Archive => Some(&mut self.archive),
-            Strategy::Input => Some(&mut self.input),
-            Strategy::New | Strategy::CheckOnly => None,
+        self.prefixes += 1;
+        let is_input_due = !self.has_archive || self.prefixes.is_multiple_of(INPUT_INTERVAL);
+        if has_input && is_input_due {
+            Strategy::Input
+        } else {
+            Strategy::Archive
         }
     }
 
@@ -196,7 +155,6 @@ impl Budget {
     /// Charges the selected strategy for some units of work.
     pub fn spend(&mut self, work: Work, count: u32) {
         let relative_time = match work {
-            Work::Hit => 1,
             _ if self.is_slow => 200,
             Work::System => 10,
             Work::Model => 25,
@@ -206,46 +164,12 @@ impl Budget {
 
         let account = &mut self.accounts[self.current];
         account.spent += 100 * work / account.share;
-        if let Some(current) = self.current_yield() {
-            current.work += work;
-        }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    /// Runs guided turns, in which each strategy has a discovery at the given interval. Returns the
-    /// percentage that went to inputs.
-    fn input_percent(budget: &mut Budget, input_interval: u64, archive_interval: u64) -> u64 {
-        let (mut input_turns, mut archive_turns) = (0, 0);
-        while input_turns + archive_turns < 50_000 {
-            let strategy = budget.select(true);
-            budget.spend(Work::Model, 100);
-
-            let (turns, interval) = match strategy {
-                Strategy::Input => (&mut input_turns, input_interval),
-                Strategy::Archive => (&mut archive_turns, archive_interval),
-                Strategy::New | Strategy::CheckOnly => continue,
-            };
-            *turns += 1;
-            if *turns % interval == 0 {
-                budget.count_discovery();
-            }
-        }
-        input_turns / 500
-    }
-
-    #[test]
-    fn guided_work_follows_the_recent_yield() {
-        let budget = &mut Budget::new(true, false);
-
-        assert!((45..55).contains(&input_percent(budget, 10, 10)));
-        assert!((70..80).contains(&input_percent(budget, 10, 30)));
-        assert!((20..30).contains(&input_percent(budget, 30, 10)));
-        assert!((5..15).contains(&input_percent(budget, u64::MAX, 10)));
-    }
 
     #[test]
     fn a_large_archive_gets_little_work_until_the_run_is_long() {

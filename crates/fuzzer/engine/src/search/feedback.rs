@@ -8,14 +8,14 @@ use modelfuzz_core::system::Applied;
 use modelfuzz_core::trace::Event;
 
 use super::Recorder;
-use super::abstractions::{Abstractions, Half};
+use super::abstractions::{Abstractions, Half, VIEW};
 use super::archive::Archive;
 use super::budget::{Budget, Work};
 use super::releases::Releases;
 use super::views::Views;
 use crate::execution::Execution;
 use crate::failure::Failure;
-use crate::features::{Extractor, Feature, Sink};
+use crate::features::{Extractor, Feature, Reader};
 use crate::observer::Observer;
 use crate::scheduler::{Effect, Scheduler, choose_effective};
 use crate::totals::Totals;
@@ -30,11 +30,6 @@ const FEATURE_INTERVAL: usize = 4;
 /// The number of choices after a prefix for which costly features are computed. The rest of the
 /// tail is only checked, giving a rare state time to produce a symptom.
 const TAIL_FEATURE_CHOICES: usize = 32;
-
-/// The initial hit count at which a feature becomes common. Hits take time, so the threshold is
-/// lower for costly features.
-const COMMON_HITS: u32 = 64;
-const COSTLY_COMMON_HITS: u32 = 16;
 
 /// The ratio of schedule choices to stable-phase choices, when stable phases may be skipped. It grows
 /// during a run: the phases cost the same throughout, and short runs need enough of them.
@@ -100,14 +95,8 @@ impl Feedback {
         budget: Budget,
         has_costly_features: bool,
     ) -> Feedback {
-        let common_hits = if has_costly_features {
-            COSTLY_COMMON_HITS
-        } else {
-            COMMON_HITS
-        };
-
         Feedback {
-            archive: Archive::new(common_hits),
+            archive: Archive::default(),
             budget,
             reports_all: false,
             counts_states: false,
@@ -126,15 +115,11 @@ impl Feedback {
 
     /// Prepares the execution with this number.
     pub fn begin(&mut self, number: u64, is_from_corpus: bool) {
-        let is_complete = is_from_corpus && self.reports_all;
-        self.archive.begin(is_complete);
-        if self.archive.raise_common_hits(number) {
-            self.extractor.forget_common();
-        }
-        self.extractor.begin(is_complete);
+        self.archive.begin(is_from_corpus && self.reports_all);
+        self.extractor.begin();
         self.views.begin(is_from_corpus);
         self.abstractions
-            .begin(self.views.count(), &mut self.archive);
+            .set_penalties(self.views.count(), &mut self.archive);
 
         self.execution = number;
         self.is_from_corpus = is_from_corpus;
@@ -177,7 +162,7 @@ impl Feedback {
         self.run_with_features(run, length..end, self.prefix_cost)?;
 
         // Describing messages takes time, and the rest of the tail has no features.
-        if end < run.choices.len() && !run.scheduler_watches_lines() {
+        if end < run.choices.len() && !run.watches_messages() {
             run.execution.system_mut().watch_messages(false);
         }
         self.finish(run, end)
@@ -185,20 +170,22 @@ impl Feedback {
 
     /// Runs and checks a schedule, but computes no features.
     pub fn run_without_features(&mut self, run: &mut Run<'_>) -> Result<(), Failure> {
-        run.begin(&mut ())?;
+        self.extractor.is_paused = true;
+        run.begin(&mut self.extractor)?;
         self.finish(run, 0)
     }
 
     /// Runs the choices from `start` on without features, and ends the execution.
     fn finish(&mut self, run: &mut Run<'_>, start: usize) -> Result<(), Failure> {
+        self.extractor.is_paused = true;
         for index in start..run.choices.len() {
-            let steps = run.step(index, &mut ())?;
+            let steps = run.step(index, &mut self.extractor)?;
             self.spend(Work::Model, steps);
         }
 
         self.has_run_all_choices = true;
         self.run_stable_phase(run)?;
-        self.archive.mark_stored();
+        self.archive.mark_stored(run.choices);
         Ok(())
     }
 
@@ -254,7 +241,8 @@ impl Feedback {
             self.spend(Work::Features, steps);
 
             cost += steps;
-            if index + 1 == end || self.needs_features(index + 1 - start) {
+            let is_redelivery = matches!(run.choices[index], Choice::Redeliver { .. });
+            if index + 1 == end || is_redelivery || self.needs_features(index + 1 - start) {
                 self.add_features(run, index + 1, cost)?;
             }
         }
@@ -282,28 +270,28 @@ impl Feedback {
             })?;
 
         let state = run.execution.model_state();
-        let hits = self
-            .archive
+        self.archive
             .add_prefix(&run.choices[..length], cost, |archive| {
-                self.extractor.report(state, archive);
+                self.extractor.report(state, |feature, node| {
+                    archive.add(feature, node, None);
+                });
 
                 for view in self.extractor.views.drain(..).map(Feature::from_hash) {
                     if self.views.admits(view, self.execution) {
-                        archive.add(view);
+                        archive.add(view, None, None);
                     }
                 }
 
                 if let Some(view) = view {
-                    self.abstractions.add_view(view, archive);
+                    archive.add(view, None, Some(VIEW));
                 }
                 if self.counts_states {
-                    for magnitude in self.extractor.take_magnitudes() {
+                    for magnitude in self.extractor.reader.take_magnitudes() {
                         self.abstractions
                             .add_magnitude(magnitude, run.half(length), archive);
                     }
                 }
             });
-        self.spend(Work::Hit, hits);
 
         // Users cannot change the view of a generic spec.
         if !run.execution.profile().has_generic_spec
@@ -351,24 +339,25 @@ impl Run<'_> {
         }
     }
 
-    fn scheduler_watches_lines(&self) -> bool {
+    /// Returns whether the releases or the scheduler need the system to describe its messages.
+    fn watches_messages(&self) -> bool {
         let tail = self.tail.as_ref();
-        tail.is_some_and(|tail| tail.scheduler.watches_lines())
+        self.releases.watches_messages() || tail.is_some_and(|tail| tail.scheduler.watches_lines())
     }
 
     /// Applies and checks one choice. Returns its cost, which is 1 plus the number of its events.
-    fn step(&mut self, index: usize, observer: &mut dyn Observer) -> Result<u32, Failure> {
-        let (choice, applied) = self.choose_and_apply(index);
+    fn step(&mut self, index: usize, extractor: &mut Extractor) -> Result<u32, Failure> {
+        let (choice, applied) = self.choose_and_apply(index, &mut extractor.reader);
 
         let cost = 1 + self.execution.unchecked_events() as u32;
-        self.observed(observer, |execution, observer| {
+        self.observed(extractor, |execution, observer| {
             execution.check(index, choice, &applied, observer)
         })?;
         Ok(cost)
     }
 
     /// Applies the choice with this index. In a tail, it comes from a release or from the scheduler.
-    fn choose_and_apply(&mut self, index: usize) -> (Choice, Applied) {
+    fn choose_and_apply(&mut self, index: usize, reader: &mut Reader) -> (Choice, Applied) {
         let planned = self.choices[index];
         let mut apply = |execution: &mut Execution, choice| {
             self.choices[index] = choice;
@@ -380,7 +369,7 @@ impl Run<'_> {
             return apply(self.execution, planned);
         };
 
-        if let Some(choice) = self.releases.next(self.execution, tail.rng) {
+        if let Some(choice) = self.releases.next(self.execution, reader, tail.rng) {
             let released = apply(self.execution, choice);
             if released.1 != Applied::Skipped {
                 return released;

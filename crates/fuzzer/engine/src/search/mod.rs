@@ -26,14 +26,12 @@
 //!
 //! Each plan has a strategy, which selects the first choices, and a scheduler, which makes the
 //! other choices while the system runs. Many plans continue the cheapest known prefix of a rare
-//! [feature](crate::features). The inputs that libFuzzer selects compete for the same effort.
+//! [feature](crate::features). Others continue the input that libFuzzer has selected.
 
 mod abstractions;
 mod archive;
 mod budget;
 mod feedback;
-mod inputs;
-mod mutation;
 mod releases;
 #[cfg(test)]
 mod tests;
@@ -42,19 +40,18 @@ mod views;
 
 use std::ops::Range;
 
+use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, Configuration, Rng, Schedule};
 use modelfuzz_core::search::Mix;
 use modelfuzz_core::{Options, Target, TargetOption};
 
 use crate::execution::{Execution, Observer};
 use crate::failure::Failure;
-use crate::features::{CoverageSource, Extractor, Feature, Place};
+use crate::features::{CoverageSource, Extractor, Feature};
 use crate::scheduler::{Effect, Factory, one_of};
 use crate::totals::Totals;
 use budget::{Budget, Strategy};
 use feedback::{Feedback, Run, Tail};
-use inputs::Inputs;
-pub use mutation::{MutateBytes, Mutation, Mutator};
 use releases::Releases;
 use undecided::Shortener;
 pub use undecided::Undecided;
@@ -66,10 +63,7 @@ const MIN_TAIL_LENGTH: usize = 20;
 /// The shortest new schedule, unless the limit is lower.
 const MIN_LENGTH: usize = 60;
 
-/// The percentage of plans that mutate the rest of an input rather than replace it with a tail.
-const MUTATION_PERCENT: u8 = 20;
-
-/// The percentage of new schedules that start with a dictionary entry, if any. Half of them mutate it.
+/// The percentage of new schedules and tails that start with a dictionary entry, if any. Half of them cut it short.
 const DICTIONARY_PERCENT: u8 = 25;
 
 /// The percentage of plans that are short once an execution has been undecided.
@@ -147,18 +141,16 @@ pub struct Search {
     options: Options,
     /// The options that a schedule can choose.
     varying: Vec<TargetOption>,
-    mutator: Mutator,
-    inputs: Inputs,
+    factory: Factory,
+    dictionary: Vec<Schedule>,
     /// The prefix that the next `tails_left` plans continue.
     prefix: Vec<Choice>,
     /// The strategy that has selected the prefix.
     strategy: Strategy,
     /// Whether the prefix is the last one that the archive has picked.
     is_archived: bool,
-    /// The choices after the prefix, if the prefix is the start of an input.
-    rest: Vec<Choice>,
-    /// The location of the prefix's rarest feature.
-    place: Option<Place>,
+    /// The node with the prefix's rarest feature.
+    focus: Option<NodeId>,
     tails_left: usize,
     prefix_check: PrefixCheck,
     /// The number of choices that the last execution took from `prefix`.
@@ -217,7 +209,8 @@ impl Search {
         feedback.counts_states =
             coverage == CoverageSource::Model && !execution.profile().has_generic_spec;
 
-        let releases = Releases::new(execution, factory.kinds(), feedback.counts_states);
+        let is_guided = feedback.counts_states && execution.model().is_some();
+        let releases = Releases::new(factory.kinds(), is_guided);
 
         Search {
             feedback,
@@ -225,13 +218,12 @@ impl Search {
             releases,
             options: options.clone(),
             varying: execution.text_format().varying.clone(),
-            mutator: Mutator::new(factory),
-            inputs: Inputs::default(),
+            factory,
+            dictionary: Vec::new(),
             prefix: Vec::new(),
             strategy: Strategy::New,
             is_archived: false,
-            rest: Vec::new(),
-            place: None,
+            focus: None,
             tails_left: 0,
             prefix_check: PrefixCheck::Unneeded,
             used_prefix: 0,
@@ -242,9 +234,9 @@ impl Search {
         }
     }
 
-    /// Returns the mutator, for setting its dictionary or libFuzzer callbacks.
-    pub fn mutator_mut(&mut self) -> &mut Mutator {
-        &mut self.mutator
+    /// Sets the sequences of choices with which some new schedules and tails start.
+    pub fn set_dictionary(&mut self, entries: Vec<Schedule>) {
+        self.dictionary = entries;
     }
 
     /// Returns the first choice that is a disabled fault, or calls an operation with weight 0.
@@ -253,7 +245,7 @@ impl Search {
     /// Skipping only the choice would store failures that `replay` runs differently.
     pub fn disabled_choice(&self, schedule: &Schedule) -> Option<Choice> {
         let mut choices = schedule.0.iter().copied();
-        choices.find(|choice| self.mutator.factory.is_only_for_replay(*choice))
+        choices.find(|choice| self.factory.is_only_for_replay(*choice))
     }
 
     /// Plans a schedule of 1 to `limit` choices. `input` is the schedule that libFuzzer has selected
@@ -261,7 +253,6 @@ impl Search {
     pub fn plan(&mut self, input: &[Choice], limit: usize, seed: u64) -> Plan {
         let mut rng = Rng::new(seed);
         let limit = limit.min(self.options.max_choices).max(1);
-        self.inputs.offer(input);
 
         let plan = if let Some((mut choices, needs_stable_phase)) = self.shortener.next() {
             choices.truncate(limit);
@@ -273,7 +264,7 @@ impl Search {
             Plan::fixed(choices.len(), choices, Strategy::Archive, rng)
         } else {
             if self.tails_left == 0 {
-                self.select_prefix(&mut rng);
+                self.select_prefix(input, &mut rng);
             }
             self.tails_left -= 1;
 
@@ -290,42 +281,32 @@ impl Search {
     }
 
     /// Selects the strategy and the prefix of the next plans.
-    fn select_prefix(&mut self, rng: &mut Rng) {
-        self.feedback.budget.adapt(self.feedback.archive.prefixes());
-        self.strategy = self.feedback.budget.select(self.inputs.has_selection());
-        self.tails_left = self.mix.tails_per_prefix;
+    fn select_prefix(&mut self, input: &[Choice], rng: &mut Rng) {
+        let (archive, budget) = (&mut self.feedback.archive, &mut self.feedback.budget);
+        budget.adapt(archive.prefixes());
+        self.strategy = budget.select(!input.is_empty());
+
+        let archived = match self.strategy {
+            Strategy::Archive => archive.pick(),
+            Strategy::Input => archive.pick_within(input),
+            Strategy::New | Strategy::CheckOnly => None,
+        };
+        self.is_archived = archived.is_some();
+        self.prefix = match archived {
+            Some(prefix) => prefix.to_vec(),
+            // The first choice may configure the nodes.
+            None if self.strategy == Strategy::Input => {
+                input[..rng.within(1, input.len())].to_vec()
+            }
+            None => Vec::new(),
+        };
+
+        self.focus = self.is_archived.then(|| archive.picked_node()).flatten();
         self.prefix_check = PrefixCheck::Unneeded;
-        self.is_archived = false;
-        self.rest.clear();
-
-        let archive = &mut self.feedback.archive;
-        match self.strategy {
-            Strategy::Archive => {
-                self.prefix = archive.pick().to_vec();
-                self.is_archived = true;
-            }
-            Strategy::Input => {
-                let (mut input, best_prefix) = self.inputs.take_best(archive);
-                let length = match best_prefix {
-                    Some(index) => archive.pick_at(index).len(),
-                    // The first choice may configure the nodes.
-                    None => rng.within(1, input.len()),
-                };
-
-                self.rest = input.split_off(length);
-                self.prefix = input;
-                self.is_archived = best_prefix.is_some();
-            }
-            Strategy::New | Strategy::CheckOnly => {
-                self.prefix.clear();
-                self.tails_left = 1;
-            }
-        }
-
-        self.place = if self.is_archived {
-            archive.picked_place()
+        self.tails_left = if self.prefix.is_empty() {
+            1
         } else {
-            None
+            self.mix.tails_per_prefix
         };
     }
 
@@ -347,29 +328,27 @@ impl Search {
         let mut choices = self.prefix[..self.prefix.len().min(room)].to_vec();
         let repeated = choices.len();
 
-        if repeated > 0 && !self.rest.is_empty() && rng.percent(MUTATION_PERCENT) {
-            let mut rest = self.rest[..self.rest.len().min(tail)].to_vec();
-            self.mutator.mutate(&mut rest, &mut rng);
-            choices.extend(rest);
-            choices.truncate(limit);
-            return Plan::fixed(repeated, choices, self.strategy, rng);
-        }
-
         let scheduler = self.draw_scheduler(repeated > 0, &mut rng);
         let tail = tail.div_ceil(self.mix.schedulers[scheduler].cost);
 
+        choices.extend(self.draw_dictionary_entry(&mut rng));
+        choices.truncate(room.max(1));
+
         // Only the first choice can configure the nodes, so each tail keeps the configuration of its
         // prefix.
-        if choices.is_empty() {
-            choices = self.first_choices(&mut rng);
-            choices.truncate(room.max(1));
+        if repeated == 0
+            && !matches!(choices.first(), Some(Choice::Configure(_)))
+            && let Some(configuration) = self.draw_configuration(&mut rng)
+        {
+            choices.insert(0, Choice::Configure(configuration));
+            choices.truncate(limit);
         }
+
         let decided = choices.len();
         choices.resize(limit.min(decided + tail), Choice::Heal);
 
-        // A prefix may come from a checkpoint, in which case the guide has not seen its messages.
         let percent = self.mix.release_percent;
-        let has_releases = repeated == 0 && percent > 0 && rng.percent(percent);
+        let has_releases = percent > 0 && rng.percent(percent);
 
         Plan {
             schedule: Schedule(choices),
@@ -417,23 +396,19 @@ impl Search {
         rng.weighted(weights).expect("the weights are positive")
     }
 
-    /// Draws the start of a new schedule: its configuration and sometimes a dictionary entry.
-    fn first_choices(&mut self, rng: &mut Rng) -> Vec<Choice> {
-        let mut choices = Vec::new();
-        if self.mutator.has_dictionary() && rng.percent(DICTIONARY_PERCENT) {
-            self.mutator.apply(Mutation::Dictionary, &mut choices, rng);
-            if rng.percent(50) {
-                self.mutator.mutate(&mut choices, rng);
-            }
+    /// Sometimes returns a dictionary entry or its start, and otherwise no choices.
+    fn draw_dictionary_entry(&self, rng: &mut Rng) -> &[Choice] {
+        if self.dictionary.is_empty() || !rng.percent(DICTIONARY_PERCENT) {
+            return &[];
         }
 
-        if !matches!(choices.first(), Some(Choice::Configure(_)))
-            && let Some(configuration) =
-                Configuration::draw(&self.varying, &self.options, self.mix.option_percents, rng)
-        {
-            choices.insert(0, Choice::Configure(configuration));
-        }
-        choices
+        let entry = &self.dictionary[rng.below(self.dictionary.len())].0;
+        let lengths = [entry.len(), rng.within(0, entry.len())];
+        &entry[..one_of(lengths, rng)]
+    }
+
+    fn draw_configuration(&self, rng: &mut Rng) -> Option<Configuration> {
+        Configuration::draw(&self.varying, &self.options, self.mix.option_percents, rng)
     }
 
     /// Advances the check of the current prefix. Returns the prefix if it must run alone now.
@@ -477,7 +452,8 @@ impl Search {
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
         self.begin(execution, false);
-        self.releases.begin(plan.has_releases);
+        self.releases
+            .begin(plan.has_releases.then_some(&mut plan.rng));
         self.feedback.needs_stable_phase =
             plan.needs_stable_phase || matches!(self.prefix_check, PrefixCheck::Running { .. });
         self.totals.begin(plan.repeated..plan.schedule.0.len());
@@ -488,7 +464,7 @@ impl Search {
         let scheduler = &mut *self.mix.schedulers[plan.scheduler].scheduler;
         let tail_length = plan.schedule.0.len() - plan.decided;
         if tail_length > 0 {
-            scheduler.begin(tail_length, self.place, &mut plan.rng);
+            scheduler.begin(tail_length, self.focus, &mut plan.rng);
             scheduler.observe(Effect::Prefix(&plan.schedule.0[..plan.decided]));
         }
 
@@ -512,9 +488,6 @@ impl Search {
             _ => self.feedback.run_after_prefix(run, plan.repeated),
         };
 
-        if result.is_ok() && !self.features().is_empty() {
-            self.feedback.budget.count_discovery();
-        }
         self.end(execution, &plan.schedule.0, result)
     }
 
@@ -545,7 +518,7 @@ impl Search {
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
         self.begin(execution, true);
-        self.releases.begin(false);
+        self.releases.begin(None);
 
         let mut choices = schedule.0.clone();
         choices.truncate(self.options.max_choices);
@@ -578,12 +551,6 @@ impl Search {
             && !self.totals.ledger().waives(mismatch)
         {
             self.shortener.add(choices, mismatch);
-        }
-
-        // A search that reports all features never plans, and every schedule would be recorded.
-        if result.is_ok() && !self.features().is_empty() && !self.feedback.reports_all {
-            self.inputs
-                .add(choices, self.feedback.archive.new_prefixes());
         }
         result
     }
@@ -658,9 +625,8 @@ impl Search {
         self.feedback.reports_all = true;
     }
 
-    /// Returns the last schedule's new features, possibly with duplicates. The corpus should keep
-    /// any schedule that has some. To save time, the search skips features for some plans and
-    /// samples only some states in the others.
+    /// Returns the last schedule's new features. The corpus should keep any schedule that has some. To save
+    /// time, the search skips features for some plans and samples only some states in the others.
     pub fn features(&self) -> &[Feature] {
         self.feedback.archive.reported()
     }

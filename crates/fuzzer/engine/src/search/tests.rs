@@ -1,13 +1,12 @@
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use modelfuzz_core::node::NodeId;
 use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_core::{CheckError, Description, Runtime, SpecFiles, TargetError};
 
 use super::*;
-use crate::features::Sink;
 use crate::scheduler::Scheduler;
 
 const SPEC: &str = r"---- MODULE Sum ----
@@ -256,11 +255,11 @@ fn a_corpus_and_a_slow_system_have_features_for_all_choices() {
 /// A scheduler that makes given choices and stores its focus.
 struct Script {
     choices: std::vec::IntoIter<Choice>,
-    focus: Rc<Cell<Option<Place>>>,
+    focus: Rc<Cell<Option<NodeId>>>,
 }
 
 impl Scheduler for Script {
-    fn begin(&mut self, _: usize, focus: Option<Place>, _: &mut Rng) {
+    fn begin(&mut self, _: usize, focus: Option<NodeId>, _: &mut Rng) {
         self.focus.set(focus);
     }
 
@@ -270,7 +269,7 @@ impl Scheduler for Script {
 }
 
 /// Runs a write as the prefix, and then a tail. Returns the focus of the scheduler.
-fn run_tail(search: &mut Search, execution: &mut Execution, tail: &[&str]) -> Option<Place> {
+fn run_tail(search: &mut Search, execution: &mut Execution, tail: &[&str]) -> Option<NodeId> {
     let schedule: Schedule = format!("call n1 0\n{}", tail.join("\n")).parse().unwrap();
     let focus = Rc::default();
     search.mix.schedulers[0].scheduler = Box::new(Script {
@@ -327,29 +326,25 @@ fn each_tail_watches_messages_only_while_it_has_features() {
 }
 
 #[test]
-fn the_scheduler_of_a_tail_gets_the_place_of_the_prefix() {
-    const PLACE: Place = Place {
-        node: NodeId(0),
-        sender: None,
-    };
+fn the_scheduler_of_a_tail_gets_the_node_of_the_prefix() {
+    let node = Some(NodeId(0));
 
     let (mut search, mut execution) = search(&Sum::default(), 0).unwrap();
-    search
-        .feedback
-        .archive
-        .add_prefix(&[Choice::Heal], 1, |sink| {
-            sink.set_place(Some(PLACE));
-            sink.add(Feature::from_hash(1));
-        });
+    let archive = &mut search.feedback.archive;
+    archive.add_prefix(&[Choice::Heal], 1, |archive| {
+        archive.add(Feature::from_hash(1), node, None);
+    });
 
-    while search.strategy != Strategy::Archive {
-        search.select_prefix(&mut Rng::new(1));
+    select(&mut search, Strategy::Archive, &[]);
+    assert_eq!(run_tail(&mut search, &mut execution, &["call n1 1"]), node);
+}
+
+/// Selects prefixes until one has this strategy, while libFuzzer keeps selecting the same input.
+fn select(search: &mut Search, strategy: Strategy, input: &[Choice]) {
+    while search.strategy != strategy {
+        search.select_prefix(input, &mut Rng::new(1));
         search.feedback.budget.spend(budget::Work::Model, 100);
     }
-    assert_eq!(
-        run_tail(&mut search, &mut execution, &["call n1 1"]),
-        Some(PLACE)
-    );
 }
 
 #[test]
@@ -419,30 +414,29 @@ fn all_schedules_of_a_slow_system_have_features() {
 }
 
 #[test]
-fn an_input_with_only_code_coverage_is_continued_and_mutated() {
+fn an_input_with_only_code_coverage_is_cut_at_random() {
     let (mut search, mut execution) = search(&Sum::default(), 0).unwrap();
     // No scheduler draws this choice twice in a row at the start.
     let input: Schedule = ["duplicate n9->n7"; 12].join("\n").parse().unwrap();
 
-    let (mut selected, mut mutated) = (0, 0);
+    let mut cuts = Vec::new();
     for plans in 1..=900 {
         let mut plan = search.plan(&input.0, 20, plans);
         if plan.strategy == Strategy::Input {
-            assert_eq!(plan.schedule.0[0], input.0[0]);
-            selected += 1;
-            mutated += u64::from(plan.decided > plan.repeated);
+            assert_eq!(plan.schedule.0[..plan.repeated], input.0[..plan.repeated]);
+            cuts.push(plan.repeated);
         }
         search
             .run(&mut execution, &mut plan, &mut |_, _| {})
             .unwrap();
     }
 
-    assert_eq!(search.statistics().selected, selected);
-    assert!(selected > 90 && (selected / 10..selected / 2).contains(&mutated));
+    assert_eq!(search.statistics().selected, cuts.len() as u64);
+    assert!(cuts.len() > 90 && (1..=12).all(|cut| cuts.contains(&cut)));
 }
 
 #[test]
-fn the_selected_input_with_the_rarest_features_is_continued_where_it_reaches_them() {
+fn the_selected_input_is_continued_where_it_reaches_its_rarest_features() {
     let (mut search, mut execution) = search(&Sum::default(), 0).unwrap();
     let common: Schedule = "call n1 0\n".repeat(10).parse().unwrap();
     let rare = one_read(4);
@@ -452,17 +446,10 @@ fn the_selected_input_with_the_rarest_features_is_continued_where_it_reaches_the
             .unwrap();
     }
 
-    for input in [&common, &rare, &common] {
-        search.inputs.offer(&input.0);
-    }
-    while search.strategy != Strategy::Input {
-        search.select_prefix(&mut Rng::new(1));
-        search.feedback.budget.spend(budget::Work::Model, 100);
-    }
+    select(&mut search, Strategy::Input, &rare.0);
 
     // The write after the read makes `sum` larger than `read`.
     assert_eq!(search.prefix, rare.0[..5]);
-    assert_eq!(search.rest, rare.0[5..]);
 }
 
 #[test]
@@ -474,7 +461,7 @@ fn a_view_has_features_and_prefixes_without_libfuzzer() {
         let mut execution = Execution::new(&target, &options).unwrap();
         let mut search = Search::new(&target, &options, CoverageSource::Model, &mut execution);
 
-        // The second schedule has new pairs at its read, and nothing but new views after that.
+        // The second schedule has new relations at its read, and nothing but new views after that.
         for schedule in [&one_read(10), &one_read(2)] {
             search
                 .add(&mut execution, schedule, &mut |_, _| {})
@@ -527,4 +514,24 @@ fn a_view_that_is_always_new_adds_no_inputs_and_its_finest_variable_is_named() {
 fn a_view_that_saturates_causes_no_warning() {
     let result = search_with_view("Coarse", CoverageSource::Model);
     assert_eq!(result, (0, Vec::new()));
+}
+
+#[test]
+fn new_schedules_and_tails_start_with_a_dictionary_entry_or_a_part_of_it() {
+    let (mut search, mut execution) = search(&Sum::default(), 0).unwrap();
+    let entry: Schedule = ["duplicate n9->n7"; 3].join("\n").parse().unwrap();
+    search.set_dictionary(vec![entry.clone()]);
+
+    let mut starts = BTreeSet::new();
+    for seed in 0..600 {
+        let mut plan = search.plan(&[], 40, seed);
+        let start = &plan.schedule.0[plan.repeated..plan.decided];
+        assert!(entry.0.starts_with(start));
+        starts.insert((plan.repeated > 0, start.len()));
+
+        search
+            .run(&mut execution, &mut plan, &mut |_, _| {})
+            .unwrap();
+    }
+    assert_eq!(starts.len(), 2 * 4);
 }

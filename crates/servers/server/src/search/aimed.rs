@@ -16,7 +16,7 @@
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, NodeRef, Rng};
-use modelfuzz_core::search::{Effect, Place, Scheduler};
+use modelfuzz_core::search::{Effect, Scheduler};
 use modelfuzz_core::system::System;
 use modelfuzz_engine::scheduler::{Kinds, one_of};
 
@@ -227,11 +227,11 @@ impl Aimed {
 }
 
 impl Scheduler for Aimed {
-    fn begin(&mut self, _: usize, focus: Option<Place>, rng: &mut Rng) {
+    fn begin(&mut self, _: usize, focus: Option<NodeId>, rng: &mut Rng) {
         self.draw_disruptions(rng);
         self.lines.begin();
         self.line_faults_left = one_of(LINE_FAULTS, rng);
-        self.focus = focus.map(|place| place.node);
+        self.focus = focus;
 
         // The scheduler may first see the lines of a prefix.
         self.has_ticked = true;

@@ -11,8 +11,9 @@
 //! In a large API, most bugs need a particular sequence of calls and few faults, if any. The other
 //! schedulers spend most of their choices on faults.
 
+use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, NodeRef, Rng};
-use modelfuzz_core::search::{Place, Scheduler};
+use modelfuzz_core::search::Scheduler;
 use modelfuzz_core::system::System;
 use modelfuzz_engine::scheduler::{Kinds, one_of};
 
@@ -90,7 +91,7 @@ impl Bursts {
 }
 
 impl Scheduler for Bursts {
-    fn begin(&mut self, _: usize, _: Option<Place>, rng: &mut Rng) {
+    fn begin(&mut self, _: usize, _: Option<NodeId>, rng: &mut Rng) {
         self.length = one_of(BURST_LENGTHS, rng);
         self.tick_percent = one_of(TICK_PERCENTS, rng);
         self.fault_percent = one_of(FAULT_PERCENTS, rng);

@@ -2,9 +2,10 @@
 //!
 //! [`Groups`] selects an execution's operations, and [`Refusals`] learns which requests to avoid.
 
+use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::Operations;
 use modelfuzz_core::schedule::{Choice, Rng};
-use modelfuzz_core::search::{Effect, Place, Scheduler};
+use modelfuzz_core::search::{Effect, Scheduler};
 use modelfuzz_core::system::System;
 use modelfuzz_engine::scheduler::Calls;
 
@@ -57,7 +58,7 @@ struct WithServerCalls {
 // A method that is not forwarded would silently fall back to its default.
 #[deny(clippy::missing_trait_methods)]
 impl Scheduler for WithServerCalls {
-    fn begin(&mut self, choices: usize, focus: Option<Place>, rng: &mut Rng) {
+    fn begin(&mut self, choices: usize, focus: Option<NodeId>, rng: &mut Rng) {
         match &mut self.groups {
             Some(groups) => groups.begin(),
             None => self.calls.draw_weights(rng),

@@ -5,8 +5,9 @@
 //! They also isolate nodes by leaving messages in flight, which has no effect because a tick
 //! delivers them.
 
+use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, Rng};
-use modelfuzz_core::search::{Place, Scheduler};
+use modelfuzz_core::search::Scheduler;
 use modelfuzz_core::system::System;
 use modelfuzz_engine::scheduler::{Kinds, one_of};
 
@@ -37,7 +38,7 @@ impl Outages {
 }
 
 impl Scheduler for Outages {
-    fn begin(&mut self, _: usize, _: Option<Place>, rng: &mut Rng) {
+    fn begin(&mut self, _: usize, _: Option<NodeId>, rng: &mut Rng) {
         self.choices_before_tick = rng.within(0, MAX_CHOICES);
         self.rest.clear();
 

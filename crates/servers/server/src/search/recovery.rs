@@ -18,8 +18,9 @@
 
 use std::collections::BTreeSet;
 
+use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, NodeRef, Rng};
-use modelfuzz_core::search::{Effect, Place, Scheduler};
+use modelfuzz_core::search::{Effect, Scheduler};
 use modelfuzz_core::system::System;
 use modelfuzz_core::trace::{Event, OBSERVATION, call_number};
 use modelfuzz_engine::scheduler::one_of;
@@ -151,7 +152,7 @@ fn tick(count: u8) -> Choice {
 // A method that is not forwarded would silently fall back to its default.
 #[deny(clippy::missing_trait_methods)]
 impl Scheduler for Recovery {
-    fn begin(&mut self, choices: usize, focus: Option<Place>, rng: &mut Rng) {
+    fn begin(&mut self, choices: usize, focus: Option<NodeId>, rng: &mut Rng) {
         self.limit = one_of(LIMITS, rng);
         self.instant_percent = one_of(INSTANT_PERCENTS, rng);
         self.remaining = choices;
@@ -207,7 +208,7 @@ mod tests {
     struct Reads;
 
     impl Scheduler for Reads {
-        fn begin(&mut self, _: usize, _: Option<Place>, _: &mut Rng) {}
+        fn begin(&mut self, _: usize, _: Option<NodeId>, _: &mut Rng) {}
 
         fn next(&mut self, _: &dyn System, _: &mut Rng) -> Choice {
             Choice::calls(NodeRef(0), 1)

@@ -15,7 +15,6 @@ use modelfuzz_core::schedule::{Choice, ChoiceKind, LinkRef, NodeRef, Rng};
 use modelfuzz_core::system::{Pending, PendingLinks, System};
 
 use super::{Kinds, Scheduler, one_of};
-use crate::features::Place;
 use settings::{Crashes, Settings};
 
 /// The percentage of rounds in which a node that acts again is given a new group.
@@ -30,9 +29,6 @@ const SECOND_TIMEOUT_PERCENT: u8 = 15;
 /// The limit for a [long first round](Settings::has_long_start). Some systems are never quiet.
 const LONG_DELIVERIES_PER_PEER: usize = 16;
 
-/// The limit for the first round at the location of a rare feature.
-const FOCUS_DELIVERIES_PER_PEER: usize = 8;
-
 const MAX_COUNT: usize = Choice::MAX_COUNT as usize;
 
 /// A scheduler that works in rounds.
@@ -44,8 +40,6 @@ pub struct Rounds {
     round: Round,
     /// The most recent acting node other than the current one.
     previous: Option<NodeId>,
-    /// The location at which the first round begins.
-    focus: Option<Place>,
     /// The next choices, in reverse order.
     rest: Vec<Choice>,
     links: PendingLinks,
@@ -127,17 +121,12 @@ impl Rounds {
             settings: Settings::default(),
             round: Round::default(),
             previous: None,
-            focus: None,
             rest: Vec::new(),
             links: PendingLinks::default(),
         }
     }
 
     fn start_round(&mut self, pending: &[Pending], rng: &mut Rng) {
-        if let Some(place) = self.focus.take() {
-            return self.start_round_at(place, rng);
-        }
-
         let is_first = self.round.group.is_empty();
         let is_new_node = is_first || !rng.percent(self.settings.stay_percent);
         if is_new_node {
@@ -167,40 +156,6 @@ impl Rounds {
             self.act(self.kinds[drawn.expect("`heal` always has a weight")], rng);
             rng.within(0, self.settings.max_deliveries_per_peer * peers)
         };
-    }
-
-    /// Starts a round in which the node with a rare feature acts.
-    ///
-    /// A rare node state often produces a symptom only once the node restarts, becomes leader or
-    /// answers a client. Other rounds would soon overwrite that state.
-    fn start_round_at(&mut self, place: Place, rng: &mut Rng) {
-        self.draw_group(place.node, rng);
-
-        let peers = self.round.peers();
-        if let Some(sender) = place.sender
-            && !self.round.group.contains(&sender)
-        {
-            // The rare message can arrive only if its sender is in the group.
-            self.round.group[peers] = sender;
-        }
-        self.round.deliveries_left = rng.within(2 * peers, FOCUS_DELIVERIES_PER_PEER * peers);
-
-        let kind = match one_of(
-            [ChoiceKind::Timeout, ChoiceKind::Crash, ChoiceKind::Call],
-            rng,
-        ) {
-            kind if self.kinds.contains(&kind) => kind,
-            _ => ChoiceKind::Timeout,
-        };
-        if kind == ChoiceKind::Crash {
-            self.push(
-                Choice::from_parts(ChoiceKind::Timeout, 0, place.node.0),
-                rng,
-            );
-            self.push_crash_and_restart(place.node, rng);
-        } else {
-            self.push(Choice::from_parts(kind, 0, place.node.0), rng);
-        }
     }
 
     /// Draws the next node that acts, and its group.
@@ -362,11 +317,10 @@ impl Rounds {
 }
 
 impl Scheduler for Rounds {
-    fn begin(&mut self, _: usize, focus: Option<Place>, rng: &mut Rng) {
+    fn begin(&mut self, _: usize, _: Option<NodeId>, rng: &mut Rng) {
         self.settings = Settings::draw(&self.kinds, rng);
         self.round = Round::default();
         self.previous = None;
-        self.focus = focus;
 
         // A prefix may have left a partition and crashed nodes. Otherwise these choices are skipped.
         self.rest = vec![Choice::Heal];

@@ -97,7 +97,7 @@ impl Settings {
             max_deliveries_per_peer: one_of([3, 5, 8], rng),
             max_election_deliveries_per_peer: one_of([3, 5, 5, 8, 8], rng),
             old_weights: [
-                one_of([0, 2, 2, 8], rng),
+                one_of([1, 2, 2, 8], rng),
                 one_of([0, 0, 3, 6], rng),
                 one_of([0, 2, 8], rng),
             ],

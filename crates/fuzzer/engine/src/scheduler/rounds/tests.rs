@@ -78,19 +78,15 @@ fn a_receiver_can_crash_directly_after_a_delivery() {
     assert_eq!(choices[2], "restart n2");
 }
 
-/// Returns the kinds of all choices in many executions. Half of the executions have a focus.
+/// Returns the kinds of all choices in many executions.
 fn drawn_kinds(unused: &[ChoiceKind]) -> BTreeSet<ChoiceKind> {
     let mut rng = Rng::new(1);
     let mut rounds = Rounds::new(3, &Kinds::new(FaultTable::default(), unused));
 
     let mut kinds = BTreeSet::new();
-    for execution in 0..200 {
+    for _ in 0..200 {
         let mut system = Relay::new(3);
-        let focus = (execution % 2 == 0).then_some(Place {
-            node: NodeId(0),
-            sender: None,
-        });
-        rounds.begin(50, focus, &mut rng);
+        rounds.begin(50, None, &mut rng);
 
         for _ in 0..50 {
             let choice = rounds.next(&system, &mut rng);
@@ -110,34 +106,6 @@ fn rounds_draw_only_the_faults_and_requests_that_the_target_supports() {
         let unused = [kind];
         assert!(!drawn_kinds(&unused).contains(&kind), "{kind:?}");
     }
-}
-
-#[test]
-fn after_a_focus_its_node_acts_first_and_can_hear_the_sender() {
-    let mut rng = Rng::new(1);
-    let mut rounds = Rounds::new(7, &Kinds::default());
-
-    let mut beginnings = BTreeSet::new();
-    for _ in 0..200 {
-        let focus = Place {
-            node: NodeId(4),
-            sender: Some(NodeId(2)),
-        };
-        rounds.begin(0, Some(focus), &mut rng);
-        rounds.rest.clear();
-
-        rounds.start_round(&[], &mut rng);
-        assert!(rounds.round.group.contains(&NodeId(2)));
-        beginnings.insert(waiting(&rounds).join(", "));
-    }
-
-    let expected = [
-        "call n5 0",
-        "crash n5 keep, restart n5, timeout n5",
-        "crash n5 lose, restart n5, timeout n5",
-        "timeout n5",
-    ];
-    assert_eq!(Vec::from_iter(beginnings), expected);
 }
 
 #[test]

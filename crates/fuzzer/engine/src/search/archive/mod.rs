@@ -8,19 +8,12 @@ use std::collections::BinaryHeap;
 use std::ops::Range;
 use std::rc::Rc;
 
+use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Choice;
-use modelfuzz_tla::hash::Map;
+use modelfuzz_core::schedule::codec::encode;
+use modelfuzz_tla::hash::{Map, Set, stable64};
 
-use crate::features::{Feature, Place, SIZE, Sink, mix};
-
-/// In long runs, a feature is common if one in this many executions reaches it.
-const COMMON_RATIO: u64 = 512;
-
-/// The multiplier for a common feature's hit count, whose true value is unknown.
-const COMMON_PENALTY: f64 = 100.0;
-
-/// The penalty from which an abstraction's cheaper prefixes are not worth a place in the corpus.
-pub const HIGH_PENALTY: f64 = 16.0;
+use crate::features::Feature;
 
 /// The cost that a tail adds to each prefix, in choices and events.
 const TAIL_COST: f64 = 50.0;
@@ -29,44 +22,36 @@ const TAIL_COST: f64 = 50.0;
 /// this.
 const MAX_FEATURES: usize = 1 << 22;
 
-/// The costs that a corpus can tell apart, in choices and events. An abstract state has one more
-/// feature for each limit that its prefix stays within.
-const COST_LIMITS: [u32; 16] = [
-    32, 48, 64, 80, 96, 120, 144, 176, 208, 248, 296, 352, 416, 512, 768, 1024,
-];
-
 /// The features of all executions, with their prefixes.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Archive {
     records: Map<Feature, Record>,
-    /// The features for [`COST_LIMITS`], and whether the corpus covers each. They need no prefixes.
-    cost_features: Map<Feature, bool>,
     /// The multiplier for the hit counts of each abstraction's states. New abstractions are missing.
     penalties: Vec<f64>,
     prefixes: Vec<Prefix>,
     /// The number of prefixes that cheaper ones have replaced for all their features.
     replaced: usize,
+    /// The indices of the prefixes that each corpus input has added, by the input's hash.
+    inputs: Map<u64, Range<usize>>,
     /// The last known scores with the indices of their prefixes. Scores rarely fall, so they
     /// are updated on demand.
     queue: BinaryHeap<Reverse<(u64, u32)>>,
-    /// The index of the prefix that [`Archive::pick`] returned last.
+    /// The index of the prefix that was picked last.
     picked: usize,
-    /// The hit count at which a feature becomes common and is no longer counted.
-    common_hits: u32,
-    is_counter_used: Vec<bool>,
-    used_counters: usize,
+    used_counters: Set<usize>,
     current: Current,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Record {
-    /// How often the feature was reported. An execution reports each pair once.
+    /// The number of executions that have reached the feature, and the number of the last one.
     hits: u32,
+    execution: u64,
     /// The cost and the index of the cheapest prefix.
     cost: u32,
     prefix: u32,
-    /// The location of the feature at the end of this prefix.
-    place: Option<Place>,
+    /// The node that the feature belongs to at the end of this prefix.
+    node: Option<NodeId>,
     /// Whether a passing execution has reported the feature, so that the corpus covers it.
     is_stored: bool,
     /// The abstraction, if the feature is an abstract state.
@@ -91,41 +76,22 @@ struct Prefix {
 /// The execution that is currently adding features.
 #[derive(Debug, Default)]
 struct Current {
+    number: u64,
     /// The choices of its longest prefix in the archive.
     choices: Vec<Choice>,
     /// The index of its first prefix.
     first_prefix: usize,
     cost: u32,
-    /// The location of the features that it reports now.
-    place: Option<Place>,
     /// The features for which its choices so far are the cheapest prefix.
     won: Vec<Feature>,
-    /// The number of features reported by its latest choice.
-    hits: u32,
     /// Whether `reported` collects all features, rather than only those new to the corpus.
     is_complete: bool,
     reported: Vec<Feature>,
 }
 
 impl Archive {
-    pub fn new(common_hits: u32) -> Archive {
-        Archive {
-            records: Map::default(),
-            cost_features: Map::default(),
-            penalties: Vec::new(),
-            prefixes: Vec::new(),
-            replaced: 0,
-            queue: BinaryHeap::new(),
-            picked: 0,
-            common_hits,
-            is_counter_used: vec![false; SIZE],
-            used_counters: 0,
-            current: Current::default(),
-        }
-    }
-
     pub fn features(&self) -> usize {
-        self.records.len() + self.cost_features.len()
+        self.records.len()
     }
 
     /// Returns the number of prefixes that are the cheapest for some feature.
@@ -134,31 +100,26 @@ impl Archive {
     }
 
     pub fn used_counters(&self) -> usize {
-        self.used_counters
+        self.used_counters.len()
     }
 
     /// Starts an execution. If `is_complete`, [`Archive::reported`] will have all its features.
     pub fn begin(&mut self, is_complete: bool) {
         self.enqueue_new_prefixes();
+        self.current.number += 1;
         self.current.is_complete = is_complete;
         self.current.reported.clear();
     }
 
     /// Adds the features that `report` finds after the first choices of the execution. Keeps the
-    /// choices if they are the cheapest prefix for a feature. Returns the number of the features.
-    pub fn add_prefix(
-        &mut self,
-        choices: &[Choice],
-        cost: u32,
-        report: impl FnOnce(&mut Archive),
-    ) -> u32 {
+    /// choices if they are the cheapest prefix for a feature.
+    pub fn add_prefix(&mut self, choices: &[Choice], cost: u32, report: impl FnOnce(&mut Archive)) {
         self.current.cost = cost;
-        self.current.hits = 0;
         report(self);
 
         let current = &mut self.current;
         if current.won.is_empty() {
-            return current.hits;
+            return;
         }
 
         current.choices.extend(&choices[current.choices.len()..]);
@@ -170,88 +131,36 @@ impl Archive {
             owned: current.won.len() as u32,
             features: std::mem::take(&mut current.won),
         });
-        current.hits
     }
 
-    /// Adds an abstract state, during [`Archive::add_prefix`].
-    ///
-    /// A deep state is useful only if its prefix leaves room for a tail. A clearly cheaper prefix
-    /// therefore counts as new too, so that libFuzzer keeps it.
-    pub fn add_state(&mut self, state: Feature, abstraction: u16) {
-        let Some(record) = self.add_record(state, Some(abstraction)) else {
-            return;
-        };
-
-        let (cost, is_complete) = (self.current.cost, self.current.is_complete);
-        if !is_complete && self.penalty(&record) >= HIGH_PENALTY {
-            return;
-        }
-
-        for limit in COST_LIMITS.into_iter().filter(|limit| cost <= *limit) {
-            let feature = Feature::from_hash(mix(state.hash(), limit.into()));
-            let is_stored = *self.cost_features.entry(feature).or_default();
-            if is_stored && !is_complete {
-                // The stored prefix meets the higher limits too.
-                break;
-            }
-
-            self.current.reported.push(feature);
-            self.use_counter(feature);
-        }
-    }
-
-    /// Sets the multiplier for the hit counts of each abstraction's states.
-    pub fn set_penalties(&mut self, penalties: Vec<f64>) {
-        let has_fallen = self
-            .penalties
-            .iter()
-            .zip(&penalties)
-            .any(|(old, new)| new < old);
-        self.penalties = penalties;
-        if has_fallen {
-            self.rebuild_queue();
-        }
-    }
-
-    fn penalty(&self, record: &Record) -> f64 {
-        match record.abstraction {
-            Some(index) => self
-                .penalties
-                .get(usize::from(index))
-                .copied()
-                .unwrap_or(1.0),
-            None if record.hits == self.common_hits => COMMON_PENALTY,
-            None => 1.0,
-        }
-    }
-
-    /// Returns how common the search considers a feature.
-    fn weighted_hits(&self, record: &Record) -> f64 {
-        f64::from(record.hits) * self.penalty(record)
-    }
-
-    /// Counts a hit, and returns the feature's record unless the archive is full.
-    fn add_record(&mut self, feature: Feature, abstraction: Option<u16>) -> Option<Record> {
+    /// Adds a feature, during [`Archive::add_prefix`]. Returns whether it is new to this execution.
+    pub fn add(
+        &mut self,
+        feature: Feature,
+        node: Option<NodeId>,
+        abstraction: Option<u16>,
+    ) -> bool {
         if self.records.len() == MAX_FEATURES && !self.records.contains_key(&feature) {
-            return None;
+            return false;
         }
 
         let current = &mut self.current;
-        current.hits += 1;
-
         let next = self.prefixes.len() as u32;
         let record = self.records.entry(feature).or_insert(Record {
             hits: 0,
+            execution: 0,
             cost: current.cost,
             prefix: next,
-            place: current.place,
+            node,
             is_stored: false,
             abstraction,
         });
 
-        let is_new = record.hits == 0;
-        if is_new {
+        if record.hits == 0 {
             current.won.push(feature);
+            self.used_counters.insert(feature.counter());
+        } else if record.execution == current.number {
+            return false;
         } else if current.cost < record.cost {
             let former = &mut self.prefixes[record.prefix as usize];
             former.owned -= 1;
@@ -261,31 +170,37 @@ impl Archive {
                 self.replaced += 1;
             }
 
-            record.cost = current.cost;
-            record.prefix = next;
-            record.place = current.place;
+            (record.cost, record.prefix, record.node) = (current.cost, next, node);
             current.won.push(feature);
         }
 
+        record.hits = record.hits.saturating_add(1);
+        record.execution = current.number;
         if current.is_complete || !record.is_stored {
             current.reported.push(feature);
         }
-
-        // Abstract states are few enough to count exactly, so the deepest one stays the rarest.
-        if abstraction.is_some() || record.hits < self.common_hits {
-            record.hits = record.hits.saturating_add(1);
-        }
-
-        let record = *record;
-        if is_new {
-            self.use_counter(feature);
-        }
-        Some(record)
+        true
     }
 
-    fn use_counter(&mut self, feature: Feature) {
-        let was_used = std::mem::replace(&mut self.is_counter_used[feature.counter()], true);
-        self.used_counters += usize::from(!was_used);
+    /// Sets the multiplier for the hit counts of each abstraction's states.
+    pub fn set_penalties(&mut self, penalties: Vec<f64>) {
+        let mut changes = self.penalties.iter().zip(&penalties);
+        let has_fallen = changes.any(|(old, new)| new < old);
+        self.penalties = penalties;
+
+        // The queue only copes with scores that rise.
+        if has_fallen {
+            for Reverse((_, index)) in std::mem::take(&mut self.queue) {
+                self.enqueue(index);
+            }
+        }
+    }
+
+    /// Returns how common the search considers a feature.
+    fn weighted_hits(&self, record: &Record) -> f64 {
+        let index = record.abstraction.map(usize::from);
+        let penalty = index.and_then(|index| self.penalties.get(index));
+        f64::from(record.hits) * penalty.copied().unwrap_or(1.0)
     }
 
     /// Returns the execution's features that are new to the corpus.
@@ -294,76 +209,59 @@ impl Archive {
     }
 
     /// Records that the execution had no failure, so that a corpus can keep its schedule.
-    pub fn mark_stored(&mut self) {
+    pub fn mark_stored(&mut self, schedule: &[Choice]) {
         for feature in &self.current.reported {
-            if let Some(record) = self.records.get_mut(feature) {
-                record.is_stored = true;
-            } else {
-                self.cost_features.insert(*feature, true);
-            }
+            let record = self.records.get_mut(feature);
+            record.expect("the feature was added").is_stored = true;
+        }
+
+        // A search that reports all features never picks, and every schedule would be recorded.
+        if !self.current.reported.is_empty() && !self.current.is_complete {
+            let hash = stable64(&encode(schedule));
+            self.inputs.insert(hash, self.new_prefixes());
         }
     }
 
-    /// Doubles the threshold for common features once enough executions have run, and returns
-    /// whether it did. Without this, every feature would eventually become common.
-    pub fn raise_common_hits(&mut self, executions: u64) -> bool {
-        if executions / COMMON_RATIO <= u64::from(self.common_hits) {
-            return false;
-        }
-        self.common_hits = self.common_hits.saturating_mul(2);
-        self.rebuild_queue();
-        true
-    }
-
-    /// Recomputes all scores, after a change that can lower them.
-    fn rebuild_queue(&mut self) {
-        for Reverse((_, index)) in std::mem::take(&mut self.queue) {
-            self.enqueue(index);
-        }
-    }
-
-    /// Returns the prefix with the lowest score. An empty archive returns no choices.
-    pub fn pick(&mut self) -> &[Choice] {
+    /// Returns the prefix with the lowest score, unless the archive is empty.
+    pub fn pick(&mut self) -> Option<&[Choice]> {
         self.enqueue_new_prefixes();
 
         while let Some(Reverse((known, index))) = self.queue.pop() {
             if self.enqueue(index).is_some_and(|score| score <= known) {
-                return self.pick_at(index as usize);
+                return Some(self.pick_at(index as usize));
             }
         }
-        &[]
+        None
     }
 
-    /// Like [`Archive::pick`], but for a prefix from [`Archive::best_of`].
-    pub fn pick_at(&mut self, index: usize) -> &[Choice] {
+    /// Returns the prefix of a corpus input that has the lowest score. There is none if the input only had new code
+    /// coverage, or if cheaper prefixes have its features.
+    pub fn pick_within(&mut self, input: &[Choice]) -> Option<&[Choice]> {
         self.enqueue_new_prefixes();
+
+        let indices = self.inputs.get(&stable64(&encode(input)))?.clone();
+        let scores = indices.filter_map(|index| Some((self.score(index as u32)?, index)));
+        let (_, index) = scores.min()?;
+        Some(self.pick_at(index))
+    }
+
+    fn pick_at(&mut self, index: usize) -> &[Choice] {
         self.picked = index;
 
         let prefix = &mut self.prefixes[index];
         prefix.picks += 1;
 
-        let schedule = prefix
-            .schedule
-            .as_ref()
-            .expect("the prefix is in the queue");
-        &schedule[..prefix.length as usize]
+        let schedule = prefix.schedule.as_ref();
+        &schedule.expect("the prefix is in the queue")[..prefix.length as usize]
     }
 
-    /// Returns the lowest score among some prefixes, with its index, unless cheaper prefixes have
-    /// replaced them all.
-    pub fn best_of(&mut self, indices: Range<usize>) -> Option<(u64, usize)> {
-        indices
-            .filter_map(|index| Some((self.score(index as u32)?, index)))
-            .min()
-    }
-
-    /// Returns the location of the rarest feature in the prefix last returned by [`Archive::pick`].
-    pub fn picked_place(&self) -> Option<Place> {
-        let features = &self.prefixes.get(self.picked)?.features;
+    /// Returns the node with the rarest feature of the prefix that was picked last.
+    pub fn picked_node(&self) -> Option<NodeId> {
+        let features = &self.prefixes[self.picked].features;
         let records = features.iter().map(|feature| &self.records[feature]);
         records
             .min_by_key(|record| self.weighted_hits(record).to_bits())?
-            .place
+            .node
     }
 
     /// Returns the indices of the prefixes that the last execution has added.
@@ -371,8 +269,7 @@ impl Archive {
         self.current.first_prefix..self.prefixes.len()
     }
 
-    /// Prevents [`Archive::pick`] from returning its last result again, or any prefix indexed by
-    /// `longer`.
+    /// Prevents further picks of the last one, and of any prefix indexed by `longer`.
     pub fn remove_picked(&mut self, longer: Range<usize>) {
         // A prefix without features leaves the queue.
         for index in longer.chain([self.picked]) {
@@ -383,7 +280,7 @@ impl Archive {
     /// Completes the prefixes of the last execution, which may have ended with a panic.
     fn enqueue_new_prefixes(&mut self) {
         let schedule: Rc<[Choice]> = self.current.choices.drain(..).collect();
-        for index in self.current.first_prefix..self.prefixes.len() {
+        for index in self.new_prefixes() {
             self.prefixes[index].schedule = Some(Rc::clone(&schedule));
             self.enqueue(index as u32);
         }
@@ -397,7 +294,8 @@ impl Archive {
         Some(score)
     }
 
-    /// Returns a prefix's [`score`], unless cheaper prefixes have all its features.
+    /// Ranks a prefix, unless cheaper prefixes have all its features. The score is low if the prefix has rare
+    /// features, is cheap, and was rarely picked.
     fn score(&mut self, index: u32) -> Option<u64> {
         let prefix = &mut self.prefixes[index as usize];
         if prefix.features.len() > prefix.owned as usize {
@@ -416,27 +314,11 @@ impl Archive {
             let hits = self.weighted_hits(&self.records[feature]);
             rarity += 1.0 / (hits * hits);
         }
-        Some(score(rarity, prefix.cost, prefix.picks))
-    }
-}
 
-/// Ranks a prefix. The score is low if it has rare features, is cheap, and was rarely picked. A single
-/// feature with `n` hits has a rarity of `1 / n²`.
-pub fn score(rarity: f64, cost: u32, picks: u32) -> u64 {
-    // Unlike `powf`, `sqrt` is reproducible across machines. Positive floats sort in the same
-    // order as their bit patterns.
-    let cost = f64::from(cost) + TAIL_COST;
-    (f64::from(1 + picks) * cost * (cost / rarity).sqrt()).to_bits()
-}
-
-impl Sink for Archive {
-    fn set_place(&mut self, place: Option<Place>) {
-        self.current.place = place;
-    }
-
-    fn add(&mut self, feature: Feature) -> bool {
-        let record = self.add_record(feature, None);
-        record.is_none_or(|record| record.is_stored && record.hits == self.common_hits)
+        // Unlike `powf`, `sqrt` is reproducible across machines. Positive floats sort in the same
+        // order as their bit patterns.
+        let cost = f64::from(prefix.cost) + TAIL_COST;
+        Some((f64::from(1 + prefix.picks) * cost * (cost / rarity).sqrt()).to_bits())
     }
 }
 

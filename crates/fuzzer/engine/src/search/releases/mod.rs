@@ -1,200 +1,177 @@
-//! Interrupts a scheduler to *release* something on the node that has just acted.
+//! Interrupts a scheduler to *release* a message or a fault on the node that has just acted.
 //!
 //! Many real bugs need something to stay pending while the protocol moves on: an old message arrives just after an
 //! election, or a write is still in progress at the next request. A scheduler rarely hits that moment. After a
-//! node has acted, the search therefore considers these candidates:
+//! node has acted, the search therefore sometimes does one of two things:
 //!
-//! - any message to the node, whether it is in flight, lost or already delivered;
-//! - the node's timers, which also run the callbacks that most adapters postpone;
-//! - the target's own faults, which hold back the node's next writes or decisions.
-//!
-//! With a spec, [`Guide`] picks the candidate that is most unusual in the node's state. Otherwise the pick is blind.
+//! - It delivers any message to the node, whether it is in flight, lost or already delivered. With a spec, [`Guide`]
+//!   picks the one that is most unusual in the node's state. Otherwise the pick is blind.
+//! - It injects one of the target's own faults, which hold back the node's next writes or decisions.
 
 mod guide;
 
 use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::fault::Fault;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, LinkRef, NodeRef, Rng};
-use modelfuzz_core::system::{Applied, Movement, Pending, PendingLinks};
+use modelfuzz_core::system::{Applied, Pending, PendingLinks};
 
 use crate::execution::Execution;
+use crate::features::Reader;
 use crate::observer::Observer;
 use crate::scheduler::{Kinds, one_of};
 use guide::Guide;
 
-/// The percentage of a node's actions after which the search looks at the candidates.
+/// The percentage of a node's actions after which the search looks at its messages.
 const LOOK_PERCENT: u8 = 50;
 
-/// The percentage of these looks that release something.
+/// The percentage of these looks that release a message.
 const RELEASE_PERCENT: u8 = 20;
 
-/// The percentage of candidates that are timers or faults.
-const LOCAL_PERCENT: u8 = 25;
-
-/// Something that can be released.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Candidate {
-    /// The message with this number, which is `depth` places behind the head of its link.
-    InFlight {
-        from: NodeId,
-        depth: u8,
-        number: u64,
-    },
-    /// A message that has left its link, as in [`Choice::Redeliver`].
-    Past { from: NodeId, age: u8 },
-    /// A timeout, a tick or a fault, without its node and count.
-    Local(Choice),
+/// A message that can be released.
+#[derive(Clone, Copy, Debug)]
+struct Candidate {
+    from: NodeId,
+    position: Position,
 }
 
-/// Draws the candidates that a target's links and faults allow.
-#[derive(Debug)]
-struct Candidates {
-    nodes: u8,
-    local: Vec<Choice>,
-    /// The greatest depth at which a message can overtake the others.
-    max_depth: usize,
+#[derive(Clone, Copy, Debug)]
+enum Position {
+    /// The message has this number, and is `depth` places behind the head of its link.
+    InFlight { depth: u8, number: u64 },
+    /// It has left its link, as in [`Choice::Redeliver`].
+    Past { age: u8 },
+}
+
+/// The messages to one node that the target's links allow the search to release.
+struct Candidates<'a> {
+    node: NodeId,
+    nodes: usize,
+    /// The links to the node that have messages.
+    inbox: Vec<&'a Pending>,
+    can_reorder: bool,
     can_redeliver: bool,
-    /// The links to the current node that have messages.
-    inbox: Vec<Pending>,
 }
 
-impl Candidates {
-    fn draw(&self, node: NodeId, rng: &mut Rng) -> Option<Candidate> {
-        if rng.percent(LOCAL_PERCENT) {
-            return rng.pick(&self.local).copied().map(Candidate::Local);
-        }
-
+impl Candidates<'_> {
+    fn draw(&self, rng: &mut Rng) -> Option<Candidate> {
         if self.can_redeliver && rng.percent(70) {
-            let others = usize::from(self.nodes) - 1;
-            let from = NodeId(((node.index() + 1 + rng.below(others)) % (others + 1)) as u8);
+            let from = (self.node.index() + rng.within(1, self.nodes - 1)) % self.nodes;
 
             // Recent messages are more likely to matter, but some bugs need very old ones.
             let oldest = one_of([4, 12, Choice::MAX_AGE.into()], rng);
             let age = rng.within(1, oldest) as u8;
-            return Some(Candidate::Past { from, age });
+            return Some(Candidate {
+                from: NodeId(from as u8),
+                position: Position::Past { age },
+            });
         }
 
         let link = rng.pick(&self.inbox)?;
-        let depth = rng.below(link.messages.len().min(self.max_depth + 1));
-        Some(Candidate::InFlight {
+        let max_depth = if self.can_reorder {
+            Choice::MAX_COUNT
+        } else {
+            0
+        };
+        let depth = rng.below(link.messages.len().min(usize::from(max_depth) + 1));
+        Some(Candidate {
             from: link.from,
-            depth: depth as u8,
-            number: link.messages[depth],
+            position: Position::InFlight {
+                depth: depth as u8,
+                number: link.messages[depth],
+            },
         })
     }
 }
 
-/// Makes the choices that release candidates. It must observe the whole execution.
+/// Makes the choices that release messages and faults.
 #[derive(Debug)]
 pub struct Releases {
-    candidates: Candidates,
     guide: Option<Guide>,
+    can_reorder: bool,
+    /// Each variant of the target's faults, without its node and count.
+    faults: Vec<Fault>,
     /// Whether the current execution has releases.
     is_active: bool,
+    /// The percentage of actions in this execution after which the node gets a fault.
+    fault_percent: u8,
     /// The node that has acted in the last choice.
     node: Option<NodeId>,
-    /// The remaining choices of a release, in reverse order.
-    rest: Vec<Choice>,
+    /// The delivery that completes a release.
+    delivery: Option<Choice>,
     links: PendingLinks,
 }
 
 impl Releases {
     /// Prepares releases for a target with these kinds of choice.
-    pub fn new(execution: &Execution, kinds: &Kinds, is_guided: bool) -> Releases {
-        let nodes = execution.nodes();
-        let model = execution.model().filter(|_| is_guided);
-
-        let mut local = Vec::new();
-        for kind in [ChoiceKind::Timeout, ChoiceKind::Tick] {
-            if kinds.contains(&kind) {
-                local.push(Choice::from_parts(kind, 0, 0));
-            }
-        }
-        local.extend(kinds.additional_variants().map(Choice::Fault));
-
-        let can_reorder = kinds.contains(&ChoiceKind::Reorder);
+    pub fn new(kinds: &Kinds, is_guided: bool) -> Releases {
         Releases {
-            candidates: Candidates {
-                nodes,
-                local,
-                max_depth: if can_reorder {
-                    Choice::MAX_COUNT.into()
-                } else {
-                    0
-                },
-                can_redeliver: execution.can_redeliver && nodes > 1,
-                inbox: Vec::new(),
-            },
-            guide: model.and_then(|model| Guide::new(model, nodes)),
+            guide: is_guided.then(Guide::new),
+            can_reorder: kinds.contains(&ChoiceKind::Reorder),
+            faults: kinds.additional_variants().collect(),
             is_active: false,
+            fault_percent: 0,
             node: None,
-            rest: Vec::new(),
+            delivery: None,
             links: PendingLinks::default(),
         }
     }
 
-    /// Starts an execution, with or without releases.
-    pub fn begin(&mut self, is_active: bool) {
-        self.is_active = is_active;
+    /// Starts an execution. It has releases only if it gets a source of random numbers.
+    pub fn begin(&mut self, rng: Option<&mut Rng>) {
+        self.is_active = rng.is_some();
+        self.fault_percent = rng.map_or(0, |rng| one_of([0, 5, 15, 15], rng));
         self.node = None;
-        self.rest.clear();
-
-        if is_active && let Some(guide) = &mut self.guide {
-            guide.begin();
-        }
+        self.delivery = None;
     }
 
     /// Returns the next choice of a release, unless it is the scheduler's turn.
-    pub fn next(&mut self, execution: &Execution, rng: &mut Rng) -> Option<Choice> {
-        if let Some(choice) = self.rest.pop() {
-            return Some(choice);
+    pub fn next(
+        &mut self,
+        execution: &Execution,
+        reader: &mut Reader,
+        rng: &mut Rng,
+    ) -> Option<Choice> {
+        if !self.is_active || self.delivery.is_some() {
+            return self.delivery.take();
         }
 
-        let node = self
-            .node
-            .take()
-            .filter(|_| self.is_active && rng.percent(LOOK_PERCENT))?;
-
         // A system need not resolve the operands of its choices.
-        let node = NodeId(node.0 % self.candidates.nodes);
-        let inbox = self
-            .links
-            .read(execution.system())
-            .iter()
-            .filter(|link| link.to == node);
-        self.candidates.inbox.clear();
-        self.candidates.inbox.extend(inbox.cloned());
+        let node = NodeId(self.node.take()?.0 % execution.nodes());
+
+        if !self.faults.is_empty() && rng.percent(self.fault_percent) {
+            return Some(Choice::Fault(Fault {
+                node: NodeRef::to(node),
+                number: rng.within(1, Choice::MAX_COUNT.into()) as i16,
+                ..self.faults[rng.below(self.faults.len())]
+            }));
+        }
+        if !rng.percent(LOOK_PERCENT) {
+            return None;
+        }
+
+        let links = self.links.read(execution.system());
+        let candidates = Candidates {
+            node,
+            nodes: execution.nodes().into(),
+            inbox: links.iter().filter(|link| link.to == node).collect(),
+            can_reorder: self.can_reorder,
+            can_redeliver: execution.can_redeliver && execution.nodes() > 1,
+        };
 
         let candidate = match &mut self.guide {
-            Some(guide) => guide.pick(node, execution.model_state()?, &self.candidates, rng)?,
-            None if rng.percent(RELEASE_PERCENT) => self.candidates.draw(node, rng)?,
+            Some(guide) => guide.pick(&candidates, reader, execution.model_state()?, rng)?,
+            None if rng.percent(RELEASE_PERCENT) => candidates.draw(rng)?,
             None => return None,
         };
-        Some(self.release(candidate, node, rng))
-    }
 
-    /// Returns the first choice that releases a candidate, and keeps the others.
-    fn release(&mut self, candidate: Candidate, node: NodeId, rng: &mut Rng) -> Choice {
-        match candidate {
-            Candidate::InFlight { from, depth, .. } => {
-                let link = LinkRef::between(from, node);
-                let delivery = Choice::Deliver { link, count: 1 };
-                if depth == 0 {
-                    return delivery;
-                }
-
-                self.rest.push(delivery);
-                Choice::Reorder { link, depth }
-            }
-            Candidate::Past { from, age } => Choice::Redeliver {
-                link: LinkRef::between(from, node),
-                age,
-            },
-            Candidate::Local(mut choice) => {
-                *choice.node_mut().expect("a local choice has a node") = NodeRef::to(node);
-                if let Choice::Fault(fault) = &mut choice {
-                    fault.number = rng.within(1, Choice::MAX_COUNT.into()) as i16;
-                }
-                choice
+        let link = LinkRef::between(candidate.from, node);
+        let delivery = Choice::Deliver { link, count: 1 };
+        match candidate.position {
+            Position::Past { age } => Some(Choice::Redeliver { link, age }),
+            Position::InFlight { depth: 0, .. } => Some(delivery),
+            Position::InFlight { depth, .. } => {
+                self.delivery = Some(delivery);
+                Some(Choice::Reorder { link, depth })
             }
         }
     }
@@ -219,17 +196,5 @@ impl Observer for Releases {
             | Choice::Restart { node } => Some(NodeId(node.0)),
             _ => None,
         };
-
-        if let Some(guide) = &mut self.guide {
-            guide.is_redelivering = matches!(choice, Choice::Redeliver { .. });
-        }
-    }
-
-    fn movement(&mut self, movement: &Movement) {
-        if self.is_active
-            && let Some(guide) = &mut self.guide
-        {
-            guide.movement(movement);
-        }
     }
 }

@@ -68,7 +68,7 @@ pub struct CommandLine {
     pub artifacts: Artifacts,
     /// The directories that the run writes to, or `None` if nothing is fuzzed.
     pub directories: Option<Directories>,
-    /// The mutator's dictionary.
+    /// The search's dictionary.
     pub dictionary: Option<PathBuf>,
     /// The text file that supplied the options, when rerunning a single input.
     pub options_file: Option<OptionsFile>,

@@ -1,0 +1,124 @@
+//! Reads the spec state and the messages of an execution, and describes each node by hashes.
+//!
+//! For example, a Raft leader has a pending read, and another leader has committed an entry since. One of the
+//! leader's *relations* is then `commitIndex[i] < Len(committed)`, and one of the hundred messages that it was sent
+//! has this *signature*:
+//!
+//! ```text
+//! m.mtype = "HeartbeatResponse"    m.mterm = currentTerm[i]    m.mcontext = Head(reads[i]).id
+//! ```
+//!
+//! A signature compares a message with its receiver, and is the same for most other messages of its type.
+
+use modelfuzz_core::node::NodeId;
+use modelfuzz_tla::types::Types;
+
+use super::Magnitude;
+use super::relations::Group;
+use super::scalar::Units;
+use super::state::StateReader;
+use super::traffic::{Message, Traffic};
+use crate::model::Model;
+use crate::observer::ModelState;
+
+/// What the features and the releases know about the current execution.
+#[derive(Debug)]
+pub struct Reader {
+    pub(super) units: Units,
+    /// The reader of spec states. Without one, events and messages stand in for the state.
+    pub(super) state: Option<StateReader>,
+    pub traffic: Traffic,
+    /// The scalars of each node, and those that belong to no node.
+    nodes: Vec<Group>,
+    global: Group,
+}
+
+impl Reader {
+    pub(super) fn new(model: Option<&Model>, nodes: u8) -> Reader {
+        let mut reader = Reader {
+            units: Units::default(),
+            state: None,
+            traffic: Traffic::new(nodes),
+            nodes: vec![Group::default(); nodes.into()],
+            global: Group::default(),
+        };
+
+        if let Some(model) = model
+            && let Some(initial) = model.initial_state()
+        {
+            let types = Types::infer(model.spec());
+            reader.state = Some(StateReader::new(model.spec(), &types, initial, nodes));
+            reader.units = Units::new(types);
+        }
+        reader
+    }
+
+    /// Starts an execution.
+    pub(super) fn begin(&mut self) {
+        self.units.begin();
+        self.traffic.clear();
+        if let Some(state) = &mut self.state {
+            state.begin();
+        }
+    }
+
+    pub fn nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
+        (0..self.nodes.len() as u8).map(NodeId)
+    }
+
+    /// Reads the current state, which the other methods then describe. It is faster to read `only` what one node's
+    /// relations and signatures need.
+    pub fn read(&mut self, state: Option<ModelState<'_>>, only: Option<NodeId>) {
+        self.global.clear();
+        for group in &mut self.nodes {
+            group.clear();
+        }
+
+        if let (Some(reader), Some(state)) = (&mut self.state, state) {
+            reader.read(state, &mut self.units);
+
+            for scalar in reader.scalars(None) {
+                let is_needed = only.is_none() || scalar.node == only;
+                match scalar.node.and_then(|id| self.nodes.get_mut(id.index())) {
+                    Some(group) if is_needed => group.add(scalar),
+                    Some(group) => group.add_comparable(scalar),
+                    None => self.global.add(scalar),
+                }
+            }
+            for group in &mut self.nodes {
+                group.add_conflicts(&self.global, state.evaluator());
+            }
+        }
+
+        for (group, remembered) in self.nodes.iter_mut().zip(&self.traffic.remembered) {
+            for scalar in remembered {
+                group.add(scalar);
+            }
+        }
+    }
+
+    /// Returns a node's scalars, or those that belong to no node.
+    pub(super) fn group(&self, node: Option<NodeId>) -> &Group {
+        node.map_or(&self.global, |node| &self.nodes[node.index()])
+    }
+
+    /// Lists the relations among a node's scalars, and between them and the rest of the cluster.
+    pub fn relations(&self, node: NodeId, state: Option<ModelState<'_>>, relations: &mut Vec<u64>) {
+        let group = &self.nodes[node.index()];
+        let evaluator = state.map(ModelState::evaluator);
+
+        relations.clear();
+        group.own_relations(relations);
+        group.cluster_relations(&self.nodes, &self.global, evaluator, relations);
+    }
+
+    /// Returns the signature of a message on a link.
+    pub fn signature(&self, message: &Message, from: NodeId, to: NodeId) -> u64 {
+        self.nodes[to.index()].signature(self.traffic.scalars(message), from)
+    }
+
+    /// Takes the magnitudes that may have changed since the last call.
+    pub fn take_magnitudes(&mut self) -> impl Iterator<Item = Magnitude> {
+        self.state.iter_mut().flat_map(StateReader::take_magnitudes)
+    }
+}
