@@ -11,6 +11,7 @@ from benchmark import (
     build_time,
     canaries,
     changes,
+    continuous,
     depth,
     experiment,
     find,
@@ -255,6 +256,24 @@ def test_canaries_of_the_same_trials_do_not_narrow_the_interval():
     pair = (trials(10, 10), trials(20, 60))
     assert interval([[pair] * 20]) == pytest.approx((2, 12))
     assert interval([[pair]] * 20)[0] > 4
+
+
+def test_hard_bugs_are_selected_by_the_other_search_and_by_both(capsys):
+    pairs = [(trials(10), trials(40)), (trials(40), trials(10)), (trials(1), trials(20))]
+    find.print_comparison("other", [[pair] for pair in pairs])
+
+    output = capsys.readouterr().out
+    assert "the 1 that take that search more than 30 CPU-seconds: 4.00" in output
+    assert "the 2 that take one of the searches more than 30 CPU-seconds: 1.00" in output
+
+
+def test_a_continuous_trial_counts_each_listed_canary_once(capsys):
+    reached = [["stale_vote", "unlisted"], ["figure_8"], ["stale_vote"]]
+    trial = [continuous.Round(names, 0, 1000, 5, 300) for names in reached]
+    continuous.print_results({"default": [trial, trial[::-1]]}, 300)
+
+    rows = [line.split(" | ")[1:3] for line in capsys.readouterr().out.splitlines()[2:5]]
+    assert rows == [["5", "1, 1"], ["10", "2, 2"], ["15", "2, 2"]]
 
 
 def test_one_trial_times_each_canary(tmp_path, capsys):

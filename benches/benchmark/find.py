@@ -15,6 +15,7 @@ import re
 import subprocess
 import sys
 import tempfile
+from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 
@@ -33,7 +34,7 @@ FAILURES = DIRECTORY / "failures"
 # A bug is shallow if both searches find it within this many CPU-seconds.
 SHALLOW_SECONDS = 10
 
-# A bug is hard if one of the searches takes more CPU-seconds than this.
+# A bug is hard if a search takes more CPU-seconds than this.
 HARD_SECONDS = 30
 
 
@@ -212,15 +213,19 @@ def first_failure(trials: list[Result]) -> str:
 def print_comparison(name: str, blocks: list[Block]) -> None:
     print(f"\nSpeedup over {show(name)}: {describe_speedup(blocks)}.")
 
-    # Selecting by the other search's time alone would pick the bugs on which it was unlucky.
-    def is_hard(pair: Pair) -> bool:
-        is_found = any(trial.is_found for trials in pair for trial in trials)
-        return is_found and max(map(time_per_find, pair)) > HARD_SECONDS
+    def print_hard(searches: str, seconds: Callable[[Pair], float]) -> None:
+        def is_hard(pair: Pair) -> bool:
+            is_found = any(trial.is_found for trials in pair for trial in trials)
+            return is_found and seconds(pair) > HARD_SECONDS
 
-    hard = [list(filter(is_hard, block)) for block in blocks]
-    if count := sum(map(len, hard)):
-        which = f"the {count} that take one of the searches more than {HARD_SECONDS} CPU-seconds"
-        print(f"On {which}: {describe_speedup(hard)}.")
+        hard = [list(filter(is_hard, block)) for block in blocks]
+        if count := sum(map(len, hard)):
+            which = f"the {count} that take {searches} more than {HARD_SECONDS} CPU-seconds"
+            print(f"On {which}: {describe_speedup(hard)}.")
+
+    # The first selection favours the default, as it picks bugs on which the other search was unlucky.
+    print_hard("that search", lambda pair: time_per_find(pair[1]))
+    print_hard("one of the searches", lambda pair: max(map(time_per_find, pair)))
 
     # For a shallow bug, a ratio exaggerates a difference that no user would notice.
     losses = []

@@ -38,9 +38,10 @@ pub struct Link {
 }
 
 impl Link {
+    /// Returns the message with this number, wherever it is.
     pub fn find(&self, number: u64) -> Option<&Message> {
-        let mut newest_first = self.in_flight.iter().chain(self.past.iter().rev());
-        newest_first.find(|message| message.number == number)
+        let mut messages = self.in_flight.iter().chain(self.past.iter().rev());
+        messages.find(|message| message.number == number)
     }
 
     /// Returns the message that [`Choice::Redeliver`] would copy.
