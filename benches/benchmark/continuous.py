@@ -27,8 +27,8 @@ from .trial import SEED_STEP
 
 TARGET_DIRECTORY = DIRECTORY / "continuous"
 
-# The last line of a run, with `--verbose`.
-TOTALS = re.compile(r"modelfuzz: (\d+) executions.*; (\d+) % of the schedules began with libFuzzer")
+# The last line of a run, with `--verbose`. A run that only loads its corpus has no percentage.
+TOTALS = re.compile(r"modelfuzz: (\d+) executions, .* \d+ s(?:; (\d+) % of the schedules)?")
 
 # The exit codes of a run that passes, or has found one of the real bugs of raft-rs.
 VERDICTS = (0, 1)
@@ -132,7 +132,7 @@ def run_trial(search: Search, seed: int, args: argparse.Namespace, environment: 
                 )
 
             reached = sorted(set(canaries.REACHED.findall(output)))
-            executions, percent = map(int, totals.groups())
+            executions, percent = map(int, totals.groups(default="0"))
             rounds.append(Round(reached, inputs, executions, percent, pruning_seconds + seconds))
             print(f"{search.label}, seed {seed}: {executions} executions", file=sys.stderr)
 
