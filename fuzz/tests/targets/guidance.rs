@@ -51,13 +51,18 @@ fn a_pruned_corpus_carries_the_progress_towards_a_deep_bug() {
 fn committed_terms(view: &str, seed: u32) -> u64 {
     let directory = Directory::new();
     directory.create("corpus");
+
+    // With the default length, both searches come close to the most terms that fit into a schedule.
+    let length = "--max-choices=1200";
     directory.micro_raft(
-        &format!("--view={view} -runs=2000 -seed={seed} corpus"),
+        &format!("--view={view} {length} -runs=800 -seed={seed} corpus"),
         SUCCESS,
     );
 
     let coverage = "coverage --view=CommittedTerms --coverage=none --format=json corpus";
-    let report = directory.micro_raft(coverage, SUCCESS).stdout;
+    let report = directory
+        .micro_raft(&format!("{coverage} {length}"), SUCCESS)
+        .stdout;
     let report: serde_json::Value = serde_json::from_str(&report).unwrap();
     report["states"]["distinct"].as_u64().unwrap()
 }
