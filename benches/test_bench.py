@@ -276,6 +276,15 @@ def test_a_continuous_trial_counts_each_listed_canary_once(capsys):
     assert rows == [["5", "1, 1"], ["10", "2, 2"], ["15", "2, 2"]]
 
 
+def test_a_continuous_round_must_run_for_all_its_time():
+    totals = "modelfuzz: 845 executions, 11608 features, {} s; 7 % of the schedules began"
+    assert continuous.read_totals(totals.format(301), 300) == (845, 7)
+
+    for output in [totals.format(16), "error: the build failed"]:
+        with pytest.raises(Error, match="ended before its 300 seconds"):
+            continuous.read_totals(output, 300)
+
+
 def test_one_trial_times_each_canary(tmp_path, capsys):
     script = """
         [ "$1" = -runs=0 ] && exit

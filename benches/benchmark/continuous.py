@@ -28,7 +28,7 @@ from .trial import SEED_STEP
 TARGET_DIRECTORY = DIRECTORY / "continuous"
 
 # The last line of a run, with `--verbose`. A run that only loads its corpus has no percentage.
-TOTALS = re.compile(r"modelfuzz: (\d+) executions, .* \d+ s(?:; (\d+) % of the schedules)?")
+TOTALS = re.compile(r"modelfuzz: (\d+) executions, .* (\d+) s(?:; (\d+) % of the schedules)?")
 
 # The exit codes of a run that passes, or has found one of the real bugs of raft-rs.
 VERDICTS = (0, 1)
@@ -126,17 +126,27 @@ def run_trial(search: Search, seed: int, args: argparse.Namespace, environment: 
             flags += [f"-artifact_prefix={name}/", "--keep-going", "--verbose", *options]
             output, seconds = timed(cargo_fuzz("run", corpus, "--", *flags), environment)
 
-            if not (totals := TOTALS.search(output)):
-                raise Error(
-                    f"a round of the search '{search.label}' did not finish\n{output[-4000:]}"
-                )
-
+            executions, percent = read_totals(output, args.seconds)
             reached = sorted(set(canaries.REACHED.findall(output)))
-            executions, percent = map(int, totals.groups(default="0"))
             rounds.append(Round(reached, inputs, executions, percent, pruning_seconds + seconds))
             print(f"{search.label}, seed {seed}: {executions} executions", file=sys.stderr)
 
     return list(map(vars, rounds))
+
+
+def read_totals(output: str, seconds: int) -> tuple[int, int]:
+    """Returns a round's executions and libFuzzer's share of them, if it ran for all its time.
+
+    The exit code cannot tell: cargo-fuzz returns 1 for an error as well as for a bug.
+    """
+    if totals := TOTALS.search(output):
+        executions, elapsed, percent = map(int, totals.groups(default="0"))
+
+        # libFuzzer's clock starts a moment before ours.
+        if elapsed + 1 >= seconds:
+            return executions, percent
+
+    raise Error(f"a round ended before its {seconds} seconds had passed\n{output[-4000:]}")
 
 
 def timed(command: list, environment: dict) -> tuple[str, float]:
