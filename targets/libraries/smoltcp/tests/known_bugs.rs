@@ -21,3 +21,14 @@ fn the_two_stalls_have_different_signatures() {
         );
     }
 }
+
+#[test]
+fn the_spec_rejects_a_fin_that_follows_missing_data() {
+    let target = simulation();
+    let schedule = recorded_schedule(&target, "fin_beyond_window.txt");
+
+    assert_eq!(
+        failure(&target, &schedule, &options(&target, &[])).as_deref(),
+        Some("conformance: RecvFin needs m.seq + m.len = rcvd[i] + 1")
+    );
+}

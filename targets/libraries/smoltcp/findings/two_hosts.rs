@@ -1,10 +1,10 @@
-//! Reproduces the stalls in FINDINGS.md with smoltcp alone. Each test has a control with one duplicate fewer.
+//! Reproduces the bugs in FINDINGS.md with smoltcp alone. Each test has a control with one duplicate fewer.
 
 #[path = "../src/wire.rs"]
 mod wire;
 
 use smoltcp::iface::{Config, Interface, SocketHandle, SocketSet};
-use smoltcp::socket::tcp::{Socket, SocketBuffer, State};
+use smoltcp::socket::tcp::{RecvError, Socket, SocketBuffer, State};
 use smoltcp::time::{Duration, Instant};
 use smoltcp::wire::{HardwareAddress, IpAddress, IpCidr};
 
@@ -158,4 +158,33 @@ fn data_beyond_a_closing_window_is_never_retransmitted() {
 
     assert_eq!(missing_bytes(2), 0);
     assert_eq!(missing_bytes(3), 1);
+}
+
+#[test]
+fn a_fin_beyond_the_window_truncates_the_stream() {
+    let bytes_before_end = |copies| {
+        let faults = [
+            (CLIENT, Write(3)),
+            (SERVER, Deliver),
+            (SERVER, Wait(20)),
+            (CLIENT, Duplicate(copies)),
+            (CLIENT, Deliver),
+            (CLIENT, Write(8)),
+            (SERVER, Drop),
+            (CLIENT, Close),
+        ];
+        let acknowledgements = [(CLIENT, Deliver); 3];
+
+        let [client, mut server] =
+            run(&[&faults[..], &acknowledgements, &[(SERVER, Deliver)]].concat());
+        assert_eq!(client.written, 11);
+
+        // This is how the application learns of a graceful close.
+        let end = server.socket().recv_slice(&mut [0; 8]);
+        assert_eq!(end, Err(RecvError::Finished));
+        server.read
+    };
+
+    assert_eq!(bytes_before_end(2), 11);
+    assert_eq!(bytes_before_end(3), 8);
 }
