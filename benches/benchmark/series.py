@@ -2,7 +2,7 @@
 
   bench.py series --list
   bench.py series
-  bench.py series guidance known-library-bugs
+  bench.py series late-messages known-library-bugs
 
 Run it again to resume. A part is done once its result file names the current commit and command.
 Commits that change only documents, results or the plan do not count. Needs micromamba, and
