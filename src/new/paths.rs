@@ -18,7 +18,9 @@ pub fn real(path: &Path) -> PathBuf {
     } else {
         directory.push(last);
     }
-    directory
+
+    // After `missing/..`, the path can exist again, and be a symlink.
+    fs::canonicalize(&directory).unwrap_or(directory)
 }
 
 /// Returns the path from a directory to a file, with slashes on every system. Both arguments are

@@ -1,5 +1,6 @@
 //! Translates the services of a Compose file into the roles of a cluster file.
 
+mod directory;
 mod interpolation;
 mod mounts;
 mod names;
@@ -10,7 +11,7 @@ mod values;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use modelfuzz_core::node::MAX_NODES;
 use modelfuzz_report::quoted;
@@ -21,7 +22,7 @@ use serde_json::Value as Json;
 use toml_edit::Key;
 
 use super::yaml;
-use crate::new::paths;
+use directory::ProjectDirectory;
 use interpolation::Variables;
 use names::role_name;
 use service::{Condition, Omission, Service};
@@ -55,14 +56,13 @@ pub(super) struct Untranslated {
 /// A Compose file whose variables have been expanded.
 struct Project {
     document: Json,
-    /// The real path of its directory.
-    base: PathBuf,
+    base: ProjectDirectory,
 }
 
 impl Project {
     fn name(&self) -> String {
         let name = self.document["name"].as_str().map(str::to_owned);
-        name.unwrap_or_else(|| modelfuzz_runner::name(&self.base).to_lowercase())
+        name.unwrap_or_else(|| modelfuzz_runner::name(self.base.path()).to_lowercase())
     }
 }
 
@@ -76,7 +76,7 @@ pub(super) fn read(path: &Path, directory: &Path) -> Result<Translation, String>
     let text = fs::read_to_string(path).map_err(|error| in_file(error.to_string()))?;
     let mut document = yaml::parse(&text).map_err(in_file)?;
 
-    let base = paths::real(&modelfuzz_runner::directory(path));
+    let base = ProjectDirectory::new(&modelfuzz_runner::directory(path));
     let mut variables = read_variables(&base);
     variables.expand_all(&mut document);
 
@@ -93,7 +93,7 @@ pub(super) fn read(path: &Path, directory: &Path) -> Result<Translation, String>
     }
 
     untranslated.extend(omissions(&services));
-    untranslated.extend(mounts::shared_volumes(&services, &project.base));
+    untranslated.extend(mounts::shared_volumes(&services, project.base.path()));
     for name in variables.missing {
         untranslated.push(Untranslated {
             text: format!("`${name}` has no default and is not in `.env`, so it is empty"),
@@ -107,15 +107,14 @@ pub(super) fn read(path: &Path, directory: &Path) -> Result<Translation, String>
     })
 }
 
-fn read_variables(base: &Path) -> Variables {
+fn read_variables(base: &ProjectDirectory) -> Variables {
     let mut variables = Variables::default();
     variables
         .values
-        .insert("PWD".to_owned(), base.display().to_string());
+        .insert("PWD".to_owned(), base.path().display().to_string());
 
-    let path = base.join(".env");
-    if path.is_file()
-        && mounts::stays_within(&path, base)
+    if let Some(path) = base.resolve(".env")
+        && path.is_file()
         && let Ok(text) = fs::read_to_string(path)
     {
         let values = variables.parse_env_file(&text);
@@ -193,6 +192,17 @@ fn read_services(
 
 /// Returns the path of each service's image, relative to the cluster file.
 fn find_images(services: &[Service], directory: &Path) -> Result<Vec<String>, String> {
+    // The user usually runs the command in the project, which can therefore supply the images.
+    let directory = ProjectDirectory::new(directory);
+    let resolve = |path: &str| {
+        directory.resolve_image(path).ok_or_else(|| {
+            format!(
+                "{path} leads outside the project through a symlink, which could expose your files\n\
+                 help: replace the link with the image itself"
+            )
+        })
+    };
+
     let mut paths = Vec::new();
     let mut commands = BTreeSet::new();
 
@@ -203,9 +213,9 @@ fn find_images(services: &[Service], directory: &Path) -> Result<Vec<String>, St
         let layout = format!("{IMAGES}/{file}");
         let archive = format!("{layout}.tar");
 
-        if directory.join(&layout).is_dir() {
+        if resolve(&layout)?.is_dir() {
             paths.push(layout);
-        } else if directory.join(&archive).is_file() {
+        } else if resolve(&archive)?.is_file() {
             paths.push(archive);
         } else {
             // Without a tag, Docker would save all versions.

@@ -8,7 +8,6 @@ use serde_json::Value as Json;
 use super::service::Service;
 use super::values::scalar;
 use super::{Project, Untranslated};
-use crate::new::paths;
 
 /// The host files that only set the time zone.
 const TIME_ZONE: [&str; 2] = ["/etc/localtime", "/etc/timezone"];
@@ -86,8 +85,11 @@ impl Service {
         };
         let target = Path::new(directory).join(value["target"].as_str().unwrap_or(&name));
 
+        // `add_bind_mount` explains a file that is outside the project.
+        let is_missing = |file| project.base.resolve(file).is_some_and(|it| !it.exists());
+
         match project.document[key][&name]["file"].as_str() {
-            Some(file) if project.base.join(file).exists() => {
+            Some(file) if !is_missing(file) => {
                 self.add_bind_mount(file, target.display().to_string(), false, project);
             }
             _ => self.refuse(
@@ -106,18 +108,19 @@ impl Service {
         project: &Project,
     ) {
         let key = format!("volumes.{source}");
-        let path = paths::real(&project.base.join(source));
-
         if TIME_ZONE.contains(&source) {
             return self.ignore(&key, "servers use UTC, unless `TZ` is set");
         }
 
-        if source.starts_with('~') || !stays_within(&path, &project.base) {
-            self.refuse(
+        let path = project.base.resolve(source);
+        let Some(path) = path.filter(|_| !source.starts_with('~')) else {
+            return self.refuse(
                 &key,
                 "the source, or a link in it, leads outside the project; add it to `files` yourself",
             );
-        } else if !path.exists() {
+        };
+
+        if !path.exists() {
             // Docker creates a missing source as an empty directory.
             self.volumes.push(target);
         } else if is_in_memory(&target) {
@@ -177,26 +180,4 @@ pub(super) fn shared_volumes(services: &[Service], base: &Path) -> Vec<Untransla
         });
     }
     shared
-}
-
-/// Returns whether a path is in the project, with everything that links in it lead to.
-pub(super) fn stays_within(path: &Path, base: &Path) -> bool {
-    let mut seen = BTreeSet::new();
-    let mut open = vec![path.to_owned()];
-
-    while let Some(path) = open.pop().map(|path| paths::real(&path)) {
-        if !path.starts_with(base) {
-            return false;
-        }
-        if seen.insert(path.clone()) {
-            open.extend(
-                path.read_dir()
-                    .into_iter()
-                    .flatten()
-                    .flatten()
-                    .map(|it| it.path()),
-            );
-        }
-    }
-    true
 }

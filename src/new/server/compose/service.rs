@@ -8,7 +8,7 @@ use serde_json::Value as Json;
 
 use super::Project;
 use super::interpolation::Variables;
-use super::mounts::{Source, stays_within};
+use super::mounts::Source;
 use super::values::{entries, items, port, scalar, words};
 
 /// A service, which becomes a role.
@@ -262,14 +262,14 @@ impl Service {
         variables: &mut Variables,
     ) -> Result<(), String> {
         for file in items(value) {
-            let path = project.base.join(scalar(file.get("path").unwrap_or(file))?);
-            if !stays_within(&path, &project.base) {
+            let name = scalar(file.get("path").unwrap_or(file))?;
+            let Some(path) = project.base.resolve(&name) else {
                 self.refuse(
-                    &format!("env_file.{}", path.display()),
+                    &format!("env_file.{name}"),
                     "the path is outside the project",
                 );
                 continue;
-            }
+            };
 
             // Reading a FIFO would never end.
             if path.exists() && !path.is_file() {

@@ -1,4 +1,5 @@
 use super::*;
+use crate::new::paths;
 
 fn translate(text: &str) -> Result<Translation, String> {
     let directory = tempfile::tempdir().unwrap();
@@ -31,9 +32,11 @@ fn a_compose_file_cannot_reach_files_outside_its_project() {
     }
 
     let path = project.join("compose.yaml");
-    let service = "image: app, command: $KEY, env_file: [../secret, conf/link], \
-                       volumes: ['../secret:/a', './conf:/b']";
-    fs::write(&path, format!("services: {{a: {{{service}}}}}")).unwrap();
+    let service = "image: app, command: $KEY, configs: [c], \
+                   env_file: [../secret, conf/link, missing/../conf/link], \
+                   volumes: ['../secret:/a', './conf:/b', './missing/../.env:/c']";
+    let configs = "configs: {c: {file: conf/link}}";
+    fs::write(&path, format!("{configs}\nservices: {{a: {{{service}}}}}")).unwrap();
 
     let text = read(&path, &project).unwrap().containers.text();
     assert!(
@@ -41,6 +44,41 @@ fn a_compose_file_cannot_reach_files_outside_its_project() {
         "{text}"
     );
     assert!(translate("services: {a: {image: ..}}").is_err());
+}
+
+#[test]
+fn an_image_cannot_be_a_link_out_of_the_project() {
+    let translate_with = |link: &str, target: &str| {
+        let outside = tempfile::tempdir().unwrap();
+        let project = paths::real(outside.path()).join("project");
+        for directory in ["app", "project/root"] {
+            fs::create_dir_all(outside.path().join(directory)).unwrap();
+        }
+        fs::write(outside.path().join("app.tar"), "").unwrap();
+
+        // Real root directories are full of absolute links.
+        std::os::unix::fs::symlink("/etc", project.join("root/etc")).unwrap();
+
+        let link = project.join(link);
+        fs::create_dir_all(link.parent().unwrap()).unwrap();
+        std::os::unix::fs::symlink(target, link).unwrap();
+
+        let path = project.join("compose.yaml");
+        fs::write(&path, "services: {a: {image: app}}").unwrap();
+        read(&path, &project)
+    };
+
+    for (link, target) in [
+        ("images/app", "/"),
+        ("images/app", "../../app"),
+        ("images/app", "../root/etc"),
+        ("images/app.tar", "../../app.tar"),
+        ("images", ".."),
+    ] {
+        let error = translate_with(link, target).unwrap_err();
+        assert!(error.contains("leads outside"), "{link} {target}: {error}");
+    }
+    translate_with("images/app", "../root").unwrap();
 }
 
 #[test]
