@@ -151,8 +151,14 @@ fn operation<'a>(schemas: &mut Schemas<'a>, endpoint: &Endpoint<'a>) -> Result<O
     }
 
     let method = endpoint.method.to_uppercase();
-    let path = path(schemas, endpoint, &parameters)?;
+    let mut url = path(schemas, endpoint, &parameters)?;
     let query = query(schemas, &parameters)?;
+    if !query.is_empty() {
+        // Some documents put a part of the query in the path, as in `/keys?list`.
+        let has_query = template(endpoint).contains('?');
+        url.push(if has_query { '&' } else { '?' });
+        url += &query;
+    }
     let body = body(schemas, endpoint, &parameters)?;
 
     let mut headers = headers::required(schemas, &parameters)?;
@@ -166,7 +172,7 @@ fn operation<'a>(schemas: &mut Schemas<'a>, endpoint: &Endpoint<'a>) -> Result<O
 
     Ok(Operation {
         name: endpoint.name.clone(),
-        request: format!("{method} {path}{query} {}", body.grammar),
+        request: format!("{method} {url} {}", body.grammar),
         headers,
         group: Some(endpoint.group.clone()),
         is_read: !is_stream && reads::is_http_read(endpoint.method, endpoint.path, &endpoint.name),
@@ -182,9 +188,6 @@ fn query<'a>(schemas: &mut Schemas<'a>, parameters: &[&'a Json]) -> Result<Strin
         let value = schemas.value_of(parameter, name, Place::Url)?;
         let pair = format!("{}={value}&", percent_encoded(name));
 
-        if query.is_empty() {
-            query.push('?');
-        }
         query += &if parameter["required"] == true {
             pair
         } else {
@@ -284,8 +287,23 @@ fn base_path(owner: &Json) -> Option<String> {
     Some(encoded(path.trim_end_matches('/')))
 }
 
-fn encoded(path: &str) -> String {
-    Vec::from_iter(path.split('/').map(percent_encoded)).join("/")
+/// Percent-encodes a part of a URL, except for the characters that give it its structure.
+fn encoded(url: &str) -> String {
+    let mut encoded = String::new();
+    for c in url.chars() {
+        if "/?=&".contains(c) {
+            encoded.push(c);
+        } else {
+            encoded += &percent_encoded(&c.to_string());
+        }
+    }
+    encoded
+}
+
+/// Returns an endpoint's path without its fragment, which only keeps two operations apart.
+fn template<'a>(endpoint: &Endpoint<'a>) -> &'a str {
+    let parts = endpoint.path.split_once('#');
+    parts.map_or(endpoint.path, |(template, _)| template)
 }
 
 /// Converts a path such as `/users/{id}`, and prefixes the path of its base URL.
@@ -294,8 +312,7 @@ fn path<'a>(
     endpoint: &Endpoint<'a>,
     parameters: &[&'a Json],
 ) -> Result<String, String> {
-    // A fragment only keeps two operations with the same path apart.
-    let template = endpoint.path.split('#').next().unwrap_or_default();
+    let template = template(endpoint);
     if !template.starts_with('/') {
         return Err("its path does not start with a slash".to_owned());
     }

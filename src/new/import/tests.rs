@@ -388,6 +388,27 @@ fn a_path_starts_with_the_nearest_base_url() {
 }
 
 #[test]
+fn a_path_may_include_a_query() {
+    let servers = "servers: [{url: 'http://h/{version}', variables: {version: {default: v1}}}]";
+    let query = "parameters: [{in: query, name: q, required: true, schema: {const: 1}}]";
+    let id = "parameters: [{in: path, name: id, schema: {const: a&b}}]";
+
+    for (path, fields, expected) in [
+        ("/keys?list", "", "GET /v1/keys?list"),
+        ("/keys?list#2", query, "GET /v1/keys?list&q=1&"),
+        ("/keys#a?b", query, "GET /v1/keys?q=1&"),
+        ("/keys?id={id}&a b=1", id, "GET /v1/keys?id=a%26b&a%20b=1"),
+    ] {
+        let paths = format!("paths: {{'{path}': {{get: {{operationId: list, {fields}}}}}}}");
+        let imported = openapi::import(&format!("openapi: 3.0.0\n{servers}\n{paths}")).unwrap();
+
+        let line = definition(&imported, "list").replace("{var.base_path}", "/v1");
+        assert!(imported.text.contains(r#"base_path = "/v1""#));
+        assert!(line.contains(expected), "{line}");
+    }
+}
+
+#[test]
 fn a_gateway_request_usually_has_its_key_and_may_open_a_stream() {
     let imported = import_post(
         "parameters: [{in: body, schema: {properties: {key: {const: 1}, limit: {const: 2}}}}], \
