@@ -135,14 +135,14 @@ fn missing_evidence(
     then: Option<&ReproFile>,
     runner: &mut Runner<'_>,
 ) -> Result<Option<String>, CommandError> {
-    let is_cut_off = then.is_some_and(|then| {
-        input.schedule.0.len() < then.schedule.0.len() || input.disabled.is_some()
-    });
+    // A text file means all its choices, whereas a fuzz run also ignores the end of a long input.
+    let written = input.text_file().map_or(0, |file| file.schedule.0.len());
+    let is_cut_off = input.schedule.0.len() < written || then.is_some() && input.disabled.is_some();
 
     let is_artifact = is_unrecorded_artifact(input.path.as_ref(), input.text_file().is_some());
 
     Ok(if is_cut_off {
-        Some("unknown: the options keep a part of the recorded schedule from running\n".to_owned())
+        Some("unknown: the options keep a part of the schedule from running\n".to_owned())
     } else if then.is_some() {
         Some(Unrecorded::Finding.explanation())
     } else if input.has_outdated_recording {

@@ -239,6 +239,17 @@ fn options_that_hide_a_failure_do_not_fix_it() {
 }
 
 #[test]
+fn a_written_schedule_passes_only_if_all_its_choices_run() {
+    let directory = Directory::new();
+    let file = directory.file("long.txt", "heal\n".repeat(3).as_bytes());
+
+    for (limit, expected) in [(3, Exit::Success), (2, Exit::Unknown)] {
+        let (_, err, exit) = run_line(&format!("replay {file} --max-choices={limit}"));
+        assert_eq!(exit, expected, "{err}");
+    }
+}
+
+#[test]
 fn replay_and_minimize_use_a_variation_that_exceeds_the_choice_limit() {
     // An earlier version failed after only two writes.
     let schedule = Schedule::from_bytes(&writes(2), 2);
