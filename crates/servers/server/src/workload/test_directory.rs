@@ -113,19 +113,30 @@ impl TestDirectory {
                 .map_err(|error| unreadable(&path, &error))?;
         }
 
-        let mut mount = MOUNT.to_owned();
         reader.add_template(&path)?;
-        if let Some(first) = reader.commands.first() {
-            mount += &format!("/{}", first.template);
-        } else {
-            for child in reader.children(&path)? {
-                if reader.metadata(&child).is_ok_and(|it| it.is_dir()) {
-                    reader.add_template(&child)?;
-                }
+        let own_commands = reader.commands.len();
+        for child in reader.children(&path)? {
+            if reader.metadata(&child).is_ok_and(|it| it.is_dir()) {
+                reader.add_template(&child)?;
             }
         }
 
         let mut commands = reader.commands;
+        let mut mount = MOUNT.to_owned();
+        if own_commands > 0 {
+            if let Some(nested) = commands.get(own_commands) {
+                return Err(format!(
+                    "{} has both the command {} and the template {}\n\
+                     help: move the command into a template, or start the name of a directory \
+                     that is not a template with `helper_`",
+                    path.display(),
+                    commands[0].file,
+                    nested.template
+                ));
+            }
+            mount += &format!("/{}", commands[0].template);
+        }
+
         if !commands
             .iter()
             .any(|command| command.role.is_driver() || command.role == Role::Anytime)

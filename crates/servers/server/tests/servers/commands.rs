@@ -170,6 +170,13 @@ fn an_unusable_test_directory_is_an_error() {
     setup.write("v1/main/parallel_driver_a", "");
     assert_contains(&setup.start_error(), "parallel_driver_a is not executable");
 
+    // The stray command would make `v1` the only template.
+    let setup = with_tests(&[("anytime_a", ""), ("main/parallel_driver_a", "exit 1")]);
+    assert_contains(
+        &setup.start_error(),
+        "both the command anytime_a and the template main",
+    );
+
     let setup = with_tests(&[("main/first_a", "exit 1"), ("main/parallel_driver_a", "")]);
     assert_contains(&setup.start_error(), "first_a exited with code 1");
 }
