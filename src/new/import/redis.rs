@@ -60,7 +60,11 @@ const SKIPPED_GROUPS: [(&str, &str); 4] = [
 ];
 
 /// The commands that are skipped in other groups.
-const SKIPPED_COMMANDS: [(&str, &str); 3] = [
+const SKIPPED_COMMANDS: [(&str, &str); 4] = [
+    (
+        "zremrangebylex",
+        "its effect is unspecified if the scores differ",
+    ),
     (
         "migrate restore restore-asking",
         "it needs another server or a serialised value",
@@ -220,7 +224,9 @@ fn add_command(
         name: workload.reserve_name(name),
         request: format!("{words}{arguments}"),
         group: (!is_maintenance).then(|| command.text("group")),
-        is_read: has_flag("readonly") && !has_flag("nondeterministic_output"),
+        is_read: has_flag("readonly")
+            && !has_flag("nondeterministic_output")
+            && !is_lexicographical(name),
         weight: is_maintenance.then_some(if name == "flushall" {
             1
         } else {
@@ -233,6 +239,13 @@ fn add_command(
         workload.sort.push(format!(".{}", operation.name));
     }
     workload.add_operation(operation);
+}
+
+/// Returns whether a command or an option selects a lexicographical range of a sorted set. The result is
+/// unspecified if the scores differ, and depends on the set's encoding.
+fn is_lexicographical(word: &str) -> bool {
+    let word = word.to_lowercase();
+    word.ends_with("bylex") || word == "zlexcount"
 }
 
 fn reason_to_skip(name: &str, group: &str) -> Option<&'static str> {
@@ -255,7 +268,7 @@ fn storage_settings(workload: &mut Workload, settings: Table<'_>) -> String {
             let values = if ["yes", "no"].contains(&&*text(value)) {
                 "yes|no"
             } else {
-                "1|2|128"
+                "0|1|2|128"
             };
             alternatives.push(format!("{} {{({values})}}", word(&name)));
         }
@@ -312,6 +325,7 @@ fn argument(workload: &mut Workload, argument: Table<'_>, count: Option<usize>) 
         ("block", _) => sequence(workload, &argument.arguments(), None),
         ("oneof", _) => {
             let variants = argument.arguments().into_iter();
+            let variants = variants.filter(|it| !is_lexicographical(&it.text("token")));
             let variants = Vec::from_iter(variants.map(|it| self::argument(workload, it, None)));
             format!("{{({})}}", variants.join("|"))
         }
