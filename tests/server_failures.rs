@@ -107,7 +107,10 @@ fn a_campaign_explains_a_failure_before_and_after_minimising_it() {
 
     for (text, is_minimized) in [(settled, false), (original, true)] {
         cluster.write("first_start.toml", &text);
-        cluster.run("campaign server night --merge", 1);
+        cluster.run(
+            "campaign server night --merge",
+            if is_minimized { 1 } else { 5 },
+        );
 
         let page = cluster.read("night/report/bug-1.html");
         assert!(

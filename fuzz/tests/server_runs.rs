@@ -66,7 +66,7 @@ impl Cluster {
             client.definite_errors = 'no quorum'
             {keys}
             [operations]
-            set = 'SET {{value}}'"
+            set = {{ request = 'SET {{value}}', check = false }}"
         );
         self.write("cluster.toml", &text);
     }

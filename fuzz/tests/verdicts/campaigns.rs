@@ -152,3 +152,19 @@ fn evidence_expires_with_a_file_that_only_executions_read() {
         "has changed since",
     );
 }
+
+#[test]
+fn a_merge_does_not_blame_new_code_for_the_failures_of_the_last_round() {
+    let mut project = with_rare_bug(ROUND);
+    project.words = "";
+
+    let output = project.expect(
+        "campaign night --merge --max-choices=4",
+        UNKNOWN,
+        "no longer seen: ",
+    );
+    assert!(
+        output.contains("has changed since the last round"),
+        "{output}"
+    );
+}

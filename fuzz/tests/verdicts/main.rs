@@ -8,6 +8,7 @@
 mod campaigns;
 mod client_programs;
 mod controls;
+mod false_blame;
 #[cfg(feature = "shared_library")]
 mod libraries;
 mod obligations;
@@ -31,9 +32,13 @@ const FOUND: i32 = 77;
 const BASE: &str = "nodes = 1
     server.command = ['{here}/store', '{port}', '{number}', '{var.words}', '{env.WORDS}']
     client = { protocol = 'http', definite_errors = '^409' }
-    check = { stable_calls = [], stable_rounds = 1 }
+    check.stable_rounds = 1
     operations.set = 'POST /set/{key}/{value}'
     operations.get = { request = 'GET /get/{key}', compare = true }";
+
+/// The lines for tests that are about one check, and whose searches are too short for anything else.
+const NARROW: &str = "check.stable_calls = []
+    waivers = { control = 'a test', results = 'a test', 'calls/*' = 'a test' }";
 
 const API: &str = "check.api = 'KeyValue'";
 const RESTART: &str = "check.restart = 'crash keep'";
@@ -65,11 +70,19 @@ impl Project {
         }
     }
 
-    /// Sets up the store with some words, and with further lines for its cluster file.
+    /// Sets up the store with some words, and with further lines for a [narrow](NARROW) cluster file.
     fn store(words: &str, lines: &[&str]) -> Project {
+        let project = Project::with_defaults(words, lines);
+        project.write("narrow.toml", NARROW);
+        project
+    }
+
+    /// Like [`Project::store`], but with the default stable calls and without waivers.
+    fn with_defaults(words: &str, lines: &[&str]) -> Project {
         let project = Project::of(env!("CARGO_BIN_EXE_server"), "--cluster=cluster.toml");
         project.build("");
         project.write("base.toml", &format!("{BASE}\nvariables.words = '{words}'"));
+        project.write("narrow.toml", "");
         project.configure(lines);
         project
     }
@@ -77,7 +90,10 @@ impl Project {
     fn configure(&self, lines: &[&str]) {
         self.write(
             "cluster.toml",
-            &format!("extends = 'base.toml'\n{}", lines.join("\n")),
+            &format!(
+                "extends = ['base.toml', 'narrow.toml']\n{}",
+                lines.join("\n")
+            ),
         );
     }
 
@@ -139,6 +155,12 @@ impl Project {
     fn replay(&self, schedule: &str, code: i32, part: &str) -> String {
         self.write_schedule("schedule.txt", schedule);
         self.expect("replay schedule.txt", code, part)
+    }
+
+    /// Runs a search that is long enough to tell what a setup does not check.
+    #[track_caller]
+    fn full_search(&self, code: i32, part: &str) -> String {
+        self.expect("-seed=1 -runs=25 --max-choices=20", code, part)
     }
 
     /// Runs a short search that starts with this schedule.

@@ -227,3 +227,61 @@ fn an_error_pattern_cannot_hide_missing_data() {
     let project = Project::store("forget not-found", &[API, "client.definite_errors = '^4'"]);
     project.replay(LOST_WRITE, INVALID, "could hide data loss");
 }
+
+#[test]
+fn an_operation_that_never_succeeds_is_a_gap() {
+    let delete = "operations.delete = 'POST /remove/{key}'";
+    for (check, gap) in [(API, "`api/delete`"), (RESTART, "`calls/delete`")] {
+        Project::with_defaults("", &[check, delete]).full_search(UNKNOWN, gap);
+    }
+}
+
+#[test]
+fn results_must_be_checked_unless_the_file_says_otherwise() {
+    let project = Project::with_defaults("forget", &[]);
+    project.full_search(UNKNOWN, "nothing checks the results of `set`");
+
+    project.configure(&[
+        "operations.set = { request = 'POST /set/{key}/{value}', check = false }
+        operations.get = { request = 'GET /get/{key}', check = false }",
+    ]);
+    project.full_search(PASSED, "");
+}
+
+#[test]
+fn every_key_must_be_readable_after_healing() {
+    let project = Project::with_defaults("damage-2", &[API]);
+    project.replay("tick 1", PASSED, "");
+    project.replay("crash n1 keep", FAILED, "a key stays unreadable for get");
+}
+
+#[test]
+fn a_server_without_a_typical_write_or_read_must_still_answer() {
+    let project = Project::with_defaults("wedge", &[]);
+    project.write(
+        "cluster.toml",
+        "server.command = ['{here}/store', '{port}', '1', 'wedge']
+        nodes = 1
+        client.protocol = 'http'
+        check.api = 'One.tla'
+        operations.visit = 'POST /visit'",
+    );
+    project.write(
+        "One.tla",
+        "---- MODULE One ----\nVARIABLE result\nInit == result = 1\nVisit == result' = 1\n====",
+    );
+    project.replay("crash n1 keep", FAILED, "no call of visit succeeds");
+}
+
+#[test]
+fn a_difference_between_replicas_is_found_before_a_call_erases_it() {
+    let project = Project::store("replicate", &[REPLICAS]);
+    let compared = |schedule: &str, equal: &str| {
+        project.write_schedule("schedule.txt", schedule);
+        let event = format!("Compared(equal = {equal})");
+        project.expect("replay schedule.txt --format=verbose", PASSED, &event);
+    };
+
+    compared(&format!("{WRITE}; sleep 10; compare"), "FALSE");
+    compared(&format!("{WRITE}; sleep 3000; compare"), "TRUE");
+}

@@ -21,6 +21,7 @@
 static struct entry { char key[24], value[24]; } table[12];
 static char words[512] = " " WORDS " ";
 static int number, log_file, has_restarted;
+static time_t written;
 
 static int has(const char *word) {
     char padded[64];
@@ -49,7 +50,7 @@ static int handle(const char *request, const char **body) {
     char path[128] = "";
     sscanf(request, "%*s %127s", path);
 
-    if (has("wedge") && has_restarted && number == 3)
+    if (has("wedge") && has_restarted && (number == 3 || !has("replicate")))
         return 503; /* bug */
     if (!strcmp(path, "/health"))
         return 200;
@@ -71,25 +72,42 @@ static int handle(const char *request, const char **body) {
     if (!strcmp(path, "/get/271828") && has("rare") && ++pokes > has("twice"))
         abort();
 
-    if (!strcmp(path, "/compact")) {
+    static char text[64];
+    if (!strcmp(path, "/visit"))
+        return *body = "1", 200;
+    if (!strcmp(path, has("v2") ? "/v2/compact" : "/compact")) {
         if (has("abort"))
             abort(); /* bug */
         if (has("exit"))
-            exit(3); /* bug */
+            dprintf(2, "shutting down\n"), exit(3); /* bug */
         return 200;
     }
     if (sscanf(path, "/set/%23[^/]/%23s", new.key, new.value) == 2) {
-        if (number != 1 || has("read-only"))
+        if (number != 1 || has("read-only") || (has("create-once") && find(new.key)->key[0]))
             return 409;
         if (has("exit-on-set"))
             exit(4); /* bug */
         if (write(log_file, &new, sizeof new) != sizeof new || sync_log())
             return 500;
         *find(new.key) = new;
+        written = time(NULL);
         return 200;
     }
     if (sscanf(path, "/get/%23s", new.key) == 1) {
+        /* Node 2 wins the election after a restart. */
+        if (has("leader-reads") && number != 1 + has_restarted)
+            return 409;
+        if (has("damage-2") && has_restarted && !strcmp(new.key, "key2"))
+            return 500; /* bug */
+
+        if (has("expire") && written && time(NULL) > written + 1)
+            memset(table, 0, sizeof table); /* bug */
+
         *body = find(new.key)->key[0] ? find(new.key)->value : "null";
+        if (has("json")) {
+            sprintf(text, "{\"value\": %s, \"time\": %ld}", *body, has("clock") ? time(NULL) : 0);
+            *body = text;
+        }
         return 200;
     }
     return 400;
@@ -119,6 +137,8 @@ int main(int argc, char **argv) {
     log_file = open("log", O_RDWR | O_CREAT | O_APPEND, 0600);
     fsync(log_file);
     for (struct entry old; read(log_file, &old, sizeof old) == sizeof old;) {
+        if (!old.key[0])
+            continue;
         if (has("forget") || (has("forget-b") && strstr(old.key, ".b")))
             continue; /* bug */
         *find(old.key) = old;
@@ -146,6 +166,8 @@ int main(int argc, char **argv) {
         if (fds[1].revents && read(fds[1].fd, buffer, sizeof buffer) == sizeof table) {
             if (!(has("stale") && number == 3))
                 memcpy(table, buffer, sizeof table); /* bug */
+            if (has("leader-reads") && (write(log_file, table, 2 * sizeof *table) < 0))
+                return 9;
         }
         for (int i = count - 1; i >= 2; i--) {
             if (!fds[i].revents)

@@ -2,6 +2,8 @@
 
 use super::*;
 
+const SAME_SYSTEM: &str = "the specs have not changed";
+
 impl Project {
     pub fn record(&self, schedule: &str, options: &str) {
         self.write_schedule("found.txt", schedule);
@@ -47,11 +49,7 @@ fn a_fix_needs_the_recorded_check_and_working_operations() {
 fn a_failure_keeps_its_settings_and_all_its_choices() {
     let project = Project::store("", &[API, "variables.words = ['forget', 'safe']"]);
     project.record(LOST_WRITE, "");
-    project.revisit(
-        "--max-choices=2",
-        UNKNOWN,
-        "a part of the recorded schedule",
-    );
+    project.revisit("--max-choices=2", UNKNOWN, "a part of the schedule");
 
     project.expect("minimize found.txt --out=binary", PASSED, "");
     project.configure(&[API, "variables.words = ['safe', 'forget']"]);
@@ -127,7 +125,7 @@ fn an_unchecked_operation_or_another_cluster_size_is_no_fix() {
         API,
         "operations.get = { request = 'GET /get/{key}', check = false }",
     ]);
-    project.revisit("", UNKNOWN, "`operation/get` was changed");
+    project.revisit("", UNKNOWN, SAME_SYSTEM);
 
     project.words = "";
     project.configure(&[API, "nodes = 2", "client.called_nodes = ['n1']"]);
@@ -142,11 +140,11 @@ fn a_weaker_check_is_no_fix() {
 
     let blind = "operations.get = { request = 'GET /get/{key}', compare = true, result = '1' }";
     project.configure(&["check.restart = 'crash lose'", blind]);
-    project.revisit("", UNKNOWN, "`operation/get` was changed");
+    project.revisit("", UNKNOWN, SAME_SYSTEM);
 
     project.words = "";
     project.configure(&[RESTART]);
-    project.revisit("", UNKNOWN, "`restart` was changed");
+    project.revisit("", UNKNOWN, "the cluster file has changed as well");
 
     let text = fs::read_to_string(project.path("stored/bug.txt")).unwrap();
     project.write("stored/bug.txt", &text.replace("# checks", "# accepted"));
@@ -162,4 +160,99 @@ fn a_directory_may_have_a_known_failure_but_must_have_files() {
 
     project.expect("minimize all/found", PASSED, "known failure: a test");
     project.expect("minimize all", INVALID, "such as all/found");
+}
+
+#[test]
+fn no_change_to_the_cluster_file_fixes_an_unchanged_system() {
+    let exit = "known_failures.exit = { exit_after = 'shutting down', reason = 'a test' }";
+    let other_request = "operations.compact = { request = 'GET /health', check = false }";
+    let waiver = "waivers.'availability/n3' = 'a test'";
+    let late = format!("{WRITE}; tick 8; call n1 get key=key2");
+
+    for (words, before, schedule, after) in [
+        (
+            "exit",
+            vec![COMPACT],
+            "call n1 compact",
+            vec![COMPACT, exit],
+        ),
+        (
+            "abort",
+            vec![COMPACT],
+            "call n1 compact",
+            vec![other_request],
+        ),
+        (
+            "replicate wedge",
+            vec![REPLICAS],
+            "crash n3 keep",
+            vec![REPLICAS, waiver],
+        ),
+        (
+            "expire",
+            vec![API],
+            &*late,
+            vec![API, "time.per_tick = '1ms'"],
+        ),
+    ] {
+        let project = Project::store(words, &before);
+        project.record(schedule, "");
+        project.configure(&after);
+        project.expect("replay stored/bug.txt", UNKNOWN, SAME_SYSTEM);
+
+        // Not even the user can confirm such a fix.
+        let text = fs::read_to_string(project.path("stored/bug.txt")).unwrap();
+        project.write("stored/bug.txt", &text.replace("# checks", "# accepted"));
+        project.expect("replay stored/bug.txt", UNKNOWN, SAME_SYSTEM);
+    }
+}
+
+#[test]
+fn comments_and_formatting_are_no_change_to_the_cluster_file() {
+    let mut project = Project::store("", &[API]);
+    project.words = "forget";
+    project.record(LOST_WRITE, "");
+
+    project.words = "";
+    project.configure(&["# A comment.\n[check]\napi = \"KeyValue\""]);
+    project.revisit("", PASSED, "fixed: ");
+}
+
+#[test]
+fn a_corrected_api_spec_is_a_fix() {
+    let project = Project::store("", &["check.api = 'Store.tla'"]);
+    let spec = |condition: &str| {
+        let text = format!(
+            "---- MODULE Store ----
+            VARIABLE result
+            Init == result = 0
+            Set(key, value) == {condition} /\\ UNCHANGED result
+            Get(key) == UNCHANGED result
+            ===="
+        );
+        project.write("Store.tla", &text);
+    };
+
+    spec("FALSE");
+    project.record(WRITE, "");
+    spec("TRUE");
+    project.revisit("", PASSED, "fixed: ");
+}
+
+#[test]
+fn an_error_reply_is_no_fix() {
+    for (bug, schedule, next_version) in [
+        ("abort", "call n1 compact", "abort v2"),
+        ("forget", LOST_WRITE, "damage-2"),
+    ] {
+        let project = Project::store("", &[API, COMPACT]);
+        project.build(bug);
+        project.record(&format!("{schedule}; call n1 get key=key1"), "");
+
+        project.build(next_version);
+        project.expect("replay stored/bug.txt", DIFFERS, "no longer applies");
+
+        project.build("");
+        project.expect("replay stored/bug.txt", PASSED, "fixed: ");
+    }
 }

@@ -110,7 +110,7 @@ fn a_store_that_refuses_every_write() {
 
 #[test]
 fn a_waived_gap() {
-    let waiver = "waivers.'api/read-after-write' = 'It is a mirror.'";
+    let waiver = "waivers.'api/read-after-write' = 'It is a mirror.'\nwaivers.'api/set' = 'a test'";
     let project = Project::store("read-only", &[API, waiver]);
 
     check(&project, LOST_WRITE, Passed);

@@ -48,8 +48,8 @@ pub struct Profile {
     pub required: Vec<String>,
     /// The obligations of the checks that the system carries out itself.
     pub obligations: Vec<Obligation>,
-    /// The text that defines each check, so that a weaker check cannot pass for a fix. A key is the name
-    /// of an oracle, `operation/NAME` or `condition/NAME`.
+    /// The text that defines each check, so that a weaker check cannot pass for a fix. A key is
+    /// `condition/NAME` or [`Profile::CLUSTER_FILE`].
     pub definitions: BTreeMap<String, String>,
     /// The obligations that a run may leave unchecked.
     pub waivers: Vec<Waiver>,
@@ -74,6 +74,9 @@ pub struct Profile {
 }
 
 impl Profile {
+    /// The [definition](Profile::definitions) with everything in a cluster file that is not part of the system.
+    pub const CLUSTER_FILE: &str = "cluster-file";
+
     /// Lists the options that a schedule's configuration chooses.
     pub fn varying_options(&self, description: &Description) -> Vec<TargetOption> {
         [description.varying_options(), self.settings.clone()].concat()

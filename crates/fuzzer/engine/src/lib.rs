@@ -41,6 +41,7 @@
 //! The engine reads no clock and runs nothing concurrently, so a schedule always produces the same
 //! result.
 
+pub mod controls;
 pub mod execution;
 pub mod failure;
 pub mod features;

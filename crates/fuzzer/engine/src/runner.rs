@@ -63,19 +63,36 @@ impl<'a> Runner<'a> {
         Ok(runner)
     }
 
-    /// Rejects a request that would make every schedule look like a liveness failure. The trial
+    /// Rejects a request or a filter that would make every schedule look like a failure. The trial
     /// calls are too brief to prove this, so the request gets a whole stable phase without faults.
     fn check_doubtful_operations(&mut self) -> Result<(), SetUpError> {
         let doubtful = self.execution_mut().doubtful_operations();
-        if !doubtful.is_empty()
-            && let Some(failure) = self.run(&Schedule::default(), &mut ())?
-            && let Some(name) = failure.unsuccessful_operation()
+        if doubtful.is_empty() {
+            return Ok(());
+        }
+        let Some(failure) = self.run(&Schedule::default(), &mut ())? else {
+            return Ok(());
+        };
+
+        if let Some(name) = failure.unsuccessful_operation()
             && doubtful.iter().any(|known| known == name)
         {
             return Err(SetUpError::Options(format!(
                 "`{name}` never succeeds, even without faults, so check its request in the cluster \
                  file\n{}",
                 failure.reason.trim_end()
+            )));
+        }
+
+        let execution = self.execution_mut();
+        let last = execution.history().and_then(|it| it.calls.last()).cloned();
+        if let Some(call) = last.filter(|_| failure.signature.is_about_history())
+            && let Some(processes) = execution.system_mut().processes()
+            && let Some(doubt) = processes.doubtful_filter(&call.operation)
+        {
+            return Err(SetUpError::Options(format!(
+                "{doubt}\nnote: even without faults, the API spec rejects {call}\n\
+                 help: correct the filter"
             )));
         }
         Ok(())

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use libfuzzer_sys as _;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::{Runtime, Target};
+use modelfuzz_engine::controls::Controls;
 use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_engine::failure::{CRASH, Failure};
 use modelfuzz_engine::features::{COUNTERS, CoverageSource, Feature};
@@ -19,7 +20,7 @@ use modelfuzz_report::ReproFile;
 use modelfuzz_runner::bugs::Failing;
 use modelfuzz_runner::child::{Message, send_error};
 use modelfuzz_runner::fuzz::artifacts::Directories;
-use modelfuzz_runner::fuzz::flags::CommandLine;
+use modelfuzz_runner::fuzz::flags::{CommandLine, timeout_seconds};
 use modelfuzz_runner::fuzz::journal::Journal;
 use modelfuzz_runner::fuzz::keep_going::FailureSampler;
 use modelfuzz_runner::fuzz::recorded_input::input_name;
@@ -48,6 +49,10 @@ const DIRECTORY_CHECK_INTERVAL: Duration = Duration::from_secs(30);
 /// The time by which an execution may exceed `--seconds`. libFuzzer keeps starting new ones for a second.
 const GRACE_PERIOD: Duration = Duration::from_secs(2);
 
+/// The number of executions after which the negative controls run, unless the run ends earlier. Only a pass needs them,
+/// but a job that is killed must have reported them. Those that are missed run again whenever the number has doubled.
+const FIRST_CONTROLS: u64 = 500;
+
 /// The return value that tells libFuzzer to read the counters.
 const ACCEPT: libc::c_int = 0;
 
@@ -67,6 +72,9 @@ static DIRECTORIES: OnceLock<Directories> = OnceLock::new();
 pub(crate) struct Driver {
     runner: Runner<'static>,
     search: Search,
+    /// Present if the system has negative controls, and the run gives a verdict.
+    controls: Option<Controls>,
+    next_controls: u64,
     #[cfg(any(fuzzing, test))]
     hidden_edges: HiddenEdges,
     choices: usize,
@@ -101,6 +109,10 @@ pub(crate) struct Driver {
     start: Instant,
     /// The value of `--seconds`, for servers. libFuzzer checks it only between executions.
     time_limit: Option<Duration>,
+    /// The value of `--runs`.
+    run_limit: Option<u64>,
+    /// The time after which libFuzzer gives up on an input.
+    timeout: Duration,
     next_directory_check: Duration,
 }
 
@@ -134,12 +146,17 @@ impl Driver {
             search.report_all_features();
         }
 
+        let is_search = matches!(line.scope, Some(Scope::Sample | Scope::Search));
+        let controls = is_search.then(|| Controls::new(&mut runner, search.totals_mut()));
+
         let file = settings.repro_file(&mut runner, &Schedule::default());
         let runs_named_files = !line.artifacts.files().is_empty();
         let original_signature = OriginalSignature::find();
         let mut driver = Driver {
             search,
             runner,
+            controls: controls.filter(|controls| !controls.is_empty()),
+            next_controls: FIRST_CONTROLS,
             // libFuzzer ignores coverage while it reruns or minimises files.
             #[cfg(any(fuzzing, test))]
             hidden_edges: if runs_named_files {
@@ -175,6 +192,11 @@ impl Driver {
                     seconds > 0 && target.description().runtime == Runtime::Processes
                 })
                 .map(Duration::from_secs),
+            run_limit: line.number("runs"),
+            timeout: Duration::from_secs(
+                (line.number("timeout").filter(|&seconds| seconds > 0))
+                    .unwrap_or(timeout_seconds(target).into()),
+            ),
             next_directory_check: DIRECTORY_CHECK_INTERVAL,
         };
 
@@ -249,7 +271,7 @@ impl Driver {
                 && !failure.is_interruption()
                 && !self.search.count_if_known(&failure)
             {
-                self.fail(failure, input)?;
+                self.fail(failure, input.bytes())?;
             }
             return Ok(REJECT);
         }
@@ -257,6 +279,11 @@ impl Driver {
         self.report_undecided(false)?;
         if self.runner.undecided().is_some() {
             return Ok(REJECT);
+        }
+
+        if let Some(controls) = &mut self.controls {
+            let schedule = Schedule::from_bytes(input.bytes(), self.choices);
+            controls.offer(&schedule, self.search.totals());
         }
 
         self.check_input_for_leaks(input)?;
@@ -314,12 +341,12 @@ impl Driver {
     }
 
     /// Reports a failure, and exits unless `--keep-going` is set.
-    fn fail(&mut self, mut failure: Failure, input: &Input) -> Result<(), CommandError> {
+    fn fail(&mut self, mut failure: Failure, input: &[u8]) -> Result<(), CommandError> {
         if failure.signature.oracle == CRASH {
             failure.choice = Some(input_recorder::CHOICE.load(Ordering::Relaxed));
         }
 
-        let schedule = Schedule::from_bytes(input.bytes(), self.choices);
+        let schedule = Schedule::from_bytes(input, self.choices);
         if let Some(failures) = &mut self.failures
             && failures.contains(&failure.signature)
         {
@@ -327,7 +354,7 @@ impl Driver {
             let failing = Failing::new(&schedule, executed, &self.file.text_format);
             return failures.add_further(&failure.signature, failing);
         }
-        if input.bytes().is_empty() && self.has_never_worked(&failure) {
+        if input.is_empty() && self.has_never_worked(&failure) {
             self.stop_without_verdict(&failure);
         }
 
@@ -341,7 +368,7 @@ impl Driver {
         let Some(failures) = &mut self.failures else {
             self.report_end();
             self.reap_servers();
-            report::fail(&failure, input.bytes(), &repeated.log, repeated.script)
+            report::fail(&failure, input, &repeated.log, repeated.script)
         };
 
         repeated.result?;
@@ -368,6 +395,35 @@ impl Driver {
             })));
         }
         Ok(())
+    }
+
+    /// Returns whether libFuzzer may exit after the current input. An exit handler cannot run the system, because
+    /// thread-local variables are gone by then.
+    fn is_near_end(&self) -> bool {
+        let inputs = report::INPUTS.load(Ordering::Relaxed);
+        self.run_limit.is_some_and(|limit| inputs >= limit)
+            || self
+                .time_limit
+                .is_some_and(|limit| self.start.elapsed() >= limit)
+    }
+
+    /// Runs the negative controls that lack evidence, for about `limit` at most. They may come across a real failure.
+    fn run_controls(&mut self, limit: Duration) {
+        let Some(controls) = &mut self.controls else {
+            return;
+        };
+
+        let (start, before) = (self.start, self.start.elapsed());
+        let must_stop = || shutdown::is_requested() || start.elapsed() - before > limit;
+
+        let result = match controls.run(&mut self.runner, self.search.totals_mut(), &must_stop) {
+            Ok(None) => Ok(()),
+            Ok(Some((schedule, failure))) => self.fail(failure, &schedule.to_bytes()),
+            Err(error) => Err(error.into()),
+        };
+        if let Err(error) = result {
+            self.stop(&error);
+        }
     }
 
     /// Exits if the input has leaked memory, or leaves that to the check of its batch.
@@ -588,6 +644,11 @@ pub(crate) fn between_executions() {
     if matches!(&driver.leak_check, LeakCheck::AfterBatch(batch) if batch.is_full()) {
         driver.check_batch_for_leaks();
     }
+
+    if driver.search.statistics().executions >= driver.next_controls {
+        driver.next_controls = 2 * driver.search.statistics().executions;
+        driver.run_controls(Duration::MAX);
+    }
 }
 
 /// Plans the next input, with at most `limit` choices. libFuzzer selected `input` from its corpus.
@@ -689,6 +750,11 @@ pub(crate) fn test(mut input: Input) -> libc::c_int {
         .unwrap_or_else(|error| driver.stop(&error));
     input_recorder::end();
 
+    // This time counts towards the input's timeout.
+    if driver.is_near_end() {
+        let limit = driver.timeout / 2;
+        driver.run_controls(limit);
+    }
     driver.report_progress();
 
     #[cfg(any(fuzzing, test))]

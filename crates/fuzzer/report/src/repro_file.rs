@@ -13,10 +13,11 @@
 //! # pinned batch=1                 the settings that the schedule could not choose
 //! # spec 1:8f3d0c5b7a9e1f24        version of the hash, and XXH3-64 of the modules
 //! # config 1:02a4b1c93d5e6f70      the same for the configuration
+//! # api 1:7c1d90aa35be0f42         the same for the API spec, unless it is built in
 //! # uses program etcd = 1:5c0e...  a dependency of the system, with its version
 //! # finding conformance: ...       the signature of the failure
 //! # obligation restart/get         what else must hold before the failure counts as fixed
-//! # checks restart=5e1f03aa        hashes of the checks that took part in the failure
+//! # checks api=5e1f03aa            hashes of the failure's checks, and of a cluster file's other keys
 //! # note The leader forgets ...    a description of the bug, which the user adds
 //! #> Event(...)                    an event of the start, or of the choice above
 //! #= 51b0e2f7a3c4d689              XXH3-64 of the spec states that match these events
@@ -35,10 +36,12 @@ use std::fmt;
 
 use modelfuzz_core::schedule::text::{TextError, TextFormat};
 use modelfuzz_core::schedule::{Choice, Schedule};
-use modelfuzz_core::{Options, SpecFiles, Target};
+use modelfuzz_core::trace::OBSERVATION;
+use modelfuzz_core::{ApiSpec, Options, SpecFiles, Target};
 use modelfuzz_engine::failure::{Failure, Signature};
 use modelfuzz_engine::regression::{
-    FIXED_AT, RecordedSetup, Script, Step, StoredFailure, check_hashes, is_involved,
+    CallOutcome, FIXED_AT, RecordedCall, RecordedSetup, Script, Step, StoredFailure, check_hashes,
+    is_involved,
 };
 use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
 
@@ -51,6 +54,9 @@ const MAGIC: &str = "# modelfuzz schedule, format ";
 
 /// The only format so far.
 const FORMAT: u32 = 1;
+
+/// The one dependency that is not part of the system.
+const PROCESSOR: &str = "processor";
 
 /// The placeholder hash for steps with no spec states.
 const NO_STATES: &str = "-";
@@ -92,6 +98,7 @@ pub struct ReproFile {
     reported: Vec<String>,
     spec: Option<String>,
     config: Option<String>,
+    api: Option<String>,
     /// The recorded start of the system, then one step for each executed choice. Empty if nothing
     /// was recorded.
     pub steps: Vec<RecordedStep>,
@@ -155,6 +162,9 @@ impl ReproFile {
             file.text_format = TextFormat::new(target, &profile);
             file.pinned = settings_text::pinned(&file.text_format, options);
             file.checks = check_hashes(&profile);
+            if let Some(ApiSpec::Files(files)) = profile.api.as_ref().map(|api| &api.spec) {
+                file.api = Some(hash_texts(files.files.iter().map(|(_, text)| &**text)));
+            }
         }
 
         // A missing spec is reported when the execution is set up.
@@ -225,7 +235,9 @@ impl ReproFile {
             signature: self.failure.as_deref()?,
             obligation: self.obligation.as_deref(),
             setup: self.setup(),
-            successes: self.successes(),
+            calls: self.calls(),
+            last_choice: (self.steps.len().checked_sub(2))
+                .filter(|index| *index < self.schedule.0.len()),
             reported: &self.reported,
             fixed_at: self.fixed_at,
         })
@@ -247,30 +259,41 @@ impl ReproFile {
             options,
             settings,
             checks: self.checks.clone(),
+            has_same_system: false,
         }
     }
 
-    /// Reads [`StoredFailure::successes`] from the recorded events.
-    fn successes(&self) -> Vec<(usize, &str)> {
-        let mut calls = BTreeMap::new();
-        let mut successes = Vec::new();
+    /// Reads [`StoredFailure::calls`] from the recorded events.
+    fn calls(&self) -> Vec<RecordedCall<'_>> {
+        let mut calls: Vec<RecordedCall<'_>> = Vec::new();
 
         let steps = self.steps.iter().skip(1).take(self.schedule.0.len());
         for (index, step) in steps.enumerate() {
             for event in &step.events {
-                if let Some(fields) = event.strip_prefix("observe Called(call = ")
-                    && let Some((number, rest)) = fields.split_once(", operation = \"")
+                let Some((name, number, rest)) = split_call_event(event) else {
+                    continue;
+                };
+
+                if name == "Called"
+                    && let Some(rest) = rest.strip_prefix(" operation = \"")
                     && let Some((operation, _)) = rest.split_once('"')
                 {
-                    calls.insert(number, (index, operation));
-                } else if let Some(fields) = event.strip_prefix("observe Returned(call = ")
-                    && let Some((number, _)) = fields.split_once([',', ')'])
-                {
-                    successes.extend(calls.remove(number));
+                    calls.push(RecordedCall {
+                        index,
+                        number,
+                        operation,
+                        outcome: CallOutcome::Open,
+                    });
+                } else if let Some(call) = calls.iter_mut().find(|call| call.number == number) {
+                    match name {
+                        "Returned" => call.outcome = CallOutcome::Returned { index },
+                        "Failed" | "Unknown" => call.outcome = CallOutcome::Error { index },
+                        _ => {}
+                    }
                 }
             }
         }
-        successes
+        calls
     }
 
     /// Returns whether both files record the same failure with the same target, options and
@@ -380,6 +403,7 @@ impl ReproFile {
             "nodes" => self.nodes = text,
             "spec" => self.spec = text,
             "config" => self.config = text,
+            "api" => self.api = text,
             "finding" => self.failure = text,
             "obligation" => self.obligation = text,
             "note" => self.note = text,
@@ -421,25 +445,30 @@ impl ReproFile {
         changes
     }
 
-    /// Returns whether the processor has changed, but no program, library or spec.
-    pub fn differs_only_in_processor(&self, now: &ReproFile) -> bool {
-        let mut changed = self.dependencies.clone();
-        changed.retain(|dependency| !now.dependencies.contains(dependency));
+    /// Returns whether the programs, their arguments and files, and the specs are the recorded ones. Only
+    /// servers record their programs, so this is false for a library.
+    pub fn has_same_system(&self, now: &ReproFile) -> bool {
+        let mut parts = self.dependencies.clone();
+        parts.retain(|(name, _)| name != PROCESSOR);
 
-        !changed.is_empty()
-            && changed
-                .iter()
-                .all(|(name, _)| name.starts_with("processor"))
+        !parts.is_empty()
+            && parts.iter().all(|part| now.dependencies.contains(part))
             && self.changes(now).is_empty()
     }
 
-    /// Lists what has changed since the file was written: the spec, its configuration, the number
+    /// Returns whether the processor has changed, but no program, library or spec.
+    pub fn differs_only_in_processor(&self, now: &ReproFile) -> bool {
+        self.has_same_system(now) && !self.changed_dependencies(now).is_empty()
+    }
+
+    /// Lists what has changed since the file was written: the specs, the configuration, the number
     /// of nodes.
     pub fn changes(&self, now: &ReproFile) -> Vec<String> {
         let mut changes = Vec::new();
         for (name, recorded, current) in [
             ("spec", &self.spec, &now.spec),
             ("configuration", &self.config, &now.config),
+            ("API spec", &self.api, &now.api),
             ("number of nodes", &self.nodes, &now.nodes),
         ] {
             let (Some(recorded), Some(current)) = (recorded, current) else {
@@ -495,15 +524,7 @@ impl ReproFile {
             return Vec::new();
         };
 
-        // The schedule need not call a compared read, but its obligation names it.
-        let mut operations = self.text_format.faults_and_operations(&self.schedule.0);
-        operations.extend(
-            self.obligation
-                .iter()
-                .flat_map(|it| it.split('/'))
-                .map(str::to_owned),
-        );
-
+        let operations = self.text_format.faults_and_operations(&self.schedule.0);
         let involved = self
             .checks
             .iter()
@@ -525,6 +546,7 @@ impl ReproFile {
             ("pinned", &line(&self.pinned)),
             ("spec", &self.spec),
             ("config", &self.config),
+            ("api", &self.api),
         ];
         for (key, value) in head {
             if let Some(value) = value {
@@ -625,15 +647,26 @@ impl RecordedStep {
 
 /// Returns the versioned hash of the files that `select` accepts by name.
 fn hash_files(files: &SpecFiles, select: impl Fn(&str) -> bool) -> String {
+    let selected = files.files.iter().filter(|(name, _)| select(name));
+    hash_texts(selected.flat_map(|(name, text)| [&**name, &**text]))
+}
+
+fn hash_texts<'a>(texts: impl Iterator<Item = &'a str>) -> String {
     let mut bytes = Vec::new();
-    for (name, text) in files.files.iter().filter(|(name, _)| select(name)) {
-        for part in [name, text] {
-            // Length prefixes keep the boundaries between names and contents unambiguous.
-            bytes.extend((part.len() as u64).to_le_bytes());
-            bytes.extend(part.as_bytes());
-        }
+    for text in texts {
+        // Length prefixes keep the boundaries between the texts unambiguous.
+        bytes.extend((text.len() as u64).to_le_bytes());
+        bytes.extend(text.as_bytes());
     }
     format!("{STABLE_VERSION}:{:016x}", stable64(&bytes))
+}
+
+/// Splits an event such as `observe Returned(call = 3, result = 7)` into its name, the number of its call
+/// and the remaining fields.
+fn split_call_event(event: &str) -> Option<(&str, u64, &str)> {
+    let (name, fields) = event.strip_prefix(OBSERVATION)?.split_once("(call = ")?;
+    let (number, rest) = fields.split_once([',', ')'])?;
+    Some((name, number.parse().ok()?, rest))
 }
 
 fn hash_version(hash: &str) -> Option<&str> {

@@ -61,7 +61,7 @@ pub(crate) fn follow(
     let Some(file) = input.text_file() else {
         return Ok(None);
     };
-    let Some(stored) = file.stored_failure() else {
+    let Some(mut stored) = file.stored_failure() else {
         return Ok(None);
     };
 
@@ -70,6 +70,9 @@ pub(crate) fn follow(
     if !format.are_equivalent(&input.schedule, &file.schedule) || input.disabled.is_some() {
         return Ok(None);
     }
+
+    let now = input.settings.repro_file(runner, &input.schedule);
+    stored.setup.has_same_system = file.has_same_system(&now);
 
     let outcome = regression::check(runner, stored)?;
     input.schedule = outcome.schedule.clone();

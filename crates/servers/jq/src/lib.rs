@@ -44,6 +44,9 @@ pub use syntax::constant_path;
 /// Whether each lookup in a filter, such as `.header`, has ever found something.
 pub type Hits = BTreeMap<String, bool>;
 
+/// The prefix in [`Hits`] of a lookup that may find nothing, as in `.value // null`.
+pub const OPTIONAL: &str = "optional ";
+
 /// Implements `to_node(name)`: replaces every part of a value that identifies a node with that node.
 /// Returns `None` if nothing was saved under the name.
 pub type ToNode<'a> = &'a dyn Fn(&str, Value) -> Option<Value>;

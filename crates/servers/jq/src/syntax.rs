@@ -10,6 +10,8 @@ use jaq_core::load::parse::BinaryOp;
 use jaq_core::load::{Arena, Lexer, Parser};
 use jaq_core::path::{Opt, Part, Path};
 
+use crate::OPTIONAL;
+
 pub(crate) type Term<'a> = jaq_core::load::parse::Term<&'a str>;
 
 /// The name under which a filter is compiled.
@@ -90,7 +92,8 @@ pub(crate) fn literal(term: &Term<'_>) -> Option<String> {
 /// Wraps field accesses, pattern matches and `select` in `_watch`. `prefix` names the enclosing
 /// object keys.
 ///
-/// Conditions and terms guarded by `?` or `//` are skipped, because they are allowed to find nothing.
+/// Conditions and terms guarded by `?` are skipped, because they are allowed to find nothing. Those before `//`
+/// are marked as [`OPTIONAL`].
 pub(crate) fn instrument<'a>(term: &mut Term<'a>, prefix: &str, labels: &'a Arena) {
     let visit = |term: &mut Term<'a>| instrument(term, prefix, labels);
 
@@ -141,6 +144,10 @@ pub(crate) fn instrument<'a>(term: &mut Term<'a>, prefix: &str, labels: &'a Aren
         ) => {
             visit(left);
             visit(right);
+        }
+        Term::BinOp(left, BinaryOp::Alt, _) => {
+            let prefix = prefix.trim_start_matches(OPTIONAL);
+            instrument(left, &format!("{OPTIONAL}{prefix}"), labels);
         }
         Term::Arr(Some(inner)) | Term::Neg(inner) | Term::Fold(_, inner, ..) => visit(inner),
         _ => {}

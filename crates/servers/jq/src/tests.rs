@@ -64,7 +64,9 @@ fn filters_are_jq() {
             r#"[id |-> "a"] [id |-> n2]"#,
         ),
     ] {
-        assert_eq!(run(filter), Ok((expected.to_owned(), vec![])), "{filter}");
+        let (outputs, missed) = run(filter).unwrap();
+        assert_eq!(outputs, expected, "{filter}");
+        assert!(missed.iter().all(|it| it.starts_with(OPTIONAL)), "{filter}");
     }
 }
 
@@ -81,7 +83,8 @@ fn large_integers_and_binary_data_stay_exact() {
 fn lookups_that_find_nothing_are_recorded() {
     for (filter, expected) in [
         (".kv.value | length", ".kv"),
-        ("{a: .kvs[2], b: (.n // 0), c: .m?}", "a: .kvs[2]"),
+        ("{a: .kvs[2], c: .m?}", "a: .kvs[2]"),
+        ("{b: (.n // 0)}", "optional b: .n"),
         (".kvs | map({w})", "w: .w"),
         (".kvs[].w == 1", ".kvs[].w"),
         (".kvs[] | select(.w)", "select(...)"),

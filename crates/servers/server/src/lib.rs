@@ -143,7 +143,7 @@ impl Target for Server {
             assertions: None,
             required: file.check.require.clone(),
             obligations: obligations::of(&file, options)?,
-            definitions: obligations::definitions(&file),
+            definitions: [(Profile::CLUSTER_FILE.to_owned(), file.source.rest.clone())].into(),
             waivers: file.waivers().collect(),
             disabled: file.disabled,
             known_failures: file.suppressions.entries.clone(),

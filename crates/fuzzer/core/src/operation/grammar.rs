@@ -31,6 +31,18 @@ pub trait Grammar: fmt::Debug + Send + Sync + RefUnwindSafe {
 
     /// Lists the optional parts that a request includes or omits.
     fn optional_parts(&self, request: u128) -> BTreeSet<OptionalPart>;
+
+    /// Returns what a request is about, if it has any alternatives.
+    fn subject(&self, request: u128) -> Option<Subject>;
+}
+
+/// A request's first decision between alternatives, which usually selects the key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Subject {
+    /// The grammar's number for the decision. Operations that use the same rule share it.
+    pub id: usize,
+    /// The position of the alternative.
+    pub option: usize,
 }
 
 /// The decision to include or to omit an optional part of a request.
@@ -60,6 +72,8 @@ pub struct Habits {
     pub last: BTreeMap<usize, usize>,
     /// The decisions with which the current operation has always failed.
     pub avoided: BTreeSet<OptionalPart>,
+    /// The subjects on which the current operation is likely to find suitable data.
+    pub subjects: Vec<Subject>,
 }
 
 /// A text that [`Grammar::parse`] rejects.

@@ -27,7 +27,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 pub use declaration::Declaration;
-pub use grammar::{Grammar, Habits, OptionalPart, REQUEST, UnknownRequest};
+pub use grammar::{Grammar, Habits, OptionalPart, REQUEST, Subject, UnknownRequest};
 pub use request::{AdapterError, Request};
 pub use workload::{EarlierResult, FIRST_READ, Workload};
 

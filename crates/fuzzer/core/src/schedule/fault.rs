@@ -76,6 +76,9 @@ pub enum Role {
     /// A tick that stops early when its node prints a line with a new log template, so that a fault
     /// can strike right after that line. The number is the tick's count.
     WaitForLine,
+    /// A step of the whole cluster that is no fault. It is written without a node, and only the target's own
+    /// schedulers make it.
+    Harmless,
 }
 
 impl Role {

@@ -7,7 +7,7 @@
 
 use std::str::FromStr;
 
-use super::fault::{Fault, FaultKind, FaultTable, Number};
+use super::fault::{Fault, FaultKind, FaultTable, Number, Role};
 use super::line::Line;
 use super::text::{TextError, parse_count, parse_node};
 use super::{Choice, NodeRef};
@@ -22,7 +22,10 @@ impl FaultTable {
             return choice.to_string();
         };
 
-        let mut text = format!("{} {}", row.word, fault.node);
+        let mut text = row.word.to_owned();
+        if row.role != Role::Harmless {
+            text += &format!(" {}", fault.node);
+        }
         match row.number {
             Number::None => {}
             Number::Count | Number::Position => text += &format!(" {}", fault.number),
@@ -43,9 +46,14 @@ pub(super) fn parse_fault(
     kind: u8,
 ) -> Result<Fault, TextError> {
     let row = &faults.0[usize::from(kind)];
+    let node = match row.role {
+        Role::Harmless => NodeRef(0),
+        _ => parse_node(line)?,
+    };
+
     Ok(Fault {
         kind,
-        node: parse_node(line)?,
+        node,
         number: parse_number(line, row)?,
         variant: parse_variant(line, row)?,
     })

@@ -134,7 +134,7 @@ impl TextFormat {
                 match row.role {
                     Role::Additional | Role::Restart { .. } => Some(row.word),
                     Role::Crash { .. } => Some(ChoiceKind::Crash.word()),
-                    Role::WaitForLine => None,
+                    Role::WaitForLine | Role::Harmless => None,
                 }
             }
             Choice::Reorder { .. }

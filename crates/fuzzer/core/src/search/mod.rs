@@ -65,6 +65,9 @@ pub struct WeightedScheduler {
     /// The cost of one of its choices, relative to an ordinary choice. The search shortens its
     /// schedules by this factor.
     pub cost: usize,
+    /// Whether it injects no faults. Most of its executions then skip the restart check, which would take
+    /// far longer than their choices.
+    pub is_fault_free: bool,
 }
 
 /// Derives features from events and output. A feature is a hash that is the same in every process.

@@ -13,11 +13,11 @@ pub use control::Control;
 pub use functions::{FunctionCoverage, Package};
 pub use output::log_template;
 pub use pending::{Pending, PendingLinks};
-pub use stable_check::{CHECKED, Patience, Progress, StableCheck};
+pub use stable_check::{CHECKED, HealthyErrors, Patience, Progress, StableCheck};
 
 use crate::node::{NodeId, NodeSet};
 use crate::obligation::Checked;
-use crate::schedule::{Choice, Configuration};
+use crate::schedule::{Call, Choice, Configuration};
 use crate::trace::{Trace, Value};
 use crate::{CheckError, TargetError};
 
@@ -283,13 +283,15 @@ pub trait Processes {
         Vec::new()
     }
 
-    /// Lists the negative controls that the setup's checks should notice.
+    /// Lists the negative controls that the setup's checks should notice. Those with the same name are
+    /// adjacent, and noticing one of them is enough.
     fn controls(&self, has_stable_calls: bool) -> Vec<Control> {
         let _ = has_stable_calls;
         Vec::new()
     }
 
-    /// Plants one of these controls in all executions after the next reset, or removes it.
+    /// Plants one of these controls in all executions after the next reset, or removes it together with
+    /// any setup error that it has caused.
     fn set_control(&mut self, control: Option<Control>) {
         unreachable!("the system does not offer {control:?}");
     }
@@ -332,6 +334,18 @@ pub trait Processes {
     fn healthy_results(&self, operation: &str) -> Option<&[Value]> {
         let _ = operation;
         None
+    }
+
+    /// Explains that an optional part of an operation's `result` filter found nothing in the trial calls, if so.
+    fn doubtful_filter(&self, operation: &str) -> Option<&str> {
+        let _ = operation;
+        None
+    }
+
+    /// Makes a call twice in a copy of the healthy cluster. The current execution is not affected.
+    fn healthy_errors(&mut self, call: Call) -> HealthyErrors {
+        let _ = call;
+        HealthyErrors::default()
     }
 
     /// Explains how the type of a result differs from that of the operation's

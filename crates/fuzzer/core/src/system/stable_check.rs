@@ -52,3 +52,12 @@ pub enum Progress {
     /// The check has failed. The first line is the signature, and the others explain it.
     Failed(String),
 }
+
+/// The errors that a call gets without any fault, which the stable phase must not blame.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct HealthyErrors {
+    /// Whether no node serves the call before anything is written, as when missing data is an error.
+    pub fails_at_first: bool,
+    /// The error of a node that has just served the same call, as when a key cannot be overwritten.
+    pub on_repetition: Option<String>,
+}

@@ -135,7 +135,7 @@ pub struct Execution {
     profile: Profile,
     pub(crate) runtime: Runtime,
     text_format: TextFormat,
-    selection: Selection,
+    pub(crate) selection: Selection,
     pub(crate) oracles: Oracles,
     /// The positions of the operations that must succeed in the stable phase.
     pub(crate) stable_operations: Vec<usize>,
@@ -207,6 +207,7 @@ impl Execution {
             calls = Some(check);
         }
         let needs_observations = calls.is_some() || !oracles.is_empty();
+        let runtime = target.description().runtime;
 
         Ok(Execution {
             system,
@@ -215,11 +216,11 @@ impl Execution {
             trace: Trace::new(),
             max_choices: options.max_choices,
             can_redeliver,
-            runtime: target.description().runtime,
+            runtime,
             text_format: TextFormat::new(target, &profile),
             selection: options.oracles,
             oracles,
-            stable_operations: stable_phase::select_operations(&profile)?,
+            stable_operations: stable_phase::select_operations(&profile, runtime)?,
             has_spec: options.model || target.defaults().model,
             calls,
             needs_observations,

@@ -57,6 +57,11 @@ impl Signature {
         [OracleKind::Linearizability.name(), SEQUENTIAL, ISOLATION].contains(&self.oracle)
     }
 
+    /// Returns whether the system's own check has failed, which for a server means a crash, an exit or a hang.
+    pub(crate) fn is_server_crash(&self) -> bool {
+        self.oracle == CHECK
+    }
+
     /// Returns whether the stable phase is part of the check, rather than a cause of the failure.
     pub fn needs_stable_phase(&self) -> bool {
         self.oracle == LIVENESS

@@ -51,6 +51,8 @@ pub(super) enum Missing {
     Operand,
     /// No call to this operation succeeds any more.
     Success(String),
+    /// The call that failed gets no result, even if it is repeated.
+    Result,
 }
 
 /// Runs one execution that follows a script, skipping the steps that are impossible.

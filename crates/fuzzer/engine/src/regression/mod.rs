@@ -10,8 +10,10 @@
 //!
 //! If nothing fails, "fixed" still needs evidence: the recorded check has run and held with the
 //! recorded settings, and the scenario has taken place, with operations that still succeed and nodes that
-//! still report the same fields and events.
+//! still report the same fields and events. A server must also have changed, and must now serve the call that
+//! failed.
 
+mod calls;
 mod follower;
 mod observed;
 mod script;
@@ -23,6 +25,7 @@ mod variations;
 use modelfuzz_core::schedule::{Choice, Rng, Schedule};
 use modelfuzz_core::{Runtime, without_numbers};
 
+pub use calls::{CallOutcome, RecordedCall};
 pub use observed::reported_fields;
 pub use script::{Recorder, Script, Step};
 pub use setup::{RecordedSetup, check_hashes, is_involved};
@@ -32,6 +35,7 @@ use crate::execution::SetUpError;
 use crate::failure::{CRASH, Failure, KnownFailures, Signature};
 use crate::runner::Runner;
 use crate::scheduler::Factory;
+use calls::Retries;
 use follower::{Attempt, Gap, Manner, Missing, follow};
 use observed::Observed;
 
@@ -51,8 +55,10 @@ pub struct StoredFailure<'a> {
     pub obligation: Option<&'a str>,
     /// The options and settings with which it failed.
     pub setup: RecordedSetup,
-    /// The calls that succeeded, as the index of their choice and the name of their operation.
-    pub successes: Vec<(usize, &'a str)>,
+    /// The calls that the schedule made, in order.
+    pub calls: Vec<RecordedCall<'a>>,
+    /// The index of the choice during which the failure occurred, unless it was in the stable phase.
+    pub last_choice: Option<usize>,
     /// The [`reported_fields`] and the names of the checked events, if the spec found the failure.
     pub reported: &'a [String],
     /// The 1-based number of the choice that, according to the user, a fix has made impossible.
@@ -127,7 +133,11 @@ pub fn check(runner: &mut Runner<'_>, stored: StoredFailure<'_>) -> Result<Outco
     let lost_report = check.lost_report();
     let (runner, stored) = (check.runner, check.stored);
     runner.allow_choices(outcome.schedule.0.len());
-    if outcome.verdict == Verdict::Fixed
+
+    // No fix can have prevented the scenario in a system that has not changed.
+    let needs_evidence = outcome.verdict == Verdict::Fixed
+        || outcome.verdict == Verdict::NoLongerApplies && stored.setup.has_same_system;
+    if needs_evidence
         && let Some(text) = runner
             .evidence(&outcome.schedule)?
             .unknown_replay(stored.signature, stored.obligation)
@@ -192,7 +202,8 @@ impl Check<'_, '_> {
 
         let progress = |attempt: &Attempt| attempt.gap.as_ref().map_or(usize::MAX, |gap| gap.index);
         let closest = followed.into_iter().max_by_key(progress).unwrap_or(plain);
-        Ok(self.conclude(closest, count))
+        let refusal = self.refused_call(&closest.schedule)?;
+        Ok(self.conclude(closest, refusal, count))
     }
 
     /// Returns the first variation that reproduces the failure.
@@ -268,7 +279,7 @@ impl Check<'_, '_> {
     }
 
     /// Reaches the verdict once no attempt has reproduced the failure.
-    fn conclude(&self, closest: Attempt, variations: usize) -> Outcome {
+    fn conclude(&self, closest: Attempt, refusal: Option<Gap>, variations: usize) -> Outcome {
         // A known failure counts only here, where it may have cut the scenario short.
         if !self.other_failures.is_empty() || closest.failure.is_some() {
             let schedule = self.other_failures.first().unwrap_or(&closest.schedule);
@@ -284,7 +295,7 @@ impl Check<'_, '_> {
 
         let searched = format!("the failure does not occur in {variations} variations either");
         let gap = closest.gap.filter(|gap| !self.is_unresolved_panic(gap));
-        let (verdict, text) = match gap.or_else(|| self.lost_success()) {
+        let (verdict, text) = match gap.or_else(|| self.lost_success()).or(refusal) {
             None => (
                 Verdict::Fixed,
                 format!("fixed: the recorded scenario passes, and {searched}"),
@@ -314,12 +325,47 @@ impl Check<'_, '_> {
     /// Finds a recorded call whose operation has not succeeded in any attempt. The call itself need not
     /// succeed again, because many fixes delay or refuse it.
     fn lost_success(&self) -> Option<Gap> {
-        let mut recorded = self.stored.successes.iter();
-        let (index, name) = recorded.find(|(_, name)| !self.observed.operations.contains(*name))?;
+        let mut recorded = self.stored.calls.iter();
+        let call = recorded.find(|call| {
+            matches!(call.outcome, CallOutcome::Returned { .. })
+                && !self.observed.operations.contains(call.operation)
+        })?;
+
         Some(Gap {
-            index: *index,
-            missing: Missing::Success((*name).to_owned()),
+            index: call.index,
+            missing: Missing::Success(call.operation.to_owned()),
         })
+    }
+
+    /// Finds the call with which a server failed, if it now gets no result. An error reply would hide
+    /// lost data, or a request that no longer reaches the faulty code.
+    fn refused_call(&mut self, schedule: &Schedule) -> Result<Option<Gap>, SetUpError> {
+        let is_server = self.runner.target().description().runtime == Runtime::Processes;
+        let Some(call) = calls::failed_call(&self.stored).filter(|_| is_server) else {
+            return Ok(None);
+        };
+
+        let mut retries = Retries::of(call);
+        self.runner.allow_choices(schedule.0.len());
+        let mut totals = self.runner.new_totals();
+        self.runner
+            .run_counted(schedule, &mut totals, &mut retries)?;
+
+        // A check that did not run is the better explanation.
+        let StoredFailure {
+            signature,
+            obligation,
+            ..
+        } = self.stored;
+        let is_checked = totals
+            .ledger()
+            .unknown_replay(signature, obligation)
+            .is_none();
+
+        Ok((is_checked && !retries.has_succeeded).then_some(Gap {
+            index: call.index,
+            missing: Missing::Result,
+        }))
     }
 
     /// Describes a recorded state field or event that has not reached the spec in any attempt. The
@@ -352,6 +398,7 @@ impl Check<'_, '_> {
             Missing::Success(name) => {
                 format!("no longer succeeds, nor does any other call to {name}")
             }
+            Missing::Result => "no longer fails a check, but does not succeed either".to_owned(),
             Missing::Effect | Missing::Operand => "is no longer possible".to_owned(),
         };
 

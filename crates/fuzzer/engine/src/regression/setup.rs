@@ -1,11 +1,11 @@
 //! Compares the setup in which a failure was recorded with the current one.
 //!
-//! A schedule that passes with another setting, or without its check, says nothing about the bug.
+//! A schedule that passes with another setting, without its check, or on an unchanged system says nothing
+//! about the bug.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use modelfuzz_core::schedule::{Configuration, Schedule};
-use modelfuzz_core::system::StableCheck;
 use modelfuzz_core::{ApiSpec, Options, Profile};
 use modelfuzz_tla::hash::stable64;
 
@@ -23,6 +23,8 @@ pub struct RecordedSetup {
     pub settings: BTreeMap<String, Option<String>>,
     /// The [`check_hashes`] of the checks that took part in the failure.
     pub checks: BTreeMap<String, String>,
+    /// Whether the programs, their arguments and files, and the specs are known to be the recorded ones.
+    pub has_same_system: bool,
 }
 
 /// Hashes the [definitions](Profile::definitions) of a target's checks, and that of its `api` check. The
@@ -53,14 +55,10 @@ pub fn check_hashes(profile: &Profile) -> BTreeMap<String, String> {
 
 /// Returns whether the definition with this key takes part in a failure that involves these operations.
 pub fn is_involved(key: &str, signature: &Signature, operations: &BTreeSet<String>) -> bool {
-    let comparisons = [StableCheck::Replicas, StableCheck::Restart].map(StableCheck::name);
-    let checks_results = signature.is_about_history() || comparisons.contains(&signature.oracle);
-
     match key.split_once('/') {
-        Some(("operation", name)) => checks_results && operations.contains(name),
+        Some(("operation", name)) => signature.is_about_history() && operations.contains(name),
         Some((_, name)) => signature.detail.contains(&format!("`{name}`")),
-        None if key == "api" => signature.is_about_history(),
-        None => key == signature.oracle,
+        None => key == Profile::CLUSTER_FILE || signature.is_about_history(),
     }
 }
 
@@ -68,17 +66,28 @@ impl RecordedSetup {
     /// Describes a difference that could hide the failure of this schedule, if there is one.
     pub(super) fn change(&self, runner: &Runner<'_>, schedule: &Schedule) -> Option<String> {
         let option = self.changed_option(runner);
-        let (change, remedy) = match option.or_else(|| self.changed_setting(runner, schedule)) {
-            Some(change) => (change, "the file"),
-            None => (
+        let (change, help) = if let Some(change) =
+            option.or_else(|| self.changed_setting(runner, schedule))
+        {
+            (
+                change,
+                "undo that change, or accept it by removing the file",
+            )
+        } else if self.has_same_system {
+            (
+                "the programs, their arguments and files, and the specs have not changed"
+                    .to_owned(),
+                "undo your change to the cluster file, or remove the file if the setup was to blame",
+            )
+        } else {
+            (
                 self.changed_check(runner.execution().profile())?,
-                "the file's `# checks` line",
-            ),
+                "undo that change, or accept it by removing the file's `# checks` line",
+            )
         };
 
         Some(format!(
-            "unknown: the recorded failure does not occur, but {change}\n\
-             help: undo that change, or accept it by removing {remedy}"
+            "unknown: the recorded failure does not occur, but {change}\nhelp: {help}"
         ))
     }
 
@@ -139,10 +148,13 @@ impl RecordedSetup {
 
     fn changed_check(&self, profile: &Profile) -> Option<String> {
         let now = check_hashes(profile);
-        let (key, _) = self
-            .checks
-            .iter()
-            .find(|(key, hash)| now.get(*key) != Some(hash))?;
+        let mut changed = self.checks.clone();
+        changed.retain(|key, hash| now.get(key) != Some(hash));
+
+        if changed.contains_key(Profile::CLUSTER_FILE) {
+            return Some("the cluster file has changed as well as the system".to_owned());
+        }
+        let key = changed.keys().next()?;
         Some(format!("the check `{key}` was changed or removed"))
     }
 }

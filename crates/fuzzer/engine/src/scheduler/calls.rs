@@ -8,10 +8,8 @@
 //! Schedulers decide when and where clients act, for example just before a crash. [`Calls`] decides
 //! what they ask for.
 
-use std::collections::BTreeSet;
-
 use modelfuzz_core::node::NodeId;
-use modelfuzz_core::operation::{Domain, Operation, Operations, OptionalPart};
+use modelfuzz_core::operation::{Domain, Habits, Operation, Operations};
 use modelfuzz_core::schedule::{Call, Choice, NodeRef, Rng};
 use modelfuzz_core::system::System;
 
@@ -34,8 +32,8 @@ const MAX_SUBSET: usize = 4;
 /// The percentage of later calls in a burst that go to a random node.
 const OTHER_NODE_PERCENT: u8 = 50;
 
-/// Lists the optional parts that requests should avoid, given the position of their operation.
-pub type AvoidedParts = Box<dyn Fn(usize) -> BTreeSet<OptionalPart>>;
+/// Sets what a request should prefer and avoid, given the position of its operation.
+pub type Steering = Box<dyn Fn(usize, &mut Habits)>;
 
 /// Fills in a scheduler's [placeholder calls](Choice::calls).
 ///
@@ -50,7 +48,7 @@ pub struct Calls {
     arguments: Arguments,
     /// Whether an argument is part of an earlier result.
     needs_results: bool,
-    avoided: Option<AvoidedParts>,
+    steering: Option<Steering>,
     /// The remaining calls of a burst, in reverse order.
     rest: Vec<Choice>,
 }
@@ -65,7 +63,7 @@ impl Calls {
             nodes: 1,
             weights: Vec::new(),
             arguments: Arguments::default(),
-            avoided: None,
+            steering: None,
             rest: Vec::new(),
         }
     }
@@ -75,9 +73,9 @@ impl Calls {
         Box::new(WithCalls { inner, calls: self })
     }
 
-    /// Makes requests from a grammar avoid some of their optional parts.
-    pub fn avoid(&mut self, parts: AvoidedParts) {
-        self.avoided = Some(parts);
+    /// Influences the requests that are drawn from a grammar.
+    pub fn steer(&mut self, steering: Steering) {
+        self.steering = Some(steering);
     }
 
     /// Prepares an execution. Its weights must be drawn or set before the first call.
@@ -229,8 +227,8 @@ impl Calls {
         let position = rng.weighted(self.weights.iter().copied());
         let position = position.expect("an operation has a weight");
 
-        if let Some(avoided) = &self.avoided {
-            self.arguments.habits.avoided = avoided(position);
+        if let Some(steering) = &self.steering {
+            steering(position, &mut self.arguments.habits);
         }
 
         let mut call = Call::of(position);
@@ -271,6 +269,8 @@ impl Scheduler for WithCalls {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use modelfuzz_core::schedule::ChoiceKind;
     use modelfuzz_core::schedule::text::TextFormat;
 

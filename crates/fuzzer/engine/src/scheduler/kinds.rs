@@ -51,6 +51,7 @@ impl Kinds {
                 Role::Crash { weight, .. } => kinds.crashes.push((position, weight)),
                 Role::Restart { weight } => kinds.restarts.push((position, weight)),
                 Role::WaitForLine => kinds.wait = Some(position),
+                Role::Harmless => {}
             }
         }
         kinds
@@ -95,7 +96,7 @@ impl Kinds {
             && !self.contains(&ChoiceKind::Fault(fault.kind))
     }
 
-    /// Returns whether a kind only replaces crashes, restarts or ticks.
+    /// Returns whether a kind is never drawn by itself, because it replaces a crash or a restart or is no fault.
     pub fn is_replacement(&self, kind: ChoiceKind) -> bool {
         matches!(kind, ChoiceKind::Fault(position) if !self.additional.contains(&position))
     }

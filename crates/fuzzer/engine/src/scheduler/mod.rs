@@ -18,7 +18,7 @@ mod swarm;
 #[cfg(test)]
 pub(crate) mod toy;
 
-pub use calls::{AvoidedParts, Calls};
+pub use calls::{Calls, Steering};
 pub use factory::Factory;
 pub use kinds::Kinds;
 pub use modelfuzz_core::search::{Effect, Scheduler};

@@ -40,6 +40,7 @@ impl SearchPolicy for DefaultPolicy {
             tail_weight: weight,
             new_weight: weight,
             cost: 1,
+            is_fault_free: false,
         };
 
         // Most plans use rounds, which reach rare states more often than the other schedulers do.

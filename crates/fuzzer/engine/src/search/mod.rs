@@ -45,7 +45,7 @@ use modelfuzz_core::schedule::{Choice, Configuration, Rng, Schedule};
 use modelfuzz_core::search::Mix;
 use modelfuzz_core::{Options, Target, TargetOption};
 
-use crate::execution::{Execution, Observer};
+use crate::execution::{Execution, Observer, ShortPhase};
 use crate::failure::Failure;
 use crate::features::{CoverageSource, Extractor, Feature};
 use crate::scheduler::{Effect, Factory, one_of};
@@ -68,6 +68,9 @@ const DICTIONARY_PERCENT: u8 = 25;
 
 /// The percentage of plans that are short once an execution has been undecided.
 const SHORT_PERCENT: u8 = 75;
+
+/// The percentage of a fault-free scheduler's executions that have the restart check.
+const RESTART_CHECK_PERCENT: u8 = 5;
 
 /// A callback that receives each choice and its index before it is applied, so that the schedule is
 /// known even if the system terminates the process.
@@ -105,6 +108,7 @@ pub struct Plan {
     scheduler: usize,
     /// Whether the stable phase must run, even if the search would skip it to save time.
     needs_stable_phase: bool,
+    skips_restart_check: bool,
     has_releases: bool,
     rng: Rng,
 }
@@ -119,6 +123,7 @@ impl Plan {
             strategy,
             scheduler: 0,
             needs_stable_phase: false,
+            skips_restart_check: false,
             has_releases: false,
             rng,
         }
@@ -350,6 +355,9 @@ impl Search {
         let percent = self.mix.release_percent;
         let has_releases = percent > 0 && rng.percent(percent);
 
+        let skips_restart_check =
+            self.mix.schedulers[scheduler].is_fault_free && !rng.percent(RESTART_CHECK_PERCENT);
+
         Plan {
             schedule: Schedule(choices),
             repeated,
@@ -357,6 +365,7 @@ impl Search {
             strategy: self.strategy,
             scheduler,
             needs_stable_phase: false,
+            skips_restart_check,
             has_releases,
             rng,
         }
@@ -366,7 +375,11 @@ impl Search {
     /// one prefix share its checkpoint.
     pub fn branch(&mut self, prefix: &[Choice], length: usize, seed: u64) -> Plan {
         let mut rng = Rng::new(seed);
-        let scheduler = self.draw_scheduler(true, &mut rng);
+
+        // Fault-free schedules have a high weight only because they are cheap.
+        let entries = self.mix.schedulers.iter();
+        let weights = entries.map(|it| if it.is_fault_free { 0 } else { it.tail_weight });
+        let scheduler = rng.weighted(weights).expect("the weights are positive");
 
         let mut choices = prefix.to_vec();
         let length = length.div_ceil(self.mix.schedulers[scheduler].cost);
@@ -379,6 +392,7 @@ impl Search {
             strategy: Strategy::Input,
             scheduler,
             needs_stable_phase: true,
+            skips_restart_check: false,
             has_releases: false,
             rng,
         }
@@ -468,6 +482,11 @@ impl Search {
             scheduler.observe(Effect::Prefix(&plan.schedule.0[..plan.decided]));
         }
 
+        let usual_phase = execution.short_phase;
+        if plan.skips_restart_check {
+            execution.short_phase = Some(ShortPhase::without_restart_check());
+        }
+
         let run = &mut Run {
             execution,
             choices: &mut plan.schedule.0,
@@ -488,6 +507,7 @@ impl Search {
             _ => self.feedback.run_after_prefix(run, plan.repeated),
         };
 
+        execution.short_phase = usual_phase;
         self.end(execution, &plan.schedule.0, result)
     }
 

@@ -220,6 +220,7 @@ fn noticed_reads(target: &Sum, is_from_corpus: bool) -> Vec<usize> {
                 strategy: Strategy::New,
                 scheduler: 0,
                 needs_stable_phase: false,
+                skips_restart_check: false,
                 has_releases: false,
                 rng: Rng::new(1),
             };
@@ -284,6 +285,7 @@ fn run_tail(search: &mut Search, execution: &mut Execution, tail: &[&str]) -> Op
         strategy: Strategy::Archive,
         scheduler: 0,
         needs_stable_phase: false,
+        skips_restart_check: false,
         has_releases: false,
         rng: Rng::new(1),
     };

@@ -16,6 +16,7 @@ use crate::verdict::obligations::{
     self, ACTIVITY, API, ASSERTION_PREFIX, CALLS, CONFORMANCE, EXECUTIONS, READ_AFTER_WRITE,
     STATE_PREFIX, STEP,
 };
+use crate::verdict::settings::with_value;
 
 /// What the current execution has done.
 #[derive(Debug, Default)]
@@ -38,6 +39,8 @@ pub(super) struct Current {
     /// Whether a call has returned more than an acknowledgement.
     pub has_result: bool,
     pub has_finished_stable_phase: bool,
+    /// What became of each obligation, if it must also count for the values of the settings.
+    pub outcomes: Vec<(String, Checked)>,
 }
 
 impl Current {
@@ -136,6 +139,30 @@ impl Totals {
         if let Some(calls) = &execution.calls {
             self.record_history(execution, calls);
         }
+
+        for value in self.settings.values_of(choices) {
+            for (name, checked) in &self.current.outcomes {
+                self.ledger.record(&with_value(name, &value), checked);
+            }
+        }
+    }
+
+    /// Records that a check has noticed a negative control in a schedule.
+    pub(crate) fn record_control(&mut self, name: &str, choices: &[Choice]) {
+        let values = self.settings.values_of(choices);
+        let counterparts = values.iter().map(|value| with_value(name, value));
+
+        for name in counterparts.chain([name.to_owned()]) {
+            let tally = self.ledger.tallies.get_mut(&name);
+            tally.expect("the control was declared").held += 1;
+        }
+    }
+
+    /// Records why a negative control could not run to its end.
+    pub(crate) fn record_broken_control(&mut self, name: &str, reason: String) {
+        let tally = self.ledger.tallies.get_mut(name);
+        let tally = tally.expect("the control was declared");
+        (tally.skipped, tally.reason) = (tally.skipped + 1, reason);
     }
 
     fn record_spec(&mut self, model: &Model) {

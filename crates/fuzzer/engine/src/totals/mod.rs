@@ -11,7 +11,7 @@ mod reached;
 use std::ops::Range;
 
 use modelfuzz_core::assertion::Assertion;
-use modelfuzz_core::obligation::Checked;
+use modelfuzz_core::obligation::{Checked, Obligation};
 use modelfuzz_core::oracle::OracleKind;
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::schedule::fault::FaultTable;
@@ -27,6 +27,7 @@ use crate::model::{AFTER_HEALING, Model, action_of};
 use crate::observer::{Observer, Visit};
 use crate::verdict::Ledger;
 use crate::verdict::obligations::{self, ASSERTION_PREFIX, EXECUTIONS};
+use crate::verdict::settings::Settings;
 use calls::CallCounts;
 use evidence::Current;
 
@@ -42,6 +43,7 @@ pub(crate) const MIN_EXECUTIONS: u64 = 10;
 #[derive(Debug)]
 pub struct Totals {
     ledger: Ledger,
+    pub(crate) settings: Settings,
     current: Current,
     reached: Reached,
     /// The last execution that took each action in [`Reached::taken`].
@@ -79,8 +81,9 @@ impl Totals {
         let known = KnownFailures::of(profile);
         let has_after_healing = execution.model().is_some_and(Model::has_after_healing);
 
-        Totals {
-            ledger: Ledger::new(obligations::of(options, execution), &profile.waivers),
+        let mut totals = Totals {
+            ledger: Ledger::new(Vec::new(), &profile.waivers),
+            settings: Settings::new(options, execution),
             current: Current::default(),
             reached: Reached::new(execution),
             last_taken: Map::default(),
@@ -102,7 +105,20 @@ impl Totals {
             new_choices: 0..0,
             is_new: false,
             search_warnings: Vec::new(),
+        };
+
+        for obligation in obligations::of(options, execution) {
+            totals.declare(obligation);
         }
+        totals
+    }
+
+    /// Adds an obligation, and its counterparts for the values of the settings.
+    pub(crate) fn declare(&mut self, obligation: Obligation) {
+        for counterpart in self.settings.counterparts(&obligation) {
+            self.ledger.declare(counterpart);
+        }
+        self.ledger.declare(obligation);
     }
 
     pub(crate) fn add_warning(&mut self, warning: String) {
@@ -311,6 +327,11 @@ impl Observer for Totals {
         // libFuzzer always starts with the empty schedule, which must not vouch for the others.
         if self.new_choices.end > 0 {
             self.ledger.record(obligation, checked);
+
+            if !self.settings.is_empty() && !matches!(checked, Checked::Undecided(_)) {
+                let outcome = (obligation.to_owned(), checked.clone());
+                self.current.outcomes.push(outcome);
+            }
         }
     }
 

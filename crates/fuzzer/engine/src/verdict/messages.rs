@@ -9,8 +9,8 @@
 use modelfuzz_core::obligation::Need;
 
 use super::obligations::{
-    ACTIVITY, ASSERTION_PREFIX, CALLS, CONFORMANCE, EXECUTIONS, STATE_PREFIX, UNDECIDED_PREFIX,
-    check_of,
+    ACTIVITY, ASSERTION_PREFIX, CALLS, CONFORMANCE, CONTROL, EXECUTIONS, STATE_PREFIX,
+    UNDECIDED_PREFIX, check_of,
 };
 use super::{Ledger, Scope, Tally, Verdict};
 use crate::failure::Signature;
@@ -170,6 +170,27 @@ impl Ledger {
         lines
     }
 
+    /// Returns a line that says how much evidence there is, and where it is thinnest.
+    pub fn basis(&self) -> Option<String> {
+        let mut held = Vec::from_iter(self.tallies.values());
+        held.retain(|it| it.verdict() == Verdict::Passed && it.obligation.need != Need::Optional);
+
+        // A control runs only until it is noticed.
+        let (controls, others): (Vec<&Tally>, Vec<&Tally>) = held
+            .iter()
+            .partition(|it| it.obligation.name.starts_with(CONTROL));
+        let rarest = others.iter().min_by_key(|it| it.held)?;
+
+        let mut text = format!("evidence for {} obligations", held.len());
+        if !controls.is_empty() {
+            text += &format!(", {} of them negative controls", controls.len());
+        }
+        Some(plain(&format!(
+            "{text}; the rarest, `{}`, held in {} of {} executions",
+            rarest.obligation.name, rarest.held, self.executions
+        )))
+    }
+
     /// Returns a line with the gaps that a sample is allowed, if it has any.
     pub fn remaining(&self) -> Option<String> {
         let groups = group_by_remedy(&self.gaps(Scope::Search));
@@ -205,8 +226,8 @@ impl Ledger {
         }
 
         for waiver in self.each_waiver() {
-            // Only `check-target` runs the negative controls.
-            if !waiver.pattern.starts_with("control")
+            // Not every command runs the negative controls.
+            if !waiver.pattern.starts_with(CONTROL)
                 && !self.tallies.keys().any(|name| waiver.covers(name))
             {
                 let pattern = plain(&waiver.pattern);

@@ -5,6 +5,7 @@
 
 mod messages;
 pub(crate) mod obligations;
+pub(crate) mod settings;
 #[cfg(test)]
 mod tests;
 

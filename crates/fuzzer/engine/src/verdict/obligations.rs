@@ -20,6 +20,7 @@ pub(crate) const UNDECIDED_PREFIX: &str = "conformance/undecided/";
 pub(crate) const API: &str = "api";
 pub(crate) const READ_AFTER_WRITE: &str = "api/read-after-write";
 const LEAKS: &str = "leaks";
+pub(crate) const CONTROL: &str = "control";
 pub(crate) const ASSERTION_PREFIX: &str = "assertion/";
 
 pub(crate) fn stable_call(operation: &str) -> String {
@@ -208,13 +209,14 @@ fn of_api(execution: &Execution) -> Vec<Obligation> {
     }
 
     for operation in execution.operations().iter() {
-        if operation.weight > 0 && monitor.restricts_result(&operation.name) {
+        let mut apis = execution.profile().api.iter();
+        if operation.weight > 0 && !apis.any(|api| api.unchecked.contains(&*operation.name)) {
             let name = format!("{API}/{}", operation.name);
             let help = "check the operation's errors in the operations table";
             all.push(Obligation::new(
                 name,
                 Eventually,
-                "the operation returns a result",
+                "the operation succeeds",
                 help,
             ));
         }

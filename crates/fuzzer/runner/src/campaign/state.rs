@@ -110,12 +110,13 @@ impl State {
     }
 
     /// Returns whether a failure is still there: its schedule reproduces it, or it has occurred with
-    /// this version or in the last round, and no other schedule with its signature can explain that.
+    /// this version or in the last round, and no other schedule with its signature can explain that. If the
+    /// code has changed since that round, only the schedule counts.
     pub(super) fn is_present(&self, failure: &StoredFailure) -> bool {
         let recent = self.recent.get(&failure.signature);
         let is_recent = recent.is_some_and(|it| it.count > 0 || it.last_round == self.rounds.len());
         let is_explained = self.bugs.reproducing(&failure.signature).next().is_some();
-        failure.reproduces || is_recent && !is_explained
+        failure.reproduces || is_recent && !is_explained && !self.is_outdated
     }
 
     /// Returns the version, unless the code has changed since the last round.

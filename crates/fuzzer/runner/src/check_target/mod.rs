@@ -16,7 +16,7 @@ use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::verdict::{Ledger, Scope, Verdict};
 use modelfuzz_tla::shorten;
 
-use self::controls::{check_control, controls_of};
+use self::controls::check_control;
 pub(crate) use self::determinism::send_observations;
 use self::determinism::{Observations, check_other_process, check_repetition};
 use self::restarts::check_restarts;
@@ -151,13 +151,15 @@ pub(super) fn run(
 
     let activity = Activity::start("checking the spec and settings");
     let mut runner = Runner::new(target, &settings.options)?;
-    let controls = controls_of(&mut runner);
+    let controls = modelfuzz_engine::controls::list(&mut runner);
     report(check_spec(target, &settings, &counts, &totals, &mut runner))?;
     report(Vec::from_iter(propose_settings(&mut runner)))?;
     drop((runner, activity));
 
-    for control in controls {
-        report(vec![check_control(target, &settings, control, &schedules)?])?;
+    for variants in controls {
+        report(vec![check_control(
+            target, &settings, &variants, &schedules,
+        )?])?;
     }
 
     Ok(match worst {

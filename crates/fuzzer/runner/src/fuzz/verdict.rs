@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use modelfuzz_core::Profile;
 use modelfuzz_core::obligation::{Need, Obligation};
-use modelfuzz_core::{ApiSpec, Profile};
 use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::totals::{Reached, Totals};
 use modelfuzz_engine::verdict::{Ledger, Scope, Tally};
@@ -118,12 +118,15 @@ enum NeedNames {
     Optional,
 }
 
-/// Lists what never happened and what is waived. A run that may pass with gaps also lists those.
+/// Lists what never happened and what is waived. A run that may pass with gaps also lists those, and
+/// one without gaps says how much evidence it has.
 pub fn missing_text(reached: &Reached, ledger: &Ledger, scope: Option<Scope>) -> String {
     let mut lines = reached.missing_lines();
     lines.extend(ledger.notes());
     if scope != Some(Scope::Search) {
         lines.extend(ledger.remaining());
+    } else if ledger.gaps(Scope::Search).is_empty() {
+        lines.extend(ledger.basis());
     }
     lines
         .iter()
@@ -141,13 +144,6 @@ pub(crate) fn hash_setup(file: &ReproFile, profile: &Profile) -> String {
     let mut text = String::from_iter(lines.filter(|it| !it.starts_with("# uses processor")));
 
     text += &file_name(&profile.source);
-    if let Some(api) = &profile.api
-        && let ApiSpec::Files(spec) = &api.spec
-    {
-        for (_, contents) in &spec.files {
-            text += contents;
-        }
-    }
     file_name(text.as_bytes())
 }
 

@@ -70,6 +70,11 @@ impl SetupErrors {
         self.lists.borrow().clean_exit
     }
 
+    /// Discards the errors that a negative control has caused. There were none before it.
+    pub(crate) fn forget(&self) {
+        *self.lists.borrow_mut() = Lists::default();
+    }
+
     /// Returns whether an error was recorded.
     pub(crate) fn has_error(&self) -> bool {
         self.lists.borrow().first_error.is_some()

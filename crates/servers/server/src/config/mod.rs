@@ -29,7 +29,8 @@ use std::rc::Rc;
 use modelfuzz_core::node::{MAX_NODES, NodeId};
 use modelfuzz_core::obligation::Waiver;
 use modelfuzz_core::operation::Operation;
-use modelfuzz_core::schedule::ChoiceKind;
+use modelfuzz_core::schedule::fault::Role::Harmless;
+use modelfuzz_core::schedule::{Choice, ChoiceKind};
 use modelfuzz_core::{Api, ApiSpec, Consistency, Disabled, Liveness, SpecFiles};
 use modelfuzz_grpc::Services;
 use modelfuzz_loader::protocol::START;
@@ -40,7 +41,7 @@ use crate::process::path_search;
 use crate::system::fault_table;
 use crate::workload::client::shell;
 use crate::workload::test_directory::{TEST, TestDirectory};
-use crate::workload::{Plans, Transport};
+use crate::workload::{Plan, Plans, Transport};
 use changes::Changes;
 use known_failures::Suppressions;
 pub(crate) use source::Source;
@@ -50,6 +51,10 @@ pub(crate) use tables::{ClusterFile, Restart, Role, RoleKind};
 /// The keys of the checks that need no spec.
 pub(crate) const REPLICAS: &str = "check.replicas";
 pub(crate) const RESTART: &str = "check.restart";
+
+/// The advice for a file in which nothing checks the results.
+pub(crate) const CHECK_RESULTS: &str = "set `check.api` to a spec such as \"KeyValue\", set `check.replicas` or \
+    `check.restart`, or add `check = false` to the operation";
 
 /// The path at which a server sees its data directory.
 pub(crate) const HOME: &str = "/node";
@@ -170,6 +175,11 @@ impl ClusterFile {
         self.check.replicas || self.check.restart.is_some()
     }
 
+    /// Returns the length of a round of the stable phase, in nanoseconds.
+    pub(crate) fn round(&self) -> i64 {
+        i64::from(Choice::MAX_COUNT) * self.time.per_tick.nanoseconds()
+    }
+
     /// Returns the program of the client's node, which is empty if there is no such node.
     pub(crate) fn client_command(&self) -> Vec<String> {
         if self.plans.uses(Transport::Shell) {
@@ -272,15 +282,16 @@ impl ClusterFile {
             ));
         }
 
+        let place = &self.unchecked_operation()?.place;
+        Some(format!(
+            "{place}: nothing checks the results\nhelp: {CHECK_RESULTS}"
+        ))
+    }
+
+    /// Returns an operation that does not have `check = false`, if nothing checks any results.
+    pub(crate) fn unchecked_operation(&self) -> Option<&Plan> {
         let plan = self.plans.calls.iter().find(|plan| !plan.check.is_off)?;
-        (self.check.api.is_none() && !self.compares()).then(|| {
-            format!(
-                "{}: nothing checks the results\n\
-                 help: set `check.api` to a spec such as \"KeyValue\", set `check.replicas` or `check.restart`, \
-                 or add `check = false` to the operation",
-                plan.place
-            )
-        })
+        (self.check.api.is_none() && !self.compares()).then_some(plan)
     }
 
     /// Lists the optional choices that schedulers draw.
@@ -294,6 +305,8 @@ impl ClusterFile {
                 !self.operations.is_empty() || self.tests.is_some(),
             ),
             ("await", true),
+            ("sleep", true),
+            ("compare", true),
         ] {
             let kind = fault_table().kind(word).expect("the table has the fault");
             let is_decided = kinds.contains(&kind) || self.disabled.kinds.contains(&kind);
@@ -432,7 +445,8 @@ fn resolve_program(command: &mut [String], server: &tables::Server, directory: &
 
 /// Lists the faults that `faults.enable` accepts.
 fn fault_names() -> Vec<&'static str> {
-    fault_table().rows().map(|(_, row)| row.word).collect()
+    let faults = fault_table().rows().filter(|(_, row)| row.role != Harmless);
+    faults.map(|(_, row)| row.word).collect()
 }
 
 /// Parses the name of a node in a cluster of this size.

@@ -29,7 +29,23 @@ pub(crate) struct Source {
     positions: BTreeMap<String, usize>,
     /// The strings under each dotted key, one per line, after their variables have been expanded.
     strings: BTreeMap<String, String>,
+    /// The keys that say what the programs are and how they start, with their values.
+    pub launch: String,
+    /// All other keys, with their values. Neither text depends on comments or formatting.
+    pub rest: String,
 }
+
+/// The keys of [`Source::launch`]. They mean the same in every table that has them.
+const LAUNCH_KEYS: [&str; 8] = [
+    "command",
+    "upgrade_command",
+    "init_command",
+    "entrypoint",
+    "image",
+    "upgrade_image",
+    "environment",
+    "files",
+];
 
 #[derive(Clone, Debug)]
 struct File {
@@ -74,6 +90,7 @@ pub(super) fn read(
     };
     variables.set(overrides)?;
     source.visit_table(&mut merged, "", &schema::ROOT, &variables)?;
+    source.divide(&merged);
     inherit(&mut merged);
 
     let deserializer = toml::Deserializer::from(Spanned::new(0..0, merged));
@@ -97,14 +114,6 @@ impl Source {
         files
             .chain(self.strings.values().map(String::as_str))
             .collect()
-    }
-
-    /// Returns a text that changes whenever one of the strings under these keys does.
-    pub(crate) fn strings_of(&self, table: &str, keys: &[&str]) -> String {
-        let values = keys
-            .iter()
-            .map(|key| self.strings.get(&format!("{table}.{key}")));
-        Vec::from_iter(values.map(|value| value.map_or("", String::as_str))).join("\0")
     }
 
     /// Lists the strings in a top-level table.
@@ -208,6 +217,31 @@ impl Source {
         Ok((values, settings))
     }
 
+    /// Sorts the expanded keys into [`Source::launch`] and [`Source::rest`].
+    fn divide(&mut self, root: &DeTable<'_>) {
+        let mut lines = Vec::new();
+        for (name, value) in root.iter().filter(|(name, _)| name.get_ref() != "extends") {
+            flatten(vec![name.to_string()], value.get_ref(), &mut lines);
+        }
+        lines.sort();
+
+        for (path, value) in lines {
+            let key = match &*path[0] {
+                "server" | "bootstrap" | "client" => path.get(1),
+                "roles" => path.get(2),
+                _ => None,
+            };
+
+            let is_launch = key.is_some_and(|key| LAUNCH_KEYS.contains(&key.as_str()));
+            let text = if is_launch {
+                &mut self.launch
+            } else {
+                &mut self.rest
+            };
+            *text += &format!("{path:?} = {value}\n");
+        }
+    }
+
     /// Rejects unknown keys, records the positions of the others, and expands variables.
     fn visit_table(
         &mut self,
@@ -263,6 +297,33 @@ impl Source {
         }
         Ok(())
     }
+}
+
+/// Appends the path and the text of each scalar within a value.
+fn flatten(path: Vec<String>, value: &DeValue<'_>, lines: &mut Vec<(Vec<String>, String)>) {
+    let below = |step: String| [&path[..], &[step]].concat();
+
+    let text = match value {
+        DeValue::Table(table) => {
+            for (name, field) in table {
+                flatten(below(name.to_string()), field.get_ref(), lines);
+            }
+            return;
+        }
+        DeValue::Array(items) => {
+            for (index, item) in items.iter().enumerate() {
+                flatten(below(index.to_string()), item.get_ref(), lines);
+            }
+            // An empty list may differ from the default.
+            format!("{} items", items.len())
+        }
+        DeValue::String(text) => format!("{text:?}"),
+        DeValue::Integer(number) => number.to_string(),
+        DeValue::Float(number) => number.to_string(),
+        DeValue::Boolean(truth) => truth.to_string(),
+        DeValue::Datetime(date) => date.to_string(),
+    };
+    lines.push((path, text));
 }
 
 /// The values for `{var.NAME}` and `{env.NAME}`.

@@ -255,7 +255,8 @@ fn the_command_line_turns_off_faults_and_operations() {
 
     assert_eq!(weights(&file), ["set 10", "get 0"]);
     assert_eq!(file.disabled.to_string(), "crash lose");
-    let optional = ["clock-jump", "client", "await"].map(|word| fault_table().kind(word).unwrap());
+    let optional = ["clock-jump", "client", "await", "sleep", "compare"]
+        .map(|word| fault_table().kind(word).unwrap());
     assert_eq!(file.optional_choices(), optional);
     let known = file.suppressions.entries.iter();
     let known = Vec::from_iter(known.map(|entry| format!("{}: {}", entry.pattern, entry.reason)));

@@ -73,7 +73,8 @@ impl Observation {
              settle_time = \"{}s\"\n\
              \n\
              [faults]\n\
-             enable = [\"stop\"]\n\
+             # If the servers should also survive disk errors and clock skew, add \"disk\" and \"clock-jump\".\n\
+             enable = [\"stop\", \"crash-at\", \"tear\", \"slow-sync\", \"cut\", \"pause\", \"delay-threads\"]\n\
              \n\
              [time]\n\
              per_tick = \"{}\"\n\

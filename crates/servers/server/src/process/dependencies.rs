@@ -1,4 +1,4 @@
-//! The program hashes and CPU model recorded with a stored failure.
+//! What a stored failure records about the system: its programs, their arguments and files, and the CPU model.
 
 use std::cell::OnceCell;
 use std::fs::{self, File};
@@ -21,7 +21,7 @@ const UNKNOWN: &str = "unknown";
 const RELEVANT_FLAGS: &str =
     "aes amx_tile avx avx2 avx512f bmi2 erms fma nonstop_tsc pclmulqdq rdrand rdseed sha_ni";
 
-/// Everything outside the cluster file that executions depend on.
+/// Everything that executions depend on, apart from the workload, the faults and the checks.
 #[derive(Debug)]
 pub(crate) struct Dependencies {
     /// The files that were read before the first execution. Later files depend on the schedules.
@@ -48,8 +48,8 @@ impl Dependencies {
             .collect()
     }
 
-    /// Returns one entry for each program, one for all other files, and one for the processor. No
-    /// entry depends on the directories of the files.
+    /// Returns one entry for each program, and one each for their arguments, all other files and the
+    /// processor. No entry depends on the directory of the cluster file.
     pub(crate) fn list(&self, cluster: &ClusterFile, nodes: u8) -> Vec<(String, String)> {
         self.list
             .get_or_init(|| self.compute(cluster, nodes))
@@ -76,6 +76,9 @@ impl Dependencies {
         }
         list.sort();
         list.extend(cluster.image_digests());
+
+        let arguments = stable64(cluster.source.launch.as_bytes());
+        list.push(("command line".to_owned(), version(Some(arguments))));
 
         others.sort_unstable();
         others.dedup();

@@ -1,6 +1,7 @@
 //! Draws the calls to servers, whose APIs can be too large for the engine's [`Calls`] alone.
 //!
-//! [`Groups`] selects an execution's operations, and [`Refusals`] learns which requests to avoid.
+//! [`Groups`] selects an execution's operations, [`Refusals`] learns which requests to avoid, and
+//! [`Subjects`] which keys to prefer.
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::Operations;
@@ -11,6 +12,7 @@ use modelfuzz_engine::scheduler::Calls;
 
 use super::groups::Groups;
 use super::refusals::Refusals;
+use super::subjects::Subjects;
 
 /// What all schedulers of a search need to draw their calls.
 #[derive(Debug)]
@@ -32,9 +34,15 @@ impl ServerCalls {
     /// Wraps a scheduler so that its calls are filled in.
     pub fn add_to(&self, inner: Box<dyn Scheduler>) -> Box<dyn Scheduler> {
         // Clones share their outcomes.
-        let refusals = self.refusals.clone();
+        let subjects = Subjects::default();
+        let (refusals, known) = (self.refusals.clone(), subjects.clone());
+        let operations = self.operations.clone();
+
         let mut calls = Calls::new(self.operations.clone());
-        calls.avoid(Box::new(move |position| refusals.avoided(position)));
+        calls.steer(Box::new(move |position, habits| {
+            habits.avoided = refusals.avoided(position);
+            habits.subjects = known.preferred(&operations[position]);
+        }));
 
         Box::new(WithServerCalls {
             inner,
@@ -42,6 +50,7 @@ impl ServerCalls {
             operations: self.operations.clone(),
             groups: self.groups.clone(),
             refusals: self.refusals.clone(),
+            subjects,
         })
     }
 }
@@ -53,6 +62,7 @@ struct WithServerCalls {
     operations: Operations,
     groups: Option<Groups>,
     refusals: Refusals,
+    subjects: Subjects,
 }
 
 // A method that is not forwarded would silently fall back to its default.
@@ -64,6 +74,7 @@ impl Scheduler for WithServerCalls {
             None => self.calls.draw_weights(rng),
         }
         self.refusals.begin();
+        self.subjects.begin();
 
         self.calls.begin(rng);
         self.inner.begin(choices, focus, rng);
@@ -86,7 +97,12 @@ impl Scheduler for WithServerCalls {
 
     fn observe(&mut self, effect: Effect<'_>) {
         match (effect, &mut self.groups) {
-            (Effect::Event(event), _) => self.refusals.observe(event, &self.operations),
+            (Effect::Event(event), _) => {
+                if let Some(call) = self.refusals.observe(event, &self.operations) {
+                    let operation = &self.operations[usize::from(call.operation)];
+                    self.subjects.add(operation, call, event.field("result"));
+                }
+            }
             (Effect::Prefix(choices), Some(groups)) => groups.continue_after(choices),
             _ => {}
         }

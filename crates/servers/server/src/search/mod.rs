@@ -2,7 +2,7 @@
 //!
 //! A scheduler is a stack of up to three layers:
 //!
-//! 1. [`Outages`], [`Aimed`], [`Bursts`] or one of the engine's schedulers decides on faults and ticks,
+//! 1. [`Outages`], [`Aimed`], [`Bursts`], [`FaultFree`] or one of the engine's schedulers decides on faults and ticks,
 //!    and on when clients act.
 //! 2. [`ServerCalls`] draws the operations and arguments of the calls.
 //! 3. [`Recovery`] repairs the cluster when calls stop succeeding.
@@ -12,6 +12,7 @@
 mod aimed;
 mod bursts;
 mod calls;
+mod fault_free;
 mod features;
 mod groups;
 mod outages;
@@ -19,18 +20,21 @@ mod rare_lines;
 mod recovery;
 mod refusals;
 mod replies;
+mod subjects;
 #[cfg(test)]
 mod toy;
 
 use modelfuzz_core::Profile;
 use modelfuzz_core::schedule::{Choice, Configuration, Rng};
 use modelfuzz_core::search::{FeatureSource, Mix, Scheduler, SearchPolicy, WeightedScheduler};
+use modelfuzz_core::system::StableCheck;
 use modelfuzz_engine::scheduler::{Kinds, Random, Swarm};
 
 use crate::system::fault_table;
 use aimed::Aimed;
 use bursts::Bursts;
 use calls::ServerCalls;
+use fault_free::FaultFree;
 use features::ServerFeatures;
 use outages::Outages;
 use recovery::{Recovery, end_with_repair};
@@ -46,20 +50,25 @@ enum Algorithm {
     Aimed,
     /// Many calls and few faults.
     Bursts,
+    /// Only calls, and hardly any time.
+    FaultFree,
 }
 
 /// The algorithms, with their weights for tails and for new schedules.
-const WEIGHTS: [(Algorithm, u32, u32); 3] = [
+const WEIGHTS: [(Algorithm, u32, u32); 4] = [
     (Algorithm::Swarm, 30, 15),
     (Algorithm::Outages, 25, 30),
     (Algorithm::Aimed, 45, 55),
+    (Algorithm::FaultFree, 5, 15),
 ];
 
-/// The same for a large API, whose bugs mostly need many calls and few faults.
-const WEIGHTS_WITH_GROUPS: [(Algorithm, u32, u32); 3] = [
+/// The same for a large API, whose bugs mostly need many calls and few faults. An execution without faults is
+/// so cheap that the others still get about half of the time.
+const WEIGHTS_WITH_GROUPS: [(Algorithm, u32, u32); 4] = [
     (Algorithm::Bursts, 60, 80),
     (Algorithm::Outages, 15, 5),
     (Algorithm::Aimed, 25, 15),
+    (Algorithm::FaultFree, 1200, 1200),
 ];
 
 /// The search policy for one cluster file.
@@ -69,12 +78,15 @@ pub(crate) struct ServerPolicy {
     /// Present if schedulers draw calls.
     calls: Option<ServerCalls>,
     has_groups: bool,
+    checks_replicas: bool,
 }
 
 impl ServerPolicy {
     pub fn new(profile: &Profile) -> ServerPolicy {
         let operations = &profile.operations;
+        let mut obligations = profile.obligations.iter();
         ServerPolicy {
+            checks_replicas: obligations.any(|it| it.name == StableCheck::Replicas.name()),
             kinds: Kinds::new(fault_table(), &profile.not_drawn()),
             calls: profile.draws_calls().then(|| ServerCalls::new(operations)),
             has_groups: operations.have_groups(),
@@ -87,9 +99,10 @@ impl ServerPolicy {
             Algorithm::Swarm => self.with_recovery(Box::new(Swarm::new(nodes, kinds))),
             Algorithm::Outages => self.with_recovery(Box::new(Outages::new(kinds))),
 
-            // These two plan their own repairs.
+            // These plan their own repairs.
             Algorithm::Aimed => self.with_calls(Box::new(Aimed::new(nodes, kinds))),
             Algorithm::Bursts => self.with_calls(Box::new(Bursts::new(kinds))),
+            Algorithm::FaultFree => self.with_calls(Box::new(FaultFree::new(self.checks_replicas))),
         }
     }
 
@@ -131,11 +144,17 @@ impl SearchPolicy for ServerPolicy {
 
         let mut schedulers = Vec::new();
         for (algorithm, tail_weight, new_weight) in weights {
+            let is_fault_free = matches!(algorithm, Algorithm::FaultFree);
+            if is_fault_free && self.calls.is_none() {
+                continue;
+            }
+
             schedulers.push(WeightedScheduler {
                 scheduler: self.create(algorithm, nodes),
                 tail_weight,
                 new_weight,
                 cost: self.cost(algorithm),
+                is_fault_free,
             });
         }
 
@@ -214,7 +233,11 @@ mod tests {
                     }
                 }
 
-                assert!(text.contains(" keep"), "{group:?} {index}");
+                assert_eq!(
+                    text.contains(" keep"),
+                    !entry.is_fault_free,
+                    "{group:?} {index}"
+                );
                 assert!(
                     !text.contains(" lose") && !text.contains("drop"),
                     "{group:?} {index}"

@@ -41,21 +41,19 @@ impl Refusals {
         self.open.clear();
     }
 
-    /// Records a call's invocation or outcome.
-    pub fn observe(&mut self, event: &Event, operations: &Operations) {
-        let number = || call_number(event);
-        match event.name.strip_prefix(OBSERVATION) {
-            Some("Called") => {
-                if let Some(call) = self.next_call.take() {
-                    self.open.insert(number(), call);
-                }
+    /// Records a call's invocation or outcome. Returns the call if the event is its outcome.
+    pub fn observe(&mut self, event: &Event, operations: &Operations) -> Option<Call> {
+        match event.name.strip_prefix(OBSERVATION)? {
+            "Called" => {
+                self.open.insert(call_number(event), self.next_call.take()?);
+                None
             }
-            Some(name @ ("Returned" | "Failed" | "Unknown")) => {
-                if let Some(call) = self.open.remove(&number()) {
-                    self.add_outcome(call, name == "Returned", operations);
-                }
+            name @ ("Returned" | "Failed" | "Unknown") => {
+                let call = self.open.remove(&call_number(event))?;
+                self.add_outcome(call, name == "Returned", operations);
+                Some(call)
             }
-            _ => {}
+            _ => None,
         }
     }
 

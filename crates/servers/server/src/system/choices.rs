@@ -161,6 +161,10 @@ impl Servers {
     fn call(&mut self, node: NodeRef, call: Call, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, |id| self.gets_calls(id))?;
 
+        if let Err(error) = self.save_disks_if_due() {
+            self.setup_errors.add_lost_control(error);
+        }
+
         let clients = &mut self.cluster.clients;
         let mut done = clients.call(id, Call { count: 1, ..call }, trace)?;
         while done.count < call.count && clients.call(id, done, trace).is_some() {
@@ -202,7 +206,7 @@ impl Servers {
         // In the trace, the restart must come before the events of the new process.
         trace.push(Event::new("Restart").with("i", Value::Node(id)));
 
-        if let Err(error) = self.wipe_if_due() {
+        if let Err(error) = self.lose_data_if_due() {
             return self.setup_errors.add_lost_control(error);
         }
 

@@ -19,6 +19,8 @@
 //! join n4               start the new node n4
 //! await n1 4            let the cluster work for 4 ticks, or until n1 prints a new kind of line
 //! stop n1               send SIGTERM to n1, and SIGKILL if it still runs after the grace period
+//! sleep 10              let the cluster work for 10 milliseconds
+//! compare               send the reads of the replica check, and report whether the answers are equal
 //! ```
 //!
 //! `heal` also cancels each `crash-at`, `slow-sync` and `pause`, and removes clock skew.
@@ -30,6 +32,7 @@ use modelfuzz_core::schedule::fault::{Fault, FaultKind, FaultTable, Number, Role
 use modelfuzz_core::schedule::{NodeRef, Unsynced};
 use modelfuzz_core::trace::Trace;
 use modelfuzz_loader::disk::Damage;
+use modelfuzz_loader::protocol::MILLISECOND;
 
 use super::{Servers, fault_draws};
 use crate::cluster::faults::{Crash, DiskFault};
@@ -191,6 +194,21 @@ const ROWS: &[Row] = &[
         },
         Servers::shut_down,
     ),
+    (
+        FaultKind {
+            number: Number::Position,
+            role: Role::Harmless,
+            ..FaultKind::new("sleep")
+        },
+        Servers::sleep,
+    ),
+    (
+        FaultKind {
+            role: Role::Harmless,
+            ..FaultKind::new("compare")
+        },
+        Servers::compare,
+    ),
 ];
 
 /// Returns the declarations of all faults.
@@ -329,6 +347,17 @@ impl Servers {
         let id = self.pick_node(fault.node, |id| self.cluster.is_up(id))?;
         self.cluster.await_line(id, self.ticks(count(fault)), trace);
         Some(on_node(fault, id))
+    }
+
+    fn sleep(&mut self, fault: Fault, trace: &mut Trace) -> Option<Fault> {
+        self.cluster
+            .operate(i64::from(fault.number) * MILLISECOND, trace);
+        Some(on_node(fault, NodeId(0)))
+    }
+
+    fn compare(&mut self, fault: Fault, trace: &mut Trace) -> Option<Fault> {
+        self.probe_replicas(trace)?;
+        Some(on_node(fault, NodeId(0)))
     }
 
     fn disturb_clients(&mut self, fault: Fault, trace: &mut Trace) -> Option<Fault> {

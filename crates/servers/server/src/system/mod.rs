@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::obligation::Checked;
-use modelfuzz_core::schedule::{Choice, Configuration};
+use modelfuzz_core::schedule::{Call, Choice, Configuration};
 use modelfuzz_core::system::{
-    Applied, Control, FunctionCoverage, Movement, Patience, PendingLinks, Processes, Progress,
-    StableCheck, Status, System, Time,
+    Applied, Control, FunctionCoverage, HealthyErrors, Movement, Patience, PendingLinks, Processes,
+    Progress, StableCheck, Status, System, Time,
 };
 use modelfuzz_core::trace::{Trace, Value};
 use modelfuzz_core::{CheckError, TargetError};
@@ -26,6 +26,7 @@ use crate::process::affinity::Affinity;
 use crate::process::dependencies::Dependencies;
 use crate::system::comparison::FirstAnswers;
 use crate::system::configurations::Configurations;
+use crate::system::controls::EarlierDisks;
 use crate::system::result_types::ResultTypes;
 use crate::system::start::Start;
 use crate::system::trial_requests::check_requests;
@@ -39,6 +40,7 @@ mod configurations;
 mod controls;
 mod fault_draws;
 mod fault_table;
+mod healthy_calls;
 pub(crate) mod obligations;
 mod result_types;
 pub(crate) mod start;
@@ -47,6 +49,7 @@ mod test_commands;
 mod times;
 mod trial_requests;
 
+pub(crate) use comparison::COMPARED;
 pub(crate) use fault_table::fault_table;
 
 /// The minimum average number of runs per node before a snapshot is taken. A snapshot costs an
@@ -68,11 +71,13 @@ pub(crate) struct Servers {
     reference: Option<Cluster>,
     first_answers: FirstAnswers,
     control: Option<Control>,
+    earlier_disks: Option<EarlierDisks>,
     start: Start,
     configurations: Configurations,
     /// The executables whose functions are traced.
     executables: Executables,
     healthy_results: BTreeMap<String, Vec<Value>>,
+    doubtful_filters: BTreeMap<String, String>,
     setup_errors: SetupErrors,
     dependencies: Dependencies,
     affinity: Option<Affinity>,
@@ -112,11 +117,13 @@ impl Servers {
             snapshot: None,
             reference: None,
             control: None,
+            earlier_disks: None,
             first_answers: FirstAnswers::default(),
             start,
             configurations,
             executables: Executables::default(),
             healthy_results: trial.results,
+            doubtful_filters: trial.doubtful_filters,
             dependencies: Dependencies::new(&setup_errors.used_files),
             setup_errors,
             affinity: Affinity::current(),
@@ -312,17 +319,17 @@ impl Processes for Servers {
     }
 
     fn check_at_end(&mut self) -> Vec<(String, Checked)> {
-        if !self.file.plans.uses(Transport::Program) {
-            return Vec::new();
-        }
+        let succeeded = self.cluster.clients.succeeded.iter();
+        let mut results =
+            Vec::from_iter(succeeded.map(|name| (obligations::call(name), Checked::Held)));
 
-        match self.check_answers() {
-            Ok(checked) => vec![(obligations::ANSWERS.to_owned(), checked)],
-            Err(error) => {
-                self.setup_errors.add_lost_control(error);
-                Vec::new()
+        if self.file.plans.uses(Transport::Program) {
+            match self.check_answers() {
+                Ok(checked) => results.push((obligations::ANSWERS.to_owned(), checked)),
+                Err(error) => self.setup_errors.add_lost_control(error),
             }
         }
+        results
     }
 
     fn controls(&self, has_stable_calls: bool) -> Vec<Control> {
@@ -330,7 +337,9 @@ impl Processes for Servers {
     }
 
     fn set_control(&mut self, control: Option<Control>) {
-        self.control = control;
+        if std::mem::replace(&mut self.control, control).is_some() {
+            self.setup_errors.forget();
+        }
     }
 
     fn trace_functions(&mut self) -> Result<(), TargetError> {
@@ -345,6 +354,18 @@ impl Processes for Servers {
 
     fn healthy_results(&self, operation: &str) -> Option<&[Value]> {
         self.healthy_results.get(operation).map(Vec::as_slice)
+    }
+
+    fn doubtful_filter(&self, operation: &str) -> Option<&str> {
+        self.doubtful_filters.get(operation).map(String::as_str)
+    }
+
+    fn healthy_errors(&mut self, call: Call) -> HealthyErrors {
+        self.errors_when_healthy(call).unwrap_or_else(|error| {
+            // The setup error ends the execution before the result can count.
+            self.setup_errors.add_lost_control(error);
+            HealthyErrors::default()
+        })
     }
 
     fn type_mismatch(&self, operation: &str, result: &Value) -> Option<String> {

@@ -1,7 +1,5 @@
 //! The obligations of the checks that servers carry out themselves.
 
-use std::collections::BTreeMap;
-
 use modelfuzz_core::Options;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::obligation::Need::{Always, Eventually, Optional, Soon};
@@ -9,7 +7,7 @@ use modelfuzz_core::obligation::Obligation;
 use modelfuzz_core::oracle::OracleKind;
 use modelfuzz_core::system::StableCheck;
 
-use crate::config::{ClusterFile, Role};
+use crate::config::{CHECK_RESULTS, ClusterFile, Role};
 use crate::workload::Transport;
 use crate::workload::test_directory::TestCommand;
 
@@ -25,6 +23,10 @@ pub(super) fn may_block(file: &ClusterFile, operation: &str) -> bool {
     let name = answers_to(operation);
     file.waivers()
         .any(|waiver| waiver.covers(&name) && !waiver.covers(ANSWERS))
+}
+
+pub(super) fn call(operation: &str) -> String {
+    format!("calls/{operation}")
 }
 
 pub(super) fn read(check: StableCheck, read: &str) -> String {
@@ -87,6 +89,7 @@ pub(crate) fn of(file: &ClusterFile, options: &Options) -> Result<Vec<Obligation
         }
     }
 
+    all.extend(of_operations(file));
     if file.plans.uses(Transport::Program) {
         all.extend(of_answers(file));
     }
@@ -100,34 +103,27 @@ pub(crate) fn of(file: &ClusterFile, options: &Options) -> Result<Vec<Obligation
     Ok(all)
 }
 
-/// Returns [`Profile::definitions`](modelfuzz_core::Profile::definitions).
-pub(crate) fn definitions(file: &ClusterFile) -> BTreeMap<String, String> {
-    let source = &file.source;
-    let mut all = BTreeMap::new();
-
-    for (check, key) in [
-        (StableCheck::Replicas, "shard"),
-        (StableCheck::Restart, "restart"),
-    ] {
-        all.insert(
-            check.name().to_owned(),
-            source.strings_of("check", &[key, "ignore", "sort"]),
-        );
+fn of_operations(file: &ClusterFile) -> Vec<Obligation> {
+    let mut all = Vec::new();
+    let has_other_check = file.check.spec.is_some() || file.tests.is_some();
+    if let Some(plan) = file.unchecked_operation().filter(|_| !has_other_check) {
+        let obligation = Obligation::new("results", Soon, "a result is checked", CHECK_RESULTS);
+        let obstacle = format!("nothing checks the results of `{}`", plan.name);
+        all.push(obligation.blocked_if(true, &obstacle));
     }
 
-    let keys = [
-        "result",
-        "action",
-        "expected_errors",
-        "definite_errors",
-        "indefinite_errors",
-    ];
-    for plan in &file.plans.calls {
-        let own = source.strings_of(&format!("operations.{}", plan.name), &keys);
-        all.insert(
-            format!("operation/{}", plan.name),
-            own + &source.strings_of("client", &keys),
-        );
+    let plans = &*file.plans;
+    for (operation, plan) in plans.operations.iter().zip(&plans.calls) {
+        // The checks have obligations of their own for these operations.
+        let is_compared = !plan.reads.is_empty() && !plans.tolerances.ignores(&plan.name);
+        let is_covered =
+            plans.is_checked(plan) || is_compared && file.compares() || plan.test.is_some();
+
+        if operation.weight > 0 && !is_covered {
+            let help = "correct the request, whose errors are in the operations table, or disable the operation";
+            let claim = "the operation succeeds";
+            all.push(Obligation::new(call(&plan.name), Eventually, claim, help));
+        }
     }
     all
 }

@@ -5,6 +5,8 @@ use std::rc::Rc;
 
 use modelfuzz_core::assertion;
 use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::Call;
+use modelfuzz_core::system::HealthyErrors;
 use modelfuzz_core::trace::Trace;
 use modelfuzz_loader::disk::Disk;
 use modelfuzz_loader::protocol::{Breakpoints, Command, Ending, Launch, Report, SECOND, START};
@@ -45,6 +47,8 @@ pub(crate) struct Start {
     pub first_disks: Vec<Disk>,
     /// Whether a node of `formed` answers a read, for those that have been tried.
     pub answered_reads: BTreeMap<(NodeId, String), bool>,
+    /// The errors that `formed` gives to the calls that have been tried.
+    pub healthy_errors: Vec<(Call, HealthyErrors)>,
 }
 
 /// Starts the servers and forms the cluster. Returns a message for the user if this fails.
@@ -163,6 +167,7 @@ pub(crate) fn start(
     }
     Ok(Start {
         answered_reads: BTreeMap::new(),
+        healthy_errors: Vec::new(),
         formed,
         events,
         output,

@@ -27,6 +27,8 @@ pub(crate) struct Trial {
     pub warnings: Vec<String>,
     /// The results of every operation that was tried, by name.
     pub results: BTreeMap<String, Vec<Value>>,
+    /// A message for each operation whose filter has always needed a default value.
+    pub doubtful_filters: BTreeMap<String, String>,
 }
 
 /// Sends every request to every node of a healthy cluster.
@@ -92,13 +94,24 @@ pub(crate) fn check_requests(file: &ClusterFile, cluster: &mut Cluster) -> Resul
     }
     warnings.extend(check_operations(plans, &records, cluster)?);
 
-    let mut results = BTreeMap::new();
+    let mut trial = Trial {
+        warnings,
+        ..Trial::default()
+    };
     for plan in &plans.calls {
-        if let Some(record) = records.get(plan) {
-            results.insert(plan.name.clone(), record.results.clone());
+        let Some(record) = records.get(plan) else {
+            continue;
+        };
+
+        trial
+            .results
+            .insert(plan.name.clone(), record.results.clone());
+        if let Some(filter) = record.unmatched_optional_filter() {
+            let message = describe_unmatched(plan, filter, record);
+            trial.doubtful_filters.insert(plan.name.clone(), message);
         }
     }
-    Ok(Trial { warnings, results })
+    Ok(trial)
 }
 
 /// Returns a warning for each server that accepts no requests. Fails if no server with the same `port`
@@ -360,13 +373,19 @@ fn check_filters(plan: &Plan, records: &Recorder) -> Result<(), String> {
         return Ok(());
     };
 
-    let reply = record.last_success.as_ref().or(record.last_error.as_ref());
     Err(format!(
-        "{}: `{filter}` finds nothing in the replies of a healthy cluster, such as\n  {}\n\
-         help: correct the filter. If the value is often missing, append `?` or `// null`",
+        "{}\nhelp: correct the filter. If the value is often missing, append `?` or `// null`",
+        describe_unmatched(plan, filter, record)
+    ))
+}
+
+fn describe_unmatched(plan: &Plan, filter: &str, record: &Record) -> String {
+    let reply = record.last_success.as_ref().or(record.last_error.as_ref());
+    format!(
+        "{}: `{filter}` finds nothing in the replies of a healthy cluster, such as\n  {}",
         plan.place,
         reply.map_or("(none)", String::as_str)
-    ))
+    )
 }
 
 /// Describes a plan that was tried, but never succeeded.

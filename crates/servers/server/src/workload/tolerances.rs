@@ -22,7 +22,7 @@ pub(crate) struct Tolerances {
     ignored_reads: BTreeSet<String>,
     /// Whether a list of names and values counts as an object, as in RESP2.
     has_flat_maps: bool,
-    /// The operations that return a Redis hash, whose field names need not look like names.
+    /// The operations that may return a Redis hash, whose field names need not look like names.
     hash_reads: BTreeSet<String>,
 }
 
@@ -63,8 +63,14 @@ impl Tolerances {
         self.ignored_reads.contains(operation)
     }
 
-    /// Removes the ignored parts of an answer, and sorts its unordered lists.
-    pub(crate) fn normalise(&self, operation: &Text, answer: Value) -> Result<Value, String> {
+    /// Removes the ignored parts of an answer, and sorts its unordered lists. `drawn` is the read's
+    /// request, if it comes from a grammar.
+    pub(crate) fn normalise(
+        &self,
+        operation: &Text,
+        drawn: Option<&str>,
+        answer: Value,
+    ) -> Result<Value, String> {
         // Most answers have no parts, and jq would dominate the cost of reading them.
         match &answer {
             Value::Seq(items) if !items.is_empty() => {}
@@ -77,7 +83,7 @@ impl Tolerances {
             ignored: select("check.ignore", &self.ignore, &input)?,
             unordered: select("check.sort", &self.sort, &input)?,
             has_flat_maps: self.has_flat_maps,
-            is_hash: self.hash_reads.contains(&**operation),
+            is_hash: self.hash_reads.contains(&**operation) && drawn.is_none_or(reads_hash),
         };
 
         // The read would count as compared, although nothing is left of it.
@@ -118,7 +124,13 @@ fn returns_hash(plan: &Plan) -> bool {
     }
 
     // With a grammar, the template lists all alternatives, so the command need not come first.
-    let text = String::from_iter(step.request.parts.iter().map(Part::source)).to_uppercase();
+    reads_hash(&String::from_iter(
+        step.request.parts.iter().map(Part::source),
+    ))
+}
+
+fn reads_hash(request: &str) -> bool {
+    let text = request.to_uppercase();
     let words = Vec::from_iter(text.split_whitespace());
     words
         .windows(2)
@@ -227,7 +239,7 @@ mod tests {
             has_flat_maps: true,
             ..Tolerances::default()
         };
-        tolerances.normalise(&"list".into(), parse_json(answer).unwrap())
+        tolerances.normalise(&"list".into(), None, parse_json(answer).unwrap())
     }
 
     fn normalised(ignore: &[&str], sort: &[&str], answer: &str) -> String {
@@ -302,7 +314,12 @@ mod tests {
         let file = ClusterFile::from_text(text, ".".as_ref()).unwrap();
         let sorted = |operation: &'static str, answer| {
             let (tolerances, answer) = (&file.plans.tolerances, parse_json(answer).unwrap());
-            to_json(&tolerances.normalise(&operation.into(), answer).unwrap()).to_string()
+            to_json(
+                &tolerances
+                    .normalise(&operation.into(), None, answer)
+                    .unwrap(),
+            )
+            .to_string()
         };
 
         for operation in ["hash", "last", "config", "node"] {

@@ -36,7 +36,7 @@ fn a_draft_has_the_port_the_protocol_and_the_startup_time() {
         assert_contains(&text, r#""{here}/server.py", "{port}", "19001"]"#);
         assert_contains(&text, &format!("\nprotocol = \"{protocol}\"\n"));
         assert_contains(&text, "\nsettle_time = \"38s\"\n");
-        assert_contains(&text, "\nenable = [\"stop\"]\n");
+        assert_contains(&text, "\nenable = [\"stop\", \"crash-at\", ");
         assert_eq!(text.contains("$status == 404"), protocol == "http");
 
         setup.write(

@@ -5,7 +5,7 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use modelfuzz_core::node::NodeId;
-use modelfuzz_core::schedule::fault::FaultTable;
+use modelfuzz_core::schedule::fault::{FaultTable, Role};
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, NodeRef, Rng, Schedule};
 use modelfuzz_core::search::SearchPolicy;
@@ -36,7 +36,8 @@ fn word(choice: Choice) -> &'static str {
 }
 
 fn all_faults() -> Vec<&'static str> {
-    table().rows().map(|(_, row)| row.word).collect()
+    let faults = table().rows().filter(|(_, row)| row.role != Role::Harmless);
+    faults.map(|(_, row)| row.word).collect()
 }
 
 /// Lists calls and all faults except `optional`.
@@ -291,6 +292,7 @@ fn drawn_in(schedules: usize, optional: &[&'static str]) -> Vec<Vec<Choice>> {
     // The engine's own schedulers must handle any fault table, too.
     let mut schedulers = DefaultPolicy::new(table(), &profile).mix(NODES).schedulers;
     schedulers.extend(factory.mix(NODES).schedulers);
+    schedulers.retain(|entry| !entry.is_fault_free);
 
     for entry in schedulers {
         let mut scheduler = entry.scheduler;
@@ -333,7 +335,8 @@ proptest::proptest! {
         let format = TextFormat::from(table());
 
         for (kind, row) in table().rows() {
-            let choices = table().draw(kind, NodeRef(1), &mut Rng::new(seed));
+            let node = NodeRef((row.role != Role::Harmless).into());
+            let choices = table().draw(kind, node, &mut Rng::new(seed));
             let schedule = Schedule(choices.into_iter().map(Choice::clamped).collect());
 
             let text = format.show_schedule(&schedule);

@@ -1,15 +1,17 @@
 //! Stable-phase calls: a write and a read must succeed on every reachable node.
 //!
 //! Many systems serve clients only on some nodes, so a node may refuse a call as long as another
-//! node serves the operation. It must not leave the call unanswered.
+//! node serves the operation. It must not leave the call unanswered. Every key must be readable, and an error
+//! that a healthy cluster gives too is never blamed.
 
 use std::collections::BTreeMap;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::{Domain, Operation};
 use modelfuzz_core::schedule::{Call, Choice, NodeRef};
+use modelfuzz_core::system::HealthyErrors;
 use modelfuzz_core::trace::{Event, OBSERVATION, Value, call_number};
-use modelfuzz_core::{Profile, TargetError};
+use modelfuzz_core::{Profile, Runtime, TargetError, without_numbers};
 use modelfuzz_tla::shorten;
 
 use super::{PATIENCE, StablePhase};
@@ -36,10 +38,13 @@ const NO_SUCCESS: &str = "no call of ";
 /// The signature prefix for an operation that succeeded only on other nodes.
 const NOT_SERVED: &str = "a node does not serve ";
 
+/// The signature prefix for a read that succeeded only for other keys.
+const UNREADABLE: &str = "a key stays unreadable for ";
+
 impl Signature {
     /// Returns the operation, if the failure is about a call in the stable phase.
     pub(crate) fn stable_operation(&self) -> Option<&str> {
-        let mut prefixes = [NOT_ACCEPTED, NO_SUCCESS, NOT_SERVED].into_iter();
+        let mut prefixes = [NOT_ACCEPTED, NO_SUCCESS, NOT_SERVED, UNREADABLE].into_iter();
         let rest = prefixes.find_map(|prefix| self.detail.strip_prefix(prefix))?;
         rest.split(' ').next().filter(|_| self.oracle == LIVENESS)
     }
@@ -61,7 +66,8 @@ impl Failure {
 }
 
 impl Execution {
-    /// Lists the operations that the stable phase needs, but whose trial calls never succeeded.
+    /// Lists the operations that the stable phase needs, but whose trial calls never succeeded, or never
+    /// matched a part of their filter.
     pub(crate) fn doubtful_operations(&mut self) -> Vec<String> {
         let Some(processes) = self.system.processes() else {
             return Vec::new();
@@ -70,7 +76,8 @@ impl Execution {
         let mut names = Vec::new();
         for &position in &self.stable_operations {
             let name = &self.profile.operations[position].name;
-            if let Some([]) = processes.healthy_results(name) {
+            let has_no_result = matches!(processes.healthy_results(name), Some([]));
+            if has_no_result || processes.doubtful_filter(name).is_some() {
                 names.push(name.to_string());
             }
         }
@@ -85,6 +92,7 @@ impl Execution {
 /// Fails if the target names an operation that does not exist, or that needs an earlier result.
 pub(in crate::execution) fn select_operations(
     profile: &Profile,
+    runtime: Runtime,
 ) -> Result<Vec<usize>, TargetError> {
     let operations = &profile.operations;
     let mut positions = Vec::new();
@@ -103,6 +111,12 @@ pub(in crate::execution) fn select_operations(
     } else {
         positions.extend(find_write(operations));
         positions.extend(find_read(operations).filter(|read| operations[*read].weight > 0));
+
+        // Nothing else would notice a server that stops answering.
+        if positions.is_empty() && runtime == Runtime::Processes && !profile.liveness.has_conditions
+        {
+            positions.extend(find_checked(profile));
+        }
     }
 
     // The user has turned these operations off.
@@ -130,16 +144,47 @@ fn find_read(operations: &[Operation]) -> Option<usize> {
         .position(|operation| is_read(operation) && !operation.needs_result())
 }
 
+/// Returns the position of the first operation that the API spec checks, and that is always possible.
+fn find_checked(profile: &Profile) -> Option<usize> {
+    let api = profile.api.as_ref()?;
+    profile.operations.iter().position(|operation| {
+        let is_checked = !api.unchecked.contains(&*operation.name);
+        is_checked && operation.weight > 0 && !operation.needs_result() && !operation.has_session()
+    })
+}
+
 fn is_read(operation: &Operation) -> bool {
     READS.contains(&operation.name.as_ref())
 }
 
 /// Builds a call whose first argument takes the value at index `first`.
 pub(super) fn call(operation: usize, node: NodeId, first: usize) -> Choice {
-    let node = NodeRef::to(node);
+    Choice::Call {
+        node: NodeRef::to(node),
+        call: with_key(operation, first),
+    }
+}
+
+fn with_key(operation: usize, key: usize) -> Call {
     let mut call = Call::of(operation);
-    call.arguments[0] = first as u8;
-    Choice::Call { node, call }
+    call.arguments[0] = key as u8;
+    call
+}
+
+/// Returns the values of a read's first argument, which is usually the key.
+fn keys_of(operation: &Operation) -> &[Value] {
+    match operation.chosen_arguments().next() {
+        Some((.., Domain::OneOf(values))) if is_read(operation) => {
+            &values[..values.len().min(MAX_KEYS)]
+        }
+        _ => &[],
+    }
+}
+
+/// Masks the numbers in an error, except for a status at its start.
+fn kind_of_error(error: &str) -> String {
+    let (first, rest) = error.split_once(' ').unwrap_or((error, ""));
+    format!("{first} {}", without_numbers(rest))
 }
 
 /// The calls of one wait, with their outcomes.
@@ -147,11 +192,13 @@ pub(super) fn call(operation: usize, node: NodeId, first: usize) -> Choice {
 pub(super) struct Attempts {
     /// The position of the operation that must succeed now.
     operation: usize,
-    /// The operation and the node of the choice that is being applied.
-    calling: Option<(usize, NodeId)>,
+    /// The operation, the node and the key of the choice that is being applied.
+    calling: Option<(usize, NodeId, usize)>,
     all: Vec<Attempt>,
     /// The length of `all` at the first success of the operation.
     first_success: Option<usize>,
+    /// Whether a node has refused the operation as it refuses any repetition of it.
+    is_refused_as_usual: bool,
     /// The round in which each node's next call is due, and the delay after that call.
     due: BTreeMap<NodeId, (usize, usize)>,
 }
@@ -161,7 +208,18 @@ struct Attempt {
     number: u64,
     operation: usize,
     node: NodeId,
+    /// The index of the first argument's value.
+    key: usize,
     outcome: Outcome,
+}
+
+impl Attempt {
+    fn error(&self) -> Option<&str> {
+        match &self.outcome {
+            Outcome::Refused(error) | Outcome::Unknown(error) => Some(error),
+            Outcome::Open | Outcome::Succeeded => None,
+        }
+    }
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -182,21 +240,30 @@ impl Attempts {
         }
     }
 
-    pub fn has_success(&self) -> bool {
-        self.first_success.is_some()
+    /// Returns whether some node has replied as a healthy one would.
+    pub fn is_served(&self) -> bool {
+        self.first_success.is_some() || self.is_refused_as_usual
     }
 
     /// Returns whether a node has served the operation, or refused it after another node served it.
     fn has_answered(&self, node: NodeId) -> bool {
-        self.all.iter().enumerate().any(|(position, attempt)| {
-            let is_late = self.first_success.is_some_and(|first| position >= first);
-            let is_answer = match attempt.outcome {
-                Outcome::Succeeded => true,
-                Outcome::Refused(_) => is_late,
-                Outcome::Open | Outcome::Unknown(_) => false,
-            };
-            is_answer && attempt.node == node && attempt.operation == self.operation
-        })
+        self.answers().any(|attempt| attempt.node == node)
+    }
+
+    /// Lists the calls of the operation that succeeded, or that were refused after one had.
+    fn answers(&self) -> impl Iterator<Item = &Attempt> {
+        self.all
+            .iter()
+            .enumerate()
+            .filter_map(|(position, attempt)| {
+                let is_late = self.first_success.is_some_and(|first| position >= first);
+                let is_answer = match attempt.outcome {
+                    Outcome::Succeeded => true,
+                    Outcome::Refused(_) => is_late,
+                    Outcome::Open | Outcome::Unknown(_) => false,
+                };
+                (is_answer && attempt.operation == self.operation).then_some(attempt)
+            })
     }
 
     fn of(&self, operation: usize) -> impl Iterator<Item = &Attempt> {
@@ -235,10 +302,11 @@ impl Observer for Attempts {
         };
 
         match (name, self.calling) {
-            ("Called", Some((operation, node))) => self.all.push(Attempt {
+            ("Called", Some((operation, node, key))) => self.all.push(Attempt {
                 number,
                 operation,
                 node,
+                key,
                 outcome: Outcome::Open,
             }),
             ("Returned", _) => self.add_outcome(number, Outcome::Succeeded),
@@ -256,6 +324,8 @@ pub(super) enum Missing {
     Success,
     /// This node accepts calls, but has not answered.
     Answer(NodeId),
+    /// No node has answered for the key with this index.
+    Key(usize),
 }
 
 impl StablePhase<'_> {
@@ -270,7 +340,7 @@ impl StablePhase<'_> {
 
         for node in self.serving_nodes()? {
             let (due, delay) = self.attempts.due.get(&node).copied().unwrap_or((0, 1));
-            if round < due || self.attempts.has_answered(node) {
+            if round < due || self.attempts.has_answered(node) && self.unread_key().is_none() {
                 continue;
             }
 
@@ -306,11 +376,9 @@ impl StablePhase<'_> {
     /// Calls an operation if the node accepts it. A read is issued for every value of its first
     /// argument, usually the key. Returns false if the execution has run out of call numbers.
     fn call(&mut self, operation: usize, node: NodeId) -> Result<bool, Failure> {
-        let declared = &self.execution.operations()[operation];
-        let keys = match declared.chosen_arguments().next() {
-            Some((.., Domain::OneOf(values))) if is_read(declared) => values.len().min(MAX_KEYS),
-            _ => 1,
-        };
+        let keys = keys_of(&self.execution.operations()[operation])
+            .len()
+            .max(1);
 
         for key in 0..keys {
             // The system would pass the call to another node, which may be cut off.
@@ -318,7 +386,7 @@ impl StablePhase<'_> {
                 break;
             }
 
-            self.attempts.calling = Some((operation, node));
+            self.attempts.calling = Some((operation, node, key));
             let has_effect = self.apply(call(operation, node, key))?;
             self.attempts.calling = None;
             if !has_effect {
@@ -347,8 +415,45 @@ impl StablePhase<'_> {
         Ok(nodes)
     }
 
+    fn healthy_errors(&mut self, key: usize) -> HealthyErrors {
+        let call = with_key(self.attempts.operation, key);
+        let processes = self.execution.system.processes();
+        processes.map_or_else(HealthyErrors::default, |it| it.healthy_errors(call))
+    }
+
+    /// Returns whether a call got the error with which a healthy node refuses to repeat it.
+    fn is_refused_as_usual(&mut self) -> bool {
+        let attempts = self.attempts.of(self.attempts.operation);
+        let errors = Vec::from_iter(attempts.filter_map(Attempt::error).map(kind_of_error));
+        if errors.is_empty() {
+            return false;
+        }
+
+        let usual = self.healthy_errors(0).on_repetition;
+        usual.is_some_and(|usual| errors.contains(&kind_of_error(&usual)))
+    }
+
+    /// Returns a key that no node has answered for. The key may be on a node that an outage keeps down, and some
+    /// systems report missing data with an error.
+    fn unread_key(&mut self) -> Option<usize> {
+        if !self.outage.is_empty() {
+            return None;
+        }
+
+        let keys = keys_of(&self.execution.operations()[self.attempts.operation]).len();
+        (0..keys).find(|key| {
+            let is_read = self.attempts.answers().any(|attempt| attempt.key == *key);
+            !is_read && !self.healthy_errors(*key).fails_at_first
+        })
+    }
+
     pub(super) fn missing_call(&mut self) -> Result<Option<Missing>, Failure> {
         if self.attempts.first_success.is_none() {
+            self.attempts.is_refused_as_usual = self.is_refused_as_usual();
+            if self.attempts.is_refused_as_usual {
+                return Ok(None);
+            }
+
             // The spec may say that no reachable node must serve clients.
             let mut nodes = self.reachable_nodes();
             if let Some(model) = self.execution.checked_model_mut() {
@@ -366,10 +471,15 @@ impl StablePhase<'_> {
         let mut nodes = self.serving_nodes()?;
         nodes.retain(|node| !status.refusing.contains(node) && !status.new_nodes.contains(node));
 
-        let silent = nodes
-            .into_iter()
-            .find(|node| !self.attempts.has_answered(*node));
-        Ok(silent.map(Missing::Answer))
+        if nodes.is_empty() {
+            return Ok(None);
+        }
+
+        nodes.retain(|node| !self.attempts.has_answered(*node));
+        Ok(match nodes.first() {
+            Some(silent) => Some(Missing::Answer(*silent)),
+            None => self.unread_key().map(Missing::Key),
+        })
     }
 
     /// Returns the failure after the last round. `wait` describes how the cluster ran.
@@ -396,6 +506,14 @@ impl StablePhase<'_> {
                     format!("{wait}, and {name} succeeded on another node, but not on {node}\n"),
                 )
             }
+            Missing::Key(key) => {
+                attempts.retain(|attempt| attempt.key == key);
+                let key = &keys_of(&self.execution.operations()[self.attempts.operation])[key];
+                (
+                    format!("{UNREADABLE}{name}"),
+                    format!("{wait}, and {name} succeeded for another key, but not for {key}\n"),
+                )
+            }
         };
 
         match attempts.last().map(|last| (last.node, &last.outcome)) {
@@ -417,6 +535,9 @@ impl StablePhase<'_> {
             Missing::Answer(_) => {
                 "help: if only some nodes serve the operation, report the other nodes' errors as \
                  definite failures"
+            }
+            Missing::Key(_) => {
+                "help: if this is a legitimate reply, report it as a result or as a definite failure"
             }
         };
         Failure::of_liveness(&detail, reason)

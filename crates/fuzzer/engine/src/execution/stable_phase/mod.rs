@@ -54,6 +54,10 @@ const EXCUSED: Checked = Checked::Skipped(Text::Borrowed(
     "the system does not promise progress after the schedule's faults",
 ));
 
+/// The advice for a server that fails a check in the empty schedule.
+const SUSPECT_SETUP: &str = "help: this happens without any fault, so suspect the cluster file first: \
+    the requests, their `result` filters and error patterns, and the `[check]` table";
+
 /// Makes and checks the choices that follow the schedule.
 struct StablePhase<'a> {
     execution: &'a mut Execution,
@@ -144,6 +148,12 @@ impl Execution {
                 failure.obligation.get_or_insert(LIVENESS.into());
             }
 
+            let is_about_replies =
+                !failure.is_setup_error() && !failure.signature.is_server_crash();
+            if count == 0 && is_about_replies && phase.execution.runtime == Runtime::Processes {
+                failure.reason = format!("{}\n{SUSPECT_SETUP}", failure.reason.trim_end());
+            }
+
             // Failures name the last choice of the schedule, because the later choices are not stored.
             (failure.choice, failure.is_in_stable_phase) = (count.checked_sub(1), true);
             return Err(failure);
@@ -218,7 +228,7 @@ impl StablePhase<'_> {
             if self.outage.is_empty() {
                 let name = stable_call(&self.execution.operations()[operation].name);
                 let reason = "`ServingNodes` is empty";
-                let checked = Checked::held_if(self.attempts.has_success(), reason);
+                let checked = Checked::held_if(self.attempts.is_served(), reason);
                 self.observer.checked(&name, &checked);
             }
         }

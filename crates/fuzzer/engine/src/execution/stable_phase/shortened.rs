@@ -5,6 +5,7 @@
 
 use modelfuzz_core::system::StableCheck;
 
+use super::PATIENCE;
 use crate::failure::Signature;
 
 /// How many times shorter the waits are, in the order in which to try them.
@@ -34,6 +35,22 @@ impl ShortPhase {
             divisor,
             has_restart_check,
         }))
+    }
+
+    /// Returns the phase that waits only as long as a recovery is expected to take.
+    pub(crate) fn impatient(has_restart_check: bool) -> ShortPhase {
+        ShortPhase {
+            divisor: PATIENCE,
+            has_restart_check,
+        }
+    }
+
+    /// Returns the phase that has the usual waits, but no restart check.
+    pub(crate) fn without_restart_check() -> ShortPhase {
+        ShortPhase {
+            divisor: 1,
+            has_restart_check: false,
+        }
     }
 
     /// Returns the number of rounds after which a wait fails, given that of a full phase.

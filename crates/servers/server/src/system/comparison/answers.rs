@@ -4,16 +4,14 @@ use std::collections::BTreeMap;
 use std::io;
 
 use modelfuzz_core::node::NodeId;
-use modelfuzz_core::schedule::{Call, Choice};
+use modelfuzz_core::schedule::Call;
 use modelfuzz_core::trace::{Trace, Value};
 
 use crate::cluster::Cluster;
 use crate::config::ClusterFile;
+use crate::system::healthy_calls::HEALTHY_ATTEMPTS;
 use crate::system::start::Start;
 use crate::workload::client::{Answer, Read};
-
-/// How often a healthy node is asked, since it may still be electing a leader.
-const HEALTHY_ATTEMPTS: usize = 3;
 
 /// The answers of all nodes that should have the data.
 #[derive(Debug, Default)]
@@ -77,6 +75,10 @@ impl Answers {
         answer
             .cloned()
             .unwrap_or(Answer::None("the node was not asked".to_owned()))
+    }
+
+    pub(super) fn have_same_shard(&self, one: NodeId, other: NodeId) -> bool {
+        self.shards.get(&one) == self.shards.get(&other)
     }
 
     /// Lists the nodes that have answered every read.
@@ -157,16 +159,11 @@ fn answers_when_healthy(
         if answers {
             break;
         }
-        cluster.operate(round(file), trace);
+        cluster.operate(file.round(), trace);
     }
 
     start.answered_reads.insert(key, answers);
     Ok(answers)
-}
-
-/// Returns the length of a round of the stable phase, in nanoseconds.
-fn round(file: &ClusterFile) -> i64 {
-    i64::from(Choice::MAX_COUNT) * file.time.per_tick.nanoseconds()
 }
 
 /// Sends a read to some nodes, and waits for up to one round of the stable phase.
@@ -182,7 +179,7 @@ fn ask(
     cluster.clients.start_read(read, &listening, trace);
 
     let is_done = |cluster: &Cluster| cluster.clients.answers.len() == listening.len();
-    cluster.operate_until(round(file), is_done, trace);
+    cluster.operate_until(file.round(), is_done, trace);
     cluster.clients.abandon_reads();
 
     let mut answers = std::mem::take(&mut cluster.clients.answers);

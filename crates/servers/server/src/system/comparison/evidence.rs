@@ -42,6 +42,11 @@ impl Servers {
         check: StableCheck,
         comparison: &Comparison,
     ) -> Vec<(String, Checked)> {
+        // A planted defect must not pass for the effect of a write.
+        if self.control.is_some() {
+            return Vec::new();
+        }
+
         let settings = format!("{:?}", self.file.values.variables);
         let mut results = BTreeMap::new();
         let mut has_changed = false;

@@ -29,6 +29,9 @@ use difference::Disagreement;
 pub(super) use evidence::FirstAnswers;
 pub(super) use proposals::propose_tolerances;
 
+/// The event of the `compare` choice. Its field `equal` says whether the replicas agree.
+pub(crate) const COMPARED: &str = "observe Compared";
+
 /// Returns whether to read in this round. Reading is slower than waiting.
 fn is_due(patience: Patience) -> bool {
     let Patience {
@@ -65,6 +68,19 @@ impl Servers {
         let comparison = self.compare_replicas(trace);
         self.cluster.clients.have_nodes_answered = comparison.is_complete;
         self.conclude(StableCheck::Replicas, comparison, patience, trace)
+    }
+
+    /// Compares the replicas once during the schedule. One of them may just be lagging, so this only informs the
+    /// scheduler. Returns `None` if the cluster file does not check its replicas.
+    pub(super) fn probe_replicas(&mut self, trace: &mut Trace) -> Option<()> {
+        if !self.file.check.replicas {
+            return None;
+        }
+
+        self.cluster.operate(0, trace);
+        let is_equal = self.compare_replicas(trace).disagreements.is_empty();
+        trace.push(Event::new(COMPARED).with("equal", is_equal));
+        Some(())
     }
 
     pub(super) fn continue_restart_check(
@@ -260,7 +276,7 @@ impl Comparison {
         };
 
         for (index, read) in reads.iter().enumerate() {
-            for &(one, other) in pairs {
+            for (one, other) in follow_leaders(pairs, answers, index) {
                 let sides = [
                     (one, answers[0].get(one, index)),
                     (other, answers[1].get(other, index)),
@@ -291,4 +307,32 @@ impl Comparison {
             ..comparison
         }
     }
+}
+
+/// Changes the pairs of a restart check if another node now serves the read with this index, as when only a leader
+/// does. The old leader's result is then compared with the new leader's.
+fn follow_leaders(
+    pairs: &[(NodeId, NodeId)],
+    [before, after]: [&Answers; 2],
+    index: usize,
+) -> Vec<(NodeId, NodeId)> {
+    let serves = |(one, other): (NodeId, NodeId)| {
+        let results = [before.get(one, index), after.get(other, index)];
+        (one == other).then(|| results.map(|answer| answer.is_result()))
+    };
+
+    let mut pairs = pairs.to_vec();
+    for old in 0..pairs.len() {
+        if serves(pairs[old]) != Some([true, false]) {
+            continue;
+        }
+
+        let new = pairs.iter().position(|pair| {
+            serves(*pair) == Some([false, true]) && before.have_same_shard(pairs[old].0, pair.0)
+        });
+        if let Some(new) = new {
+            (pairs[old].1, pairs[new].1) = (pairs[new].1, pairs[old].1);
+        }
+    }
+    pairs
 }

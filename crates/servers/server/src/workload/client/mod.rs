@@ -18,7 +18,7 @@ pub(crate) mod shell;
 mod status;
 mod tests_in_progress;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::rc::Rc;
 
@@ -101,6 +101,8 @@ pub(crate) struct Clients {
     recent_values: RecentValues,
     /// The distinct calls so far, without their numbers.
     called: Vec<Call>,
+    /// The operations that have had a successful call.
+    pub succeeded: BTreeSet<String>,
     /// The answer of each node to the current read.
     pub answers: BTreeMap<NodeId, Answer>,
     /// Whether the current read sends the headers that need values from earlier replies.
@@ -146,6 +148,7 @@ impl Clients {
             shell: Shell::default(),
             recent_values: RecentValues::default(),
             called: Vec::new(),
+            succeeded: BTreeSet::new(),
             answers: BTreeMap::new(),
             read_has_token: false,
             have_nodes_answered: false,

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::REQUEST;
 use modelfuzz_core::schedule::Call;
-use modelfuzz_core::trace::{Text, Trace, Value};
+use modelfuzz_core::trace::{Fields, Text, Trace, Value};
 
 use super::{Clients, Purpose};
 use crate::workload::Transport;
@@ -183,7 +183,12 @@ impl Clients {
             return answer;
         };
 
-        match self.plans.tolerances.normalise(&read.name, value) {
+        let drawn = match Fields(&read.variables).get(REQUEST) {
+            Some(Value::Str(text)) => text.lines().last(),
+            _ => None,
+        };
+
+        match self.plans.tolerances.normalise(&read.name, drawn, value) {
             Ok(value) => Answer::Result(value),
             Err(error) => {
                 self.setup_errors.add_error(error.clone());

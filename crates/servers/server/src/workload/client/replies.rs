@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use modelfuzz_core::system::Control;
 use modelfuzz_core::trace::{Event, Trace, Value};
-use modelfuzz_jq::{Context, Filter, Hits};
+use modelfuzz_jq::{Context, Filter, Hits, OPTIONAL};
 
 use super::{Answer, Clients, Purpose, TaskId};
 use crate::workload::protocol::Reply;
@@ -46,10 +46,20 @@ impl Record {
         self.last_success.is_some()
     }
 
-    /// Returns a part of a filter that has found nothing in any reply.
+    /// Returns a part of a filter that must find something, but has not in any reply.
     pub(crate) fn unmatched_filter(&self) -> Option<&str> {
-        let (filter, _) = self.hits.iter().find(|(_, has_hit)| !**has_hit)?;
-        Some(filter)
+        self.unmatched().find(|part| !part.starts_with(OPTIONAL))
+    }
+
+    /// Returns a part of a filter that has a default, and has always needed it.
+    pub(crate) fn unmatched_optional_filter(&self) -> Option<&str> {
+        self.unmatched()
+            .find_map(|part| part.strip_prefix(OPTIONAL))
+    }
+
+    fn unmatched(&self) -> impl Iterator<Item = &str> {
+        let parts = self.hits.iter().filter(|(_, has_hit)| !**has_hit);
+        parts.map(|(part, _)| part.as_str())
     }
 }
 
@@ -380,6 +390,7 @@ impl Clients {
                 };
                 self.recent_values.add(&self.plans, &plan.name, exact);
                 self.workload.succeed(call, &result);
+                self.succeeded.insert(plan.name.clone());
 
                 let mut event = Event::new("observe Returned")
                     .with("call", call)

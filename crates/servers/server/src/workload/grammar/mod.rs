@@ -20,7 +20,7 @@ mod tests;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use modelfuzz_core::operation::{Grammar, Habits, OptionalPart, UnknownRequest};
+use modelfuzz_core::operation::{Grammar, Habits, OptionalPart, Subject, UnknownRequest};
 use modelfuzz_core::schedule::Rng;
 
 use derivation::{Decision, Item};
@@ -36,6 +36,9 @@ const MAX_DECISIONS: usize = 300;
 /// How often a decision that has always failed is reversed, in per cent. It may yet succeed in another
 /// state, and refused requests have bugs too.
 const AVOID_PERCENT: u8 = 80;
+
+/// How often a request's subject is one that is likely to have suitable data, in per cent.
+const SUBJECT_PERCENT: u8 = 70;
 
 /// The requests of one operation.
 #[derive(Debug)]
@@ -123,8 +126,18 @@ impl Requests {
 impl Grammar for Requests {
     fn draw(&self, habits: &mut Habits, rng: &mut Rng) -> u128 {
         for _ in 0..MAX_DRAWS {
+            let mut has_subject = false;
             let items = self.expand_bounded(&mut |decision| {
+                let mut subjects = Vec::new();
+                if !decision.is_count && !std::mem::replace(&mut has_subject, true) {
+                    subjects.extend(habits.subjects.iter().filter(|it| it.id == decision.id));
+                }
+
                 let mut option = match habits.last.get(&decision.id) {
+                    _ if !subjects.is_empty() && rng.percent(SUBJECT_PERCENT) => {
+                        let subject: Subject = subjects[rng.below(subjects.len())];
+                        subject.option
+                    }
                     Some(last) if rng.percent(habits.repeat_percent) => *last,
                     _ => {
                         let drawn = rng.weighted(decision.weights.iter().copied());
@@ -165,6 +178,18 @@ impl Grammar for Requests {
             option
         });
         parts
+    }
+
+    fn subject(&self, mut request: u128) -> Option<Subject> {
+        let mut subject = None;
+        self.expand(&self.root, &mut |decision| {
+            let (id, option) = (decision.id, decision.take_from(&mut request));
+            if !decision.is_count {
+                subject.get_or_insert(Subject { id, option });
+            }
+            option
+        });
+        subject
     }
 
     fn simpler(&self, request: u128) -> Vec<u128> {
