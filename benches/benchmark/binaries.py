@@ -4,6 +4,7 @@ import functools
 import json
 import os
 import shutil
+import subprocess
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -60,9 +61,30 @@ def prepare(bug: Bug, binaries: Path | None) -> Program:
 
     options = bug.options
     if bug.cluster:
-        options = [f"--cluster={bug.cluster}", *install(bug.cluster, bug.version), *options]
+        version = install(bug.cluster, bug.version)
+        cluster = import_api(bug, version, binaries) if bug.imports else bug.cluster
+        options = [f"--cluster={cluster}", *version, *options]
 
     return Program(binary_of(bug.target, bug.version, binaries), options)
+
+
+def import_api(bug: Bug, version: list[str], binaries: Path | None) -> Path:
+    """Imports a version's API next to a copy of a bug's cluster file, and returns the copy."""
+    if not version:
+        raise Error(f"{bug.name} has `imports`, so it needs a `version` that `install` provides")
+    program = version[0].removeprefix("--set=program=")
+
+    directory = DIRECTORY / "imported" / f"{bug.name}-{bug.version}"
+    shutil.rmtree(directory, ignore_errors=True)
+    directory.mkdir(parents=True)
+
+    cli = ["cargo", "run", "--quiet", "--release", "--package=modelfuzz-cli", "--"]
+    if binaries:
+        cli = [binary_of("modelfuzz", None, binaries)]
+
+    options = [option.replace("{program}", program) for option in bug.imports]
+    run([*cli, "new", "imported", *options], cwd=directory, stderr=subprocess.STDOUT)
+    return Path(shutil.copy(ROOT / bug.cluster, directory))
 
 
 def binary_of(target: str, version: str | None, binaries: Path | None) -> Path:

@@ -46,6 +46,9 @@ class Bug:
     # A server's cluster file. The `install` script next to it installs a given version, and the
     # `build` script, if any, prepares the default one.
     cluster: str | None = None
+    # If the cluster file extends `imported.toml`, the options of `modelfuzz new` that write that
+    # file. `{program}` stands for the installed version.
+    imports: list[str] = field(default_factory=list)
     # The version with the bug. For a server, `debian` is the default of its cluster file.
     version: str | None = None
     # A version without the bug, and its options if they differ.

@@ -153,11 +153,7 @@ pub(super) fn import(server: &Draft) -> Result<Imported, String> {
     from_replies(&replies[0], &replies[1], &replies[2])
 }
 
-pub(super) fn from_replies(
-    docs: &Value,
-    commands: &Value,
-    settings: &Value,
-) -> Result<Imported, String> {
+fn from_replies(docs: &Value, commands: &Value, settings: &Value) -> Result<Imported, String> {
     let mut workload = Workload::default();
     workload.client = vec!["protocol = \"redis\"".to_owned()];
     for (name, values) in TYPES {
@@ -376,5 +372,63 @@ fn word(text: &str) -> String {
     match text {
         "$" => text.to_owned(),
         _ => text.replace(|c: char| c.is_control() || "{}|$".contains(c), ""),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn reply(json: &serde_json::Value) -> Value {
+        match json.as_array() {
+            Some(items) => Value::Seq(items.iter().map(reply).collect()),
+            None => Value::str(json.as_str().unwrap()),
+        }
+    }
+
+    fn imported() -> String {
+        let option = |token| json!(["type", "pure-token", "token", token]);
+        let order = json!([
+            "type",
+            "oneof",
+            "arguments",
+            [option("BYSCORE"), option("BYLEX")]
+        ]);
+        let docs = json!([
+            "zrange",
+            ["group", "sorted-set", "arguments", [order]],
+            "zlexcount",
+            ["group", "sorted-set"],
+            "zremrangebylex",
+            ["group", "sorted-set"],
+            "config|set",
+            ["group", "server"],
+        ]);
+        let commands = json!([
+            ["zrange", "", ["readonly"]],
+            ["zlexcount", "", ["readonly"]]
+        ]);
+        let settings = json!(["zset-max-listpack-entries", "128"]);
+
+        let imported = from_replies(&reply(&docs), &reply(&commands), &reply(&settings));
+        imported.unwrap().text
+    }
+
+    #[test]
+    fn no_unspecified_range_is_compared_or_changes_data() {
+        let text = imported();
+        let line = |start| text.lines().find(|line| line.starts_with(start));
+
+        let range = line("zrange =").unwrap();
+        assert!(range.contains("compare") && range.contains("BYSCORE") && !range.contains("BYLEX"));
+        assert!(!line("zlexcount =").unwrap().contains("compare"));
+        assert_eq!(line("zremrangebylex ="), None);
+    }
+
+    #[test]
+    fn a_limit_may_be_zero() {
+        assert!(imported().contains("zset-max-listpack-entries {(0|"));
     }
 }

@@ -41,7 +41,7 @@ impl ServerCalls {
         let mut calls = Calls::new(self.operations.clone());
         calls.steer(Box::new(move |position, habits| {
             habits.avoided = refusals.avoided(position);
-            habits.subjects = known.preferred(&operations[position]);
+            habits.subjects = known.preferred(&operations[position].group);
         }));
 
         Box::new(WithServerCalls {

@@ -195,3 +195,60 @@ impl Scheduler for FaultFree {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::search::toy::Idle;
+
+    /// Returns the kinds of 200 choices. Each call of `operation` succeeds at once.
+    fn words(seed: u64, operation: &str, are_replicas_equal: bool) -> Vec<String> {
+        let (mut scheduler, rng) = (FaultFree::new(true), &mut Rng::new(seed));
+        scheduler.begin(200, None, rng);
+
+        let mut words = Vec::new();
+        for _ in 0..200 {
+            let word = fault_table().word(scheduler.next(&Idle, rng).kind());
+
+            let events = match word {
+                "call" => vec![
+                    Event::new("observe Called").with("operation", Value::str(operation)),
+                    Event::new("observe Returned"),
+                ],
+                "compare" => vec![Event::new(COMPARED).with("equal", are_replicas_equal)],
+                _ => Vec::new(),
+            };
+            for event in events {
+                scheduler.observe(Effect::Event(&event.with("call", Value::Int(1))));
+            }
+            words.push(word.to_owned());
+        }
+        words
+    }
+
+    fn used_words(operation: &str) -> String {
+        let mut all = Vec::from_iter((0..20).flat_map(|seed| words(seed, operation, true)));
+        all.sort();
+        all.dedup();
+        all.join(" ")
+    }
+
+    #[test]
+    fn the_clock_jumps_only_after_a_call_that_sets_a_deadline() {
+        assert_eq!(used_words("hset"), "call compare heal sleep");
+        assert_eq!(used_words("hexpire"), "call compare heal sleep tick");
+    }
+
+    #[test]
+    fn no_call_erases_a_difference_between_replicas() {
+        let mut comparisons = 0;
+        for seed in 0..20 {
+            let words = words(seed, "hset", false);
+            let mut rest = words.iter().skip_while(|word| *word != "compare");
+
+            comparisons += rest.next().iter().count();
+            assert!(rest.all(|word| word != "call"), "{words:?}");
+        }
+        assert!(comparisons > 0);
+    }
+}

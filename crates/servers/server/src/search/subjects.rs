@@ -35,24 +35,35 @@ impl Subjects {
             return;
         };
 
-        if let Some(subject) = grammar.subject(call.argument(&bytes))
-            && !result.is_some_and(is_empty)
-        {
-            let key = (operation.group.clone(), subject);
-            self.suits.borrow_mut().insert(key, result.is_some());
+        if let Some(subject) = grammar.subject(call.argument(&bytes)) {
+            self.add_reply(&operation.group, subject, result);
         }
     }
 
-    /// Lists the subjects that suit an operation's group. Without any, lists those that it has not tried, but that
+    fn add_reply(&self, group: &Option<Text>, subject: Subject, result: Option<&Value>) {
+        if result.is_some_and(is_empty) {
+            return;
+        }
+
+        let mut suits = self.suits.borrow_mut();
+        let before = suits.insert((group.clone(), subject), result.is_some());
+
+        // The call has probably created the key, so the earlier errors of other groups no longer tell.
+        if result.is_some() && before != Some(true) {
+            suits.retain(|(_, other), suits| *suits || *other != subject);
+        }
+    }
+
+    /// Lists the subjects that suit a group. Without any, lists those that it has not tried, but that
     /// suit another group.
-    pub fn preferred(&self, operation: &Operation) -> Vec<Subject> {
+    pub fn preferred(&self, wanted: &Option<Text>) -> Vec<Subject> {
         let suits = self.suits.borrow();
         let (mut own, mut others) = (Vec::new(), BTreeSet::new());
 
         for ((group, subject), _) in suits.iter().filter(|(_, suits)| **suits) {
-            if *group == operation.group {
+            if group == wanted {
                 own.push(*subject);
-            } else if !suits.contains_key(&(operation.group.clone(), *subject)) {
+            } else if !suits.contains_key(&(wanted.clone(), *subject)) {
                 others.insert(*subject);
             }
         }
@@ -71,5 +82,48 @@ fn is_empty(result: &Value) -> bool {
         Value::Str(text) => text.is_empty(),
         Value::Seq(items) => items.iter().all(is_empty),
         other => *other == Value::NIL,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const FOUND: Option<&Value> = Some(&Value::Int(1));
+    const NOTHING: Option<&Value> = Some(&Value::Int(0));
+    const ERROR: Option<&Value> = None;
+
+    /// Returns the keys that a group prefers after some replies, each with its group and key.
+    fn preferred(
+        group: &'static str,
+        replies: &[(&'static str, usize, Option<&Value>)],
+    ) -> Vec<usize> {
+        let subjects = Subjects::default();
+        for &(group, option, result) in replies {
+            subjects.add_reply(&Some(group.into()), Subject { id: 0, option }, result);
+        }
+
+        let preferred = subjects.preferred(&Some(group.into()));
+        preferred.iter().map(|subject| subject.option).collect()
+    }
+
+    #[test]
+    fn a_group_prefers_the_keys_in_which_it_has_found_data() {
+        let replies = [("hash", 1, FOUND), ("list", 2, FOUND), ("hash", 3, NOTHING)];
+
+        assert_eq!(preferred("hash", &replies), [1]);
+        assert_eq!(preferred("generic", &replies), [1, 2]);
+    }
+
+    #[test]
+    fn a_key_of_the_wrong_type_is_not_tried_again() {
+        let replies = [("hash", 1, FOUND), ("list", 1, ERROR), ("hash", 1, FOUND)];
+        assert_eq!(preferred("list", &replies), [0; 0]);
+    }
+
+    #[test]
+    fn a_missing_key_is_tried_again_once_it_exists() {
+        let replies = [("generic", 1, ERROR), ("hash", 1, FOUND)];
+        assert_eq!(preferred("generic", &replies), [1]);
     }
 }

@@ -330,6 +330,23 @@ mod tests {
         }
     }
 
+    #[test]
+    fn each_request_of_a_grammar_is_sorted_in_its_own_way() {
+        let text = r#"
+            server.command = ["true"]
+            client.protocol = "redis"
+            check = { replicas = true, sort = [".read"] }
+            operations.read = { request = "{(HGETALL h|SMEMBERS s)}", compare = true }
+        "#;
+        let file = ClusterFile::from_text(text, ".".as_ref()).unwrap();
+
+        for (request, expected) in [("HGETALL h", "[2,3,4,1]"), ("SMEMBERS s", "[1,2,3,4]")] {
+            let (tolerances, answer) = (&file.plans.tolerances, parse_json("[4,1,2,3]").unwrap());
+            let sorted = tolerances.normalise(&"read".into(), Some(request), answer);
+            assert_eq!(to_json(&sorted.unwrap()).to_string(), expected);
+        }
+    }
+
     fn normalised_equally(sort: &[&str], one: &str, other: &str) -> bool {
         normalise(&[], sort, one).unwrap() == normalise(&[], sort, other).unwrap()
     }

@@ -44,6 +44,26 @@ fn draws(requests: &Requests, repeat_percent: u8) -> Vec<String> {
 }
 
 #[test]
+fn most_requests_have_a_preferred_subject() {
+    let get = requests(&["GET {digit} {digit}"]);
+    let subject = get.subject(get.parse("GET 12 1").unwrap()).unwrap();
+    let habits = &mut Habits {
+        subjects: vec![subject],
+        ..Habits::default()
+    };
+
+    let rng = &mut Rng::new(1);
+    let drawn = Vec::from_iter((0..1000).map(|_| get.show(get.draw(habits, rng))));
+
+    let first = drawn.iter().filter(|it| it.starts_with("GET 12")).count();
+    let second = drawn.iter().filter(|it| it.ends_with(" 12")).count();
+    assert!(
+        (750..850).contains(&first) && second < 400,
+        "{first}, {second}"
+    );
+}
+
+#[test]
 fn a_grammar_produces_exactly_its_requests() {
     let cases: [(&str, &[&str]); 6] = [
         (
