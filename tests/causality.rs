@@ -109,11 +109,11 @@ fn the_result_shows_what_the_server_printed_at_that_moment() {
     let schedule = "call n1 compact; call n1 write; call n1 write; call n1 write";
     let directory = prepare();
 
-    let text = causality(&directory, bug, schedule, "", 0);
+    let text = causality(&directory, bug, schedule, "--runs=60", 0);
     let expected = "\n  1. call n1 compact\n       n1 | compacting\n";
     assert!(text.contains(expected), "{text}");
 
-    let page = causality(&directory, bug, schedule, "--format=html", 0);
+    let page = causality(&directory, bug, schedule, "--format=html --runs=60", 0);
     let expected = "<details open><summary>1. call n1 compact</summary><pre>n1 | compacting</pre>";
     assert!(page.contains(expected) && page.contains("<svg"), "{page}");
 }

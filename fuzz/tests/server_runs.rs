@@ -66,7 +66,8 @@ impl Cluster {
             client.definite_errors = 'no quorum'
             {keys}
             [operations]
-            set = {{ request = 'SET {{value}}', check = false }}"
+            set = {{ request = 'SET {{value}}', check = {} }}",
+            keys.contains("check.api")
         );
         self.write("cluster.toml", &text);
     }

@@ -89,14 +89,14 @@ fn a_known_failure_retires_no_other_bug() {
 }
 
 #[test]
-fn a_test_command_can_be_fixed() {
+fn a_weaker_test_command_is_no_fix() {
     let project = Project::store("", &[TESTS]);
     project.write_test("a/parallel_driver_check", "exit 1");
     project.start_campaign("call n1 parallel_driver_check");
     project.expect(ROUND, FAILED, "");
 
     project.write_test("a/parallel_driver_check", "exit 0");
-    project.expect(ROUND, PASSED, "no longer seen: ");
+    project.expect(ROUND, UNKNOWN, "unverified: ");
 }
 
 #[test]

@@ -120,6 +120,7 @@ fn a_dropped_reply_is_not_a_fix() {
     project.revisit("", UNKNOWN, "did not answer a call of `get`");
 
     project.words = "";
+    project.write("client.py", &client("json.loads", ""));
     project.revisit("", PASSED, "fixed: ");
 }
 

@@ -39,7 +39,7 @@ fn a_missed_control_needs_a_waiver() {
 #[test]
 fn an_api_spec_notices_a_wipe_without_a_restart_check() {
     for (words, code) in [("", PASSED), ("forget", FAILED)] {
-        let project = Project::store(words, &[API, "check.stable_calls = ['get']"]);
+        let project = Project::store(words, &[API, "check.stable_calls = ['set', 'get']"]);
         project.expect(
             "check-target --runs=20",
             code,
@@ -66,7 +66,11 @@ fn a_timestamp_does_not_pass_for_the_effect_of_a_write() {
     let jobs = "run --jobs=2 --seed=1 --runs=25 --max-choices=20";
     project.expect(jobs, UNKNOWN, "does not check `control/wipe`");
 
-    project.configure(&[RESTART, other_keys, "waivers.'control/wipe' = 'a test'"]);
+    project.configure(&[
+        RESTART,
+        other_keys,
+        "waivers = { 'control/wipe' = 'a test', 'effect/set' = 'a test' }",
+    ]);
     project.full_search(PASSED, "");
 }
 

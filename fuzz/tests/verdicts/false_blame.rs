@@ -33,7 +33,9 @@ fn another_node_may_lead_after_the_restart_check() {
 #[test]
 fn a_misspelt_filter_with_a_default_is_no_data_loss() {
     let read = |field| {
-        format!("operations.get = {{ request = 'GET /get/{{key}}', result = '.{field} // null' }}")
+        format!(
+            "operations.get = {{ request = 'GET /get/{{key}}', result = '.{field} // null', compare = true }}"
+        )
     };
 
     let project = Project::with_defaults("json", &[API, &read("value")]);

@@ -11,6 +11,7 @@ mod controls;
 mod false_blame;
 #[cfg(feature = "shared_library")]
 mod libraries;
+mod mistakes;
 mod obligations;
 mod stored_failures;
 mod table;
@@ -38,7 +39,7 @@ const BASE: &str = "nodes = 1
 
 /// The lines for tests that are about one check, and whose searches are too short for anything else.
 const NARROW: &str = "check.stable_calls = []
-    waivers = { control = 'a test', results = 'a test', 'calls/*' = 'a test' }";
+    waivers = { control = 'a test', results = 'a test', effect = 'a test', 'calls/*' = 'a test' }";
 
 const API: &str = "check.api = 'KeyValue'";
 const RESTART: &str = "check.restart = 'crash keep'";
@@ -47,6 +48,8 @@ const HEALTH: &str = "operations.health = { request = 'GET /health', compare = t
 const COMPACT: &str =
     "operations.compact = { request = 'POST /compact', check = false, weight = 0 }";
 const TESTS: &str = "client.test_directory = 'test'";
+
+const SAME_SYSTEM: &str = "the specs have not changed";
 
 const WRITE: &str = "call n1 set key=key2";
 const LOST_WRITE: &str = "call n1 set key=key2; crash n1 keep; restart n1; call n1 get key=key2";

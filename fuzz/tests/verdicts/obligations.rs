@@ -243,7 +243,7 @@ fn results_must_be_checked_unless_the_file_says_otherwise() {
 
     project.configure(&[
         "operations.set = { request = 'POST /set/{key}/{value}', check = false }
-        operations.get = { request = 'GET /get/{key}', check = false }",
+        operations.get = { request = 'GET /get/{key}', check = false, compare = false }",
     ]);
     project.full_search(PASSED, "");
 }

@@ -78,13 +78,24 @@ static int handle(const char *request, const char **body) {
     if (!strcmp(path, has("v2") ? "/v2/compact" : "/compact")) {
         if (has("abort"))
             abort(); /* bug */
+        if (has("panic")) /* bug */
+            dprintf(2, "thread 'worker' panicked at src/main.rs:49:5:\ncompaction failed\n");
         if (has("exit"))
             dprintf(2, "shutting down\n"), exit(3); /* bug */
+        return 200;
+    }
+    if (sscanf(path, "/delete/%23s", new.key) == 1) {
+        strcpy(new.value, "null");
+        if (write(log_file, &new, sizeof new) != sizeof new || sync_log())
+            return 500;
+        *find(new.key) = new;
         return 200;
     }
     if (sscanf(path, "/set/%23[^/]/%23s", new.key, new.value) == 2) {
         if (number != 1 || has("read-only") || (has("create-once") && find(new.key)->key[0]))
             return 409;
+        if (has("wedge-writes") && has_restarted)
+            return 503; /* bug */
         if (has("exit-on-set"))
             exit(4); /* bug */
         if (write(log_file, &new, sizeof new) != sizeof new || sync_log())

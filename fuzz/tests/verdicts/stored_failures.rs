@@ -2,8 +2,6 @@
 
 use super::*;
 
-const SAME_SYSTEM: &str = "the specs have not changed";
-
 impl Project {
     pub fn record(&self, schedule: &str, options: &str) {
         self.write_schedule("found.txt", schedule);
@@ -123,7 +121,7 @@ fn an_unchecked_operation_or_another_cluster_size_is_no_fix() {
 
     project.configure(&[
         API,
-        "operations.get = { request = 'GET /get/{key}', check = false }",
+        "operations.get = { request = 'GET /get/{key}', check = false, compare = true }",
     ]);
     project.revisit("", UNKNOWN, SAME_SYSTEM);
 

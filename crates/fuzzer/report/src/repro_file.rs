@@ -36,6 +36,7 @@ use std::fmt;
 
 use modelfuzz_core::schedule::text::{TextError, TextFormat};
 use modelfuzz_core::schedule::{Choice, Schedule};
+use modelfuzz_core::system::CLIENT_FILES;
 use modelfuzz_core::trace::OBSERVATION;
 use modelfuzz_core::{ApiSpec, Options, SpecFiles, Target};
 use modelfuzz_engine::failure::{Failure, Signature};
@@ -260,6 +261,7 @@ impl ReproFile {
             settings,
             checks: self.checks.clone(),
             has_same_system: false,
+            has_other_clients: false,
         }
     }
 
@@ -449,16 +451,24 @@ impl ReproFile {
     /// servers record their programs, so this is false for a library.
     pub fn has_same_system(&self, now: &ReproFile) -> bool {
         let mut parts = self.dependencies.clone();
-        parts.retain(|(name, _)| name != PROCESSOR);
+        parts.retain(|(name, _)| name != PROCESSOR && name != CLIENT_FILES);
 
         !parts.is_empty()
             && parts.iter().all(|part| now.dependencies.contains(part))
             && self.changes(now).is_empty()
     }
 
+    /// Returns whether a client program, a script of a request or a test command has changed.
+    pub fn has_other_clients(&self, now: &ReproFile) -> bool {
+        let mut parts = self.dependencies.iter();
+        parts.any(|part| part.0 == CLIENT_FILES && !now.dependencies.contains(part))
+    }
+
     /// Returns whether the processor has changed, but no program, library or spec.
     pub fn differs_only_in_processor(&self, now: &ReproFile) -> bool {
-        self.has_same_system(now) && !self.changed_dependencies(now).is_empty()
+        self.has_same_system(now)
+            && !self.has_other_clients(now)
+            && !self.changed_dependencies(now).is_empty()
     }
 
     /// Lists what has changed since the file was written: the specs, the configuration, the number

@@ -73,6 +73,7 @@ pub(crate) fn follow(
 
     let now = input.settings.repro_file(runner, &input.schedule);
     stored.setup.has_same_system = file.has_same_system(&now);
+    stored.setup.has_other_clients = file.has_other_clients(&now);
 
     let outcome = regression::check(runner, stored)?;
     input.schedule = outcome.schedule.clone();

@@ -300,6 +300,8 @@ pub enum Report {
     },
     /// The server has written to its standard output or standard error.
     Prints { bytes: Vec<u8> },
+    /// The server has written to its standard error, which is redirected to a file or to `/dev/null`.
+    Redirects { bytes: Vec<u8> },
     /// The server has written to [`ASSERTIONS`].
     Asserts { bytes: Vec<u8> },
     /// The server has received an error of its disk.
@@ -615,6 +617,7 @@ encode_enum!(Report {
     19 => Needs { part },
     20 => Preloaded {},
     21 => Asserts { bytes },
+    92 => Redirects { bytes },
     23 => Aborts { connection },
     24 => SetsTimeouts { connection, timeouts },
     25 => Resets { connections },

@@ -21,6 +21,10 @@ use crate::schedule::{Call, Choice, Configuration};
 use crate::trace::{Trace, Value};
 use crate::{CheckError, TargetError};
 
+/// The [dependency](Processes::dependencies) on the files that make requests and run tests. They are part of the
+/// checks, so a change to them is no fix.
+pub const CLIENT_FILES: &str = "set of client files";
+
 /// The result of applying a choice.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Applied {
@@ -342,10 +346,15 @@ pub trait Processes {
         None
     }
 
-    /// Makes a call twice in a copy of the healthy cluster. The current execution is not affected.
+    /// Makes a call repeatedly in a copy of the healthy cluster. The current execution is not affected.
     fn healthy_errors(&mut self, call: Call) -> HealthyErrors {
         let _ = call;
         HealthyErrors::default()
+    }
+
+    /// Returns whether a node may have a reason to refuse calls that it served at first, such as its removal.
+    fn may_have_new_roles(&self) -> bool {
+        true
     }
 
     /// Explains how the type of a result differs from that of the operation's

@@ -60,4 +60,6 @@ pub struct HealthyErrors {
     pub fails_at_first: bool,
     /// The error of a node that has just served the same call, as when a key cannot be overwritten.
     pub on_repetition: Option<String>,
+    /// Whether every node that gets calls serves it, even repeatedly.
+    pub is_served_by_all: bool,
 }

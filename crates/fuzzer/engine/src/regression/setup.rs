@@ -25,6 +25,8 @@ pub struct RecordedSetup {
     pub checks: BTreeMap<String, String>,
     /// Whether the programs, their arguments and files, and the specs are known to be the recorded ones.
     pub has_same_system: bool,
+    /// Whether the programs and scripts that make requests or run tests have changed.
+    pub has_other_clients: bool,
 }
 
 /// Hashes the [definitions](Profile::definitions) of a target's checks, and that of its `api` check. The
@@ -77,7 +79,7 @@ impl RecordedSetup {
             (
                 "the programs, their arguments and files, and the specs have not changed"
                     .to_owned(),
-                "undo your change to the cluster file, or remove the file if the setup was to blame",
+                "undo your change to the cluster file or the clients, or remove the file if the setup was to blame",
             )
         } else {
             (
@@ -153,6 +155,9 @@ impl RecordedSetup {
 
         if changed.contains_key(Profile::CLUSTER_FILE) {
             return Some("the cluster file has changed as well as the system".to_owned());
+        }
+        if self.has_other_clients && !self.checks.is_empty() {
+            return Some("the clients' files have changed as well as the system".to_owned());
         }
         let key = changed.keys().next()?;
         Some(format!("the check `{key}` was changed or removed"))

@@ -287,6 +287,13 @@ fn of_oracles(options: &Options, execution: &Execution) -> Vec<Obligation> {
                 help,
             ));
         }
+
+        for operation in execution.omitted_stable_calls() {
+            let claim = "the operation succeeds after healing";
+            let help = "list a write and a read in `check.stable_calls`";
+            let obligation = Obligation::new(stable_call(&operation.name), Eventually, claim, help);
+            all.push(obligation.blocked_if(true, "the stable phase does not call it"));
+        }
     }
     all
 }

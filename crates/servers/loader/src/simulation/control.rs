@@ -32,6 +32,8 @@ pub(super) struct Control {
     reports: Vec<Report>,
     /// The output for the next frame.
     output: Vec<u8>,
+    /// The redirected standard error for the next frame.
+    redirected: Vec<u8>,
     /// The assertion results for the next frame.
     assertions: Vec<u8>,
     /// The number of bytes that a client program has written for the next frame.
@@ -63,6 +65,13 @@ impl Control {
         }
     }
 
+    /// Appends to the standard error that is not part of the output.
+    pub(super) fn add_redirected(&mut self, bytes: &[u8]) {
+        if self.redirected.len() < MAX_OUTPUT {
+            self.redirected.extend_from_slice(bytes);
+        }
+    }
+
     /// Appends to the assertion results.
     pub(super) fn add_assertions(&mut self, bytes: &[u8]) {
         if self.assertions.len() < MAX_OUTPUT {
@@ -87,6 +96,10 @@ impl Control {
         if !self.assertions.is_empty() {
             let bytes = core::mem::take(&mut self.assertions);
             self.reports.insert(0, Report::Asserts { bytes });
+        }
+        if !self.redirected.is_empty() {
+            let bytes = core::mem::take(&mut self.redirected);
+            self.reports.insert(0, Report::Redirects { bytes });
         }
         if !self.output.is_empty() {
             let bytes = core::mem::take(&mut self.output);

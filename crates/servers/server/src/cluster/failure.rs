@@ -86,6 +86,7 @@ impl Cluster {
             for report in process.run(&commands).ok()? {
                 match report {
                     Report::Prints { bytes } => self.output.print(id, &bytes, &mut Trace::new()),
+                    Report::Redirects { bytes } => self.output.watch_redirected(id, &bytes),
                     Report::Ended { ending, .. } => return Some(ending),
                     _ => {}
                 }

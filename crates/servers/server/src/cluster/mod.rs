@@ -391,6 +391,7 @@ impl Cluster {
                 Report::Datagram { from, to, bytes } => self.handle_datagram(id, from, to, bytes),
 
                 Report::Prints { bytes } => self.output.print(id, &bytes, trace),
+                Report::Redirects { bytes } => self.output.watch_redirected(id, &bytes),
                 Report::Asserts { bytes } => self.handle_assertions(id, &bytes, trace),
                 Report::Lacks { feature } => {
                     lacks_new_feature |= self.missing_features.add(feature)

@@ -34,6 +34,9 @@ const MAX_LINE_LENGTH: usize = 1 << 16;
 /// How many bytes of each node's output are kept for reports.
 const KEPT_BYTES: usize = 1 << 20;
 
+/// How many bytes of a redirected standard error are kept, in case a crash report has begun in them.
+const REDIRECTED_BYTES: usize = 2048;
+
 /// The output of all nodes.
 #[derive(Clone, Debug)]
 pub(crate) struct Output {
@@ -62,6 +65,8 @@ struct Text {
     process_start: usize,
     /// The signature of the crash that the current process has begun to report.
     crash: Option<String>,
+    /// The end of the current process's standard error, if that does not go to its output.
+    redirected: Vec<u8>,
     /// Whether the client program has reported a dead thread since the last check.
     has_dead_thread: bool,
     /// The log templates that the current process has printed in this execution.
@@ -123,6 +128,37 @@ impl Output {
 
     /// Adds bytes that a node has printed, and appends the events of the complete lines.
     pub(crate) fn print(&mut self, id: NodeId, bytes: &[u8], trace: &mut Trace) {
+        let lines = self.append(id, bytes);
+        self.observe(id, &lines, trace);
+    }
+
+    /// Scans a server's redirected standard error. It only becomes part of the output if it has a crash report.
+    pub(crate) fn watch_redirected(&mut self, id: NodeId, bytes: &[u8]) {
+        if !self.machines[id.index()].is_server() {
+            return;
+        }
+
+        let text = self.texts.entry(id).or_default();
+        text.redirected.extend(bytes);
+
+        let written = String::from_utf8_lossy(&text.redirected);
+        let is_expected =
+            &mut |line: &str| self.suppressions.find(Symptom::Exception, line).is_some();
+        let has_report = text.crash.is_some()
+            || crash_report::is_possible(&written)
+                && crash_report::find(&filled_lines(&written), is_expected).is_some();
+
+        if has_report {
+            let report = std::mem::take(&mut text.redirected);
+            self.append(id, &report);
+        } else {
+            let surplus = text.redirected.len().saturating_sub(REDIRECTED_BYTES);
+            text.redirected.drain(..surplus);
+        }
+    }
+
+    /// Adds bytes to a node's output, and returns the lines that they complete.
+    fn append(&mut self, id: NodeId, bytes: &[u8]) -> String {
         let text = self.texts.entry(id).or_default();
         if text.line_start > 2 * KEPT_BYTES {
             text.remove(text.line_start - KEPT_BYTES);
@@ -133,10 +169,10 @@ impl Output {
         let length = match rest.iter().rposition(|&byte| byte == b'\n') {
             Some(newline) => newline + 1,
             None if rest.len() >= MAX_LINE_LENGTH => rest.len(),
-            None => return,
+            None => return String::new(),
         };
         let lines = rest[..length].to_vec();
-        let printed = String::from_utf8_lossy(&lines);
+        let printed = String::from_utf8_lossy(&lines).into_owned();
         text.line_start += length;
         text.kinds.extend(printed.lines().map(log_template));
 
@@ -152,10 +188,10 @@ impl Output {
             text.has_dead_thread |= printed.lines().any(crash_report::is_thread_death);
         }
 
-        self.observe(id, &printed, trace);
         if let Some(recorded) = &mut self.recorded {
             recorded.push((id, lines));
         }
+        printed
     }
 
     /// Counts the distinct log templates printed by a node's current process.
@@ -266,6 +302,7 @@ impl Output {
         let text = self.texts.entry(id).or_default();
         text.process_start = text.bytes.len();
         text.crash = None;
+        text.redirected.clear();
         text.kinds.clear();
     }
 

@@ -40,6 +40,12 @@ pub(crate) fn parse(entries: &[String], operations: &[&str]) -> Result<Disabled,
     };
     for entry in entries {
         if let Some(kind) = faults().into_iter().find(|kind| table.word(*kind) == entry) {
+            if operations.contains(&entry.as_str()) {
+                return Err(format!(
+                    "`{entry}` is both a fault and an operation or group\n\
+                     help: rename the operation or group"
+                ));
+            }
             disabled.kinds.push(kind);
         } else if let Some(variant) = variants
             .iter()

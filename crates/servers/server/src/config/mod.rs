@@ -418,6 +418,17 @@ impl ClusterFile {
         self.server.has_upgrade() || roles.any(|role| role.server.has_upgrade())
     }
 
+    /// Returns whether an upgrade changes the command or the image of some server.
+    pub(crate) fn has_second_version(&self) -> bool {
+        let mut roles = self.roles.values();
+        self.server.has_second_version() || roles.any(|role| role.server.has_second_version())
+    }
+
+    /// Returns whether the file turns a comparison on, or turns one off on purpose.
+    pub(crate) fn mentions_comparisons(&self) -> bool {
+        self.source.has(REPLICAS) || self.source.has(RESTART)
+    }
+
     /// Returns whether test commands are the only requests. They find the servers by themselves.
     pub(crate) fn has_only_tests(&self) -> bool {
         self.tests.is_some() && self.operations.is_empty() && self.status.is_empty()

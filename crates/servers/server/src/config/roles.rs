@@ -74,6 +74,11 @@ impl Server {
     pub(crate) fn has_upgrade(&self) -> bool {
         !self.upgrade_command.is_empty() || self.upgrade_image.is_some()
     }
+
+    pub(super) fn has_second_version(&self) -> bool {
+        let has_command = !self.upgrade_command.is_empty() && self.upgrade_command != self.command;
+        has_command || self.upgrade_image.is_some() && self.upgrade_image != self.image
+    }
 }
 
 impl ClusterFile {

@@ -8,6 +8,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
+use std::path::Path;
 use std::rc::Rc;
 
 use serde::Deserialize;
@@ -31,7 +32,7 @@ pub(crate) struct Source {
     strings: BTreeMap<String, String>,
     /// The keys that say what the programs are and how they start, with their values.
     pub launch: String,
-    /// All other keys, with their values. Neither text depends on comments or formatting.
+    /// The file's name, and all other keys with their values. Neither text depends on comments or formatting.
     pub rest: String,
 }
 
@@ -79,6 +80,7 @@ pub(super) fn read(
     let mut merged = DeTable::new();
     for file in &files {
         let table = DeTable::parse(&file.text).expect("padding keeps the file valid");
+        source.check_replaced_reads(&merged, table.get_ref())?;
         merge(&mut merged, table.into_inner(), &schema::ROOT);
     }
 
@@ -217,6 +219,33 @@ impl Source {
         Ok((values, settings))
     }
 
+    /// Fails if a later file replaces a compared read, and does not say whether it is still compared.
+    fn check_replaced_reads(
+        &self,
+        earlier: &DeTable<'_>,
+        later: &DeTable<'_>,
+    ) -> Result<(), String> {
+        let (Some(earlier), Some(later)) = (earlier.get("operations"), later.get("operations"))
+        else {
+            return Ok(());
+        };
+
+        for (name, entry) in later.get_ref().as_table().into_iter().flatten() {
+            let replaced = earlier.get_ref().get(&**name.get_ref());
+            let compare = replaced.and_then(|it| it.get_ref().get("compare"));
+            let was_compared = compare.is_some_and(|it| it.get_ref().as_bool() == Some(true));
+
+            if was_compared && entry.get_ref().get("compare").is_none() {
+                return Err(format!(
+                    "{}: `operations.{name}` replaces an operation that has `compare = true`\n\
+                     help: repeat `compare = true`, or add `compare = false`",
+                    self.location(name.span().start)
+                ));
+            }
+        }
+        Ok(())
+    }
+
     /// Sorts the expanded keys into [`Source::launch`] and [`Source::rest`].
     fn divide(&mut self, root: &DeTable<'_>) {
         let mut lines = Vec::new();
@@ -225,9 +254,13 @@ impl Source {
         }
         lines.sort();
 
+        // Another file that only starts the servers differently is a variant, and no fix.
+        let name = Path::new(self.name()).file_name().unwrap_or_default();
+        self.rest = format!("{}\n", name.display());
+
         for (path, value) in lines {
             let key = match &*path[0] {
-                "server" | "bootstrap" | "client" => path.get(1),
+                "server" | "bootstrap" => path.get(1),
                 "roles" => path.get(2),
                 _ => None,
             };

@@ -5,6 +5,7 @@ use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
+use modelfuzz_core::system::CLIENT_FILES;
 use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
 
 use crate::config::ClusterFile;
@@ -48,8 +49,8 @@ impl Dependencies {
             .collect()
     }
 
-    /// Returns one entry for each program, and one each for their arguments, all other files and the
-    /// processor. No entry depends on the directory of the cluster file.
+    /// Returns one entry for each program, and one each for their arguments, all other files, the
+    /// clients' files and the processor. No entry depends on the directory of the cluster file.
     pub(crate) fn list(&self, cluster: &ClusterFile, nodes: u8) -> Vec<(String, String)> {
         self.list
             .get_or_init(|| self.compute(cluster, nodes))
@@ -60,14 +61,17 @@ impl Dependencies {
         let mut list = Vec::new();
         let mut others = hash_copied_files(cluster, nodes);
 
+        let mut of_clients = Vec::new();
+
         // Test commands only run after the bootstrap. Those in an image are part of its digest.
         if let Some(path) = cluster.tests.as_ref().and_then(|it| it.host_path.as_ref()) {
-            others.push(Some(hash_directory(path)));
+            of_clients.push(Some(hash_directory(path)));
         }
 
         for file in &self.files {
             let hash = hash_file(file).ok().filter(|_| !file.has_changed());
             match file.path.file_name() {
+                _ if file.is_only_for_clients => of_clients.push(hash),
                 Some(name) if file.is_program => {
                     list.push((format!("program {}", name.display()), version(hash)));
                 }
@@ -80,11 +84,11 @@ impl Dependencies {
         let arguments = stable64(cluster.source.launch.as_bytes());
         list.push(("command line".to_owned(), version(Some(arguments))));
 
-        others.sort_unstable();
-        others.dedup();
-        let others: Option<Vec<u64>> = others.into_iter().collect();
-        let hash = others.map(|hashes| combine(&hashes));
-        list.push(("set of libraries and files".to_owned(), version(hash)));
+        list.push((
+            "set of libraries and files".to_owned(),
+            version_of_set(others),
+        ));
+        list.push((CLIENT_FILES.to_owned(), version_of_set(of_clients)));
 
         let cpu_info = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
         let processor = processor(&cpu_info).unwrap_or_else(|| UNKNOWN.to_owned());
@@ -98,6 +102,14 @@ fn version(hash: Option<u64>) -> String {
         Some(hash) => format!("{STABLE_VERSION}:{hash:016x}"),
         None => UNKNOWN.to_owned(),
     }
+}
+
+fn version_of_set(mut hashes: Vec<Option<u64>>) -> String {
+    hashes.sort_unstable();
+    hashes.dedup();
+
+    let hashes: Option<Vec<u64>> = hashes.into_iter().collect();
+    version(hashes.map(|hashes| combine(&hashes)))
 }
 
 fn combine(hashes: &[u64]) -> u64 {

@@ -26,7 +26,8 @@ use std::time::Duration;
 use modelfuzz_loader::disk::{Disk, Transfer};
 use modelfuzz_loader::image::Image;
 use modelfuzz_loader::protocol::{
-    Command, Connection, FRAME_HEADER, HANG_SECONDS, Launch, Report, decode_frame, encode_frame,
+    Command, Connection, FRAME_HEADER, HANG_SECONDS, Launch, Report, Role, decode_frame,
+    encode_frame,
 };
 
 use crate::debug::Stack;
@@ -88,12 +89,14 @@ impl Loader {
             Entry::Vacant(entry) => entry.insert(self.spawn(&launch.program)?),
         };
 
+        let is_client = launch.role == Role::Client;
         let commands = [Command::Start {
             launch: Box::new(launch),
         }];
         // The loader requests only a few ranges, and each only once.
         loop {
             let mut process = empty.copy()?;
+            process.used_files.is_client = is_client;
             process.send_disk(disk)?;
             let reports = process.run(&commands)?;
             let Some(Report::Needs { part }) = reports.last() else {

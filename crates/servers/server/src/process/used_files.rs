@@ -12,7 +12,11 @@ use std::rc::Rc;
 
 /// The files that any process of a run has read. All clones share one list.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct UsedFiles(Rc<RefCell<List>>);
+pub(crate) struct UsedFiles {
+    list: Rc<RefCell<List>>,
+    /// Whether the process that owns this clone makes the requests, and so is no part of the system.
+    pub is_client: bool,
+}
 
 #[derive(Debug, Default)]
 struct List {
@@ -28,6 +32,8 @@ struct List {
 pub(crate) struct UsedFile {
     pub path: PathBuf,
     pub is_program: bool,
+    /// Whether only the client program, shell requests or test commands have read it.
+    pub is_only_for_clients: bool,
     stamp: Option<Stamp>,
 }
 
@@ -62,32 +68,34 @@ impl UsedFiles {
         let path = Path::new(OsStr::from_bytes(path));
         let stamp = Stamp::of(path);
 
-        let list = &mut *self.0.borrow_mut();
+        let list = &mut *self.list.borrow_mut();
         let file = list
             .files
             .entry(path.to_owned())
             .or_insert_with(|| UsedFile {
                 path: path.to_owned(),
                 is_program,
+                is_only_for_clients: true,
                 stamp,
             });
         file.is_program |= is_program;
+        file.is_only_for_clients &= self.is_client;
         if file.stamp != stamp {
             list.changed.get_or_insert_with(|| path.to_owned());
         }
     }
 
     pub(crate) fn add_function(&self, file: usize, function: usize) {
-        self.0.borrow_mut().functions.insert((file, function));
+        self.list.borrow_mut().functions.insert((file, function));
     }
 
     pub(crate) fn has_function(&self, file: usize, function: usize) -> bool {
-        self.0.borrow().functions.contains(&(file, function))
+        self.list.borrow().functions.contains(&(file, function))
     }
 
     /// Examines all files. `add` misses a removed file, because no server can open it.
     pub(crate) fn look_for_changes(&self) {
-        let list = &mut *self.0.borrow_mut();
+        let list = &mut *self.list.borrow_mut();
         if let Some(file) = list.files.values().find(|file| file.has_changed()) {
             list.changed.get_or_insert_with(|| file.path.clone());
         }
@@ -95,7 +103,7 @@ impl UsedFiles {
 
     /// Returns a message for the user if a change was noticed.
     pub(crate) fn check(&self) -> Result<(), String> {
-        match &self.0.borrow().changed {
+        match &self.list.borrow().changed {
             Some(path) => Err(format!(
                 "{} has changed since the run started\n\
                  help: restart the run. To rebuild during a run, point the cluster file at a copy",
@@ -106,6 +114,6 @@ impl UsedFiles {
     }
 
     pub(crate) fn list(&self) -> Vec<UsedFile> {
-        self.0.borrow().files.values().cloned().collect()
+        self.list.borrow().files.values().cloned().collect()
     }
 }

@@ -161,7 +161,8 @@ impl Servers {
     fn call(&mut self, node: NodeRef, call: Call, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, |id| self.gets_calls(id))?;
 
-        if let Err(error) = self.save_disks_if_due() {
+        let prepared = self.save_disks_if_due();
+        if let Err(error) = prepared.and_then(|()| self.look_for_effect(id, call)) {
             self.setup_errors.add_lost_control(error);
         }
 

@@ -7,14 +7,14 @@ use modelfuzz_core::schedule::Call;
 use modelfuzz_core::system::HealthyErrors;
 use modelfuzz_core::trace::{Trace, Value};
 
-use super::Servers;
+use super::{Servers, obligations};
 use crate::cluster::Cluster;
 
 /// How often a healthy node is asked, since it may still be electing a leader.
 pub(super) const HEALTHY_ATTEMPTS: usize = 3;
 
 impl Servers {
-    /// Makes a call twice in a cluster that has just been formed.
+    /// Makes a call repeatedly in a cluster that has just been formed.
     pub(super) fn errors_when_healthy(&mut self, call: Call) -> io::Result<HealthyErrors> {
         let mut tried = self.start.healthy_errors.iter();
         if let Some((_, errors)) = tried.find(|(known, _)| *known == call) {
@@ -31,15 +31,32 @@ impl Servers {
                 on_repetition: call_and_wait(&mut cluster, node, call, round)
                     .err()
                     .flatten(),
+                is_served_by_all: self.called_nodes.iter().all(|&node| {
+                    cluster.is_absent(node)
+                        || call_and_wait(&mut cluster, node, call, round).is_ok()
+                }),
             },
             None => HealthyErrors {
                 fails_at_first: true,
-                on_repetition: None,
+                ..HealthyErrors::default()
             },
         };
 
         self.start.healthy_errors.push((call, errors.clone()));
         Ok(errors)
+    }
+
+    /// An operation that the API spec does not check may be a failover or a membership change.
+    pub(super) fn may_roles_have_changed(&self) -> bool {
+        let plans = &self.file.plans.calls;
+        let mut called = self.cluster.clients.called_operations();
+        let is_administered =
+            called.any(|name| plans.iter().any(|it| it.name == name && it.check.is_off));
+
+        let mut nodes = self.cluster.ids();
+        is_administered
+            || !self.cluster.damaged_nodes().is_empty()
+            || nodes.any(|id| self.file.allows_silence(&obligations::availability(id)))
     }
 
     /// Makes the call on one node after the other, until it succeeds.
@@ -60,7 +77,7 @@ impl Servers {
 }
 
 /// Makes a call, and waits up to `timeout` nanoseconds. The error is `None` if there was no reply.
-fn call_and_wait(
+pub(super) fn call_and_wait(
     cluster: &mut Cluster,
     node: NodeId,
     call: Call,

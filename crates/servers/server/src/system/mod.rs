@@ -24,7 +24,7 @@ use crate::config::ClusterFile;
 use crate::functions::Executables;
 use crate::process::affinity::Affinity;
 use crate::process::dependencies::Dependencies;
-use crate::system::comparison::FirstAnswers;
+use crate::system::comparison::{Effects, FirstAnswers};
 use crate::system::configurations::Configurations;
 use crate::system::controls::EarlierDisks;
 use crate::system::result_types::ResultTypes;
@@ -70,6 +70,7 @@ pub(crate) struct Servers {
     /// The copy that keeps running while the restart check restarts the cluster.
     reference: Option<Cluster>,
     first_answers: FirstAnswers,
+    effects: Effects,
     control: Option<Control>,
     earlier_disks: Option<EarlierDisks>,
     start: Start,
@@ -119,6 +120,7 @@ impl Servers {
             control: None,
             earlier_disks: None,
             first_answers: FirstAnswers::default(),
+            effects: Effects::default(),
             start,
             configurations,
             executables: Executables::default(),
@@ -319,9 +321,13 @@ impl Processes for Servers {
     }
 
     fn check_at_end(&mut self) -> Vec<(String, Checked)> {
-        let succeeded = self.cluster.clients.succeeded.iter();
-        let mut results =
-            Vec::from_iter(succeeded.map(|name| (obligations::call(name), Checked::Held)));
+        let mut results = Vec::new();
+        for name in &self.cluster.clients.succeeded {
+            results.push((obligations::call(name), Checked::Held));
+            if self.effects.shown.contains(name) {
+                results.push((obligations::effect(name), Checked::Held));
+            }
+        }
 
         if self.file.plans.uses(Transport::Program) {
             match self.check_answers() {
@@ -366,6 +372,10 @@ impl Processes for Servers {
             self.setup_errors.add_lost_control(error);
             HealthyErrors::default()
         })
+    }
+
+    fn may_have_new_roles(&self) -> bool {
+        self.may_roles_have_changed()
     }
 
     fn type_mismatch(&self, operation: &str, result: &Value) -> Option<String> {

@@ -6,12 +6,16 @@ use modelfuzz_core::obligation::Need::{Always, Eventually, Optional, Soon};
 use modelfuzz_core::obligation::Obligation;
 use modelfuzz_core::oracle::OracleKind;
 use modelfuzz_core::system::StableCheck;
+use modelfuzz_loader::protocol::MILLISECOND;
 
 use crate::config::{CHECK_RESULTS, ClusterFile, Role};
-use crate::workload::Transport;
 use crate::workload::test_directory::TestCommand;
+use crate::workload::{Plan, Transport};
 
 pub(super) const ANSWERS: &str = "answers";
+
+/// With shorter ticks, a whole schedule lasts only a few seconds at most.
+const MIN_TICK: i64 = 10 * MILLISECOND;
 
 fn answers_to(operation: &str) -> String {
     format!("{ANSWERS}/{operation}")
@@ -27,6 +31,10 @@ pub(super) fn may_block(file: &ClusterFile, operation: &str) -> bool {
 
 pub(super) fn call(operation: &str) -> String {
     format!("calls/{operation}")
+}
+
+pub(super) fn effect(operation: &str) -> String {
+    format!("effect/{operation}")
 }
 
 pub(super) fn read(check: StableCheck, read: &str) -> String {
@@ -94,13 +102,46 @@ pub(crate) fn of(file: &ClusterFile, options: &Options) -> Result<Vec<Obligation
         all.extend(of_answers(file));
     }
 
-    if file.has_upgrade() && !file.faults.disable.iter().any(|word| word == "upgrade") {
-        let help = "add \"upgrade\" to `faults.enable`, and leave crashes enabled";
-        let upgrade = Obligation::new("fault/upgrade", Eventually, "the second version runs", help);
-        let is_enabled = file.faults.enable.iter().any(|word| word == "upgrade");
-        all.push(upgrade.blocked_if(!is_enabled, "the `upgrade` fault is not enabled"));
-    }
+    all.extend(of_faults(file));
+    all.extend(of_time(file));
     Ok(all)
+}
+
+/// Lists the faults that the cluster file has other keys for, which have no effect without them.
+fn of_faults(file: &ClusterFile) -> Vec<Obligation> {
+    let has_spare_nodes = !file.bootstrap.spare_nodes.is_empty();
+    let is_in = |words: &[String], word: &str| words.iter().any(|it| it == word);
+
+    let mut all = Vec::new();
+    for (word, is_declared, claim) in [
+        ("upgrade", file.has_upgrade(), "the second version runs"),
+        ("join", has_spare_nodes, "a spare node starts"),
+    ] {
+        if !is_declared || is_in(&file.faults.disable, word) {
+            continue;
+        }
+
+        let help = format!("add \"{word}\" to `faults.enable`, and leave crashes enabled");
+        let obligation = Obligation::new(format!("fault/{word}"), Eventually, claim, &help);
+        let obstacle = format!("the `{word}` fault is not enabled");
+        all.push(obligation.blocked_if(!is_in(&file.faults.enable, word), &obstacle));
+    }
+
+    if file.has_upgrade() && !file.has_second_version() {
+        let claim = "an upgrade changes the server";
+        let help = "name another program, image or argument for the upgrade";
+        let obligation = Obligation::new("fault/upgrade/version", Eventually, claim, help);
+        all.push(obligation.blocked_if(true, "both versions have the same command and image"));
+    }
+    all
+}
+
+fn of_time(file: &ClusterFile) -> Option<Obligation> {
+    let help = "check the unit of `time.per_tick`; short waits need no short ticks, because they use `sleep`";
+    let obligation = Obligation::new("time", Eventually, "the servers' timers fire", help);
+
+    let is_short = file.time.per_tick.nanoseconds() < MIN_TICK;
+    is_short.then(|| obligation.blocked_if(true, "a tick is shorter than 10 milliseconds"))
 }
 
 fn of_operations(file: &ClusterFile) -> Vec<Obligation> {
@@ -124,8 +165,50 @@ fn of_operations(file: &ClusterFile) -> Vec<Obligation> {
             let claim = "the operation succeeds";
             all.push(Obligation::new(call(&plan.name), Eventually, claim, help));
         }
+
+        if needs_effect(file, plan) {
+            let (claim, help) = if plan.reads.is_empty() {
+                (
+                    "a call changes a compared answer",
+                    "make sure that a read shows what the operation writes; if it is a read itself, \
+                     add `compare = true`, and if it changes no data, `check = false`",
+                )
+            } else {
+                (
+                    "the read's answer changes",
+                    "check its request and its `result` filter, or waive a read that is constant",
+                )
+            };
+            all.push(Obligation::new(effect(&plan.name), Eventually, claim, help));
+        }
+
+        if is_compared && !plans.is_checked(plan) && !file.mentions_comparisons() {
+            let help = "set `check.replicas` or `check.restart`, or remove `compare = true`";
+            let name = format!("results/{}", plan.name);
+            let obligation = Obligation::new(name, Eventually, "the answers are compared", help);
+            if !all.iter().any(|it| it.name == "results") {
+                all.push(obligation.blocked_if(true, "no check compares answers"));
+            }
+        }
     }
     all
+}
+
+/// Returns whether only comparisons check an operation, so that they must be shown to depend on it. A large API
+/// with groups has too many operations that rarely or never change anything.
+pub(super) fn needs_effect(file: &ClusterFile, plan: &Plan) -> bool {
+    let plans = &*file.plans;
+    if !file.compares() || plans.operations.have_groups() || plans.is_checked(plan) {
+        return false;
+    }
+
+    if plan.reads.is_empty() {
+        let position = plans.operations.position(&plan.name);
+        let is_called = position.is_some_and(|it| plans.operations[it].weight > 0);
+        is_called && !plan.check.is_off && plan.test.is_none()
+    } else {
+        !plans.tolerances.ignores(&plan.name)
+    }
 }
 
 fn of_comparison(file: &ClusterFile, check: StableCheck, nodes: &[NodeId]) -> Vec<Obligation> {

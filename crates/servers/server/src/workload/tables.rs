@@ -56,7 +56,8 @@ pub(crate) struct OperationTable {
     #[serde(default)]
     pub starts_with_items: bool,
 
-    /// A regular expression for error replies that count as ordinary results.
+    /// A regular expression for error replies that count as ordinary results. It must not match a reply that
+    /// reports an outage, such as the status 503.
     ///
     /// Example: `expected_errors = "^404"`
     pub expected_errors: Option<String>,

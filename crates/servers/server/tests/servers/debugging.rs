@@ -300,7 +300,7 @@ fn hashes_depend_on_the_content_of_files_but_not_on_their_directory() {
         fs::copy(setup.path(name), other.path(name)).unwrap();
     }
     assert_eq!(other.start().processes().unwrap().dependencies(), before);
-    assert_contains(&before[3].1, "(family ");
+    assert_contains(&before.last().unwrap().1, "(family ");
 
     for (file, expected) in [
         ("fail", "program fail"),

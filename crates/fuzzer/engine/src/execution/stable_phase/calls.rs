@@ -1,8 +1,8 @@
 //! Stable-phase calls: a write and a read must succeed on every reachable node.
 //!
 //! Many systems serve clients only on some nodes, so a node may refuse a call as long as another
-//! node serves the operation. It must not leave the call unanswered. Every key must be readable, and an error
-//! that a healthy cluster gives too is never blamed.
+//! node serves the operation, unless every healthy server serves it. It must not leave the call unanswered.
+//! Every key must be readable, and an error that a healthy cluster gives too is never blamed.
 
 use std::collections::BTreeMap;
 
@@ -66,6 +66,62 @@ impl Failure {
 }
 
 impl Execution {
+    /// Returns whether the stable phase calls an operation for each key. A server's reads may have any name.
+    fn is_read(&self, operation: &Operation) -> bool {
+        let first = operation.chosen_arguments().next();
+        let has_key = first.is_some_and(|(_, name, _)| name == "key");
+
+        is_named_read(operation)
+            || self.runtime == Runtime::Processes && has_key && self.shows_data(operation)
+    }
+
+    /// Returns whether the API spec constrains the result of an operation that writes no new value.
+    fn shows_data(&self, operation: &Operation) -> bool {
+        let mut checks = self.calls.iter();
+        checks.any(|it| it.monitor.restricts_result(&operation.name))
+            && !operation.has_fresh_argument()
+    }
+
+    /// Returns the values of a read's first argument, which is usually the key.
+    fn keys_of(&self, position: usize) -> &[Value] {
+        let operation = &self.operations()[position];
+        match operation.chosen_arguments().next() {
+            Some((.., Domain::OneOf(values))) if self.is_read(operation) => {
+                &values[..values.len().min(MAX_KEYS)]
+            }
+            _ => &[],
+        }
+    }
+
+    /// Lists a write and a read of a server, each unless the stable phase calls one. An empty `stable_calls`
+    /// has turned these calls off on purpose.
+    pub(crate) fn omitted_stable_calls(&self) -> Vec<&Operation> {
+        let is_turned_off = self.profile.liveness.calls == Some(Vec::new());
+        if self.runtime != Runtime::Processes || is_turned_off {
+            return Vec::new();
+        }
+
+        let operations = self.operations();
+        let stable = Vec::from_iter(self.stable_operations.iter().map(|it| &operations[*it]));
+        let mut possible = operations.iter().filter(|operation| {
+            operation.weight > 0 && !operation.needs_result() && !operation.has_session()
+        });
+
+        let mut omitted = Vec::new();
+        if !stable.iter().any(|it| it.has_fresh_argument()) {
+            omitted.extend(possible.clone().find(|it| it.has_fresh_argument()));
+        }
+
+        // The availability check makes the compared reads.
+        let has_read = stable
+            .iter()
+            .any(|it| self.is_read(it) || self.shows_data(it));
+        if !has_read && !self.profile.liveness.has_conditions {
+            omitted.extend(possible.find(|it| self.is_read(it)));
+        }
+        omitted
+    }
+
     /// Lists the operations that the stable phase needs, but whose trial calls never succeeded, or never
     /// matched a part of their filter.
     pub(crate) fn doubtful_operations(&mut self) -> Vec<String> {
@@ -141,7 +197,7 @@ fn find_write(operations: &[Operation]) -> Option<usize> {
 fn find_read(operations: &[Operation]) -> Option<usize> {
     operations
         .iter()
-        .position(|operation| is_read(operation) && !operation.needs_result())
+        .position(|operation| is_named_read(operation) && !operation.needs_result())
 }
 
 /// Returns the position of the first operation that the API spec checks, and that is always possible.
@@ -153,7 +209,7 @@ fn find_checked(profile: &Profile) -> Option<usize> {
     })
 }
 
-fn is_read(operation: &Operation) -> bool {
+fn is_named_read(operation: &Operation) -> bool {
     READS.contains(&operation.name.as_ref())
 }
 
@@ -169,16 +225,6 @@ fn with_key(operation: usize, key: usize) -> Call {
     let mut call = Call::of(operation);
     call.arguments[0] = key as u8;
     call
-}
-
-/// Returns the values of a read's first argument, which is usually the key.
-fn keys_of(operation: &Operation) -> &[Value] {
-    match operation.chosen_arguments().next() {
-        Some((.., Domain::OneOf(values))) if is_read(operation) => {
-            &values[..values.len().min(MAX_KEYS)]
-        }
-        _ => &[],
-    }
 }
 
 /// Masks the numbers in an error, except for a status at its start.
@@ -199,6 +245,8 @@ pub(super) struct Attempts {
     first_success: Option<usize>,
     /// Whether a node has refused the operation as it refuses any repetition of it.
     is_refused_as_usual: bool,
+    /// Whether a refusal is no answer, because every node of a healthy cluster serves the operation.
+    must_all_serve: bool,
     /// The round in which each node's next call is due, and the delay after that call.
     due: BTreeMap<NodeId, (usize, usize)>,
 }
@@ -259,7 +307,7 @@ impl Attempts {
                 let is_late = self.first_success.is_some_and(|first| position >= first);
                 let is_answer = match attempt.outcome {
                     Outcome::Succeeded => true,
-                    Outcome::Refused(_) => is_late,
+                    Outcome::Refused(_) => is_late && !self.must_all_serve,
                     Outcome::Open | Outcome::Unknown(_) => false,
                 };
                 (is_answer && attempt.operation == self.operation).then_some(attempt)
@@ -359,7 +407,8 @@ impl StablePhase<'_> {
     fn read_before_write(&mut self, node: NodeId) -> Result<(), Failure> {
         let (execution, attempts) = (&*self.execution, &self.attempts);
         let mut positions = execution.stable_operations.iter().copied();
-        let Some(read) = positions.find(|known| is_read(&execution.operations()[*known])) else {
+        let Some(read) = positions.find(|known| execution.is_read(&execution.operations()[*known]))
+        else {
             return Ok(());
         };
 
@@ -376,9 +425,7 @@ impl StablePhase<'_> {
     /// Calls an operation if the node accepts it. A read is issued for every value of its first
     /// argument, usually the key. Returns false if the execution has run out of call numbers.
     fn call(&mut self, operation: usize, node: NodeId) -> Result<bool, Failure> {
-        let keys = keys_of(&self.execution.operations()[operation])
-            .len()
-            .max(1);
+        let keys = self.execution.keys_of(operation).len().max(1);
 
         for key in 0..keys {
             // The system would pass the call to another node, which may be cut off.
@@ -433,6 +480,25 @@ impl StablePhase<'_> {
         usual.is_some_and(|usual| errors.contains(&kind_of_error(&usual)))
     }
 
+    /// Returns whether a node has refused the operation, although none has a reason to.
+    fn must_all_serve(&mut self) -> bool {
+        let mut attempts = self.attempts.of(self.attempts.operation);
+        let is_refused = attempts.any(|it| matches!(it.outcome, Outcome::Refused(_)));
+        drop(attempts);
+
+        if !is_refused || !self.outage.is_empty() {
+            return false;
+        }
+
+        let processes = self.execution.system.processes();
+        if processes.is_none_or(|it| it.may_have_new_roles()) {
+            return false;
+        }
+
+        let keys = self.execution.keys_of(self.attempts.operation).len().max(1);
+        (0..keys).all(|key| self.healthy_errors(key).is_served_by_all)
+    }
+
     /// Returns a key that no node has answered for. The key may be on a node that an outage keeps down, and some
     /// systems report missing data with an error.
     fn unread_key(&mut self) -> Option<usize> {
@@ -440,7 +506,7 @@ impl StablePhase<'_> {
             return None;
         }
 
-        let keys = keys_of(&self.execution.operations()[self.attempts.operation]).len();
+        let keys = self.execution.keys_of(self.attempts.operation).len();
         (0..keys).find(|key| {
             let is_read = self.attempts.answers().any(|attempt| attempt.key == *key);
             !is_read && !self.healthy_errors(*key).fails_at_first
@@ -475,6 +541,7 @@ impl StablePhase<'_> {
             return Ok(None);
         }
 
+        self.attempts.must_all_serve = self.must_all_serve();
         nodes.retain(|node| !self.attempts.has_answered(*node));
         Ok(match nodes.first() {
             Some(silent) => Some(Missing::Answer(*silent)),
@@ -508,7 +575,7 @@ impl StablePhase<'_> {
             }
             Missing::Key(key) => {
                 attempts.retain(|attempt| attempt.key == key);
-                let key = &keys_of(&self.execution.operations()[self.attempts.operation])[key];
+                let key = &self.execution.keys_of(self.attempts.operation)[key];
                 (
                     format!("{UNREADABLE}{name}"),
                     format!("{wait}, and {name} succeeded for another key, but not for {key}\n"),
@@ -531,6 +598,10 @@ impl StablePhase<'_> {
         reason += match missing {
             Missing::Success => {
                 "help: if the operation need not succeed, list other operations in `stable_calls`"
+            }
+            Missing::Answer(_) | Missing::Key(_) if self.attempts.must_all_serve => {
+                "help: without faults, no node refuses this call; if one may do so for ever, waive \
+                 `availability/NODE`"
             }
             Missing::Answer(_) => {
                 "help: if only some nodes serve the operation, report the other nodes' errors as \

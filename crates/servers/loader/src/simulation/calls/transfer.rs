@@ -101,6 +101,12 @@ impl Node {
         }
 
         let bytes = self.gather(buffers)?;
+
+        // Runtimes report their crashes on standard error, wherever it goes.
+        let object = &self.files[id].object;
+        if fd == 2 && matches!(object, Object::File(_) | Object::Device(Device::Null)) {
+            self.control.add_redirected(&bytes);
+        }
         self.write_bytes(id, bytes, offset)
     }
 

@@ -58,7 +58,10 @@ impl Servers {
                 results.insert(obligations::read(check, &read.name), Checked::Held);
 
                 let question = format!("{settings} {node} {}", read.text);
-                has_changed |= self.first_answers.has_changed(&question, answer);
+                if self.first_answers.has_changed(&question, answer) {
+                    has_changed = true;
+                    results.insert(obligations::effect(&read.name), Checked::Held);
+                }
             }
 
             // Equal errors may only mean that the request is invalid.

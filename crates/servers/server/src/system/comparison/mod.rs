@@ -9,6 +9,7 @@
 mod answers;
 mod availability;
 mod difference;
+mod effects;
 mod evidence;
 mod proposals;
 
@@ -26,6 +27,7 @@ use crate::config::Restart;
 use crate::workload::client::{Answer, ClientFault, Read};
 use answers::Answers;
 use difference::Disagreement;
+pub(super) use effects::Effects;
 pub(super) use evidence::FirstAnswers;
 pub(super) use proposals::propose_tolerances;
 

@@ -104,12 +104,17 @@ impl Clients {
         }
 
         let plan = &task.plan;
+        let is_call = matches!(task.purpose, Purpose::Call(_) | Purpose::Read);
         let is_error = reply.is_error
             || reply.matches(&plan.definite_errors)
             || reply.matches(&plan.indefinite_errors);
 
         if is_error && !reply.matches(&plan.expected_errors) {
             self.handle_error(id, reply, trace);
+        } else if is_error && reply.is_unavailable() && is_call && !plan.check.is_off {
+            let error = describe_expected_outage(plan, &reply);
+            self.setup_errors.add_error(error);
+            self.fail(id, reply.text, false, trace);
         } else if task.is_streaming {
             self.add_items(id, &reply, trace);
         } else {
@@ -444,6 +449,18 @@ pub(crate) fn describe_unclassified(plan: &Plan, reply: &Reply) -> String {
         "{}: this reply is not a result, and ignoring it could hide data loss\n  {}\n\
          help: if it means that the data is missing, {remedy}. Otherwise, correct the request, or \
          match the reply with the operation's own `definite_errors` or `indefinite_errors`",
+        plan.place,
+        shorten(&reply.text)
+    )
+}
+
+/// Explains why `expected_errors` must not match a reply that reports an outage.
+fn describe_expected_outage(plan: &Plan, reply: &Reply) -> String {
+    format!(
+        "{}: `expected_errors` turns this reply into a success, but it says that the server is \
+         unavailable\n  {}\n\
+         help: remove it from `expected_errors`. If such a call has no effect, match the reply with \
+         `definite_errors`",
         plan.place,
         shorten(&reply.text)
     )

@@ -1,0 +1,102 @@
+//! Finds out whether the compared reads show what an operation does.
+//!
+//! A `delete` with a misspelt key succeeds, and no comparison fails, although the server may lose every deletion.
+//! Some calls are therefore also made in a copy of the cluster, whose answers must then differ from those of a
+//! second copy. This only affects the evidence, and never an execution.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::Call;
+use modelfuzz_core::trace::Trace;
+
+use super::answers::Answers;
+use crate::system::healthy_calls::call_and_wait;
+use crate::system::{Servers, obligations};
+use crate::workload::client::Answer;
+
+/// The number of an operation's calls that are all tried. Later ones are tried ever more rarely.
+const FIRST_TRIES: usize = 20;
+
+/// What a run knows about the effects of its operations.
+#[derive(Debug, Default)]
+pub(in crate::system) struct Effects {
+    /// The operations that have changed a compared answer.
+    pub shown: BTreeSet<String>,
+    /// The number of calls of each other operation.
+    calls: BTreeMap<String, usize>,
+}
+
+impl Effects {
+    /// Counts a call, and returns whether to try it.
+    fn is_due(&mut self, operation: &str) -> bool {
+        if self.shown.contains(operation) {
+            return false;
+        }
+
+        let calls = self.calls.entry(operation.to_owned()).or_default();
+        *calls += 1;
+        *calls <= FIRST_TRIES || calls.isqrt().pow(2) == *calls
+    }
+}
+
+impl Servers {
+    /// Tries a call that the schedule is about to make, unless its operation is known to have an effect.
+    pub(in crate::system) fn look_for_effect(
+        &mut self,
+        node: NodeId,
+        call: Call,
+    ) -> io::Result<()> {
+        let plans = self.file.plans.clone();
+        let Some(position) = plans.operations.position_of(call) else {
+            return Ok(());
+        };
+
+        let plan = &plans.calls[position];
+        let is_needed = plan.reads.is_empty() && obligations::needs_effect(&self.file, plan);
+        if self.control.is_some() || !is_needed || !self.effects.is_due(&plan.name) {
+            return Ok(());
+        }
+
+        let mut with_call = self.cluster.copy()?;
+        if call_and_wait(
+            &mut with_call,
+            node,
+            Call { count: 1, ..call },
+            self.file.round(),
+        )
+        .is_err()
+        {
+            return Ok(());
+        }
+
+        // The call may take effect after its reply, and keys may expire meanwhile in both copies.
+        let trace = &mut Trace::new();
+        with_call.operate(self.file.round(), trace);
+        let mut without_call = self.cluster.copy()?;
+        without_call.operate(with_call.now() - without_call.now(), trace);
+
+        let reads = with_call.clients.reads();
+        let (start, file) = (&mut self.start, &self.file);
+        let after = Answers::collect(&mut with_call, start, file, &reads, trace)?;
+        let before = Answers::collect(&mut without_call, start, file, &reads, trace)?;
+
+        for node in before.responsive() {
+            for index in 0..reads.len() {
+                let answers = [before.get(node, index), after.get(node, index)];
+                let is_telling = |it: &Answer| {
+                    matches!(
+                        it,
+                        Answer::Result(_) | Answer::Refused(_) | Answer::Unserved(_)
+                    )
+                };
+
+                if answers.iter().all(is_telling) && answers[0] != answers[1] {
+                    self.effects.shown.insert(plan.name.clone());
+                }
+            }
+        }
+        Ok(())
+    }
+}
