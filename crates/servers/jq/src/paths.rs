@@ -1,11 +1,15 @@
 //! jq's path expressions, which select parts of a value as the argument of `del` does.
 
-use jaq_core::load::parse::BinaryOp;
+use jaq_core::load::parse::{BinaryOp, Pattern};
 use jaq_core::path::{Opt, Part};
 use modelfuzz_core::trace::{Fields, Value};
 
 use crate::syntax::{self, Term};
 use crate::{Context, Filter, FilterError};
+
+/// Drops a path into `null`. Every field of it can be selected, so a long list of nulls would exceed the limit
+/// on a filter's output.
+const UNLESS_IN_NULL: &str = "select(getpath($path[:-1]) != null) | $path";
 
 /// A path expression such as `.members[].name` or `.. | .created`.
 ///
@@ -26,7 +30,11 @@ impl PathFilter {
     pub fn parse(text: &str) -> Result<PathFilter, FilterError> {
         let filter = Filter::rewritten(text, |mut term| {
             make_optional(&mut term);
-            Term::Call("path", vec![term])
+            let paths = Term::Call("path", vec![term]);
+
+            let binding = BinaryOp::Pipe(Some(Pattern::Var("$path")));
+            let if_useful = syntax::parse(UNLESS_IN_NULL).expect("the filter is valid");
+            Term::BinOp(Box::new(paths), binding, Box::new(if_useful))
         })?;
 
         let term = syntax::parse(text).expect("the filter has compiled");

@@ -262,6 +262,13 @@ mod tests {
     }
 
     #[test]
+    fn a_long_list_of_nulls_has_no_fields_to_ignore() {
+        let answer = format!("[{}]", ["null"; 20_000].join(","));
+        let entry = format!(".. | .{}", "x".repeat(1000));
+        assert_eq!(normalised(&[&entry], &[], &answer), answer);
+    }
+
+    #[test]
     fn a_list_is_sorted_without_its_ignored_fields() {
         let answer = r#"[{"age":1,"n":"b"},{"age":2,"n":"a"}]"#;
         assert_eq!(

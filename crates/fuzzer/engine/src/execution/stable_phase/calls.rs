@@ -107,8 +107,10 @@ impl Execution {
             operation.weight > 0 && !operation.needs_result() && !operation.has_session()
         });
 
+        // A write may wait for ever for a lock that an open transaction holds.
         let mut omitted = Vec::new();
-        if !stable.iter().any(|it| it.has_fresh_argument()) {
+        let has_sessions = operations.iter().any(Operation::has_session);
+        if !has_sessions && !stable.iter().any(|it| it.has_fresh_argument()) {
             omitted.extend(possible.clone().find(|it| it.has_fresh_argument()));
         }
 
