@@ -1,15 +1,11 @@
 //! jq's path expressions, which select parts of a value as the argument of `del` does.
 
-use jaq_core::load::parse::{BinaryOp, Pattern};
+use jaq_core::load::parse::BinaryOp;
 use jaq_core::path::{Opt, Part};
 use modelfuzz_core::trace::{Fields, Value};
 
 use crate::syntax::{self, Term};
 use crate::{Context, Filter, FilterError};
-
-/// Drops a path into `null`. Every field of it can be selected, so a long list of nulls would exceed the limit
-/// on a filter's output.
-const UNLESS_IN_NULL: &str = "select(getpath($path[:-1]) != null) | $path";
 
 /// A path expression such as `.members[].name` or `.. | .created`.
 ///
@@ -30,11 +26,7 @@ impl PathFilter {
     pub fn parse(text: &str) -> Result<PathFilter, FilterError> {
         let filter = Filter::rewritten(text, |mut term| {
             make_optional(&mut term);
-            let paths = Term::Call("path", vec![term]);
-
-            let binding = BinaryOp::Pipe(Some(Pattern::Var("$path")));
-            let if_useful = syntax::parse(UNLESS_IN_NULL).expect("the filter is valid");
-            Term::BinOp(Box::new(paths), binding, Box::new(if_useful))
+            Term::Call("path", vec![term])
         })?;
 
         let term = syntax::parse(text).expect("the filter has compiled");
@@ -90,6 +82,11 @@ fn first_field(term: &Term<'_>) -> Option<String> {
 fn make_optional(term: &mut Term<'_>) {
     match term {
         Term::Path(head, path) => {
+            // Every field of `null` can be selected, which is slow and useless for a long list of nulls.
+            if let Term::Id = **head {
+                **head = syntax::parse("select(. != null)").expect("the filter is valid");
+            }
+
             make_optional(head);
             for (_, optional) in &mut path.0 {
                 *optional = Opt::Optional;
