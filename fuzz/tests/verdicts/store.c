@@ -77,7 +77,7 @@ static int handle(const char *request, const char **body) {
         return *body = "1", 200;
     if (!strcmp(path, has("v2") ? "/v2/compact" : "/compact")) {
         if (has("abort"))
-            abort(); /* bug */
+            abort();      /* bug */
         if (has("panic")) /* bug */
             dprintf(2, "thread 'worker' panicked at src/main.rs:49:5:\ncompaction failed\n");
         if (has("exit"))

@@ -211,9 +211,13 @@ fn add_command(
         return workload.skip(&words, reason);
     }
 
+    // Sorting a set by other keys leaves the order of ties unspecified.
+    let mut arguments = command.arguments();
+    arguments.retain(|it| name != "sort_ro" || it.text("token") != "BY");
+
     let arguments = match name {
         "config|set" => storage_settings(workload, settings),
-        _ => sequence(workload, &command.arguments(), None),
+        _ => sequence(workload, &arguments, None),
     };
     let operation = Operation {
         headers: BTreeMap::new(),
@@ -401,6 +405,13 @@ mod tests {
             ["group", "sorted-set", "arguments", [order]],
             "zlexcount",
             ["group", "sorted-set"],
+            "sort_ro",
+            [
+                "group",
+                "generic",
+                "arguments",
+                [option("BY"), option("ALPHA")]
+            ],
             "zremrangebylex",
             ["group", "sorted-set"],
             "config|set",
@@ -417,7 +428,7 @@ mod tests {
     }
 
     #[test]
-    fn no_unspecified_range_is_compared_or_changes_data() {
+    fn no_unspecified_order_is_compared_or_changes_data() {
         let text = imported();
         let line = |start| text.lines().find(|line| line.starts_with(start));
 
@@ -425,6 +436,7 @@ mod tests {
         assert!(range.contains("compare") && range.contains("BYSCORE") && !range.contains("BYLEX"));
         assert!(!line("zlexcount =").unwrap().contains("compare"));
         assert_eq!(line("zremrangebylex ="), None);
+        assert!(line("sort_ro =").unwrap().contains("SORT_RO ALPHA"));
     }
 
     #[test]

@@ -16,11 +16,14 @@ use modelfuzz_core::operation::{Operation, Subject};
 use modelfuzz_core::schedule::Call;
 use modelfuzz_core::trace::{Text, Value};
 
+/// The group of an operation, if it has one.
+type Group = Option<Text>;
+
 /// What the replies of one execution say about each subject. Clones share their knowledge.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Subjects {
     /// Whether each group's last telling call on a subject has found data, or has failed.
-    suits: Rc<RefCell<BTreeMap<(Option<Text>, Subject), bool>>>,
+    suits: Rc<RefCell<BTreeMap<(Group, Subject), bool>>>,
 }
 
 impl Subjects {
@@ -40,7 +43,7 @@ impl Subjects {
         }
     }
 
-    fn add_reply(&self, group: &Option<Text>, subject: Subject, result: Option<&Value>) {
+    fn add_reply(&self, group: &Group, subject: Subject, result: Option<&Value>) {
         if result.is_some_and(is_empty) {
             return;
         }
@@ -56,7 +59,7 @@ impl Subjects {
 
     /// Lists the subjects that suit a group. Without any, lists those that it has not tried, but that
     /// suit another group.
-    pub fn preferred(&self, wanted: &Option<Text>) -> Vec<Subject> {
+    pub fn preferred(&self, wanted: &Group) -> Vec<Subject> {
         let suits = self.suits.borrow();
         let (mut own, mut others) = (Vec::new(), BTreeSet::new());
 

@@ -113,7 +113,8 @@ impl Servers {
         if let Some(reference) = &self.reference
             && let Some(disks) = self.recent_disks(reference.now())
         {
-            for (id, disk) in disks.to_vec() {
+            let disks = disks.to_vec();
+            for (id, disk) in disks {
                 self.cluster.set_disk(id, disk);
             }
         }
