@@ -4,6 +4,7 @@ use modelfuzz_core::Options;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::obligation::Need::{Always, Eventually, Optional, Soon};
 use modelfuzz_core::obligation::Obligation;
+use modelfuzz_core::operation::Operation;
 use modelfuzz_core::oracle::OracleKind;
 use modelfuzz_core::system::StableCheck;
 use modelfuzz_loader::protocol::MILLISECOND;
@@ -166,7 +167,7 @@ fn of_operations(file: &ClusterFile) -> Vec<Obligation> {
             all.push(Obligation::new(call(&plan.name), Eventually, claim, help));
         }
 
-        if needs_effect(file, plan) {
+        if needs_effect(file, operation, plan) {
             let (claim, help) = if plan.reads.is_empty() {
                 (
                     "a call changes a compared answer",
@@ -196,16 +197,14 @@ fn of_operations(file: &ClusterFile) -> Vec<Obligation> {
 
 /// Returns whether only comparisons check an operation, so that they must be shown to depend on it. A large API
 /// with groups has too many operations that rarely or never change anything.
-pub(super) fn needs_effect(file: &ClusterFile, plan: &Plan) -> bool {
+pub(super) fn needs_effect(file: &ClusterFile, operation: &Operation, plan: &Plan) -> bool {
     let plans = &*file.plans;
     if !file.compares() || plans.operations.have_groups() || plans.is_checked(plan) {
         return false;
     }
 
     if plan.reads.is_empty() {
-        let position = plans.operations.position(&plan.name);
-        let is_called = position.is_some_and(|it| plans.operations[it].weight > 0);
-        is_called && !plan.check.is_off && plan.test.is_none()
+        operation.weight > 0 && !plan.check.is_off && plan.test.is_none()
     } else {
         !plans.tolerances.ignores(&plan.name)
     }

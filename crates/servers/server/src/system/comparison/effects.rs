@@ -53,8 +53,9 @@ impl Servers {
             return Ok(());
         };
 
-        let plan = &plans.calls[position];
-        let is_needed = plan.reads.is_empty() && obligations::needs_effect(&self.file, plan);
+        let (operation, plan) = (&plans.operations[position], &plans.calls[position]);
+        let is_needed =
+            plan.reads.is_empty() && obligations::needs_effect(&self.file, operation, plan);
         if self.control.is_some() || !is_needed || !self.effects.is_due(&plan.name) {
             return Ok(());
         }
