@@ -5,11 +5,13 @@ The script starts three members of the installed MariaDB. It exits with code 1 i
 """
 
 import contextlib
+import ctypes
 import getpass
 import os
 import re
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -38,6 +40,8 @@ wsrep_sync_wait = 7
 # With this version 11 plugin, clients cannot set Galera's options.
 loose_plugin_wsrep_provider = OFF
 """
+
+SYS_PIDFD_GETFD = 438
 
 
 class Member:
@@ -75,6 +79,23 @@ class Member:
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(self.process.pid, signal.SIGKILL)
             self.process.wait()
+
+    def copy_connections(self):
+        """Returns copies of the member's TCP connections, which keep them open if it is killed."""
+        process = os.pidfd_open(self.process.pid)
+        connections = []
+
+        for link in Path(f"/proc/{self.process.pid}/fd").iterdir():
+            if link.is_socket():
+                number = ctypes.CDLL(None).syscall(SYS_PIDFD_GETFD, process, int(link.name), 0)
+                assert number >= 0, "copying a socket needs the right to trace the server"
+
+                copy = socket.socket(fileno=number)
+                if copy.getsockopt(socket.SOL_SOCKET, socket.SO_ACCEPTCONN):
+                    copy.close()
+                else:
+                    connections.append(copy)
+        return connections
 
     def query(self, statement):
         address = {"host": "127.0.0.1", "port": self.port, "user": "root"}
@@ -137,6 +158,16 @@ def invalid_tc_log(n1, *_):
     return n1.process.wait() != 0 and "Bad magic header in tc log" in n1.log.read_text()
 
 
+def own_address(_, n2, __):
+    # As after a power failure, the peers do not learn that the connections are gone.
+    connections = n2.copy_connections()
+    n2.kill()
+
+    print(f"n2 restarts while {len(connections)} of its connections are open")
+    n2.restart()
+    return not n2.wait_until_synced() and "Trying to add self addr" in n2.log.read_text()
+
+
 def main(bug):
     with tempfile.TemporaryDirectory() as directory, contextlib.ExitStack() as cleanup:
         os.chmod(directory, 0o755)
@@ -157,7 +188,7 @@ def main(bug):
         return has_occurred
 
 
-BUGS = {bug.__name__: bug for bug in [stale_primary, invalid_tc_log]}
+BUGS = {bug.__name__: bug for bug in [stale_primary, invalid_tc_log, own_address]}
 
 if len(sys.argv) != 2 or sys.argv[1] not in BUGS:
     print(f"error: invalid arguments: expected one of {', '.join(BUGS)}", file=sys.stderr)
