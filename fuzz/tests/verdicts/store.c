@@ -96,6 +96,12 @@ static int handle(const char *request, const char **body) {
             return 409;
         if (has("wedge-writes") && has_restarted)
             return 503; /* bug */
+        if (has("fail-writes") && has_restarted)
+            return 500; /* bug */
+        if (has("lose-bucket") && has_restarted)
+            return 404; /* bug */
+        if (has("step-down") && has_restarted)
+            return 409; /* bug */
         if (has("exit-on-set"))
             exit(4); /* bug */
         if (write(log_file, &new, sizeof new) != sizeof new || sync_log())

@@ -352,6 +352,13 @@ pub trait Processes {
         HealthyErrors::default()
     }
 
+    /// Returns the reply to the call with this number, if it is an error that the setup turns into a result. A
+    /// read's "Not Found" does not count.
+    fn expected_error(&self, call: u64) -> Option<&str> {
+        let _ = call;
+        None
+    }
+
     /// Returns whether a node may have a reason to refuse calls that it served at first, such as its removal.
     fn may_have_new_roles(&self) -> bool {
         true

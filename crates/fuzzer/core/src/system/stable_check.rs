@@ -2,6 +2,7 @@
 
 use crate::obligation::Checked;
 use crate::schedule::Choice;
+use crate::without_numbers;
 
 /// The event for a finished check. Its fields are `check`, and the `operations` that it has covered.
 pub const CHECKED: &str = "observe Checked";
@@ -62,4 +63,27 @@ pub struct HealthyErrors {
     pub on_repetition: Option<String>,
     /// Whether every node that gets calls serves it, even repeatedly.
     pub is_served_by_all: bool,
+    /// The [expected errors](super::Processes::expected_error) that are the best reply to the call, or to its
+    /// repetition.
+    pub expected: Vec<String>,
+}
+
+impl HealthyErrors {
+    /// Returns whether a healthy node refuses to repeat the call with this kind of error.
+    pub fn refuses_repetition_with(&self, error: &str) -> bool {
+        let mut usual = self.on_repetition.iter();
+        usual.any(|usual| kind_of_error(usual) == kind_of_error(error))
+    }
+
+    /// Returns whether a healthy cluster gives this kind of expected error too.
+    pub fn expects(&self, error: &str) -> bool {
+        let mut usual = self.expected.iter();
+        usual.any(|usual| kind_of_error(usual) == kind_of_error(error))
+    }
+}
+
+/// Masks the numbers in an error, except for a status at its start.
+fn kind_of_error(error: &str) -> String {
+    let (first, rest) = error.split_once(' ').unwrap_or((error, ""));
+    format!("{first} {}", without_numbers(rest))
 }

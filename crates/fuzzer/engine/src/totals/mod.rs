@@ -326,6 +326,10 @@ impl Observer for Totals {
 
         // libFuzzer always starts with the empty schedule, which must not vouch for the others.
         if self.new_choices.end > 0 {
+            if obligation.starts_with(obligations::EXPECTED_ERROR_PREFIX) {
+                self.ledger
+                    .declare(obligations::of_expected_error(obligation));
+            }
             self.ledger.record(obligation, checked);
 
             if !self.settings.is_empty() && !matches!(checked, Checked::Undecided(_)) {

@@ -1,7 +1,7 @@
 //! Derives the obligations from a setup. Servers add those of their own checks in their profile.
 
 use modelfuzz_core::assertion::Claim;
-use modelfuzz_core::obligation::Need::{Eventually, Optional, Soon};
+use modelfuzz_core::obligation::Need::{Always, Eventually, Optional, Soon};
 use modelfuzz_core::obligation::Obligation;
 use modelfuzz_core::oracle::{OracleKind, Selection};
 use modelfuzz_core::{Options, Runtime};
@@ -22,9 +22,14 @@ pub(crate) const READ_AFTER_WRITE: &str = "api/read-after-write";
 const LEAKS: &str = "leaks";
 pub(crate) const CONTROL: &str = "control";
 pub(crate) const ASSERTION_PREFIX: &str = "assertion/";
+pub(crate) const EXPECTED_ERROR_PREFIX: &str = "expected-error/";
 
 pub(crate) fn stable_call(operation: &str) -> String {
     format!("stable-call/{operation}")
+}
+
+pub(crate) fn expected_error(operation: &str) -> String {
+    format!("{EXPECTED_ERROR_PREFIX}{operation}")
 }
 
 pub(crate) fn setting(name: &str, value: &str) -> String {
@@ -95,6 +100,13 @@ pub(crate) fn of_calls() -> Obligation {
 pub(crate) fn of_state(name: &str) -> Obligation {
     let help = "report the state of every node, or an empty record if it owns no variables";
     Obligation::new(name, Eventually, "the node reports its state", help)
+}
+
+/// Returns the obligation that arises when an expected error of a stable call may be an outage.
+pub(crate) fn of_expected_error(name: &str) -> Obligation {
+    let help = "if the error reports an outage, move it from `expected_errors` to `definite_errors` \
+                or `indefinite_errors`; if it describes the data, waive this obligation";
+    Obligation::new(name, Always, "an expected error is not an outage", help)
 }
 
 /// Returns the obligation of an assertion. Only a declared `always` must be reached.

@@ -24,68 +24,109 @@ impl Servers {
         let mut cluster = self.start.formed.copy()?;
         cluster.send_start_requests(&mut Trace::new());
 
-        let round = self.file.round();
-        let errors = match self.find_serving_node(&mut cluster, call) {
-            Some(node) => HealthyErrors {
-                fails_at_first: false,
-                on_repetition: call_and_wait(&mut cluster, node, call, round)
-                    .err()
-                    .flatten(),
-                is_served_by_all: self.called_nodes.iter().all(|&node| {
-                    cluster.is_absent(node)
-                        || call_and_wait(&mut cluster, node, call, round).is_ok()
-                }),
-            },
-            None => HealthyErrors {
-                fails_at_first: true,
-                ..HealthyErrors::default()
-            },
-        };
+        let mut errors = HealthyErrors::default();
+        match self.find_serving_node(&mut cluster, call, &mut errors.expected) {
+            Some(node) => self.repeat_call(&mut cluster, node, call, &mut errors),
+            None => errors.fails_at_first = true,
+        }
 
         self.start.healthy_errors.push((call, errors.clone()));
         Ok(errors)
     }
 
     /// An operation that the API spec does not check may be a failover or a membership change.
-    pub(super) fn may_roles_have_changed(&self) -> bool {
+    pub(super) fn is_administered(&self) -> bool {
         let plans = &self.file.plans.calls;
         let mut called = self.cluster.clients.called_operations();
-        let is_administered =
-            called.any(|name| plans.iter().any(|it| it.name == name && it.check.is_off));
+        called.any(|name| plans.iter().any(|it| it.name == name && it.check.is_off))
+    }
 
+    /// Returns whether a node is damaged, or may stay silent.
+    pub(super) fn has_exempt_node(&self) -> bool {
         let mut nodes = self.cluster.ids();
-        is_administered
-            || !self.cluster.damaged_nodes().is_empty()
+        !self.cluster.damaged_nodes().is_empty()
             || nodes.any(|id| self.file.allows_silence(&obligations::availability(id)))
     }
 
-    /// Makes the call on one node after the other, until it succeeds.
-    fn find_serving_node(&self, cluster: &mut Cluster, call: Call) -> Option<NodeId> {
+    /// Makes the call on one node after the other, until it succeeds. If an expected error remains the best reply,
+    /// this returns a node that gives one, and adds all such errors to `expected`.
+    fn find_serving_node(
+        &self,
+        cluster: &mut Cluster,
+        call: Call,
+        expected: &mut Vec<String>,
+    ) -> Option<NodeId> {
         let round = self.file.round();
+        let mut best = Vec::new();
+
         for _ in 0..HEALTHY_ATTEMPTS {
+            best.clear();
             for &node in &self.called_nodes {
-                if cluster.accepts_clients(node)
-                    && call_and_wait(cluster, node, call, round).is_ok()
-                {
-                    return Some(node);
+                if !cluster.accepts_clients(node) {
+                    continue;
+                }
+
+                match call_and_wait(cluster, node, call, round) {
+                    Response::Success => return Some(node),
+                    Response::ExpectedError(error) => best.push((node, error)),
+                    Response::Error(_) | Response::None => {}
                 }
             }
             cluster.operate(round, &mut Trace::new());
         }
-        None
+
+        expected.extend(best.iter().map(|(_, error)| error.clone()));
+        best.first().map(|(node, _)| *node)
+    }
+
+    /// Repeats a call on the node that has just served it, and then on every node.
+    fn repeat_call(
+        &self,
+        cluster: &mut Cluster,
+        node: NodeId,
+        call: Call,
+        errors: &mut HealthyErrors,
+    ) {
+        let round = self.file.round();
+        match call_and_wait(cluster, node, call, round) {
+            Response::ExpectedError(error) => errors.expected.push(error),
+            Response::Error(error) => errors.on_repetition = Some(error),
+            Response::Success | Response::None => {}
+        }
+
+        errors.is_served_by_all = self.called_nodes.iter().all(|&node| {
+            cluster.is_absent(node)
+                || match call_and_wait(cluster, node, call, round) {
+                    Response::Success => true,
+                    Response::ExpectedError(error) => errors.expects(&error),
+                    Response::Error(_) | Response::None => false,
+                }
+        });
     }
 }
 
-/// Makes a call, and waits up to `timeout` nanoseconds. The error is `None` if there was no reply.
+/// How a call has ended.
+#[derive(Debug)]
+pub(super) enum Response {
+    Success,
+    /// An error that `expected_errors` turns into a result.
+    ExpectedError(String),
+    Error(String),
+    None,
+}
+
+/// Makes a call, and waits up to `timeout` nanoseconds.
 pub(super) fn call_and_wait(
     cluster: &mut Cluster,
     node: NodeId,
     call: Call,
     timeout: i64,
-) -> Result<(), Option<String>> {
+) -> Response {
     let trace = &mut Trace::new();
     let task = cluster.clients.next_task();
-    let number = cluster.clients.call(node, call, trace).ok_or(None)?.number;
+    let Some(Call { number, .. }) = cluster.clients.call(node, call, trace) else {
+        return Response::None;
+    };
 
     cluster.serve_clients(trace);
     cluster.operate_until(timeout, |now| !now.clients.is_waiting(task), trace);
@@ -95,11 +136,14 @@ pub(super) fn call_and_wait(
             continue;
         }
         if event.name == "observe Returned" {
-            return Ok(());
+            let error = cluster.clients.expected_errors.get(&number.into());
+            return error
+                .cloned()
+                .map_or(Response::Success, Response::ExpectedError);
         }
         if let Some(Value::Str(error)) = event.field("error") {
-            return Err(Some(error.to_string()));
+            return Response::Error(error.to_string());
         }
     }
-    Err(None)
+    Response::None
 }

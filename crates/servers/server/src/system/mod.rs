@@ -374,8 +374,13 @@ impl Processes for Servers {
         })
     }
 
+    fn expected_error(&self, call: u64) -> Option<&str> {
+        let errors = &self.cluster.clients.expected_errors;
+        errors.get(&call).map(String::as_str)
+    }
+
     fn may_have_new_roles(&self) -> bool {
-        self.may_roles_have_changed()
+        self.is_administered() || self.has_exempt_node()
     }
 
     fn type_mismatch(&self, operation: &str, result: &Value) -> Option<String> {

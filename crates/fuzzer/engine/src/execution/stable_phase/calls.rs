@@ -4,20 +4,18 @@
 //! node serves the operation, unless every healthy server serves it. It must not leave the call unanswered.
 //! Every key must be readable, and an error that a healthy cluster gives too is never blamed.
 
-use std::collections::BTreeMap;
-
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::{Domain, Operation};
 use modelfuzz_core::schedule::{Call, Choice, NodeRef};
 use modelfuzz_core::system::HealthyErrors;
-use modelfuzz_core::trace::{Event, OBSERVATION, Value, call_number};
-use modelfuzz_core::{Profile, Runtime, TargetError, without_numbers};
+use modelfuzz_core::trace::Value;
+use modelfuzz_core::{Profile, Runtime, TargetError};
 use modelfuzz_tla::shorten;
 
+use super::attempts::{Attempt, Missing, Outcome};
 use super::{PATIENCE, StablePhase};
 use crate::execution::Execution;
 use crate::failure::{Failure, LIVENESS, Signature, one_line};
-use crate::observer::Observer;
 
 /// The names of the operations that count as reads.
 const READS: [&str; 2] = ["get", "read"];
@@ -229,155 +227,6 @@ fn with_key(operation: usize, key: usize) -> Call {
     call
 }
 
-/// Masks the numbers in an error, except for a status at its start.
-fn kind_of_error(error: &str) -> String {
-    let (first, rest) = error.split_once(' ').unwrap_or((error, ""));
-    format!("{first} {}", without_numbers(rest))
-}
-
-/// The calls of one wait, with their outcomes.
-#[derive(Debug, Default)]
-pub(super) struct Attempts {
-    /// The position of the operation that must succeed now.
-    operation: usize,
-    /// The operation, the node and the key of the choice that is being applied.
-    calling: Option<(usize, NodeId, usize)>,
-    all: Vec<Attempt>,
-    /// The length of `all` at the first success of the operation.
-    first_success: Option<usize>,
-    /// Whether a node has refused the operation as it refuses any repetition of it.
-    is_refused_as_usual: bool,
-    /// Whether a refusal is no answer, because every node of a healthy cluster serves the operation.
-    must_all_serve: bool,
-    /// The round in which each node's next call is due, and the delay after that call.
-    due: BTreeMap<NodeId, (usize, usize)>,
-}
-
-#[derive(Debug)]
-struct Attempt {
-    number: u64,
-    operation: usize,
-    node: NodeId,
-    /// The index of the first argument's value.
-    key: usize,
-    outcome: Outcome,
-}
-
-impl Attempt {
-    fn error(&self) -> Option<&str> {
-        match &self.outcome {
-            Outcome::Refused(error) | Outcome::Unknown(error) => Some(error),
-            Outcome::Open | Outcome::Succeeded => None,
-        }
-    }
-}
-
-#[derive(Debug, PartialEq, Eq)]
-enum Outcome {
-    Open,
-    Succeeded,
-    /// A definite failure, with its error.
-    Refused(String),
-    Unknown(String),
-}
-
-impl Attempts {
-    /// Starts to wait for an operation.
-    pub fn new(operation: usize) -> Attempts {
-        Attempts {
-            operation,
-            ..Attempts::default()
-        }
-    }
-
-    /// Returns whether some node has replied as a healthy one would.
-    pub fn is_served(&self) -> bool {
-        self.first_success.is_some() || self.is_refused_as_usual
-    }
-
-    /// Returns whether a node has served the operation, or refused it after another node served it.
-    fn has_answered(&self, node: NodeId) -> bool {
-        self.answers().any(|attempt| attempt.node == node)
-    }
-
-    /// Lists the calls of the operation that succeeded, or that were refused after one had.
-    fn answers(&self) -> impl Iterator<Item = &Attempt> {
-        self.all
-            .iter()
-            .enumerate()
-            .filter_map(|(position, attempt)| {
-                let is_late = self.first_success.is_some_and(|first| position >= first);
-                let is_answer = match attempt.outcome {
-                    Outcome::Succeeded => true,
-                    Outcome::Refused(_) => is_late && !self.must_all_serve,
-                    Outcome::Open | Outcome::Unknown(_) => false,
-                };
-                (is_answer && attempt.operation == self.operation).then_some(attempt)
-            })
-    }
-
-    fn of(&self, operation: usize) -> impl Iterator<Item = &Attempt> {
-        let attempts = self.all.iter();
-        attempts.filter(move |attempt| attempt.operation == operation)
-    }
-
-    fn add_outcome(&mut self, number: u64, outcome: Outcome) {
-        let count = self.all.len();
-        let Some(attempt) = self.all.iter_mut().find(|known| known.number == number) else {
-            return;
-        };
-        if matches!(attempt.outcome, Outcome::Succeeded | Outcome::Refused(_)) {
-            return;
-        }
-
-        let is_success = outcome == Outcome::Succeeded && attempt.operation == self.operation;
-        attempt.outcome = outcome;
-        if is_success && self.first_success.is_none() {
-            // The system is working now, so retry on the other nodes immediately.
-            self.first_success = Some(count);
-            self.due.clear();
-        }
-    }
-}
-
-impl Observer for Attempts {
-    fn event(&mut self, event: &Event) {
-        let Some(name) = event.name.strip_prefix(OBSERVATION) else {
-            return;
-        };
-        let number = call_number(event);
-        let error = || match event.field("error") {
-            Some(Value::Str(text)) => text.to_string(),
-            other => other.map_or_else(String::new, Value::to_string),
-        };
-
-        match (name, self.calling) {
-            ("Called", Some((operation, node, key))) => self.all.push(Attempt {
-                number,
-                operation,
-                node,
-                key,
-                outcome: Outcome::Open,
-            }),
-            ("Returned", _) => self.add_outcome(number, Outcome::Succeeded),
-            ("Failed", _) => self.add_outcome(number, Outcome::Refused(error())),
-            ("Unknown", _) => self.add_outcome(number, Outcome::Unknown(error())),
-            _ => {}
-        }
-    }
-}
-
-/// Why an operation is not done.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum Missing {
-    /// No call has succeeded.
-    Success,
-    /// This node accepts calls, but has not answered.
-    Answer(NodeId),
-    /// No node has answered for the key with this index.
-    Key(usize),
-}
-
 impl StablePhase<'_> {
     /// Calls the current operation on every node that is due. Returns false if the execution has
     /// run out of call numbers.
@@ -464,7 +313,7 @@ impl StablePhase<'_> {
         Ok(nodes)
     }
 
-    fn healthy_errors(&mut self, key: usize) -> HealthyErrors {
+    pub(super) fn healthy_errors(&mut self, key: usize) -> HealthyErrors {
         let call = with_key(self.attempts.operation, key);
         let processes = self.execution.system.processes();
         processes.map_or_else(HealthyErrors::default, |it| it.healthy_errors(call))
@@ -473,13 +322,13 @@ impl StablePhase<'_> {
     /// Returns whether a call got the error with which a healthy node refuses to repeat it.
     fn is_refused_as_usual(&mut self) -> bool {
         let attempts = self.attempts.of(self.attempts.operation);
-        let errors = Vec::from_iter(attempts.filter_map(Attempt::error).map(kind_of_error));
+        let errors = Vec::from_iter(attempts.filter_map(Attempt::error).map(str::to_owned));
         if errors.is_empty() {
             return false;
         }
 
-        let usual = self.healthy_errors(0).on_repetition;
-        usual.is_some_and(|usual| errors.contains(&kind_of_error(&usual)))
+        let healthy = self.healthy_errors(0);
+        errors.iter().any(|it| healthy.refuses_repetition_with(it))
     }
 
     /// Returns whether a node has refused the operation, although none has a reason to.
@@ -554,7 +403,7 @@ impl StablePhase<'_> {
     /// Returns the failure after the last round. `wait` describes how the cluster ran.
     pub(super) fn explain_missing_call(&self, missing: Missing, wait: &str) -> Failure {
         let name = &self.execution.operations()[self.attempts.operation].name;
-        let mut attempts = Vec::from_iter(self.attempts.of(self.attempts.operation));
+        let attempts = Vec::from_iter(self.attempts.lacking(missing));
 
         let (detail, mut reason) = match missing {
             Missing::Success if attempts.is_empty() => (
@@ -568,15 +417,11 @@ impl StablePhase<'_> {
                     attempts.len()
                 ),
             ),
-            Missing::Answer(node) => {
-                attempts.retain(|attempt| attempt.node == node);
-                (
-                    format!("{NOT_SERVED}{name}"),
-                    format!("{wait}, and {name} succeeded on another node, but not on {node}\n"),
-                )
-            }
+            Missing::Answer(node) => (
+                format!("{NOT_SERVED}{name}"),
+                format!("{wait}, and {name} succeeded on another node, but not on {node}\n"),
+            ),
             Missing::Key(key) => {
-                attempts.retain(|attempt| attempt.key == key);
                 let key = &self.execution.keys_of(self.attempts.operation)[key];
                 (
                     format!("{UNREADABLE}{name}"),

@@ -12,7 +12,9 @@
 //! In the final stage, servers also undergo their [checks without a spec](system_checks): they
 //! compare their replicas before the calls, must answer after them, and restart at the very end.
 
+mod attempts;
 mod calls;
+mod expected_errors;
 mod goals;
 mod outage;
 mod rounds;
@@ -31,7 +33,7 @@ use super::{Execution, Observer};
 use crate::failure::{Failure, LIVENESS};
 use crate::model::Model;
 use crate::verdict::obligations::stable_call;
-use calls::Attempts;
+use attempts::Attempts;
 use goals::{Goals, Moment};
 use outage::Outage;
 use rounds::Rounds;
@@ -53,6 +55,10 @@ const ROUNDS_OF_SERVERS: usize = 15;
 const EXCUSED: Checked = Checked::Skipped(Text::Borrowed(
     "the system does not promise progress after the schedule's faults",
 ));
+
+/// The result of a wait in which a call got an expected error that may be an outage.
+const MAYBE_UNAVAILABLE: Checked =
+    Checked::Skipped(Text::Borrowed("an expected error may have been an outage"));
 
 /// The advice for a server that fails a check in the empty schedule.
 const SUSPECT_SETUP: &str = "help: this happens without any fault, so suspect the cluster file first: \
@@ -284,6 +290,9 @@ impl StablePhase<'_> {
                 return Ok(EXCUSED);
             }
             if is_over {
+                if self.report_unusual_error(missing) {
+                    return Ok(MAYBE_UNAVAILABLE);
+                }
                 return Err(self.explain_missing_call(missing, &self.describe_wait(start)));
             }
             self.pass_round()?;
@@ -321,6 +330,7 @@ impl StablePhase<'_> {
 
         let observer = &mut (&mut self.attempts, &mut *self.observer);
         let has_effect = self.execution.force(self.index, choice, observer)?;
+        self.examine_results();
 
         if has_effect {
             self.index += 1;

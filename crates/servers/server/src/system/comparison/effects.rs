@@ -12,7 +12,7 @@ use modelfuzz_core::schedule::Call;
 use modelfuzz_core::trace::Trace;
 
 use super::answers::Answers;
-use crate::system::healthy_calls::call_and_wait;
+use crate::system::healthy_calls::{Response, call_and_wait};
 use crate::system::{Servers, obligations};
 use crate::workload::client::Answer;
 
@@ -60,15 +60,15 @@ impl Servers {
             return Ok(());
         }
 
+        let name = obligations::effect(&plan.name);
+        if self.file.waivers().any(|waiver| waiver.covers(&name)) {
+            return Ok(());
+        }
+
         let mut with_call = self.cluster.copy()?;
-        if call_and_wait(
-            &mut with_call,
-            node,
-            Call { count: 1, ..call },
-            self.file.round(),
-        )
-        .is_err()
-        {
+        let call = Call { count: 1, ..call };
+        let response = call_and_wait(&mut with_call, node, call, self.file.round());
+        if let Response::Error(_) | Response::None = response {
             return Ok(());
         }
 

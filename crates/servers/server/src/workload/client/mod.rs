@@ -103,6 +103,8 @@ pub(crate) struct Clients {
     called: Vec<Call>,
     /// The operations that have had a successful call.
     pub succeeded: BTreeSet<String>,
+    /// The last reply to each call, by its number, if only `expected_errors` makes it a success, and it could be an outage.
+    pub expected_errors: BTreeMap<u64, String>,
     /// The answer of each node to the current read.
     pub answers: BTreeMap<NodeId, Answer>,
     /// Whether the current read sends the headers that need values from earlier replies.
@@ -149,6 +151,7 @@ impl Clients {
             recent_values: RecentValues::default(),
             called: Vec::new(),
             succeeded: BTreeSet::new(),
+            expected_errors: BTreeMap::new(),
             answers: BTreeMap::new(),
             read_has_token: false,
             have_nodes_answered: false,

@@ -118,7 +118,28 @@ impl Clients {
         } else if task.is_streaming {
             self.add_items(id, &reply, trace);
         } else {
+            if is_error {
+                self.note_expected_error(id, &reply);
+            }
             self.complete_step(id, reply, client, trace);
+        }
+    }
+
+    /// Remembers an error that `expected_errors` turns into the result of a call, since it could be an outage. Unless
+    /// the call writes a value, "Not Found" is not one: the checks of results decide whether the data may be missing.
+    fn note_expected_error(&mut self, id: TaskId, reply: &Reply) {
+        let task = &self.tasks[&id];
+        let Purpose::Call(call) = task.purpose else {
+            return;
+        };
+
+        let mut operations = self.plans.operations.iter();
+        let writes_value =
+            operations.any(|it| *it.name == task.plan.name && it.has_fresh_argument());
+        let is_last_step = task.step + 1 >= task.plan.steps.len();
+
+        if is_last_step && (writes_value || !reply.is_not_found()) {
+            self.expected_errors.insert(call, shorten(&reply.text));
         }
     }
 
