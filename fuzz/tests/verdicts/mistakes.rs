@@ -9,6 +9,22 @@ fn a_write_must_change_a_compared_answer() {
 
     let misspelt = delete.replace("{key}", "${key}");
     Project::with_defaults("", &[RESTART, &misspelt]).full_search(UNKNOWN, "`effect/delete`");
+
+    let grouped = "operations.delete = { request = 'POST /delete/${key}', group = 'keys' }";
+    Project::with_defaults("", &[RESTART, grouped]).full_search(UNKNOWN, "`effect/delete`");
+
+    let grouped = grouped.replace('$', "");
+    Project::with_defaults("", &[RESTART, &grouped]).full_search(PASSED, "");
+}
+
+#[test]
+fn an_effect_can_be_waived_before_there_is_a_comparison() {
+    let lines = "operations.delete = 'POST /delete/${key}'\nwaivers.'effect/delete' = 'a test'";
+    Project::with_defaults("", &[RESTART, lines]).full_search(PASSED, "waived `effect/delete`");
+
+    let lines = lines.replace('$', "");
+    let output = Project::with_defaults("", &[API, &lines]).full_search(PASSED, "waived");
+    assert!(!output.contains("matches no obligation"), "{output}");
 }
 
 #[test]
@@ -48,6 +64,57 @@ fn an_outage_is_no_expected_error() {
     let set = "operations.set = { request = 'POST /set/{key}/{value}', expected_errors = '^503' }";
     let project = Project::with_defaults("wedge-writes", &[RESTART, set]);
     project.replay("crash n1 keep", INVALID, "remove it from `expected_errors`");
+}
+
+/// Declares a `set` whose errors with these statuses are results.
+fn set_expecting(statuses: &str) -> String {
+    format!(
+        "operations.set = {{ request = 'POST /set/{{key}}/{{value}}', expected_errors = '^({statuses})' }}"
+    )
+}
+
+#[test]
+fn an_expected_error_may_not_last_for_ever_after_a_fault() {
+    let set = set_expecting("500");
+    let project = Project::with_defaults("fail-writes", &[RESTART, &set]);
+    project.replay(WRITE, PASSED, "");
+    project.replay("crash n1 keep", UNKNOWN, "a new cluster does not give: 500");
+    project.full_search(UNKNOWN, "`expected-error/set`");
+
+    project.configure(&[
+        RESTART,
+        &set,
+        "waivers.'expected-error/set' = 'It is full.'",
+    ]);
+    project.replay("crash n1 keep", PASSED, "");
+}
+
+#[test]
+fn not_found_may_be_the_outage_of_a_write() {
+    let project = Project::with_defaults("lose-bucket", &[RESTART, &set_expecting("404")]);
+    project.replay("crash n1 keep", UNKNOWN, "a new cluster does not give: 404");
+}
+
+#[test]
+fn the_expected_errors_of_followers_do_not_stand_in_for_a_leader() {
+    let lines = ["nodes = 3\ncheck.replicas = true", &set_expecting("409")];
+    Project::with_defaults("replicate", &lines).replay("crash n1 keep", PASSED, "");
+
+    let project = Project::with_defaults("replicate step-down", &lines);
+    project.replay("crash n1 keep", UNKNOWN, "`expected-error/set`");
+}
+
+#[test]
+fn an_expected_error_counts_if_a_healthy_cluster_gives_it_too() {
+    let set = set_expecting("409|500");
+    let write_and_crash = format!("{WRITE}; crash n1 keep");
+
+    for words in ["create-once", "read-only"] {
+        Project::with_defaults(words, &[RESTART, &set]).replay(&write_and_crash, PASSED, "");
+    }
+
+    let project = Project::with_defaults("create-once fail-writes", &[RESTART, &set]);
+    project.replay("crash n1 keep", UNKNOWN, "`expected-error/set`");
 }
 
 #[test]

@@ -103,6 +103,16 @@ fn swagger_has_its_body_among_the_parameters() {
 }
 
 #[test]
+fn the_effect_of_each_imported_operation_is_waived_by_name() {
+    let imported = openapi::import(SHOP_YAML).unwrap();
+    let document: toml_edit::DocumentMut = imported.text.parse().unwrap();
+
+    let names = |table: &str| document[table].as_table().unwrap().iter().map(|it| it.0);
+    let effects = names("operations").map(|name| format!("effect/{name}"));
+    assert_eq!(Vec::from_iter(names("waivers")), Vec::from_iter(effects));
+}
+
+#[test]
 fn each_skipped_operation_is_listed_with_its_reason() {
     let imported = openapi::import(SHOP_YAML).unwrap();
 

@@ -7,6 +7,9 @@ use toml_edit::{Key, Value};
 /// The weight of a read. Reads mostly matter in comparisons, which send them anyway.
 const READ_WEIGHT: u32 = 3;
 
+/// A description does not say which operations change data, or which reads show it.
+const EFFECT_WAIVER: &str = "An imported operation may have no visible effect.";
+
 /// The workload part of a cluster file.
 #[derive(Debug)]
 pub struct Imported {
@@ -184,6 +187,11 @@ impl Workload {
         text += "\n# A read with `compare = true` must not change the data.\n[operations]\n";
         for operation in &self.operations {
             text += &operation.line();
+        }
+
+        text += "\n# Delete a line to demand evidence that the comparisons depend on the operation.\n[waivers]\n";
+        for operation in &self.operations {
+            text += &format!("\"effect/{}\" = \"{EFFECT_WAIVER}\"\n", operation.name);
         }
 
         for (reason, names) in &self.skipped {

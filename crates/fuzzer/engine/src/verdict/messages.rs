@@ -6,6 +6,8 @@
 //!   help: make sure that a write and a read are enabled and succeed
 //! ```
 
+use std::collections::BTreeMap;
+
 use modelfuzz_core::obligation::Need;
 
 use super::obligations::{
@@ -138,7 +140,7 @@ impl Ledger {
         ))
     }
 
-    /// Returns one line for each waiver and each check that is turned off, and one for the optional
+    /// Returns one line for each reason of a waiver and each check that is turned off, and one for the optional
     /// assertions that never held.
     pub fn notes(&self) -> Vec<String> {
         let mut assertions = Vec::new();
@@ -164,9 +166,7 @@ impl Ledger {
                 lines.push(format!("`{name}` was not checked: {reason}"));
             }
         }
-        for (pattern, reason) in &self.waivers {
-            lines.push(plain(&format!("waived `{pattern}`: {reason}")));
-        }
+        lines.extend(describe_waivers(&self.waivers));
         lines
     }
 
@@ -260,11 +260,36 @@ fn group_by_remedy<'a>(gaps: &[&'a Tally]) -> Vec<Vec<&'a Tally>> {
     groups
 }
 
+/// Returns a line for each reason, given the reason for each pattern.
+pub fn describe_waivers(waivers: &BTreeMap<String, String>) -> Vec<String> {
+    let mut patterns: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (pattern, reason) in waivers {
+        patterns.entry(reason).or_default().push(pattern);
+    }
+
+    let mut lines = Vec::new();
+    for (reason, patterns) in patterns {
+        lines.push(format!(
+            "waived {}: {}",
+            list_names(&patterns),
+            plain(reason)
+        ));
+    }
+    lines.sort();
+    lines
+}
+
 fn list(tallies: &[&Tally]) -> String {
-    let shown = tallies.iter().take(MAX_NAMES);
-    let mut text = Vec::from_iter(shown.map(|it| format!("`{}`", it.obligation.name))).join(", ");
-    if tallies.len() > MAX_NAMES {
-        text += &format!(" and {} more", tallies.len() - MAX_NAMES);
+    list_names(&Vec::from_iter(
+        tallies.iter().map(|it| &*it.obligation.name),
+    ))
+}
+
+fn list_names(names: &[&str]) -> String {
+    let shown = names.iter().take(MAX_NAMES);
+    let mut text = Vec::from_iter(shown.map(|name| format!("`{name}`"))).join(", ");
+    if names.len() > MAX_NAMES {
+        text += &format!(" and {} more", names.len() - MAX_NAMES);
     }
     plain(&text)
 }

@@ -15,6 +15,8 @@ use modelfuzz_core::obligation::{Checked, Need, Obligation, Waiver};
 
 use crate::failure::{Failure, Signature};
 
+pub use messages::describe_waivers;
+
 /// The number of executions after which a working setup should have met an obligation.
 const SOON: u64 = 20;
 const EVENTUALLY: u64 = 1000;

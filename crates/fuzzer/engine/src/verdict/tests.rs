@@ -99,3 +99,18 @@ fn a_waiver_needs_a_reason_and_should_match_something() {
     assert_eq!(ledger.notes(), ["waived `ne`: a typo"]);
     assert!(ledger.unknown(Scope::Search).is_some());
 }
+
+#[test]
+fn waivers_with_the_same_reason_share_a_line() {
+    let mut waivers =
+        Vec::from_iter(('a'..='h').map(|name| Waiver::new(&name.to_string(), "same")));
+    waivers.push(Waiver::new("new", "other"));
+
+    assert_eq!(
+        ledger(Need::Soon, &[], &waivers).notes(),
+        [
+            "waived `a`, `b`, `c`, `d`, `e`, `f` and 2 more: same",
+            "waived `new`: other"
+        ]
+    );
+}

@@ -181,6 +181,10 @@ fn of_operations(file: &ClusterFile) -> Vec<Obligation> {
                 )
             };
             all.push(Obligation::new(effect(&plan.name), Eventually, claim, help));
+        } else if file.waivers.contains_key(&effect(&plan.name)) {
+            // An import waives this for each operation, before the user enables a comparison.
+            let claim = "a compared answer depends on the operation";
+            all.push(Obligation::new(effect(&plan.name), Optional, claim, ""));
         }
 
         if is_compared && !plans.is_checked(plan) && !file.mentions_comparisons() {
@@ -195,11 +199,10 @@ fn of_operations(file: &ClusterFile) -> Vec<Obligation> {
     all
 }
 
-/// Returns whether only comparisons check an operation, so that they must be shown to depend on it. A large API
-/// with groups has too many operations that rarely or never change anything.
+/// Returns whether only comparisons check an operation, so that they must be shown to depend on it.
 pub(super) fn needs_effect(file: &ClusterFile, operation: &Operation, plan: &Plan) -> bool {
     let plans = &*file.plans;
-    if !file.compares() || plans.operations.have_groups() || plans.is_checked(plan) {
+    if !file.compares() || plans.is_checked(plan) {
         return false;
     }
 

@@ -7,7 +7,7 @@ mod pages;
 use std::collections::{BTreeMap, BTreeSet};
 
 use modelfuzz_engine::failure::Signature;
-use modelfuzz_engine::verdict::Scope;
+use modelfuzz_engine::verdict::{Scope, describe_waivers};
 use modelfuzz_report::{counted, join_options, printable};
 use modelfuzz_tla::shorten;
 use serde::Serialize;
@@ -273,8 +273,8 @@ pub(super) fn conclude(campaign: &Campaign<'_>, console: &mut Console<'_>) -> Ou
     for warning in &report.warnings {
         push_line!(text, "warning: {warning}");
     }
-    for (pattern, reason) in &report.waivers {
-        push_line!(text, "waived `{pattern}`: {reason}");
+    for line in describe_waivers(&report.waivers) {
+        push_line!(text, "{line}");
     }
     for line in report.doubts.iter().chain(&report.unfinished_text()) {
         push_line!(text, "{line}");
