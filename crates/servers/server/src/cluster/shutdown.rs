@@ -11,6 +11,18 @@ use crate::debug::exit_signature;
 /// The default grace period of Kubernetes.
 const GRACE_PERIOD: i64 = 30 * SECOND;
 
+/// The signals that may end a process in a shutdown. Redis ends its children with SIGUSR1, and in `server | logger`,
+/// the logger may exit first.
+const ORDERLY_SIGNALS: [i32; 7] = [
+    libc::SIGTERM,
+    libc::SIGKILL,
+    libc::SIGINT,
+    libc::SIGHUP,
+    libc::SIGUSR1,
+    libc::SIGUSR2,
+    libc::SIGPIPE,
+];
+
 impl Cluster {
     /// Asks a running node to shut down, and runs the cluster until the node is down.
     pub(crate) fn shut_down(&mut self, id: NodeId, trace: &mut Trace) {
@@ -40,13 +52,7 @@ impl Cluster {
                 !exit_signature::is_uncaught_error(&Vec::from_iter(printed.lines()))
             }
             Ending::Exit { .. } => true,
-            // In `server | logger`, the logger may exit first.
-            Ending::Signal { signal } => {
-                matches!(
-                    signal.cast_signed(),
-                    libc::SIGTERM | libc::SIGKILL | libc::SIGPIPE
-                )
-            }
+            Ending::Signal { signal } => ORDERLY_SIGNALS.contains(&signal.cast_signed()),
             Ending::Hang | Ending::Crash => false,
         }
     }

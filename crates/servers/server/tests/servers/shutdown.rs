@@ -59,6 +59,21 @@ fn a_server_may_end_its_shutdown_abruptly() {
 }
 
 #[test]
+fn a_server_may_end_its_last_child_with_any_request_to_terminate() {
+    for signal in ["SIGHUP", "SIGINT", "SIGUSR1", "SIGUSR2"] {
+        // The child only gets the signal after its parent has exited, and has no handler for it.
+        let expression = format!(
+            "signal.signal(signal.SIGTERM, signal.SIG_IGN), os.fork() and os._exit(0), time.sleep(1), \
+             signal.signal(signal.{signal}, signal.SIG_DFL), signal.raise_signal(signal.{signal})"
+        );
+        let mut system = on_sigterm(&expression).start();
+
+        output(&mut *system, "stop n1");
+        assert_eq!(system.status().down, [NodeId(0)], "{signal}");
+    }
+}
+
+#[test]
 fn sigterm_wakes_the_main_thread_and_restarted_calls_still_work() {
     let setup = Setup::new();
     setup.write(
