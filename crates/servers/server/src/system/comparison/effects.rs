@@ -16,16 +16,25 @@ use crate::system::healthy_calls::{Response, call_and_wait};
 use crate::system::{Servers, obligations};
 use crate::workload::client::Answer;
 
-/// The number of an operation's calls that are all tried. Later ones are tried ever more rarely.
-const FIRST_TRIES: usize = 20;
+/// All calls of an operation are tried until it has had this many, or this many successes without an effect. Later
+/// ones are tried ever more rarely. A call that fails costs less, and some operations rarely succeed.
+const FIRST_CALLS: usize = 200;
+const FIRST_SUCCESSES: usize = 20;
 
 /// What a run knows about the effects of its operations.
 #[derive(Debug, Default)]
 pub(in crate::system) struct Effects {
     /// The operations that have changed a compared answer.
     pub shown: BTreeSet<String>,
-    /// The number of calls of each other operation.
-    calls: BTreeMap<String, usize>,
+    /// The counts of each other operation.
+    counts: BTreeMap<String, Counts>,
+}
+
+#[derive(Debug, Default)]
+struct Counts {
+    calls: usize,
+    /// The number of tried calls that have succeeded.
+    successes: usize,
 }
 
 impl Effects {
@@ -35,9 +44,15 @@ impl Effects {
             return false;
         }
 
-        let calls = self.calls.entry(operation.to_owned()).or_default();
-        *calls += 1;
-        *calls <= FIRST_TRIES || calls.isqrt().pow(2) == *calls
+        let counts = self.counts_of(operation);
+        counts.calls += 1;
+
+        let is_early = counts.calls <= FIRST_CALLS && counts.successes < FIRST_SUCCESSES;
+        is_early || counts.calls.isqrt().pow(2) == counts.calls
+    }
+
+    fn counts_of(&mut self, operation: &str) -> &mut Counts {
+        self.counts.entry(operation.to_owned()).or_default()
     }
 }
 
@@ -72,6 +87,8 @@ impl Servers {
             return Ok(());
         }
 
+        self.effects.counts_of(&plan.name).successes += 1;
+
         // The call may take effect after its reply, and keys may expire meanwhile in both copies.
         let trace = &mut Trace::new();
         with_call.operate(self.file.round(), trace);
@@ -99,5 +116,31 @@ impl Servers {
             }
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns how many of 400 calls are tried, if none has an effect.
+    fn tries(do_calls_succeed: bool) -> usize {
+        let mut effects = Effects::default();
+        let mut tries = 0;
+
+        for _ in 0..400 {
+            if effects.is_due("write") {
+                tries += 1;
+                effects.counts_of("write").successes += usize::from(do_calls_succeed);
+            }
+        }
+        tries
+    }
+
+    #[test]
+    fn an_operation_that_rarely_succeeds_is_tried_for_longer() {
+        // The later tries are at 5² to 20², and at 15² to 20².
+        assert_eq!(tries(true), FIRST_SUCCESSES + 16);
+        assert_eq!(tries(false), FIRST_CALLS + 6);
     }
 }
