@@ -194,6 +194,10 @@ impl ClusterFile {
         waivers.map(|(pattern, reason)| Waiver::new(pattern, reason))
     }
 
+    pub(crate) fn waives(&self, obligation: &str) -> bool {
+        self.waivers().any(|waiver| waiver.covers(obligation))
+    }
+
     /// Returns whether a waiver allows this kind of silence. That hides failures, so a wildcard for
     /// all checks is not enough.
     pub(crate) fn allows_silence(&self, obligation: &str) -> bool {

@@ -115,7 +115,7 @@ impl Servers {
     /// Waits for the clients and drivers, and then runs the `finally_` and `eventually_` commands one by one.
     /// Drivers that take longer than a recovery should are killed, and `finally_` is skipped.
     pub(super) fn continue_tests(&mut self, patience: Patience, trace: &mut Trace) -> Progress {
-        let is_waived = |name: &String| self.file.waivers().any(|waiver| waiver.covers(name));
+        let is_waived = |name: &String| self.file.waives(name);
         if patience.round < patience.expected && !self.unfinished_clients().iter().all(is_waived) {
             return Progress::Waiting(Vec::new());
         }

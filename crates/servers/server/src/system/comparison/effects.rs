@@ -75,8 +75,8 @@ impl Servers {
             return Ok(());
         }
 
-        let name = obligations::effect(&plan.name);
-        if self.file.waivers().any(|waiver| waiver.covers(&name)) {
+        // An import has hundreds of waivers, so only a call that is due looks through them.
+        if self.file.waives(&obligations::effect(&plan.name)) {
             return Ok(());
         }
 

@@ -103,7 +103,7 @@ pub(crate) struct Clients {
     called: Vec<Call>,
     /// The operations that have had a successful call.
     pub succeeded: BTreeSet<String>,
-    /// The last reply to each call, by its number, if only `expected_errors` makes it a success, and it could be an outage.
+    /// The expected errors that could be outages, by the numbers of the calls that have returned them.
     pub expected_errors: BTreeMap<u64, String>,
     /// The answer of each node to the current read.
     pub answers: BTreeMap<NodeId, Answer>,

@@ -133,9 +133,9 @@ impl Clients {
             return;
         };
 
-        let mut operations = self.plans.operations.iter();
-        let writes_value =
-            operations.any(|it| *it.name == task.plan.name && it.has_fresh_argument());
+        let operations = &self.plans.operations;
+        let position = operations.position(&task.plan.name);
+        let writes_value = position.is_some_and(|it| operations[it].has_fresh_argument());
         let is_last_step = task.step + 1 >= task.plan.steps.len();
 
         if is_last_step && (writes_value || !reply.is_not_found()) {
