@@ -14,8 +14,8 @@ use modelfuzz_bridge::node_value;
 use modelfuzz_commands::spec_source::{
     SpecSource, check_default_config, check_libraries, default_config, read_quint,
 };
+use modelfuzz_conformance::Model;
 use modelfuzz_core::Options;
-use modelfuzz_engine::model::Model;
 use modelfuzz_quint::QuintSpec;
 use modelfuzz_runner::{CommandError, directory, name, not_there, regular};
 use modelfuzz_tla::ast::Module;

@@ -22,9 +22,10 @@ const GO_RUNTIME: [&str; 5] = [
 ];
 
 /// The packages that do the work of a search.
-const SEARCH: [&str; 7] = [
+const SEARCH: [&str; 8] = [
     "modelfuzz",
     "modelfuzz-bridge",
+    "modelfuzz-conformance",
     "modelfuzz-core",
     "modelfuzz-engine",
     "modelfuzz-history",

@@ -23,8 +23,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Instant;
 
+use modelfuzz_conformance::Model;
 use modelfuzz_core::{Options, SpecFiles};
-use modelfuzz_engine::model::Model;
 use modelfuzz_tla::ast::{Expr, ExprKind, Quantifier};
 use modelfuzz_tla::loader::{Directories, Memory};
 use modelfuzz_tla::{Context, Evaluator, Limits, Occurrence, Spec, State, pretty};

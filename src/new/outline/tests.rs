@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
+use modelfuzz_conformance::Model;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::trace::{Event, Value};
 use modelfuzz_core::{Options, SpecFiles};
-use modelfuzz_engine::model::Model;
 use modelfuzz_tla::loader::Memory;
 
 use crate::new::actions::Domain;

@@ -10,8 +10,8 @@ mod types;
 mod walks;
 
 use modelfuzz_bridge::NULLS;
+use modelfuzz_conformance::{outbox_variables, relevant_variables};
 use modelfuzz_core::state::FaultAction;
-use modelfuzz_engine::model::{outbox_variables, relevant_variables};
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::fast::bit;
 use modelfuzz_tla::value::Value;

@@ -18,7 +18,7 @@ use crate::failure::{Failure, KnownFailures};
 use crate::runner::Runner;
 use crate::totals::Totals;
 use crate::verdict::Verdict;
-use crate::verdict::settings::with_value;
+use crate::verdict::obligations::with_value;
 
 /// The number of schedules after which a control counts as missed.
 pub const ATTEMPTS: usize = 20;

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use modelfuzz_conformance::StepObserver;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::obligation::Checked;
 use modelfuzz_core::schedule::Choice;
@@ -9,22 +10,8 @@ use modelfuzz_core::system::{Applied, Movement, System};
 use modelfuzz_core::trace::Event;
 
 pub use modelfuzz_bridge::ModelState;
+pub use modelfuzz_conformance::Visit;
 pub use modelfuzz_history::ApiVisit;
-
-/// A model state that an execution reached.
-#[derive(Clone, Copy)]
-pub struct Visit<'a> {
-    /// The action that led to the state. It is empty for an initial state.
-    pub action: &'a str,
-    /// The previous state's view fingerprint, or 0 for an initial state.
-    pub from: u64,
-    /// The fingerprint of this state's view.
-    pub to: u64,
-    /// The previous state. Initial states have none.
-    pub before: Option<ModelState<'a>>,
-    /// This state.
-    pub after: ModelState<'a>,
-}
 
 /// Observes an execution. All methods do nothing by default.
 pub trait Observer {
@@ -99,6 +86,23 @@ pub trait Observer {
     /// Shows the system at the end of an execution without a panic, before its cleanup code runs.
     fn before_stop(&mut self, system: &mut dyn System) {
         let _ = system;
+    }
+}
+
+/// Shows the model's steps to an observer.
+pub(crate) struct Steps<'a>(pub &'a mut dyn Observer);
+
+impl StepObserver for Steps<'_> {
+    fn inferred(&mut self, action: &str, node: Option<NodeId>) {
+        self.0.inferred(action, node);
+    }
+
+    fn rejected(&mut self, visit: Visit<'_>) {
+        self.0.rejected(visit);
+    }
+
+    fn visit(&mut self, visit: Visit<'_>) {
+        self.0.visit(visit);
     }
 }
 

@@ -11,7 +11,6 @@ use modelfuzz_core::{Options, Target};
 use crate::execution::{Execution, Observer, SetUpError, ShortPhase};
 use crate::failure::Failure;
 use crate::features::CoverageSource;
-use crate::minimize::{AppliedChoices, FailedRun};
 use crate::search::Search;
 use crate::totals::Totals;
 use crate::verdict::Ledger;
@@ -238,45 +237,6 @@ impl<'a> Runner<'a> {
         let mut totals = self.new_totals();
         self.run_counted(schedule, &mut totals, &mut ())?;
         Ok(totals.ledger().clone())
-    }
-
-    /// Runs a schedule and returns its failure with the choices that had an effect, for the
-    /// minimiser.
-    ///
-    /// # Errors
-    ///
-    /// Fails like [`Runner::run`].
-    pub fn failed_run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, SetUpError> {
-        let mut applied = AppliedChoices::default();
-        let failure = self.run(schedule, &mut applied)?;
-        Ok(failure.map(|failure| applied.failed_run(schedule, failure.signature)))
-    }
-
-    /// Runs a schedule like [`Runner::failed_run`], but without the stable phase.
-    ///
-    /// # Errors
-    ///
-    /// Fails like [`Runner::run`].
-    pub fn failed_choices(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, SetUpError> {
-        let choices = &schedule.0[..schedule.0.len().min(self.options.max_choices)];
-        let mut applied = AppliedChoices::default();
-
-        let failure = self.run_with(|execution| execution.begin_with(choices, &mut applied))?;
-        Ok(failure.map(|failure| applied.failed_run(schedule, failure.signature)))
-    }
-
-    /// Runs a schedule without the stable phase, until its end or its failure. Returns the choices
-    /// that had an effect, with the nodes that have acted.
-    ///
-    /// # Errors
-    ///
-    /// Fails like [`Runner::run`].
-    pub fn applied_choices(&mut self, schedule: &Schedule) -> Result<Schedule, SetUpError> {
-        let choices = &schedule.0[..schedule.0.len().min(self.options.max_choices)];
-        let mut applied = AppliedChoices::default();
-
-        self.run_with(|execution| execution.begin_with(choices, &mut applied))?;
-        Ok(applied.into_schedule())
     }
 
     /// Calls a function that runs a schedule, and returns any failure. For a panic, the failure's

@@ -7,13 +7,13 @@ use std::fs;
 use std::path::Path;
 use std::sync::OnceLock;
 
+use modelfuzz_conformance::Model;
 use modelfuzz_core::assertion::{Assertion, Claim};
 use modelfuzz_core::operation::Operations;
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_core::{Options, SpecFiles, TargetError};
-use modelfuzz_engine::model::Model;
 use modelfuzz_go::Program;
 use modelfuzz_simulator::Faults;
 use modelfuzz_simulator::foreign::ForeignCode;

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use modelfuzz_conformance::INTERNAL_ACTION;
 use modelfuzz_core::assertion::Assertion;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::fault::Fault;
@@ -11,7 +12,6 @@ use modelfuzz_core::state::STATE_EVENT;
 use modelfuzz_core::system::Moved;
 use modelfuzz_core::trace::Event;
 use modelfuzz_engine::failure::{ASSERTION, CHECK, CRASH, Failure};
-use modelfuzz_engine::model::INTERNAL_ACTION;
 use modelfuzz_history as history;
 use modelfuzz_tla::State;
 use modelfuzz_tla::value::Symbol;

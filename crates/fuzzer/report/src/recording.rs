@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use modelfuzz_conformance::INTERNAL_ACTION;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::fault::{Fault, Role};
 use modelfuzz_core::schedule::text::TextFormat;
@@ -11,7 +12,6 @@ use modelfuzz_core::state::{StateReport, Trigger};
 use modelfuzz_core::system::{Applied, Moved, Movement};
 use modelfuzz_core::trace::{Event, Fields, Text, Value};
 use modelfuzz_engine::execution::{ModelState, Observer, Visit};
-use modelfuzz_engine::model::INTERNAL_ACTION;
 use modelfuzz_tla::State;
 use modelfuzz_tla::fast::SharedValues;
 

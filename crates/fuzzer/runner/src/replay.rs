@@ -1,8 +1,8 @@
 //! `replay`: runs one schedule and shows the execution in one of several formats.
 
+use modelfuzz_conformance::Model;
 use modelfuzz_core::Target;
 use modelfuzz_engine::failure::Failure;
-use modelfuzz_engine::model::Model;
 use modelfuzz_tla::shorten;
 
 use super::{Runner, dictionary, dump, stored_failure};

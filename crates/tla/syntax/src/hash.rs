@@ -56,6 +56,15 @@ pub type Map<K, V> = std::collections::HashMap<K, V, FixedState>;
 )]
 pub type Set<K> = std::collections::HashSet<K, FixedState>;
 
+/// Combines two hashes. The result depends on their order, and is the same on every machine.
+#[inline]
+pub fn mix(first: u64, second: u64) -> u64 {
+    // This is wyhash's folded multiplication.
+    let product = u128::from(first ^ 0x9e37_79b9_7f4a_7c15)
+        * u128::from(second.wrapping_mul(0xff51_afd7_ed55_8ccd) ^ 0xd6e8_feb8_6659_fd93);
+    (product >> 64) as u64 ^ product as u64
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -4,8 +4,8 @@
 //! depth-first and remembers which spec states it reached after which lines, so it never explores
 //! the same search state twice.
 
-use modelfuzz_engine::failure::FailureKind;
-use modelfuzz_engine::failure::{self, Failure, Signature};
+use modelfuzz_conformance::failure::FailureKind;
+use modelfuzz_conformance::failure::{self, Failure, Signature};
 use modelfuzz_tla::State;
 use modelfuzz_tla::hash::{Map, Set};
 

@@ -6,8 +6,8 @@
 
 use std::collections::VecDeque;
 
+use modelfuzz_conformance::failure::Failure;
 use modelfuzz_core::state::STATE_EVENT;
-use modelfuzz_engine::failure::Failure;
 use modelfuzz_tla::State;
 use modelfuzz_tla::hash::Map;
 

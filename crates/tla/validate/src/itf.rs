@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use modelfuzz_engine::model::failures::{describe_invariant, describe_step};
+use modelfuzz_conformance::failures::{describe_invariant, describe_step};
 use modelfuzz_tla::value::{Set, Symbol, Value};
 use modelfuzz_tla::{Comparison, EvalError, Evaluator, Spec, State, state_changes};
 use serde_json::Value as Json;

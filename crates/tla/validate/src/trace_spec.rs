@@ -7,8 +7,8 @@ use std::fs;
 use std::path::Path;
 
 use modelfuzz_checker::{LastState, LineCounter, TraceVerdict, Verdict as Stopped, check_trace};
+use modelfuzz_conformance::failures;
 use modelfuzz_core::trace::Event;
-use modelfuzz_engine::model::failures;
 use modelfuzz_tla::source::FileId;
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{FailedCondition, Spec, State, state_changes};

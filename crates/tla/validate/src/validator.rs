@@ -4,9 +4,9 @@ use std::collections::{BTreeSet, VecDeque};
 use std::io::BufRead;
 use std::rc::Rc;
 
+use modelfuzz_conformance::failure::{self, Doubt, Failure, FailureKind};
+use modelfuzz_conformance::{Model, Violations};
 use modelfuzz_core::Options;
-use modelfuzz_engine::failure::{self, Doubt, Failure, FailureKind};
-use modelfuzz_engine::model::{Model, Violations};
 use modelfuzz_tla::value::Symbol;
 use modelfuzz_tla::{LoadError, Spec, State, shorten, state_changes};
 

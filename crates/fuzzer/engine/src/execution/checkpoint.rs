@@ -5,7 +5,7 @@
 
 use super::{Execution, Observer};
 use crate::failure::Failure;
-use crate::model::Mark;
+use modelfuzz_conformance::Mark;
 use modelfuzz_core::assertion::recording;
 use modelfuzz_core::schedule::{Choice, Configuration};
 use modelfuzz_core::trace::Trace;

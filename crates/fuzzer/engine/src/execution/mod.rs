@@ -3,6 +3,7 @@
 mod assertions;
 mod call_check;
 mod checkpoint;
+mod required;
 mod stable_phase;
 #[cfg(test)]
 mod tests;
@@ -14,13 +15,13 @@ pub use crate::observer::{ApiVisit, ModelState, Observer, Visit};
 pub use stable_phase::ShortPhase;
 
 use crate::failure::{Failure, KnownFailures, wrong};
-use crate::model::{MAX_SYMMETRIC_NODES, Model};
+use crate::observer::Steps;
 use crate::oracle::Oracles;
 use crate::panics;
-use crate::totals::check_required;
 use crate::verdict::check_waivers;
 pub(crate) use call_check::CallCheck;
 use checkpoint::Checkpoint;
+use modelfuzz_conformance::{MAX_SYMMETRIC_NODES, Model};
 use modelfuzz_core::assertion::{self, recording};
 use modelfuzz_core::observation::{Observation, declared};
 use modelfuzz_core::operation::Operations;
@@ -34,6 +35,8 @@ use modelfuzz_core::{Options, Owner, Profile, Runtime, Target, TargetError};
 use modelfuzz_history::{Explanation, History};
 use modelfuzz_tla::LoadError;
 use modelfuzz_tla::value::Symbol;
+pub(crate) use required::actions;
+use required::check_required;
 
 /// An error that prevents a target from running.
 #[derive(Debug)]
@@ -430,7 +433,7 @@ impl Execution {
 
         self.model_stopped = false;
         if let Some(model) = &mut self.model {
-            let begun = model.begin(observer);
+            let begun = model.begin(&mut Steps(observer));
             let begun = begun.and_then(|()| model.expect_reports(&self.trace));
             self.accept_model_failure(begun)?;
         }
@@ -576,7 +579,7 @@ impl Execution {
         if let Some(model) = &mut self.model
             && !self.model_stopped
         {
-            let ended = model.end_choice(observer);
+            let ended = model.end_choice(&mut Steps(observer));
             self.accept_model_failure(ended)?;
         }
 
@@ -602,7 +605,7 @@ impl Execution {
         if let Some(model) = &mut self.model
             && !self.model_stopped
         {
-            let stepped = model.follow(event, observer);
+            let stepped = model.follow(event, &mut Steps(observer));
             self.accept_model_failure(stepped)?;
         }
         observed

@@ -11,8 +11,9 @@ use modelfuzz_history::{Call, Outcome};
 use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::types::Types;
 
+use super::mix;
 use super::relations::Group;
-use super::scalar::{Units, mix};
+use super::scalar::Units;
 use super::state::StateReader;
 use crate::observer::ApiVisit;
 

@@ -1,5 +1,6 @@
 //! Follows an execution and computes the features after each choice.
 
+use modelfuzz_conformance::Model;
 use modelfuzz_core::assertion::Assertion;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Choice;
@@ -12,7 +13,6 @@ use modelfuzz_tla::hash::stable64;
 use super::api::ApiFeatures;
 use super::traffic::Traffic;
 use super::{CoverageSource, Feature, Reader, Vocabulary, mix};
-use crate::model::Model;
 use crate::observer::{ApiVisit, ModelState, Observer, Visit};
 
 /// How many of each link's oldest messages contribute features.

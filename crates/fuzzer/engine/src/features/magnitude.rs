@@ -5,7 +5,7 @@
 
 use modelfuzz_core::node::NodeId;
 
-use super::scalar::mix;
+use super::mix;
 
 /// Larger values are rounded, so that timestamps and random numbers have few magnitudes.
 const MAX_EXACT: u64 = 64;

@@ -10,6 +10,7 @@
 //!
 //! A signature compares a message with its receiver, and is the same for most other messages of its type.
 
+use modelfuzz_conformance::Model;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_tla::types::Types;
 
@@ -18,7 +19,6 @@ use super::relations::Group;
 use super::scalar::Units;
 use super::state::StateReader;
 use super::traffic::{Message, Traffic};
-use crate::model::Model;
 use crate::observer::ModelState;
 
 /// What the features and the releases know about the current execution.

@@ -7,7 +7,8 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_tla::fast::{FastEvaluator, Word};
 use modelfuzz_tla::types::Type;
 
-use super::scalar::{Content, Scalar, Unit, mix};
+use super::mix;
+use super::scalar::{Content, Scalar, Unit};
 
 /// The maximum number of scalars in a group. The number of relations grows with its square.
 const MAX_SCALARS: usize = 48;

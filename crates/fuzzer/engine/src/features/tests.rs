@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use modelfuzz_conformance::Model;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::fault::{FaultKind, FaultTable};
 use modelfuzz_core::schedule::text::TextFormat;
@@ -10,7 +11,6 @@ use modelfuzz_core::trace::{Event, Value};
 use modelfuzz_core::{Options, SpecFiles};
 
 use super::*;
-use crate::model::Model;
 use crate::observer::Observer;
 
 const FAULTS: FaultTable = FaultTable(&[FaultKind {

@@ -14,7 +14,8 @@ use modelfuzz_core::trace::{Event, Value};
 use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::types::Part;
 
-use super::scalar::{Content, MAX_SET_SIZE, Place, Scalar, Unit, Units, mix};
+use super::mix;
+use super::scalar::{Content, MAX_SET_SIZE, Place, Scalar, Unit, Units};
 
 /// The limit on scalars per message and on remembered fields per node.
 const MAX_SCALARS: usize = 32;

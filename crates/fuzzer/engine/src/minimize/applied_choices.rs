@@ -4,8 +4,10 @@ use modelfuzz_core::schedule::{Choice, Schedule};
 use modelfuzz_core::system::Applied;
 
 use super::FailedRun;
+use crate::execution::SetUpError;
 use crate::failure::Signature;
 use crate::observer::Observer;
+use crate::runner::Runner;
 
 /// An observer that records how the system applied each choice.
 #[derive(Clone, Debug, Default)]
@@ -18,7 +20,7 @@ pub struct AppliedChoices {
 
 impl AppliedChoices {
     /// Returns all choices.
-    pub(crate) fn into_schedule(self) -> Schedule {
+    fn into_schedule(self) -> Schedule {
         let choices = self.done.into_iter().chain(self.interrupted);
         Schedule(choices.map(|(_, choice)| choice).collect())
     }
@@ -49,5 +51,46 @@ impl Observer for AppliedChoices {
         if let Applied::Done(done) = applied {
             self.done.push((index, *done));
         }
+    }
+}
+
+impl Runner<'_> {
+    /// Runs a schedule and returns its failure with the choices that had an effect, for the
+    /// minimiser.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Runner::run`].
+    pub fn failed_run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, SetUpError> {
+        let mut applied = AppliedChoices::default();
+        let failure = self.run(schedule, &mut applied)?;
+        Ok(failure.map(|failure| applied.failed_run(schedule, failure.signature)))
+    }
+
+    /// Runs a schedule like [`Runner::failed_run`], but without the stable phase.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Runner::run`].
+    pub fn failed_choices(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, SetUpError> {
+        let choices = &schedule.0[..schedule.0.len().min(self.options().max_choices)];
+        let mut applied = AppliedChoices::default();
+
+        let failure = self.run_with(|execution| execution.begin_with(choices, &mut applied))?;
+        Ok(failure.map(|failure| applied.failed_run(schedule, failure.signature)))
+    }
+
+    /// Runs a schedule without the stable phase, until its end or its failure. Returns the choices
+    /// that had an effect, with the nodes that have acted.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Runner::run`].
+    pub fn applied_choices(&mut self, schedule: &Schedule) -> Result<Schedule, SetUpError> {
+        let choices = &schedule.0[..schedule.0.len().min(self.options().max_choices)];
+        let mut applied = AppliedChoices::default();
+
+        self.run_with(|execution| execution.begin_with(choices, &mut applied))?;
+        Ok(applied.into_schedule())
     }
 }

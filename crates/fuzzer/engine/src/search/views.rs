@@ -1,9 +1,9 @@
 //! Turns `VIEW` hashes into features, and explains a view that is too fine to guide the search.
 
+use modelfuzz_conformance::Model;
 use modelfuzz_tla::State;
 
 use crate::features::{CoverageSource, Feature, MAX_REJECTED, Vocabulary};
-use crate::model::Model;
 
 /// The number of views that always count, if the search also has other features.
 const ALLOWANCE: usize = 1024;

@@ -7,9 +7,8 @@ use modelfuzz_core::trace::{Event, Fields, Value, call_number};
 use modelfuzz_core::{Options, Runtime};
 use modelfuzz_tla::hash::Map;
 
-use super::percent;
 use crate::execution::Execution;
-use crate::verdict::Ledger;
+use crate::verdict::{Ledger, percent};
 
 /// The success rate, in per cent, below which an operation triggers a warning.
 const RARE_PERCENT: u64 = 10;

@@ -1,5 +1,6 @@
 //! Records what each execution has shown about the engine's obligations.
 
+use modelfuzz_conformance::{Model, PropertyKind, PropertyStatus};
 use modelfuzz_core::assertion::{Assertion, Claim};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::obligation::Checked;
@@ -10,13 +11,11 @@ use modelfuzz_history::Outcome;
 
 use super::Totals;
 use crate::execution::{CallCheck, Execution};
-use crate::model::{Model, PropertyKind, PropertyStatus};
 use crate::observer::Observer;
 use crate::verdict::obligations::{
     self, ACTIVITY, API, ASSERTION_PREFIX, CALLS, CONFORMANCE, EXECUTIONS, READ_AFTER_WRITE,
-    STATE_PREFIX, STEP,
+    STATE_PREFIX, STEP, with_value,
 };
-use crate::verdict::settings::with_value;
 
 /// What the current execution has done.
 #[derive(Debug, Default)]

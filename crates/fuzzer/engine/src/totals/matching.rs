@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use modelfuzz_conformance::Matcher;
 use modelfuzz_core::obligation::{Checked, Need, Obligation};
 use modelfuzz_core::trace::Value;
 
 use super::Totals;
 use crate::execution::Execution;
 use crate::failure::{Failure, FailureKind};
-use crate::model::Matcher;
 use crate::observer::Observer;
 use crate::verdict::obligations::CONFORMANCE;
 

@@ -7,9 +7,12 @@ mod calls;
 mod evidence;
 mod matching;
 mod reached;
+mod settings;
+mod setup;
 
 use std::ops::Range;
 
+use modelfuzz_conformance::{AFTER_HEALING, Model, action_of};
 use modelfuzz_core::assertion::Assertion;
 use modelfuzz_core::obligation::{Checked, Obligation};
 use modelfuzz_core::oracle::OracleKind;
@@ -23,20 +26,15 @@ use modelfuzz_tla::hash::Map;
 
 use crate::execution::Execution;
 use crate::failure::{Failure, KnownFailures, LIVENESS};
-use crate::model::{AFTER_HEALING, Model, action_of};
 use crate::observer::{Observer, Visit};
-use crate::verdict::Ledger;
 use crate::verdict::obligations::{self, ASSERTION_PREFIX, EXECUTIONS};
-use crate::verdict::settings::Settings;
+use crate::verdict::{Ledger, MIN_EXECUTIONS};
 use calls::CallCounts;
 use evidence::Current;
+use settings::Settings;
 
 pub use calls::OperationTotals;
 pub use reached::Reached;
-pub(crate) use reached::check_required;
-
-/// The minimum number of executions before a high rate or an absence triggers a warning.
-pub(crate) const MIN_EXECUTIONS: u64 = 10;
 
 /// An observer that collects the evidence for the verdict. It also counts calls, known failures and
 /// choices that did not run.
@@ -107,7 +105,7 @@ impl Totals {
             search_warnings: Vec::new(),
         };
 
-        for obligation in obligations::of(options, execution) {
+        for obligation in setup::obligations(options, execution) {
             totals.declare(obligation);
         }
         totals
@@ -384,13 +382,5 @@ impl Observer for Totals {
         if visit.before.is_some() {
             self.add_step(visit.action);
         }
-    }
-}
-
-/// Formats a percentage such as `66 %`, rounding down so that `100 %` means all of `whole`.
-pub(crate) fn percent(part: u64, whole: u64) -> String {
-    match (100 * part).checked_div(whole) {
-        Some(percent) => format!("{percent} %"),
-        None => "-".to_owned(),
     }
 }

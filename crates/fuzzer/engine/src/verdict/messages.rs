@@ -8,15 +8,17 @@
 
 use std::collections::BTreeMap;
 
+use modelfuzz_conformance::failures::UNDECIDED_PREFIX;
 use modelfuzz_core::obligation::Need;
 
 use super::obligations::{
-    ACTIVITY, ASSERTION_PREFIX, CALLS, CONFORMANCE, CONTROL, EXECUTIONS, STATE_PREFIX,
-    UNDECIDED_PREFIX, check_of,
+    ACTIVITY, ASSERTION_PREFIX, CALLS, CONFORMANCE, CONTROL, EXECUTIONS, STATE_PREFIX, check_of,
 };
 use super::{Ledger, Scope, Tally, Verdict};
 use crate::failure::Signature;
-use crate::totals::{MIN_EXECUTIONS, percent};
+
+/// The minimum number of executions before a high rate or an absence triggers a warning.
+pub(crate) const MIN_EXECUTIONS: u64 = 10;
 
 /// The number of obligations that one line names.
 const MAX_NAMES: usize = 6;
@@ -297,4 +299,12 @@ fn list_names(names: &[&str]) -> String {
 /// Names and reasons may come from the system under test.
 fn plain(text: &str) -> String {
     text.replace(char::is_control, " ")
+}
+
+/// Formats a percentage such as `66 %`, rounding down so that `100 %` means all of `whole`.
+pub(crate) fn percent(part: u64, whole: u64) -> String {
+    match (100 * part).checked_div(whole) {
+        Some(percent) => format!("{percent} %"),
+        None => "-".to_owned(),
+    }
 }

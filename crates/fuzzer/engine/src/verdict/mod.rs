@@ -5,7 +5,6 @@
 
 mod messages;
 pub(crate) mod obligations;
-pub(crate) mod settings;
 #[cfg(test)]
 mod tests;
 
@@ -16,6 +15,7 @@ use modelfuzz_core::obligation::{Checked, Need, Obligation, Waiver};
 use crate::failure::{Failure, Signature};
 
 pub use messages::describe_waivers;
+pub(crate) use messages::{MIN_EXECUTIONS, percent};
 
 /// The number of executions after which a working setup should have met an obligation.
 const SOON: u64 = 20;

@@ -1,12 +1,12 @@
 //! Checks that a system matches its target description and its spec.
 
 use modelfuzz_bridge::node_value;
+use modelfuzz_conformance::Model;
 use modelfuzz_core::Runtime;
 use modelfuzz_core::schedule::ChoiceKind;
 use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::trace::SIMULATOR_EVENTS;
 use modelfuzz_core::{Profile, Target};
-use modelfuzz_engine::model::Model;
 use modelfuzz_engine::totals::{Reached, Totals};
 use modelfuzz_simulator::NODES;
 use modelfuzz_tla::Spec;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use modelfuzz_conformance::Model;
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::ChoiceKind;
-use modelfuzz_engine::model::Model;
 use modelfuzz_engine::verdict::Ledger;
 use modelfuzz_report::{Block, Document};
 use serde::Serialize;

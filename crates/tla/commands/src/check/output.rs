@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use modelfuzz_checker::{CheckResult, Limit, Verdict};
-use modelfuzz_engine::model::failures::describe_culprit;
+use modelfuzz_conformance::failures::describe_culprit;
 use modelfuzz_tla::diagnostic::{Diagnostic, floor_char_boundary};
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{Evaluator, Spec, State, changes, itf, shorten};

@@ -15,7 +15,8 @@ use modelfuzz_tla::shorten;
 use super::attempts::{Attempt, Missing, Outcome};
 use super::{PATIENCE, StablePhase};
 use crate::execution::Execution;
-use crate::failure::{Failure, LIVENESS, Signature, one_line};
+use crate::failure::stable_calls::{NO_SUCCESS, NOT_ACCEPTED, NOT_SERVED, UNREADABLE};
+use crate::failure::{Failure, one_line};
 
 /// The names of the operations that count as reads.
 const READS: [&str; 2] = ["get", "read"];
@@ -28,40 +29,6 @@ const MAX_WRITES_WITH_READS: usize = 4;
 
 /// A node's retry delay doubles until only this many more calls fit in the wait.
 const CALLS_WITH_LONGEST_DELAY: usize = 8;
-
-/// Signature prefixes for an operation that never succeeded.
-const NOT_ACCEPTED: &str = "no node accepts a call of ";
-const NO_SUCCESS: &str = "no call of ";
-
-/// The signature prefix for an operation that succeeded only on other nodes.
-const NOT_SERVED: &str = "a node does not serve ";
-
-/// The signature prefix for a read that succeeded only for other keys.
-const UNREADABLE: &str = "a key stays unreadable for ";
-
-impl Signature {
-    /// Returns the operation, if the failure is about a call in the stable phase.
-    pub(crate) fn stable_operation(&self) -> Option<&str> {
-        let mut prefixes = [NOT_ACCEPTED, NO_SUCCESS, NOT_SERVED, UNREADABLE].into_iter();
-        let rest = prefixes.find_map(|prefix| self.detail.strip_prefix(prefix))?;
-        rest.split(' ').next().filter(|_| self.oracle == LIVENESS)
-    }
-}
-
-impl Failure {
-    /// Returns whether this failure reports an operation that never succeeded in the stable phase.
-    pub fn is_lack_of_success(&self) -> bool {
-        let detail = &self.signature.detail;
-        self.signature.oracle == LIVENESS
-            && (detail.starts_with(NOT_ACCEPTED) || detail.starts_with(NO_SUCCESS))
-    }
-
-    /// Returns the operation that this failure reports as called without success.
-    pub(crate) fn unsuccessful_operation(&self) -> Option<&str> {
-        let rest = self.signature.detail.strip_prefix(NO_SUCCESS)?;
-        rest.split(' ').next()
-    }
-}
 
 impl Execution {
     /// Returns whether the stable phase calls an operation for each key. A server's reads may have any name.

@@ -1,11 +1,11 @@
 //! A wait's goals other than calls: after-healing conditions, spec requirements and streams.
 
+use modelfuzz_conformance::{Model, failures};
 use modelfuzz_core::CheckError;
 use modelfuzz_core::system::Time;
 
 use super::StablePhase;
 use crate::failure::Failure;
-use crate::model::{Model, failures};
 use modelfuzz_history::Call;
 
 /// The number of rounds for which `P` must hold to satisfy `<>[]P`.

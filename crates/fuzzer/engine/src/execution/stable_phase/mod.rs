@@ -22,6 +22,7 @@ mod shortened;
 mod system_checks;
 mod withheld;
 
+use modelfuzz_conformance::Model;
 use modelfuzz_core::obligation::Checked;
 use modelfuzz_core::oracle::OracleKind;
 use modelfuzz_core::schedule::Choice;
@@ -31,7 +32,6 @@ use modelfuzz_core::{Disabled, Runtime};
 
 use super::{Execution, Observer};
 use crate::failure::{Failure, LIVENESS};
-use crate::model::Model;
 use crate::verdict::obligations::stable_call;
 use attempts::Attempts;
 use goals::{Goals, Moment};

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use modelfuzz_conformance::Model;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, LinkRef, NodeRef};
 use modelfuzz_core::system::Time;
 
 use super::StablePhase;
 use crate::failure::Failure;
-use crate::model::Model;
 
 /// The maximum number of deliveries for the messages that the schedule has left in the network.
 const MAX_BACKLOG: usize = 1000;

@@ -2,8 +2,8 @@
 //! own entries in a variable that it does not report.
 
 use modelfuzz::{NodeId, Value};
+use modelfuzz_conformance::Model;
 use modelfuzz_core::state::{Exception, Message, StateReport, Trigger};
-use modelfuzz_engine::model::Model;
 
 use super::reports::{N1, N2, assert_failure, follow, load, state, with};
 

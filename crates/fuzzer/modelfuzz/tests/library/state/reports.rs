@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use modelfuzz::{NodeId, Options, SpecFiles, Value};
+use modelfuzz_conformance::Model;
 use modelfuzz_core::state::{Message, NodeState, StateReport, Trigger};
 use modelfuzz_engine::failure::Failure;
-use modelfuzz_engine::model::Model;
 
 pub(super) const N1: NodeId = NodeId(0);
 pub(super) const N2: NodeId = NodeId(1);

@@ -5,9 +5,9 @@ mod code;
 mod protocol;
 
 use modelfuzz::{NodeId, Options, SpecFiles, Value};
+use modelfuzz_conformance::Model;
 use modelfuzz_core::state::{Exception, Message, StateReport, Trigger};
 use modelfuzz_engine::failure::Failure;
-use modelfuzz_engine::model::Model;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 

@@ -1,0 +1,267 @@
+//! The frontier: all model states that match the events so far.
+//!
+//! Some steps of a system have no event. If the root module defines an action [`INTERNAL_ACTION`]
+//! without parameters, the model may take this action up to [`BOUND`] times before each event.
+//! [`Model::allow_unreported_steps`] does the same with the whole next-state relation.
+
+use super::Model;
+use super::failures;
+use super::matching::{differing_variables, variable_names};
+use super::stepper::Stepper;
+use crate::failure::Failure;
+use crate::observer::StepObserver;
+use modelfuzz_core::trace::Event;
+use modelfuzz_tla::fast::{FastEvaluator, StateRef};
+use modelfuzz_tla::hash::Map;
+use modelfuzz_tla::value::Value;
+use modelfuzz_tla::{ActionId, Spec};
+
+/// A checked state with its view.
+#[derive(Clone, Debug)]
+pub struct CheckedState {
+    pub state: StateRef,
+    /// The fingerprint of the view.
+    pub view: u64,
+    /// The last inferred step that led here, if liveness is checked. See `Path::follow`.
+    pub last_step: Option<usize>,
+}
+
+impl CheckedState {
+    pub fn new(state: StateRef, view: u64) -> CheckedState {
+        CheckedState {
+            state,
+            view,
+            last_step: None,
+        }
+    }
+}
+
+/// An insertion-ordered set of states.
+#[derive(Debug, Default)]
+pub struct Frontier {
+    states: Vec<CheckedState>,
+    /// Maps fingerprints to state indices. Used only above [`MAX_LINEAR_SEARCH`] states, because a
+    /// short list is faster to scan.
+    fingerprints: Map<u64, usize>,
+}
+
+const MAX_LINEAR_SEARCH: usize = 32;
+
+impl Frontier {
+    pub fn clear(&mut self) {
+        self.states.clear();
+        self.fingerprints.clear();
+    }
+
+    /// Returns the states in the order they were added.
+    pub fn states(&self) -> &[CheckedState] {
+        &self.states
+    }
+
+    /// Returns whether a state is not in the set. The caller must then add the state.
+    fn is_new(&mut self, evaluator: &FastEvaluator, state: StateRef) -> bool {
+        if self.states.len() >= MAX_LINEAR_SEARCH {
+            // The map is filled on its first use, and again after `replace`.
+            if self.fingerprints.is_empty() {
+                for (position, checked) in self.states.iter().enumerate() {
+                    let fingerprint = evaluator.state_fingerprint(checked.state);
+                    self.fingerprints.insert(fingerprint, position);
+                }
+            }
+
+            let fingerprint = evaluator.state_fingerprint(state);
+            let Some(&position) = self.fingerprints.get(&fingerprint) else {
+                self.fingerprints.insert(fingerprint, self.states.len());
+                return true;
+            };
+            if evaluator.is_same_state(self.states[position].state, state) {
+                return false;
+            }
+        }
+
+        // Different states can have the same fingerprint, so compare the states themselves.
+        !self
+            .states
+            .iter()
+            .any(|checked| evaluator.is_same_state(checked.state, state))
+    }
+
+    /// Adds a state. Returns false if it was already present.
+    pub fn add(&mut self, evaluator: &FastEvaluator, checked: CheckedState) -> bool {
+        let is_new = self.is_new(evaluator, checked.state);
+        if is_new {
+            self.states.push(checked);
+        }
+        is_new
+    }
+
+    /// Replaces all states with others that are known to be distinct.
+    pub fn replace<'s>(&mut self, states: impl IntoIterator<Item = &'s CheckedState>) {
+        self.clear();
+        self.states.extend(states.into_iter().cloned());
+    }
+}
+
+/// The name of the action for steps without an event.
+pub const INTERNAL_ACTION: &str = "InternalStep";
+
+/// The name of the constant operator that bounds consecutive internal steps.
+const BOUND: &str = "InternalSteps";
+
+/// The maximum number of consecutive internal steps if the module does not define [`BOUND`].
+const DEFAULT_BOUND: usize = 4;
+
+/// Returns how many steps the spec may take in a row without any sign of them in the system.
+pub fn internal_bound(spec: &Spec) -> usize {
+    match spec.constant(BOUND) {
+        // A negative bound allows no steps.
+        Some(Value::Int(bound)) => usize::try_from(bound).unwrap_or(0),
+        _ => DEFAULT_BOUND,
+    }
+}
+
+/// The internal steps of a spec.
+#[derive(Debug, Default)]
+pub struct InternalSteps {
+    /// The maximum number in a row, or `None` if the spec has no internal steps.
+    bound: Option<usize>,
+    /// The next-state relation, if it replaces the operator [`INTERNAL_ACTION`].
+    next: Option<ActionId>,
+    /// Whether the last event might need more internal steps than the maximum.
+    may_need_more: bool,
+}
+
+impl InternalSteps {
+    /// Reads the settings from a spec.
+    pub fn new(spec: &Spec) -> InternalSteps {
+        let defined = spec
+            .definition(INTERNAL_ACTION)
+            .is_some_and(|definition| definition.params.is_empty());
+
+        InternalSteps {
+            bound: defined.then(|| internal_bound(spec)),
+            ..InternalSteps::default()
+        }
+    }
+
+    /// Qualifies the rejection of an event that more internal steps might have allowed.
+    pub fn qualify(&self, mut failure: Failure, spec: &Spec) -> Failure {
+        // The constant does not limit the steps of the next-state relation.
+        if self.next.is_some() || !self.may_need_more {
+            return failure;
+        }
+        let bound = self.bound.expect("internal steps were taken");
+
+        let hint = format!(
+            "the model tried up to {bound} internal steps ({INTERNAL_ACTION}) before this event, \
+             but more may be needed: define {BOUND} in the mapping module to raise the limit"
+        );
+
+        // The user's own bound is part of the spec, whereas the default is only a guess.
+        if !spec.has_name(BOUND) {
+            return failures::undecided(&failure, &hint);
+        }
+        failure.reason = format!("{}\n{hint}", failure.reason.trim_end());
+        failure
+    }
+}
+
+impl Model {
+    /// Allows up to `bound` steps of the next-state relation before each event. They replace the
+    /// internal steps that the spec defines.
+    pub fn allow_unreported_steps(&mut self, bound: usize) {
+        self.stepper.internal = InternalSteps {
+            bound: Some(bound),
+            next: self.stepper.spec.next(),
+            may_need_more: false,
+        };
+    }
+
+    /// Returns the maximum number of internal steps before each event.
+    pub fn max_internal_steps(&self) -> usize {
+        self.stepper.internal.bound.unwrap_or(0)
+    }
+}
+
+impl Stepper {
+    /// Fails if a frontier has more states than the options allow.
+    pub(super) fn check_size(&self, frontier: &Frontier, event: &Event) -> Result<(), Failure> {
+        let count = frontier.states.len();
+        if count <= self.max_frontier {
+            return Ok(());
+        }
+
+        let states = frontier.states.iter().map(|checked| checked.state);
+        let variables = variable_names(&self.spec, differing_variables(&self.evaluator, states));
+        Err(failures::ambiguous(
+            event,
+            count,
+            self.max_frontier,
+            &variables,
+        ))
+    }
+
+    /// Returns the action for internal steps.
+    pub(super) fn internal_action(&self) -> Option<ActionId> {
+        self.internal.next.or_else(|| {
+            self.mapping
+                .action_of(INTERNAL_ACTION)
+                .map(|action| action.id)
+        })
+    }
+
+    /// Adds all states that internal steps can reach to the frontier.
+    ///
+    /// # Errors
+    ///
+    /// Fails if there are too many states, or if one of them violates an invariant.
+    pub(super) fn add_internal_steps(
+        &mut self,
+        observer: &mut dyn StepObserver,
+    ) -> Result<(), Failure> {
+        let Some(bound) = self.internal.bound else {
+            return Ok(());
+        };
+        let Some(action) = self.internal_action() else {
+            return Ok(());
+        };
+
+        let event = Event::new(INTERNAL_ACTION);
+        // Internal steps have no arguments, but the buffer still has those of the last event.
+        self.args.clear();
+
+        // The search is breadth-first. Each round expands the states that the last round added.
+        let mut expanded = 0;
+        for _ in 0..bound {
+            let end = self.frontier.states().len();
+            for position in expanded..end {
+                let checked = self.frontier.states()[position].clone();
+                self.add_internal_successors(&checked, action, &event, observer)?;
+            }
+            expanded = end;
+            self.check_size(&self.frontier, &event)?;
+        }
+
+        // If the last round added states, another round might add more.
+        self.internal.may_need_more = expanded < self.frontier.states().len();
+        Ok(())
+    }
+
+    /// Adds the successors of a state by one internal step.
+    fn add_internal_successors(
+        &mut self,
+        from: &CheckedState,
+        action: ActionId,
+        event: &Event,
+        observer: &mut dyn StepObserver,
+    ) -> Result<(), Failure> {
+        self.find_successors(from, action, event)?;
+
+        for to in &self.successors {
+            if self.frontier.add(&self.evaluator, to.clone()) {
+                observer.visit(self.visit(INTERNAL_ACTION, from, to));
+            }
+        }
+        Ok(())
+    }
+}

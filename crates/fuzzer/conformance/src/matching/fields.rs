@@ -1,0 +1,383 @@
+//! Resolves the fields of a state report to parts of the spec state.
+
+use std::rc::Rc;
+
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::state::{StateReport, Trigger};
+use modelfuzz_core::trace::{Text, Value};
+use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word, bit};
+use modelfuzz_tla::hash::mix;
+use modelfuzz_tla::level::Level;
+use modelfuzz_tla::value::Value as Tla;
+use modelfuzz_tla::{EvalError, ExprId, Spec, nearest};
+
+use super::actions::relevant_variables;
+use super::compare::{Comparer, is_collection};
+use super::large_numbers::{is_opaque, quote_large_numbers};
+use super::locality::Locality;
+use super::outbox::Outbox;
+use super::{Context, Matcher};
+use crate::failure::Failure;
+use crate::failures;
+
+/// The number of values of state functions that are kept.
+const MAX_CACHED_VALUES: usize = 256;
+
+/// A variable, or a state function such as `lastIndex == [i \in Server |-> Len(log[i])]`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Observable {
+    Variable(usize),
+    Operator(ExprId),
+}
+
+/// The part of the spec state that one node reports in one field.
+#[derive(Clone, Debug)]
+pub(super) struct Part {
+    pub name: Text,
+    pub node: Value,
+    pub observable: Observable,
+    /// Whether the observable is indexed by node, so that the part is only the node's entry.
+    pub is_entry: bool,
+    /// Whether the first value that was reported omitted a record field of the initial state.
+    pub omits_fields: bool,
+    /// The variables that the part depends on.
+    pub reads: u64,
+}
+
+impl Part {
+    /// Returns an expression for the part, such as `log[n2]`.
+    pub fn label(&self) -> String {
+        if self.is_entry {
+            format!("{}[{}]", self.name, self.node)
+        } else {
+            self.name.to_string()
+        }
+    }
+}
+
+/// The parts in each node's latest report.
+#[derive(Debug, Default)]
+pub(super) struct Reported {
+    pub parts: Vec<Part>,
+    /// The variables that some part depends on, and the message variable.
+    pub observed: u64,
+    /// The variables that are not history variables.
+    pub relevant: u64,
+    /// The relevant variables that the nodes do not report directly and in full.
+    pub hidden: u64,
+    /// The message variable and any dedicated outbox.
+    pub transport: u64,
+    pub outbox: Outbox,
+    pub locality: Locality,
+    /// The last node to have started. Nodes start in order.
+    pub newest: Option<NodeId>,
+}
+
+impl Reported {
+    /// Returns the hidden variables and the history variables.
+    pub fn unseen(&self) -> u64 {
+        self.hidden | !self.observed
+    }
+
+    /// Returns whether each node in a report has the same fields as last time.
+    fn has_same_fields(&self, report: &StateReport) -> bool {
+        report.nodes.iter().all(|state| {
+            let known = self.parts.iter().filter(|part| part.node == state.node);
+            known
+                .map(|part| &part.name)
+                .eq(state.fields.iter().map(|(name, _)| name))
+        })
+    }
+}
+
+impl Context<'_> {
+    /// Updates the parts of the nodes in a report.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a field names neither a variable nor a state function.
+    pub fn resolve(
+        &mut self,
+        known: &Rc<Reported>,
+        report: &StateReport,
+    ) -> Result<Rc<Reported>, Failure> {
+        let nodes = report.nodes.iter().map(|state| state.node.to_node());
+        let newest = nodes.fold(known.newest, Option::max);
+
+        // A node that is down keeps its parts, so that the spec cannot act on its behalf.
+        let is_new = known.relevant == 0 || newest != known.newest;
+        if !is_new && (report.trigger == Trigger::Crash || known.has_same_fields(report)) {
+            return Ok(known.clone());
+        }
+
+        let mut parts = known.parts.clone();
+        for state in &report.nodes {
+            parts.retain(|part| part.node != state.node);
+            for (name, value) in &state.fields {
+                // A later value may no longer resemble the initial state.
+                let is_same = |part: &&Part| part.node == state.node && part.name == *name;
+                parts.push(match known.parts.iter().find(is_same) {
+                    Some(part) => part.clone(),
+                    None => self.resolve_field(&state.node, name, value)?,
+                });
+            }
+        }
+
+        let mut direct = self.matcher.message_bit();
+        let mut observed = known.observed | direct;
+        for part in &parts {
+            observed |= part.reads;
+            if direct & part.reads == 0 && self.is_covered(part.observable, &parts, newest) {
+                direct |= part.reads;
+            }
+        }
+
+        let outbox = Outbox::new(self.matcher, observed);
+        let dedicated = if outbox.is_dedicated {
+            outbox.variables
+        } else {
+            0
+        };
+        self.matcher
+            .compared
+            .update(|compared| compared | observed | dedicated);
+
+        let disjuncts = self.matcher.actions.iter().map(|action| &action.disjunct);
+        let relevant = relevant_variables(disjuncts, observed);
+        let mut reported = Reported {
+            parts,
+            observed,
+            relevant,
+            hidden: relevant & !direct,
+            transport: self.matcher.message_bit() | dedicated,
+            outbox,
+            locality: Locality::default(),
+            newest,
+        };
+        reported.locality = self.locality(&reported);
+        Ok(Rc::new(reported))
+    }
+
+    /// Returns whether the parts show all of a variable, except for nodes that have yet to start.
+    fn is_covered(&self, observable: Observable, parts: &[Part], newest: Option<NodeId>) -> bool {
+        let Observable::Variable(variable) = observable else {
+            return false;
+        };
+
+        let complete = parts
+            .iter()
+            .filter(|part| part.observable == observable && !part.omits_fields);
+        if complete.clone().any(|part| !part.is_entry) {
+            return true;
+        }
+
+        let whole = self.evaluator.values(self.initial)[variable];
+        let len = self.evaluator.parts(whole).len();
+        let is_awaited = |at: &usize| self.comparer().node(self.evaluator.key(whole, *at)) > newest;
+        let entries = complete.count();
+        entries > 0 && entries + (0..len).filter(is_awaited).count() >= len
+    }
+
+    pub fn resolve_field(
+        &mut self,
+        node: &Value,
+        name: &Text,
+        value: &Value,
+    ) -> Result<Part, Failure> {
+        let observable = self.find_observable(node, name)?;
+        let reads = match observable {
+            Observable::Variable(variable) => bit(variable),
+            Observable::Operator(id) => self
+                .spec
+                .reads(id)
+                .iter()
+                .fold(0, |reads, variable| reads | bit(*variable)),
+        };
+
+        let mut part = Part {
+            name: name.clone(),
+            node: node.clone(),
+            observable,
+            is_entry: false,
+            omits_fields: false,
+            reads,
+        };
+
+        let mut owners = 0;
+
+        // The initial state decides, because later any long enough sequence has an entry for node 1.
+        let shape = self.read(&part, self.initial, |comparer, whole| {
+            let Some(entry) = comparer.entry(whole, node) else {
+                return (false, comparer.omits_fields(value, whole));
+            };
+
+            // A log line may hold all nodes' entries, whatever their current values.
+            if comparer.names.is_log
+                && has_same_keys(comparer, value, whole)
+                && !has_same_keys(comparer, value, entry)
+            {
+                return (false, comparer.omits_fields(value, whole));
+            }
+
+            // A coordinator may report the whole function, such as one vote per node.
+            let is_scalar = entry.to_int().is_some() || entry.to_bool().is_some();
+            let is_whole = is_collection(value) && (is_scalar || comparer.matches(value, whole));
+            if !is_whole {
+                owners = nodes_in_domain(comparer, whole);
+            }
+
+            let word = if is_whole { whole } else { entry };
+            (!is_whole, comparer.omits_fields(value, word))
+        });
+        (part.is_entry, part.omits_fields) =
+            shape.map_err(|error| failures::faulty(name, &error, self.spec.sources()))?;
+
+        self.matcher.owners.update(|known| known | owners);
+        Ok(part)
+    }
+
+    fn find_observable(&mut self, node: &Value, name: &Text) -> Result<Observable, Failure> {
+        if let Some(variable) = find_variable(self.spec, name) {
+            return Ok(Observable::Variable(variable));
+        }
+
+        let mut operators = self.matcher.operators.borrow_mut();
+        if let Some(id) = operators.get(name) {
+            return Ok(Observable::Operator(*id));
+        }
+
+        let definition = self.spec.definition(name);
+        if !definition.is_some_and(|found| found.params.is_empty() && found.level == Level::State) {
+            let subject = format!("the state of {node} has a field `{name}`");
+            return Err(unknown_variable(self.spec, &subject, name));
+        }
+
+        let id = self
+            .spec
+            .expression(name)
+            .map_err(|error| failures::uncompilable(&error, self.spec.sources()))?;
+        self.evaluator.prepare(self.spec, [], [id]);
+        operators.insert(name.clone(), id);
+        Ok(Observable::Operator(id))
+    }
+
+    /// Passes a part's value to `read`. The value is valid only during the call.
+    pub fn read<T>(
+        &mut self,
+        part: &Part,
+        state: StateRef,
+        read: impl FnOnce(Comparer<'_>, Word) -> T,
+    ) -> Result<T, EvalError> {
+        let (names, spec) = (&self.matcher.names, &*self.spec);
+        let select = |evaluator: &FastEvaluator, whole| {
+            let comparer = Comparer {
+                names,
+                spec,
+                evaluator,
+            };
+            let entry = part.is_entry.then(|| comparer.entry(whole, &part.node));
+
+            // If the spec has removed the node's entry, the mismatch shows what is left.
+            read(comparer, entry.flatten().unwrap_or(whole))
+        };
+
+        let value = match part.observable {
+            Observable::Variable(index) => {
+                let whole = self.evaluator.values(state)[index];
+                if !is_opaque(self.evaluator, whole) {
+                    return Ok(select(self.evaluator, whole));
+                }
+                self.evaluator.value(whole)
+            }
+            Observable::Operator(id) => {
+                self.matcher
+                    .operator_value(spec, self.evaluator, id, state)?
+            }
+        };
+
+        let size = self.evaluator.size();
+        let mut whole = self.evaluator.add(&value);
+        if is_opaque(self.evaluator, whole) {
+            whole = self.evaluator.add(&quote_large_numbers(&value));
+        }
+
+        let result = select(self.evaluator, whole);
+        self.evaluator.truncate(size);
+        Ok(result)
+    }
+}
+
+/// Returns a bit for each node that has an entry in a function.
+fn nodes_in_domain(comparer: Comparer<'_>, function: Word) -> u64 {
+    let mut nodes = 0;
+    for at in 0..comparer.evaluator.parts(function).len() {
+        if let Some(node) = comparer.node(comparer.evaluator.key(function, at)) {
+            nodes |= 1 << node.0;
+        }
+    }
+    nodes
+}
+
+/// Returns whether a logged object has the same keys as a function.
+fn has_same_keys(comparer: Comparer<'_>, value: &Value, function: Word) -> bool {
+    let Value::Record(fields) = value else {
+        return false;
+    };
+
+    let mut keys = fields.iter().map(|(key, _)| Value::Str(key.clone()));
+    fields.len() == comparer.evaluator.parts(function).len()
+        && keys.all(|key| comparer.entry(function, &key).is_some())
+}
+
+impl Matcher {
+    /// Evaluates a state function, unless it was recently evaluated for the same variable values.
+    fn operator_value(
+        &self,
+        spec: &Spec,
+        evaluator: &mut FastEvaluator,
+        id: ExprId,
+        state: StateRef,
+    ) -> Result<Tla, EvalError> {
+        let inputs = spec
+            .reads(id)
+            .iter()
+            .map(|variable| evaluator.fingerprint(evaluator.values(state)[*variable]));
+        let key = (id, inputs.fold(0, mix));
+
+        let mut values = self.operator_values.borrow_mut();
+        if let Some(value) = values.get(&key) {
+            return Ok(value.clone());
+        }
+        if values.len() == MAX_CACHED_VALUES {
+            values.clear();
+        }
+
+        let value = evaluator.eval(spec, id, state, FastEvaluator::value)?;
+        values.insert(key, value.clone());
+        Ok(value)
+    }
+}
+
+pub(super) fn find_variable(spec: &Spec, name: &str) -> Option<usize> {
+    spec.variables()
+        .iter()
+        .position(|variable| variable.as_str() == name)
+}
+
+/// Lists the names in a bit set of variables.
+pub(crate) fn variable_names(spec: &Spec, variables: u64) -> Vec<&str> {
+    let all = spec.variables().iter().enumerate();
+    let selected = all.filter(|(index, _)| variables & bit(*index) != 0);
+    selected.map(|(_, name)| name.as_str()).collect()
+}
+
+pub(super) fn unknown_variable(spec: &Spec, subject: &str, name: &str) -> Failure {
+    let variables = variable_names(spec, u64::MAX);
+    let help = match nearest(name, variables.iter().copied()) {
+        Some(variable) => format!("did you mean `{variable}`?"),
+        None => format!("the variables are {}", variables.join(", ")),
+    };
+    Failure::from_setup_error(format!(
+        "{subject}, but the spec has no such variable\nhelp: {help}"
+    ))
+}

@@ -1,0 +1,208 @@
+//! An execution's reports, and the spec states that explain them.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+use std::sync::Arc;
+
+use modelfuzz_core::state::{StateReport, Trigger};
+use modelfuzz_core::trace::Value;
+use modelfuzz_tla::fast::StateRef;
+use modelfuzz_tla::hash::Map;
+
+use super::fate::Fate;
+use super::fields::{Part, Reported};
+use super::handled::HandledKinds;
+use super::hints::Hint;
+use super::limits::Allowance;
+use super::omissions::Omission;
+use super::search::Search;
+use super::suspects::Focus;
+use super::unsent::Unsent;
+use crate::frontier::CheckedState;
+
+/// One spec state in which the system may be.
+#[derive(Clone, Debug)]
+pub(super) struct Hypothesis {
+    pub checked: CheckedState,
+    /// Tells apart states that read the same reported message as different spec messages.
+    pub variant: u64,
+    /// Tells apart states in which the node in focus holds different messages.
+    pub held: u64,
+    /// The messages that the spec has sent on the way, but the code has not.
+    pub omitted: Rc<Vec<Omission>>,
+}
+
+impl Hypothesis {
+    pub fn new(checked: &CheckedState) -> Hypothesis {
+        Hypothesis {
+            checked: checked.clone(),
+            variant: 0,
+            held: 0,
+            omitted: Rc::default(),
+        }
+    }
+}
+
+/// The spec states that explain the reports up to some point.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Belief {
+    pub states: Vec<Hypothesis>,
+    pub reported: Rc<Reported>,
+    /// If a limit has discarded some states, the variables in which they differed.
+    pub discarded: Option<u64>,
+    /// Whether more hidden steps than the bound allows would have led to further states.
+    pub cut_hidden_steps: bool,
+    pub unsent: Unsent,
+}
+
+/// A report that has been explained.
+#[derive(Clone, Debug)]
+pub(super) struct Entry {
+    pub report: Arc<StateReport>,
+    pub hints: Vec<Hint>,
+    pub before: Belief,
+    /// The parts of all nodes, including those in this report.
+    pub reported: Rc<Reported>,
+    /// Whether a power failure has undone the report's steps.
+    pub is_undone: bool,
+    /// Caches the fates of messages as of this report.
+    pub fates: RefCell<Map<u64, Fate>>,
+}
+
+impl Entry {
+    /// Returns the value that was reported for a part, unless the report has been undone.
+    pub fn value(&self, part: &Part) -> Option<&Value> {
+        let state = self
+            .report
+            .nodes
+            .iter()
+            .find(|state| state.node == part.node)?;
+        let (_, value) = state.fields.iter().find(|(name, _)| *name == part.name)?;
+        (!self.is_undone).then_some(value)
+    }
+}
+
+/// The reports of one execution.
+#[derive(Clone, Debug, Default)]
+pub struct History {
+    pub(super) entries: Vec<Rc<Entry>>,
+    pub(super) belief: Belief,
+    pub(super) focus: Rc<Focus>,
+    /// The number of entries for which all alternatives within the focus were kept.
+    pub(super) reconsidered: usize,
+    /// The events since the last report.
+    pub(super) hints: Vec<Hint>,
+    pub(super) allowance: Allowance,
+    /// The positions of the known failures that have accepted an omitted message.
+    pub tolerated: BTreeSet<usize>,
+    /// The names of the messages that the code could have left unsent, and whether it has sent one.
+    pub unsent: BTreeMap<String, bool>,
+    pub handled: HandledKinds,
+    /// The steps that look like crashes or restarts, although they are not fault actions.
+    pub undeclared_faults: BTreeSet<Rc<str>>,
+}
+
+/// The steps from one of a belief's states to a state that explains a report.
+pub(super) struct Path {
+    /// The index of the state in the belief.
+    pub source: usize,
+    pub steps: Vec<(Rc<str>, StateRef)>,
+    pub variant: u64,
+    pub held: u64,
+    pub omitted: Rc<Vec<Omission>>,
+    /// See [`Search::handled_kinds`].
+    pub handled: HandledKinds,
+}
+
+impl Search<'_, '_> {
+    /// Returns the steps that lead to a candidate.
+    pub fn steps(&self, index: usize) -> Path {
+        let path = self.path(index);
+        let candidates = path.iter().map(|index| &self.candidates[*index]);
+        let steps = candidates.filter_map(|next| Some((next.step.clone()?.1, next.state)));
+        Path {
+            source: self.candidates[index].source,
+            steps: steps.collect(),
+            variant: self.candidates[index].variant,
+            held: self.candidates[index].held,
+            omitted: self.candidates[index].omitted.clone(),
+            handled: HandledKinds::new(),
+        }
+    }
+}
+
+impl History {
+    pub fn new(states: &[CheckedState]) -> History {
+        let mut history = History::default();
+        history.belief.states = states.iter().map(Hypothesis::new).collect();
+        history
+    }
+
+    pub fn has_hints(&self) -> bool {
+        !self.hints.is_empty()
+    }
+
+    /// Returns the history as it was before the entry at `position`.
+    pub(super) fn before(&self, position: usize) -> History {
+        let mut earlier = self.clone();
+        if let Some(entry) = self.entries.get(position) {
+            earlier.belief = entry.before.clone();
+        }
+
+        earlier.entries.truncate(position);
+        earlier.reconsidered = self.reconsidered.min(position);
+        earlier
+    }
+
+    /// Returns the history before its first report, for a thorough replay with this focus.
+    pub(super) fn restarted(&self, focus: Focus) -> History {
+        let mut start = self.before(0);
+
+        // A variable that is reported late must not count as a history variable until then.
+        start.belief.reported = Rc::new(Reported {
+            parts: start.belief.reported.parts.clone(),
+            observed: focus.observed,
+            ..Reported::default()
+        });
+        start.focus = Rc::new(focus);
+        start
+    }
+
+    /// Returns whether a report changes a field back to an earlier value, as losing memory does.
+    pub(super) fn reverts_a_field(&self, report: &StateReport) -> bool {
+        report.nodes.iter().any(|now| {
+            let all = self
+                .entries
+                .iter()
+                .rev()
+                .flat_map(|entry| &entry.report.nodes);
+            let earlier = all.filter(|state| state.node == now.node && !state.fields.is_empty());
+
+            now.fields.iter().any(|field| {
+                let age = earlier
+                    .clone()
+                    .position(|state| state.fields.contains(field));
+                age.is_some_and(|age| age > 0)
+            })
+        })
+    }
+
+    /// Lists the entries that the crash before a restart may have undone, oldest first.
+    pub(super) fn unsynced_entries(&self, restart: &StateReport) -> Vec<usize> {
+        let (Trigger::Restart { unsynced }, [state]) = (&restart.trigger, &restart.nodes[..])
+        else {
+            return Vec::new();
+        };
+
+        let is_own = |position: &usize| {
+            let report = &self.entries[*position].report;
+            report.trigger != Trigger::Crash
+                && report.nodes.iter().any(|own| own.node == state.node)
+        };
+        let mut positions =
+            Vec::from_iter((0..self.entries.len()).rev().filter(is_own).take(*unsynced));
+        positions.reverse();
+        positions
+    }
+}

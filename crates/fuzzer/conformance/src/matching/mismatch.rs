@@ -1,0 +1,410 @@
+//! Describes a report that the spec cannot explain, as a diff against the nearest spec state.
+
+use modelfuzz_core::state::{FaultAction, Message, StateReport, Trigger};
+use modelfuzz_core::trace::Value;
+use modelfuzz_tla::EvalError;
+use modelfuzz_tla::fast::{StateRef, Word};
+
+use super::compare::Difference;
+use super::diff::{Diff, MAX_VALUE, differs_only_in_tags, message_kind};
+use super::history::Belief;
+use super::large_numbers::find_large_number;
+use super::network::Packet;
+use super::search::Search;
+use super::suspects::Causes;
+use crate::failure::Failure;
+use crate::failures;
+
+/// The maximum number of steps that are listed, or searched for the cause of a mismatch.
+pub(super) const MAX_STEPS: usize = 20;
+
+/// The maximum number of messages that are listed for each side.
+const MAX_MESSAGES: usize = 4;
+
+impl Search<'_, '_> {
+    /// Returns the candidate that comes closest to the report.
+    pub fn nearest(&self) -> usize {
+        let nearest = (0..self.candidates.len()).min_by_key(|index| {
+            let candidate = &self.candidates[*index];
+
+            // A path that overshoots in one variable to match another would make a confusing diff.
+            let overshot = candidate
+                .distances
+                .iter()
+                .filter(|(distance, smallest)| distance > smallest && *smallest > 0);
+
+            // A wrong message counts once, although the right one is then missing as well.
+            let has_surplus = candidate.staged.surplus > 0 || candidate.due().is_some();
+            let cost = candidate.cost.saturating_sub(has_surplus.into());
+            let is_replaced = candidate.unsent != 0 && candidate.due().is_some();
+            let mismatches =
+                candidate.mismatches() - usize::from(is_replaced) + cost + 2 * overshot.count();
+            (
+                candidate.hints_left,
+                mismatches,
+                cost,
+                candidate.unhandled,
+                candidate.step.is_none(),
+                candidate.distance(),
+            )
+        });
+        nearest.expect("the search starts from a state")
+    }
+
+    /// Reports how far this failed search got.
+    pub fn reject(&mut self, belief: &Belief, causes: &Causes) -> Result<Failure, EvalError> {
+        self.context.matcher.budget.reserve_for_explanation();
+
+        // Only a limit can keep the search from a path that handles the input instead of losing it.
+        let nearest = self.nearest();
+        self.gave_up |= self.candidates[nearest].mismatches() == 0;
+
+        let failure = if self.candidates[nearest].hints_left > 0 {
+            self.explain_hint(nearest)?
+        } else {
+            let is_first_report = self.history.is_empty() || self.is_start_up();
+            let diff = self.diff(nearest, is_first_report)?;
+            if let Some(error) = diff.type_error.clone()
+                && !self.context.matcher.names.is_log
+            {
+                return Ok(Failure::from_setup_error(error));
+            }
+            self.explain_diff(nearest, diff)?
+        };
+
+        if let Some(mistake) = self.unmodelled_fault() {
+            return Ok(failures::undecided(&failure, &mistake));
+        }
+
+        // If the user accepts this difference, it does not matter whether it is real.
+        if self
+            .context
+            .matcher
+            .known
+            .position(&failure.signature)
+            .is_some()
+        {
+            return Ok(failure);
+        }
+        Ok(match self.doubt(belief, causes.variables) {
+            Some(doubt) => failures::undecided_execution(&failure, "hidden-state", doubt),
+            None => failure,
+        })
+    }
+
+    fn explain_diff(&mut self, nearest: usize, diff: Diff) -> Result<Failure, EvalError> {
+        let mut reason = String::from("the spec cannot reach this state\n");
+        for line in &diff.lines {
+            reason += &format!("    {line}\n");
+        }
+
+        let path = self.path(nearest);
+        let steps = path
+            .iter()
+            .filter_map(|index| Some(&*self.candidates[*index].step.as_ref()?.1));
+        match Vec::from_iter(steps).as_slice() {
+            [] => reason += "the nearest spec state is the current one\n",
+            steps @ [.., last] if steps.len() > MAX_STEPS => {
+                let count = steps.len();
+                reason +=
+                    &format!("the nearest spec state follows {count} steps, ending with {last}\n");
+            }
+            steps => reason += &format!("the nearest spec state follows {}\n", steps.join(", ")),
+        }
+
+        reason += &self.reactions(nearest)?;
+
+        let mut detail = diff.subject.expect("a failed search leaves a difference");
+        let mut has_cause = self.candidates[nearest].due().is_some();
+        if let Some(obstacle) = self.find_obstacle(nearest)? {
+            has_cause |= obstacle.signature.is_some();
+            reason += &obstacle.text;
+            detail = obstacle.signature.unwrap_or(detail);
+        }
+        if !has_cause {
+            reason += &self.exceeded_sets(nearest)?;
+        }
+        reason += &self.notes();
+
+        let bound = self.context.matcher.max_detours;
+        if !has_cause && self.candidates.iter().any(|next| next.cost > bound) {
+            reason += &format!(
+                "note: not every path with more than {bound} detours was tried; InternalSteps sets this bound\n"
+            );
+        }
+
+        let event = describe_trigger(self.goal.report);
+        Ok(Failure::new(failures::signature(detail), event, reason))
+    }
+
+    /// Points out faults that the spec does not know about.
+    fn notes(&self) -> String {
+        let matcher = self.context.matcher;
+        let mut notes = String::new();
+
+        if self.goal.fault == Some(FaultAction::Restart) && !matcher.models_crashes() {
+            notes += "note: the spec has no Crash or Restart action, so a node must recover all the \
+                      state that it reports\n";
+        }
+
+        let was_duplicated = self.history.iter().any(|entry| {
+            matches!(&entry.report.trigger, Trigger::Duplicated(messages) if messages == self.goal.inputs)
+        });
+        if was_duplicated
+            && matches!(self.goal.report.trigger, Trigger::Received(_))
+            && !matcher.models(FaultAction::Duplication)
+        {
+            notes += "note: the network duplicated such a message; if the spec rules that out, call \
+                      `.disable(&[ChoiceKind::Duplicate])`, or pass --disable=duplicate to `shared_library`\n";
+        }
+        notes
+    }
+
+    fn diff(&mut self, nearest: usize, is_first_report: bool) -> Result<Diff, EvalError> {
+        let mut diff = Diff {
+            is_first_report,
+            ..Diff::default()
+        };
+        let candidate = self.candidates[nearest].clone();
+        let occasion = occasion(self.goal.report);
+
+        for ((part, value), (distance, _)) in self.goal.fields.iter().zip(&candidate.distances) {
+            if *distance > 0 {
+                diff.subject
+                    .get_or_insert(format!("{} differs from the spec{occasion}", part.name));
+                self.context.read(part, candidate.state, |comparer, word| {
+                    diff.add(comparer, &part.label(), value, word);
+                })?;
+            }
+        }
+
+        // The messages of a broadcast usually share their mistake, so one is enough.
+        let wrong = if candidate.unstaged() == 0 {
+            candidate.unsent
+        } else {
+            candidate.unstaged()
+        };
+        if let Some(message) = self.goal.sent.get(wrong.trailing_zeros() as usize) {
+            let Message { from, to, content } = message;
+            let kind = message_kind(content).map_or_else(String::new, |kind| kind + " ");
+            diff.subject.get_or_insert(format!(
+                "the spec does not send this {kind}message{occasion}"
+            ));
+            diff.lines.push(format!(
+                "{from} sent {to} a message that the spec does not: {content}"
+            ));
+
+            if let Some(word) = self.nearest_message(nearest, message)? {
+                diff.add(self.context.comparer(), "message", content, word);
+            }
+            diff.check_field_names(self.context.comparer(), content);
+
+            let mut sent = self.goal.sent.iter();
+            if let Some(number) = sent.find_map(|it| find_large_number(&it.content)) {
+                diff.type_error = Some(format!(
+                    "a message contains {number}, but only numbers below 2^59 can be matched\n\
+                     help: unless the number is a bug, report a smaller one or a string"
+                ));
+            }
+        } else if let Some(omission) = candidate.due() {
+            diff.subject.get_or_insert(omission.detail.to_string());
+
+            let mut line = format!(
+                "{} did not send a message that the spec does",
+                omission.sender
+            );
+            let packets = self.sent_between(self.context.initial, candidate.state)?;
+            if let Some(packet) = packets
+                .iter()
+                .find(|packet| omission.key == packet.key(self.context.evaluator))
+            {
+                line += &format!(": {}", self.show(packet.content));
+            }
+            diff.lines.push(line);
+        } else if candidate.mismatches() == 0 {
+            diff.subject = Some(format!("the code loses its input{occasion}"));
+        }
+        Ok(diff)
+    }
+
+    /// Shows what the code and the spec do with the same input, if the spec can handle it.
+    fn reactions(&mut self, nearest: usize) -> Result<String, EvalError> {
+        let source = self.path(nearest)[0];
+        let inputs = self.candidates[source].unhandled;
+
+        // Of the shortest ways to handle the input, take the one that is most like the code.
+        let handlers = (0..self.candidates.len()).filter(|index| {
+            self.candidates[*index].unhandled < inputs && self.path(*index)[0] == source
+        });
+        let Some(reaction) = handlers.min_by_key(|index| {
+            let next = &self.candidates[*index];
+            (
+                next.unhandled,
+                next.cost,
+                next.distance(),
+                self.path(*index).len(),
+            )
+        }) else {
+            return Ok(String::new());
+        };
+
+        let [before, after] = [source, reaction].map(|index| self.candidates[index].state);
+        let (mut code, mut spec) = (Vec::new(), Vec::new());
+        for ((part, value), (distance, _)) in self
+            .goal
+            .fields
+            .iter()
+            .zip(&self.candidates[source].distances)
+        {
+            let mut read = |state| {
+                self.context
+                    .read(part, state, |it, word| it.evaluator.value(word))
+            };
+            let (old, new) = (read(before)?, read(after)?);
+            if *distance > 0 {
+                code.push(format!("sets {} to {value}", part.label()));
+            }
+            if old != new {
+                spec.push(format!("sets {} to {}", part.label(), new.brief(MAX_VALUE)));
+            }
+        }
+
+        for message in self.goal.sent.iter().take(MAX_MESSAGES) {
+            code.push(format!("sends {}", message.content));
+        }
+        for packet in self.sent_between(before, after)?.iter().take(MAX_MESSAGES) {
+            spec.push(format!("sends {}", self.show(packet.content)));
+        }
+
+        Ok(format!(
+            "with this input, the code\n{}and the spec\n{}{}",
+            list(&code),
+            list(&self.located_steps(reaction)),
+            list(&spec)
+        ))
+    }
+
+    /// Describes the steps that lead to a candidate, each with its place in the spec.
+    fn located_steps(&self, index: usize) -> Vec<String> {
+        let actions = &self.context.matcher.actions;
+
+        let mut steps = Vec::new();
+        for (name, _) in self.steps(index).steps.iter().take(MAX_STEPS) {
+            steps.push(match actions.iter().find(|it| it.name == *name) {
+                Some(action) => format!("takes {name} at {}", action.place(self.context.spec)),
+                None => format!("takes {name}"),
+            });
+        }
+
+        steps.dedup();
+        steps
+    }
+
+    /// Lists the messages that are sent or staged in one state, but not sent in an earlier one.
+    fn sent_between(
+        &mut self,
+        before: StateRef,
+        after: StateRef,
+    ) -> Result<Vec<Packet>, EvalError> {
+        let Some(network) = self.context.matcher.network else {
+            return Ok(Vec::new());
+        };
+
+        let mut packets = network
+            .traffic(self.context.comparer(), before, after)
+            .added;
+        packets.extend(self.goal.outbox(self.context, after, self.goal.actor)?);
+        Ok(packets)
+    }
+
+    fn show(&self, message: Word) -> String {
+        self.context
+            .evaluator
+            .value(message)
+            .brief(2 * MAX_VALUE)
+            .to_string()
+    }
+
+    /// Returns the most similar message that the spec could have sent on the way to a candidate.
+    fn nearest_message(
+        &mut self,
+        nearest: usize,
+        message: &Message,
+    ) -> Result<Option<Word>, EvalError> {
+        let variables = self.goal.reported.transport | self.goal.reported.outbox.variables;
+
+        let mut packets = Vec::new();
+        for index in self.path(nearest).into_iter().rev().take(MAX_STEPS) {
+            let before = self.candidates[index].state;
+            for (_, state) in self.successors(index, variables)? {
+                if self.context.is_spent() {
+                    break;
+                }
+                if self
+                    .goal
+                    .changed_lock(self.context, self.history, before, state)?
+                    .is_none()
+                {
+                    packets.extend(self.sent_between(before, state)?);
+                }
+            }
+        }
+
+        // A message with other fields is of another kind, and its differences would mean nothing.
+        let comparer = self.context.comparer();
+        let is_comparable = |difference: &Difference<'_>| match difference.field {
+            Some(name) => difference.spec.is_some() || !comparer.names.fields.contains(name),
+            None => !difference.path.is_empty(),
+        };
+
+        let mut similar = Vec::new();
+        for packet in packets.iter().filter(|packet| packet.is_on_route(message)) {
+            let differences = comparer.differences(&message.content, packet.content);
+            if differences.iter().all(is_comparable) || differs_only_in_tags(&differences) {
+                let names = differences
+                    .iter()
+                    .filter(|found| matches!(found.reported, Some(Value::Node(_) | Value::Str(_))));
+                similar.push(((names.count(), differences.len()), packet.content));
+            }
+        }
+        Ok(similar
+            .into_iter()
+            .min_by_key(|(rank, _)| *rank)
+            .map(|(_, content)| content))
+    }
+}
+
+fn list(effects: &[String]) -> String {
+    if effects.is_empty() {
+        return "    changes nothing that is reported\n".to_owned();
+    }
+    format!("    {}\n", effects.join("\n    "))
+}
+
+/// Returns the part of a signature that names the input, such as ` after Vote`.
+fn occasion(report: &StateReport) -> String {
+    match &report.trigger {
+        Trigger::Received(messages) => {
+            let kind = messages
+                .first()
+                .and_then(|message| message_kind(&message.content));
+            format!(" after {}", kind.as_deref().unwrap_or("a message"))
+        }
+        Trigger::Restart { .. } => " after a restart".to_owned(),
+        _ => String::new(),
+    }
+}
+
+fn describe_trigger(report: &StateReport) -> String {
+    let nodes = Vec::from_iter(report.nodes.iter().map(|state| state.node.to_string())).join(", ");
+    match &report.trigger {
+        Trigger::Received(messages) if !messages.is_empty() => {
+            format!(
+                "{nodes} received {} from {}",
+                messages[0].content, messages[0].from
+            )
+        }
+        Trigger::Restart { .. } => format!("{nodes} restarted"),
+        _ => format!("{nodes} reported a new state"),
+    }
+}

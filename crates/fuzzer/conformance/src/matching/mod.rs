@@ -1,0 +1,400 @@
+//! State matching: infers the spec steps that a system has taken from the states that it reports.
+//!
+//! `docs/concepts/state.md` defines when an execution conforms. The model builds one explanation as it goes,
+//! and considers the alternatives only when it gets stuck. DESIGN.md explains why.
+//!
+//! # A map
+//!
+//! Read the first row first. Each report becomes a goal, and the search extends *candidates*, which are spec
+//! states with the part of the report that their paths explain.
+//!
+//! | Purpose | Modules |
+//! | --- | --- |
+//! | following an execution | `follower`, `history`, `goal`, `search`, `stages`, `rating` |
+//! | the rule for states | `fields`, `compare`, `large_numbers`, `locks` |
+//! | the rule for sends | `network`, `omissions`, `outbox`, `unsent` |
+//! | the rules for deliveries and losses | `deliveries`, `fate`, `at_once`, `handled`, `exceptions` |
+//! | choosing the steps to try | `actions`, `choices`, `locality`, `patterns`, `hints` |
+//! | going back after a mismatch | `suspects` |
+//! | describing a mismatch | `mismatch`, `diff`, `obstacle`, `bounds` |
+//! | giving up | `limits`, `remote_reads` |
+//! | states in a log | `logs` |
+//!
+//! # Heuristics
+//!
+//! Each of these was switched off in turn, and the spec beside it then lost its verdict or its speed. Names
+//! that end in `.tla` are in `benches/state_matching`, and the others are tests in `modelfuzz/tests/library/state`.
+//!
+//! | Heuristic | Where | Needed by |
+//! | --- | --- | --- |
+//! | take a sending action's parameters from the message | `patterns` | `etcdraft.tla`, `Paxos.tla` |
+//! | count staging an unexpected message as a detour | `rating` | `etcdraft.tla` |
+//! | stage early what a later report sends | `suspects` | `brute_force`, with an outbox |
+//! | match an input with only its first copy in a bag | `goal` | `raft.tla` |
+//! | let the first reports select among the initial states | `search` | `EWD998.tla` |
+//! | doubt an action that reads undelivered messages | `remote_reads` | `MultiPaxos_MC.tla` |
+//! | reconsider which messages a node holds | `follower` | `brute_force`, with messages to oneself |
+//! | force no detour on an input unless a variable is hidden | `stages` | `Paxos.tla` |
+//! | end a path that has sent a message in vain | `stages` | `brute_force`, with receivers |
+//! | exceed the bound while the search is small | `search` | `a_long_chain_of_internal_steps_needs_no_tuning` |
+//! | start again while detours pay off | `search` | `a_batch_may_need_a_detour_for_every_item` |
+//! | send messages in one order only | `stages` | `the_order_of_many_messages_does_not_prevent_a_verdict` |
+//! | keep each reading of a partial message | `stages`, `suspects` | `a_field_that_the_code_omits_may_decide_a_later_step` |
+//! | suspect no action that a known guard disables | `suspects` | `hidden_state_behind_a_false_guard_is_no_cause_for_doubt` |
+//! | let any node's action send an expected message | `stages` | `a_message_that_stays_in_the_outbox_prevents_a_pass` |
+//! | tell a received message from a forwarded one | `goal` | `a_message_in_an_inbox_does_not_justify_forwarding_it` |
+//! | prefer to send what a link seems to hold | `goal` | `a_message_on_the_reverse_link_does_not_replace_a_send` |
+//! | lose an element of a set with its last copy | `deliveries` | `a_set_loses_a_message_only_with_its_last_copy` |
+//! | find a receiver by comparing a broadcast's messages | `omissions` | `a_broadcast_reveals_which_part_of_a_message_is_its_receiver` |
+
+mod actions;
+mod at_once;
+mod bounds;
+mod choices;
+mod compare;
+mod deliveries;
+mod diff;
+mod exceptions;
+mod fate;
+mod fields;
+mod follower;
+mod goal;
+mod handled;
+mod hints;
+mod history;
+mod large_numbers;
+mod limits;
+mod locality;
+mod locks;
+mod logs;
+mod mismatch;
+mod network;
+mod obstacle;
+mod omissions;
+mod outbox;
+mod patterns;
+mod rating;
+mod remote_reads;
+mod search;
+mod stages;
+mod suspects;
+mod unsent;
+
+use std::cell::{Cell, RefCell};
+use std::rc::Rc;
+
+use modelfuzz_bridge::node_value;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::state::{Exception, FaultAction, Matching};
+use modelfuzz_core::trace::Text;
+use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word, bit};
+use modelfuzz_tla::hash::Map;
+use modelfuzz_tla::value::Value;
+use modelfuzz_tla::{ActionId, Disjunct, EvalError, ExprId, Spec};
+
+use super::frontier;
+use super::stepper::Stepper;
+use crate::failure::{Failure, KnownFailures};
+use actions::Action;
+use compare::{Comparer, Names};
+use fields::{find_variable, unknown_variable};
+use limits::{Budget, MAX_STEP_MEMORY};
+use network::Network;
+
+pub use actions::action_of;
+pub use actions::relevant_variables;
+pub(super) use fields::variable_names;
+pub(super) use follower::StateFollower;
+pub(super) use history::History;
+pub(super) use limits::differing_variables;
+pub(super) use logs::{Log, LogFollower};
+pub use outbox::outbox_variables;
+
+/// Where the reported states come from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Origin {
+    System,
+    Log,
+}
+
+/// Creates the [`Matcher`] for the first report, so that systems that emit only events do not wait for it.
+pub(super) struct LazyMatcher {
+    nodes: u8,
+    settings: Matching,
+    known: KnownFailures,
+    compiled: Option<Matcher>,
+}
+
+impl LazyMatcher {
+    pub fn new(nodes: u8) -> LazyMatcher {
+        LazyMatcher {
+            nodes,
+            settings: Matching::default(),
+            known: KnownFailures::default(),
+            compiled: None,
+        }
+    }
+
+    pub fn configure(&mut self, settings: Matching, known: KnownFailures) {
+        (self.settings, self.known) = (settings, known);
+    }
+
+    pub fn needs_reports(&self) -> bool {
+        self.settings.message_variable.is_some()
+    }
+
+    pub fn get(&self) -> Option<&Matcher> {
+        self.compiled.as_ref()
+    }
+
+    pub fn compile(&mut self, stepper: &mut Stepper, origin: Origin) -> Result<&Matcher, Failure> {
+        if self.compiled.is_none() {
+            self.compiled = Some(Matcher::new(self, stepper, origin)?);
+        }
+        Ok(self.get().expect("the matcher was just compiled"))
+    }
+
+    /// Moves the matcher to a new evaluator. Compiling it again would grow the spec every time.
+    pub fn reload(&mut self, stepper: &mut Stepper) {
+        let Some(matcher) = &mut self.compiled else {
+            return;
+        };
+        matcher.words = Words::new(stepper, self.nodes);
+
+        let actions = matcher.actions.iter().chain(&matcher.relaxed);
+        let actions = actions.map(|action| action.disjunct.id);
+        let operators = matcher.operators.get_mut().values().copied();
+        stepper.evaluator.prepare(&stepper.spec, actions, operators);
+    }
+}
+
+/// Values that many arguments need. They survive a reset if code is prepared afterwards.
+struct Words {
+    /// [`Disjunct::any`].
+    any: Word,
+    empty_set: Word,
+    /// The pattern that every message fits.
+    any_message: Word,
+    /// Each node's value in the spec, or `any` if it has none.
+    nodes: Vec<Word>,
+}
+
+impl Words {
+    fn new(stepper: &mut Stepper, nodes: u8) -> Words {
+        let (spec, evaluator) = (&stepper.spec, &mut stepper.evaluator);
+        let any = evaluator.add(&Disjunct::any());
+        let nodes = (0..usize::from(nodes)).map(|index| node_value(index, spec));
+        Words {
+            any,
+            empty_set: evaluator.add(&Value::set(Vec::new())),
+            any_message: evaluator.add(&Value::seq(Vec::new())),
+            nodes: nodes
+                .map(|node| node.map_or(any, |node| evaluator.add(&node)))
+                .collect(),
+        }
+    }
+}
+
+/// The compiled code and the facts about a spec that matching needs.
+pub struct Matcher {
+    settings: Matching,
+    known: KnownFailures,
+    /// The declared exceptions, or others that are being tried in order to explain a mismatch.
+    exceptions: RefCell<Vec<(Exception, Text)>>,
+    actions: Vec<Action>,
+    /// The actions that are not fault actions, although they seem to contain a crash or a restart.
+    fault_like: Vec<Rc<str>>,
+    /// All actions, with guards that can be skipped. Only mismatches need them.
+    relaxed: Vec<Action>,
+    /// The state functions that reports have named.
+    operators: RefCell<Map<Text, ExprId>>,
+    /// Their recent values, by a hash of the variables that they read.
+    operator_values: RefCell<Map<(ExprId, u64), Value>>,
+    network: Option<Network>,
+    /// The variables that are outboxes, unless they are reported.
+    outboxes: u64,
+    /// PlusCal's `pc`, or no variable.
+    program_counter: u64,
+    names: Names,
+    words: Words,
+    /// The cost up to which a search tries every path.
+    max_detours: usize,
+    /// What the current report may still spend.
+    budget: Budget,
+    /// The variables that were compared in any execution, or that need not be.
+    compared: Cell<u64>,
+    /// A bit for each node that has an entry in a variable that some node has reported by entry.
+    owners: Cell<u64>,
+    /// Whether a step for the current report has put a large number into the message variable.
+    has_opaque_messages: Cell<bool>,
+}
+
+impl Matcher {
+    fn new(setup: &LazyMatcher, stepper: &mut Stepper, origin: Origin) -> Result<Matcher, Failure> {
+        let Some(&initial) = stepper.initial.first() else {
+            return Err(Failure::from_setup_error(
+                "no state satisfies the initial predicate\nhelp: fix the spec or its configuration"
+                    .to_owned(),
+            ));
+        };
+
+        let words = Words::new(stepper, setup.nodes);
+        let spec = &stepper.spec;
+        let names = Names::new(spec, setup.nodes, origin == Origin::Log);
+
+        let mut network = None;
+        if let Some(name) = setup.settings.message_variable {
+            let subject = format!("the message variable is `{name}`");
+            let variable = find_variable(spec, name);
+            let variable = variable.ok_or_else(|| unknown_variable(spec, &subject, name))?;
+            let comparer = Comparer {
+                names: &names,
+                spec,
+                evaluator: &stepper.evaluator,
+            };
+            network = Some(Network::new(comparer, initial, variable));
+        }
+
+        let program_counter = spec.program_counter().map_or(0, bit);
+        let mut matcher = Matcher {
+            settings: setup.settings.clone(),
+            known: setup.known.clone(),
+            exceptions: RefCell::new(setup.settings.exceptions.clone()),
+            actions: Vec::new(),
+            fault_like: Vec::new(),
+            relaxed: Vec::new(),
+            operators: RefCell::default(),
+            operator_values: RefCell::default(),
+            network,
+            outboxes: 0,
+            program_counter,
+            names,
+            words,
+            max_detours: frontier::internal_bound(spec),
+            budget: Budget::default(),
+            compared: Cell::new(program_counter),
+            owners: Cell::new(0),
+            has_opaque_messages: Cell::new(false),
+        };
+
+        matcher.actions = matcher.context(stepper).compile(false)?;
+        matcher.relaxed = matcher.context(stepper).compile(true)?;
+        matcher.check_fault_actions()?;
+        matcher.fault_like = matcher.fault_like_actions();
+
+        if let Some(network) = network {
+            let protocol = Vec::from_iter(matcher.protocol().map(|action| &action.disjunct));
+            let initial = stepper.evaluator.export(initial);
+            matcher.outboxes = outbox_variables(&protocol, &initial, network.variable);
+        }
+        Ok(matcher)
+    }
+
+    /// Lists the actions that steps can be inferred for.
+    pub fn action_ids(&self) -> impl Iterator<Item = ActionId> {
+        self.actions.iter().map(|action| action.disjunct.id)
+    }
+
+    /// Lists the names that inferred steps can have, with repetitions and with the fault that each
+    /// models. A step that only moves the program counter is not worth listing.
+    pub fn step_names(&self) -> impl Iterator<Item = (&str, Option<FaultAction>)> {
+        let is_control = |action: &&Action| {
+            self.program_counter != 0 && action.writes & !self.program_counter == 0
+        };
+        let actions = self
+            .actions
+            .iter()
+            .filter(move |action| !is_control(action));
+        actions.map(|action| (&*action.name, action.fault))
+    }
+
+    /// Returns the mask of the variables that were compared in any execution, or that need not be.
+    pub fn compared(&self) -> u64 {
+        self.compared.get()
+    }
+
+    /// Returns whether a reported variable has an entry for a node. For example, once `n1` has reported
+    /// `log[n1]`, this holds for all nodes in the domain of `log`.
+    pub fn has_entry_for(&self, node: NodeId) -> bool {
+        self.owners.get() & 1 << node.0 != 0
+    }
+
+    /// Lists the actions that are not faults.
+    fn protocol(&self) -> impl Iterator<Item = &Action> {
+        self.actions.iter().filter(|action| action.fault.is_none())
+    }
+
+    fn message_bit(&self) -> u64 {
+        self.network.map_or(0, Network::bit)
+    }
+
+    /// Returns the message variable if it is a single container, from which actions choose directly.
+    fn flat_network(&self) -> Option<Network> {
+        self.network.filter(|network| network.depth == 0)
+    }
+
+    fn counts_copies(&self) -> bool {
+        self.network.is_some_and(|network| network.counts_copies)
+    }
+
+    /// Returns whether the spec has an action for a fault.
+    pub fn models(&self, fault: FaultAction) -> bool {
+        self.actions
+            .iter()
+            .any(|action| action.fault == Some(fault))
+    }
+
+    fn models_crashes(&self) -> bool {
+        self.models(FaultAction::Restart) || self.models(FaultAction::Crash)
+    }
+
+    fn context<'m>(&'m self, stepper: &'m mut Stepper) -> Context<'m> {
+        Context {
+            spec: &mut stepper.spec,
+            evaluator: &mut stepper.evaluator,
+            matcher: self,
+            initial: stepper.initial[0],
+        }
+    }
+}
+
+/// The parts of the model that a search borrows.
+struct Context<'m> {
+    spec: &'m mut Spec,
+    evaluator: &'m mut FastEvaluator,
+    matcher: &'m Matcher,
+    initial: StateRef,
+}
+
+impl Context<'_> {
+    fn comparer(&self) -> Comparer<'_> {
+        Comparer {
+            names: &self.matcher.names,
+            spec: self.spec,
+            evaluator: self.evaluator,
+        }
+    }
+
+    fn is_spent(&self) -> bool {
+        self.matcher.budget.is_spent(self.evaluator)
+    }
+
+    fn step(
+        &mut self,
+        action: ActionId,
+        state: StateRef,
+        arguments: &[Word],
+    ) -> Result<Vec<StateRef>, EvalError> {
+        let (budget, size) = (&self.matcher.budget, self.evaluator.size());
+        let mut successors = Vec::new();
+        self.evaluator.step_within(
+            self.spec,
+            (action, state, arguments),
+            size + MAX_STEP_MEMORY,
+            &mut successors,
+        )?;
+
+        budget.spend(successors.len(), self.evaluator.size() - size);
+        Ok(successors)
+    }
+}
