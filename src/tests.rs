@@ -59,10 +59,7 @@ fn passing_an_advertised_default_changes_nothing() {
         );
 
         let args = parse_options(target, &options).unwrap();
-        assert_eq!(
-            Settings::from_args(target, &args).unwrap(),
-            Settings::defaults(target)
-        );
+        assert_eq!(args.settings(target).unwrap(), Settings::defaults(target));
     }
 }
 

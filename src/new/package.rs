@@ -22,13 +22,14 @@ const GO_RUNTIME: [&str; 5] = [
 ];
 
 /// The packages that do the work of a search.
-const SEARCH: [&str; 8] = [
+const SEARCH: [&str; 9] = [
     "modelfuzz",
     "modelfuzz-bridge",
     "modelfuzz-conformance",
     "modelfuzz-core",
     "modelfuzz-engine",
     "modelfuzz-history",
+    "modelfuzz-pipeline",
     "modelfuzz-simulator",
     "modelfuzz-tla",
 ];

@@ -33,6 +33,7 @@ use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::{Options, Target};
 use modelfuzz_engine::runner::Runner;
+use modelfuzz_pipeline::{Budget, Minimizer, Settings, default_work};
 
 pub use determinism::{check_determinism, check_parallel_searches, random_traces};
 pub use sizes::check_sizes;
@@ -87,6 +88,26 @@ pub fn failure(target: &dyn Target, schedule: &Schedule, options: &Options) -> O
         .unwrap_or_else(|error| panic!("{error}"));
 
     failure.map(|failure| failure.signature.to_string())
+}
+
+/// Minimises a failing schedule with the usual budget.
+pub fn minimized(target: &dyn Target, schedule: &Schedule, options: &Options) -> Schedule {
+    let mut minimizer = Minimizer {
+        runner: &mut Runner::new(target, options).unwrap(),
+        settings: &Settings {
+            options: options.clone(),
+            ..Settings::defaults(target)
+        },
+        budget: Budget {
+            work: Some(default_work(target.description().runtime)),
+            ..Budget::default()
+        },
+        reporter: &mut (),
+        executor: None,
+        explains: false,
+    };
+    let result = minimizer.minimize(schedule, None).unwrap();
+    result.expect("the schedule fails").record.file.schedule
 }
 
 /// Reads a schedule from the repository's `tests/findings` directory. `.txt` files are parsed as

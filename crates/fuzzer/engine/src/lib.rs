@@ -7,7 +7,7 @@
 //!    spec.
 //! 4. An [`observer`] sees each choice, event and state. The [`features`] of the states guide the
 //!    search.
-//! 5. After a failure, [`minimize`] searches for a smaller schedule with the same signature.
+//! 5. After a failure, [`rerun`] shows which choices have led to it.
 //!
 //! The engine reads no clock and runs nothing concurrently, so a schedule always produces the same
 //! result.
@@ -16,12 +16,12 @@ pub mod controls;
 pub mod execution;
 pub mod failure;
 pub mod features;
-pub mod minimize;
 pub mod observer;
 pub mod oracle;
 mod own_thread;
 pub mod panics;
 pub mod regression;
+pub mod rerun;
 pub mod runner;
 pub mod scheduler;
 pub mod search;

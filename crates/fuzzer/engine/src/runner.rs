@@ -16,6 +16,9 @@ use crate::totals::Totals;
 use crate::verdict::Ledger;
 use crate::{own_thread, panics};
 
+/// The work of starting a node at the beginning of an execution.
+const START_WORK: u64 = 10;
+
 /// An [`Execution`] that survives panics in the system.
 #[expect(missing_debug_implementations, reason = "a target has nothing to show")]
 pub struct Runner<'a> {
@@ -28,6 +31,7 @@ pub struct Runner<'a> {
     /// Whether the search needs no views.
     skips_views: bool,
     undecided: Option<Failure>,
+    work: u64,
 }
 
 impl<'a> Runner<'a> {
@@ -57,6 +61,7 @@ impl<'a> Runner<'a> {
             abandoned: Vec::new(),
             skips_views: false,
             undecided: None,
+            work: 0,
         };
         runner.check_doubtful_operations()?;
         Ok(runner)
@@ -95,6 +100,12 @@ impl<'a> Runner<'a> {
             )));
         }
         Ok(())
+    }
+
+    /// Returns a measure of the time for all executions so far, which is the same on every machine. A choice
+    /// is one unit, and so is each message of a delivery.
+    pub fn work(&self) -> u64 {
+        self.work
     }
 
     /// Returns the target.
@@ -262,12 +273,15 @@ impl<'a> Runner<'a> {
     fn execute(&mut self, run: &mut Run<'_>) -> Result<Option<Failure>, SetUpError> {
         self.undecided = None;
 
-        let execution = self.execution_mut();
+        let execution = self.execution.as_mut().expect("the system has started");
         let (outcome, panic) = if execution.profile().needs_new_threads {
             execute_on_new_thread(execution, run)?
         } else {
             (execute_here(execution, run), panics::take())
         };
+
+        self.work +=
+            std::mem::take(&mut execution.steps) + START_WORK * u64::from(execution.nodes());
 
         if let Some(panic) = panic {
             self.replace_system()?;

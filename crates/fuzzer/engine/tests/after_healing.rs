@@ -6,15 +6,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use modelfuzz_core::node::NodeId;
-use modelfuzz_core::schedule::fault::FaultTable;
-use modelfuzz_core::schedule::{Choice, ChoiceKind, Schedule};
+use modelfuzz_core::schedule::{Choice, Schedule};
 use modelfuzz_core::system::{Applied, Status, System, Time};
 use modelfuzz_core::trace::{Event, Trace};
 use modelfuzz_core::{Description, Options, Profile, Runtime, SpecFiles, Target, TargetError};
 use modelfuzz_engine::execution::{Execution, Observer};
-use modelfuzz_engine::failure::{Failure, Signature};
+use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::features::CoverageSource;
-use modelfuzz_engine::minimize::{FailedRun, Runner, minimize};
 use modelfuzz_engine::search::Search;
 use modelfuzz_engine::totals::Totals;
 
@@ -340,85 +338,4 @@ fn a_run_says_that_it_did_not_check_the_predicate() {
         let totals = Totals::new(&options, &execution);
         assert_eq!(totals.warnings().len(), warnings);
     }
-}
-
-/// Fails after a write and a tick. A schedule without a tick gets one from the stable phase.
-struct NeedsTick;
-
-impl Runner for NeedsTick {
-    type Error = String;
-
-    fn run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, String> {
-        let find = |kind| {
-            schedule
-                .0
-                .iter()
-                .copied()
-                .find(|choice| choice.kind() == kind)
-        };
-        let tick = find(ChoiceKind::Tick).unwrap_or("tick n1 8".parse().unwrap());
-
-        Ok(find(ChoiceKind::Call).map(|write| FailedRun {
-            signature: run(&server(CAUGHT_UP), STUCK).0.unwrap().signature,
-            done: vec![write, tick],
-        }))
-    }
-
-    fn max_choices(&self) -> usize {
-        usize::MAX
-    }
-}
-
-#[test]
-fn a_choice_without_an_effect_does_not_hide_the_stable_phase_from_the_minimiser() {
-    let schedule = "restart n1\ncall n1 0".parse().unwrap();
-    let minimized = minimize(
-        &mut NeedsTick,
-        &schedule,
-        &FaultTable::default().into(),
-        100,
-    )
-    .unwrap()
-    .unwrap();
-    assert_eq!(minimized.schedule.to_string(), "call n1 0\ntick n1 1");
-}
-
-/// Fails once a write is followed by five ticks, which the stable phase supplies.
-struct NeedsManyTicks;
-
-impl Runner for NeedsManyTicks {
-    type Error = String;
-
-    fn run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, String> {
-        let mut done = schedule.0.clone();
-        done.truncate(self.max_choices());
-        let Some(write) = done.iter().position(|it| it.kind() == ChoiceKind::Call) else {
-            return Ok(None);
-        };
-
-        let is_tick = |choice: &&Choice| choice.kind() == ChoiceKind::Tick;
-        for _ in done[write..].iter().filter(is_tick).count()..5 {
-            done.push("tick n1 1".parse().unwrap());
-        }
-        Ok(Some(FailedRun {
-            signature: Signature::parse("crash: a panic").unwrap(),
-            done,
-        }))
-    }
-
-    fn max_choices(&self) -> usize {
-        4
-    }
-}
-
-#[test]
-fn a_schedule_shrinks_even_if_it_has_no_room_for_the_stable_phase() {
-    let schedule = "timeout n1\ncall n1 0\ntimeout n2".parse().unwrap();
-    let format = FaultTable::default().into();
-
-    let minimized = minimize(&mut NeedsManyTicks, &schedule, &format, 100);
-    assert_eq!(
-        minimized.unwrap().unwrap().schedule.to_string(),
-        "call n1 0"
-    );
 }

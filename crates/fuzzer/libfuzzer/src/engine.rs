@@ -14,7 +14,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::process::ExitCode;
 
 use modelfuzz_core::schedule::codec::CHOICE_BYTES;
-use modelfuzz_core::schedule::{Choice, Rng, Schedule};
+use modelfuzz_core::schedule::{Choice, Schedule};
 use modelfuzz_engine::search::Plan;
 use modelfuzz_runner::Exit;
 
@@ -98,8 +98,7 @@ thread_local! {
     static STDERR: Cell<Option<OwnedFd>> = const { Cell::new(None) };
 }
 
-/// Mutates the first `size` bytes in place, to at most `max_size` bytes. `max_size` is less than
-/// `size` when libFuzzer minimises.
+/// Mutates the first `size` bytes in place, to at most `max_size` bytes.
 ///
 /// # Safety
 ///
@@ -108,43 +107,19 @@ pub unsafe fn mutate(data: *mut u8, size: usize, max_size: usize, seed: libc::c_
     // SAFETY: guaranteed by the caller.
     let bytes = unsafe { std::slice::from_raw_parts_mut(data, size.max(max_size)) };
 
-    driver::between_executions();
-
-    let input = Schedule::from_bytes(&bytes[..size], usize::MAX);
-    let is_minimizing = max_size < size;
-
-    // Not even one choice fits, or no choice can be removed.
+    // Not even one choice fits.
     let limit = max_size / CHOICE_BYTES;
-    if limit == 0 || (is_minimizing && input.0.is_empty()) {
+    if limit == 0 {
         return size.min(max_size);
     }
 
-    let seed = u64::from(seed);
-    let mutated = if is_minimizing {
-        shortened(input, limit, &mut Rng::new(seed)).to_bytes()
-    } else {
-        let plan = driver::plan(&input, limit, seed);
-        let planned = plan.schedule().to_bytes();
-        PLANNED.set(Some((plan, data)));
-        planned
-    };
+    let input = Schedule::from_bytes(&bytes[..size], usize::MAX);
+    let plan = driver::plan(&input, limit, seed.into());
+    let mutated = plan.schedule().to_bytes();
+    PLANNED.set(Some((plan, data)));
 
     bytes[..mutated.len()].copy_from_slice(&mutated);
     mutated.len()
-}
-
-/// Deletes at least one run of choices, until 1 to `limit` choices are left.
-fn shortened(mut schedule: Schedule, limit: usize, rng: &mut Rng) -> Schedule {
-    const RUN_LENGTHS: [usize; 8] = [1, 1, 1, 2, 2, 3, 5, 8];
-
-    let choices = &mut schedule.0;
-    let goal = limit.min(choices.len() - 1).max(1);
-    while choices.len() > goal {
-        let length = RUN_LENGTHS[rng.below(RUN_LENGTHS.len())].min(choices.len() - 1);
-        let start = rng.within(0, choices.len() - length);
-        choices.drain(start..start + length);
-    }
-    schedule
 }
 
 /// An input that is being executed.
@@ -232,27 +207,5 @@ impl Input {
             };
         }
         input_recorder::change(at, bytes);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use modelfuzz_engine::scheduler::Random;
-
-    use super::*;
-
-    #[test]
-    fn a_shortened_schedule_keeps_some_choices_in_their_order() {
-        for seed in 0..100 {
-            let rng = &mut Rng::new(seed);
-            let schedule = Random::choices().schedule(rng, 12);
-            let limit = rng.within(1, 12);
-
-            let short = shortened(schedule.clone(), limit, rng).0;
-            assert!((1..=limit.min(11)).contains(&short.len()), "{short:?}");
-
-            let mut rest = schedule.0.iter();
-            assert!(short.iter().all(|kept| rest.any(|choice| choice == kept)));
-        }
     }
 }

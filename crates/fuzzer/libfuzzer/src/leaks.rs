@@ -5,15 +5,17 @@
 //! has leaked, every later scan fails too, so a child process reruns the batch and scans after each
 //! input.
 
-use std::process::{Command, Stdio};
-use std::{fs, io};
+use std::error::Error;
+use std::fs;
 
-use modelfuzz_core::{Runtime, Target};
+use modelfuzz_core::Runtime;
+use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_engine::failure::Signature;
-use modelfuzz_runner::fuzz::flags::CommandLine;
-use modelfuzz_runner::this_program;
+use modelfuzz_engine::runner::Runner;
+use modelfuzz_runner::child::{Message, messages_of};
+use modelfuzz_runner::print_message;
 
-use crate::signature::{OriginalSignature, token_line};
+use crate::report;
 
 /// Batches double up to this many inputs, so that a frequent leak is traced quickly.
 const MAX_BATCH: usize = 2048;
@@ -37,82 +39,88 @@ unsafe extern "C" {
 pub(crate) enum LeakCheck {
     Never,
     AfterEachInput,
-    AfterBatch(Batch),
+    /// With the inputs that have run since the last scan, and their number at the next.
+    AfterBatch(Vec<Vec<u8>>, usize),
 }
 
 impl LeakCheck {
-    /// `original` is the signature that libFuzzer is minimising, if any.
-    pub(crate) fn new(
-        target: &dyn Target,
-        line: &CommandLine,
-        original: Option<&OriginalSignature>,
-    ) -> LeakCheck {
+    pub(crate) fn new(runtime: Runtime, runs_named_files: bool) -> LeakCheck {
         // Servers and WebAssembly modules do not use this process's heap.
-        let is_possible = SCAN_HEAP.is_some() && target.description().runtime == Runtime::Native;
-        let is_wanted = original.is_none_or(|known| known.is(&Signature::memory_leak()));
-
-        if !is_possible || !is_wanted {
+        if SCAN_HEAP.is_none() || runtime != Runtime::Native {
             LeakCheck::Never
-        } else if line.artifacts.files().is_empty() {
-            LeakCheck::AfterBatch(Batch::default())
-        } else {
+        } else if runs_named_files {
             LeakCheck::AfterEachInput
+        } else {
+            LeakCheck::AfterBatch(Vec::new(), 0)
         }
+    }
+
+    /// Exits if an input that has just passed has leaked memory, or leaves that to the check of its batch.
+    pub(crate) fn add(&mut self, runner: &mut Runner<'_>, input: &[u8]) -> Result<(), SetUpError> {
+        match self {
+            LeakCheck::Never => {}
+            LeakCheck::AfterBatch(inputs, _) => inputs.push(input.to_vec()),
+            LeakCheck::AfterEachInput => {
+                // A reference cycle leaks only once its node is dropped.
+                runner.run_with(|execution| {
+                    execution.reset_system();
+                    Ok(())
+                })?;
+
+                if scan() {
+                    report::leak(Ok(input.to_vec()));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Scans the heap if the batch is full or the run `has_ended`. After a leak, looks for its input.
+    pub(crate) fn leaking_input(&mut self, has_ended: bool) -> Option<Result<Vec<u8>, String>> {
+        let LeakCheck::AfterBatch(inputs, limit) = self else {
+            return None;
+        };
+        if inputs.len() < *limit && !has_ended {
+            return None;
+        }
+        if scan() {
+            print_message("modelfuzz: looking for the input that leaks\n");
+            return Some(find_leaking_input(inputs).map_err(|error| error.to_string()));
+        }
+
+        // The last execution's nodes are still alive, and may leak when they are dropped.
+        *limit = MAX_BATCH.min(2 * inputs.len());
+        *inputs = Vec::from_iter(inputs.pop());
+        None
     }
 }
 
 /// Scans the heap, and returns whether memory has leaked. If so, LeakSanitizer prints its report.
-pub(crate) fn scan() -> bool {
+fn scan() -> bool {
     SCAN_HEAP.is_some_and(|scan_heap| scan_heap() != 0)
 }
 
-/// The inputs that have run since the last scan.
-#[derive(Default)]
-pub(crate) struct Batch {
-    inputs: Vec<Vec<u8>>,
-    limit: usize,
-}
+/// Returns the first input that leaks in a new process, which inherits this run's options.
+fn find_leaking_input(inputs: &[Vec<u8>]) -> Result<Vec<u8>, Box<dyn Error>> {
+    let directory = tempfile::tempdir()?;
 
-impl Batch {
-    pub(crate) fn add(&mut self, input: &[u8]) {
-        self.inputs.push(input.to_vec());
-    }
+    // The first batch has the whole corpus, which may not fit on a command line.
+    for inputs in inputs.chunks(MAX_BATCH) {
+        let mut arguments =
+            vec![format!("-artifact_prefix={}/", directory.path().display()).into()];
+        for (index, input) in inputs.iter().enumerate() {
+            let path = directory.path().join(index.to_string());
+            fs::write(&path, input)?;
+            arguments.push(path.into());
+        }
 
-    pub(crate) fn is_full(&self) -> bool {
-        self.inputs.len() >= self.limit
-    }
-
-    /// Starts the next batch after a clean scan.
-    pub(crate) fn clear(&mut self) {
-        self.limit = MAX_BATCH.min(2 * self.inputs.len());
-
-        // The last execution's nodes are still alive, and may leak when they are dropped.
-        self.inputs = Vec::from_iter(self.inputs.pop());
-    }
-
-    /// Returns the first input that leaks in a new process, which inherits this run's options.
-    pub(crate) fn find_leaking_input(&self) -> io::Result<Vec<u8>> {
-        let directory = tempfile::tempdir()?;
-        let found = directory.path().join("found");
-
-        // The first batch has the whole corpus, which may not fit on a command line.
-        for inputs in self.inputs.chunks(MAX_BATCH) {
-            let mut child = Command::new(this_program()?);
-            child.arg(format!("-exact_artifact_path={}", found.display()));
-
-            for (index, input) in inputs.iter().enumerate() {
-                let path = directory.path().join(index.to_string());
-                fs::write(&path, input)?;
-                child.arg(path);
-            }
-
-            // The child also saves an input that fails for another reason.
-            let output = child.stdout(Stdio::null()).output()?;
-            let leak = token_line(&Signature::memory_leak());
-            if String::from_utf8_lossy(&output.stderr).contains(&leak) {
-                return fs::read(found);
+        for message in messages_of(&arguments)? {
+            if let Message::Failures(sighting) = message
+                && sighting.signature == Signature::memory_leak().to_string()
+            {
+                return Ok(sighting.failing.expect("a leak has an input").bytes);
             }
         }
-        Err(io::Error::other("no recent input leaks in a new process"))
     }
+    Err("no recent input leaks in a new process".into())
 }

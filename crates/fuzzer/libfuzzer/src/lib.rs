@@ -19,6 +19,7 @@ compile_error!("fuzz target binaries require Linux; on other platforms, use `car
 
 #[doc(hidden)]
 pub mod callbacks;
+mod corpus_filter;
 mod driver;
 // Only cargo-fuzz builds use this module. Tests compile it too, so that every change checks it.
 #[cfg(any(fuzzing, test))]
@@ -27,11 +28,10 @@ mod engine;
 mod exit_hook;
 mod fmt;
 mod input_recorder;
+mod job;
 mod leaks;
 mod ordinary;
 mod panic_handlers;
-mod parent;
-mod repetition;
 mod report;
 mod run;
 #[cfg(sanitized)]

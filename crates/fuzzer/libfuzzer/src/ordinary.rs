@@ -1,22 +1,25 @@
 //! Ordinary fuzz targets, where libFuzzer provides `main` and mutates raw bytes.
 
 use std::cell::RefCell;
+use std::ffi::OsString;
 
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::{Owner, ScopedTarget, Target};
 use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::features::COUNTERS;
-use modelfuzz_engine::runner::Runner;
-use modelfuzz_engine::search::Search;
+use modelfuzz_pipeline::{Input, Outcome, Session};
+use modelfuzz_runner::child::{self, Message};
 use modelfuzz_runner::fuzz::flags::inherited_settings;
 use modelfuzz_runner::{CommandError, Exit, print_message};
 
 #[cfg(any(fuzzing, test))]
 use crate::edges::HiddenEdges;
 use crate::run::inherited_options;
-use crate::signature::{self, OriginalSignature};
-use crate::{panic_handlers, signals, timeout_watchdog};
+use crate::{panic_handlers, signals, signature, timeout_watchdog};
+
+/// The flag that marks the child processes in which libFuzzer tries smaller inputs.
+const MINIMIZING: &str = "-minimize_crash_internal_step=1";
 
 thread_local! {
     /// The system and its checks. libFuzzer runs all inputs on one thread. The value is leaked
@@ -52,12 +55,12 @@ pub fn execute<T: Target + 'static>(schedule: &Schedule, create: impl FnOnce() -
 }
 
 struct Checker {
-    runner: Runner<'static>,
-    /// Used only to compute features, never to plan schedules.
-    search: Search,
+    /// Used only to check schedules and compute features, never to plan them.
+    session: Session<'static>,
     #[cfg(any(fuzzing, test))]
     hidden_edges: HiddenEdges,
-    original_signature: Option<OriginalSignature>,
+    /// While libFuzzer minimises an input, the signature of the check that it fails, if any.
+    original: Option<Option<String>>,
 }
 
 impl Checker {
@@ -68,59 +71,62 @@ impl Checker {
             after_choice: None,
         }));
 
+        // SAFETY: libFuzzer's own threads do not use the environment, and the system has not started.
+        unsafe { child::connect() }?;
         let settings = inherited_settings(target, &inherited_options()?)?;
-        let mut runner = Runner::new(target, &settings.options)?;
+        let mut session = Session::new(target, settings)?;
 
         // The `libfuzzer-sys` panic hook would abort without printing the signature.
         panic_handlers::continue_after_panic();
         timeout_watchdog::install();
 
         // libFuzzer counts how often each feature occurs.
-        let mut search = runner.new_search(settings.coverage);
-        search.report_all_features();
+        session.search.report_all_features();
 
         Ok(Checker {
-            runner,
-            search,
+            session,
             #[cfg(any(fuzzing, test))]
             hidden_edges: HiddenEdges::find(target.description().runtime),
-            original_signature: OriginalSignature::find(),
+            original: original_signature()?,
         })
     }
 
     fn execute(&mut self, schedule: &Schedule) -> Result<(), SetUpError> {
         let _scope = Owner::Modelfuzz.enter();
-        let search = &mut self.search;
-        let failure = self
-            .runner
-            .run_with(|execution| search.add(execution, schedule, &mut |_, _| {}))?;
+        let outcome = (self.session).run(Input::Stored(schedule), &mut |_, _| {}, &mut ())?;
+        let Session { runner, search, .. } = &self.session;
 
         // An ordinary target has no verdict that could count this execution.
-        if let Some(undecided) = self.runner.undecided()
+        if let Some(undecided) = runner.undecided()
             && !search.totals().ledger().waives(undecided)
         {
             return Err(SetUpError::Options(undecided.reason.clone()));
         }
 
-        let Some(failure) = failure else {
-            COUNTERS.set(search.features());
-            return Ok(());
+        let failure = match outcome {
+            Outcome::Failed(found) => found.failure,
+            Outcome::Ignored if runner.undecided().is_none() => return Ok(()),
+            Outcome::Passed | Outcome::Ignored => {
+                COUNTERS.set(search.features());
+                return Ok(());
+            }
         };
 
-        let original = self.original_signature.as_ref();
-        let is_other_signature = original.is_some_and(|original| !original.is(&failure.signature));
-        if is_other_signature || search.count_if_known(&failure) {
+        let signature = Some(failure.signature.to_string());
+        if self.original.as_ref().is_some_and(|it| *it != signature) {
             return Ok(());
         }
 
+        // If the parent is not told, it only rejects all smaller inputs.
+        let _ = child::send(&Message::Ended(signature));
         self.print(schedule, failure)?;
         std::process::abort()
     }
 
     /// Prints a failure and the choices that led to it.
     fn print(&mut self, schedule: &Schedule, mut failure: Failure) -> Result<(), SetUpError> {
-        let applied = self.runner.applied_choices(schedule)?;
-        let format = self.runner.execution().text_format();
+        let applied = self.session.runner.applied_choices(schedule)?;
+        let format = self.session.runner.execution().text_format();
 
         let mut text = "\nchoices that took effect:\n".to_owned();
         for (number, choice) in (1..).zip(&applied.0) {
@@ -132,4 +138,19 @@ impl Checker {
         print_message(signature::lines(&failure.signature));
         Ok(())
     }
+}
+
+/// Returns [`Checker::original`]. The original input runs in a child process, since it may crash.
+fn original_signature() -> Result<Option<Option<String>>, CommandError> {
+    let mut arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
+    let Some(position) = arguments.iter().position(|word| word == MINIMIZING) else {
+        return Ok(None);
+    };
+    arguments.remove(position);
+    arguments.retain(|word| !word.to_string_lossy().starts_with("-exact_artifact_path="));
+
+    Ok(Some(match child::messages_of(&arguments)?.pop() {
+        Some(Message::Ended(signature)) => signature,
+        _ => None,
+    }))
 }

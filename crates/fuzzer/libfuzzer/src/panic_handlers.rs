@@ -4,7 +4,6 @@ use std::panic::PanicHookInfo;
 
 use modelfuzz_engine::failure::{Failure, panicked};
 use modelfuzz_engine::panics::{self, Handlers};
-use modelfuzz_report::ExecutionLog;
 use modelfuzz_runner::Exit;
 use modelfuzz_runner::child::send_error;
 
@@ -52,7 +51,11 @@ fn report_failure(info: &PanicHookInfo<'_>) -> ! {
             choice: Some(choice),
             ..panicked(info)
         };
-        report::fail(&failure, &input, &ExecutionLog::default(), None);
+        report::fail(
+            &failure,
+            &input,
+            &report::unrecorded(&input, &failure.signature),
+        );
     }
 
     // No execution is running, so libFuzzer reports the panic like a crash.

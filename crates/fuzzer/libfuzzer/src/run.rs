@@ -8,20 +8,25 @@ use std::time::UNIX_EPOCH;
 
 use modelfuzz_core::schedule::codec::CHOICE_BYTES;
 use modelfuzz_core::{Owner, ScopedTarget, Target};
+use modelfuzz_engine::verdict::Scope;
+use modelfuzz_pipeline::Session;
 use modelfuzz_report::{join_options, split_options};
 use modelfuzz_runner::child::{self, has_parent};
 use modelfuzz_runner::fuzz::flags::{CommandLine, OPTIONS_VARIABLE, Parsed, timeout_seconds};
 use modelfuzz_runner::fuzz::text_seeds::TextSeeds;
-use modelfuzz_runner::fuzz::{follow_up, minimize_crash, recorded_input, supervised};
+use modelfuzz_runner::fuzz::{minimize_crash, recorded_input, shutdown, supervised};
 use modelfuzz_runner::log::Log;
 use modelfuzz_runner::{
-    CommandError, Console, Settings, Stream, directory, is_test_panic_requested, not_there,
-    print_message, test_panic, warn,
+    Activity, CommandError, Console, Settings, Stream, dictionary, directory,
+    is_test_panic_requested, not_there, print_message, test_panic, warn,
 };
 
-use crate::driver::{self, Driver};
-use crate::panic_handlers;
-use crate::{engine, exit_hook, fmt, input_recorder, report, signals, target_watchdog};
+use crate::corpus_filter::CorpusFilter;
+use crate::job::Job;
+use crate::{
+    driver, engine, exit_hook, fmt, input_recorder, panic_handlers, report, signals,
+    target_watchdog,
+};
 
 /// Keeps the target reachable after `main` returns, so that LeakSanitizer does not report it.
 #[used]
@@ -85,10 +90,6 @@ fn dispatch(
     }
 
     if let Some(first) = arguments.get(1).and_then(|first| first.to_str()) {
-        if first == follow_up::ARGUMENT {
-            // LeakSanitizer's exit handler could replace the run's exit code.
-            signals::exit(follow_up::run(target, &to_utf8(&arguments[2..])?)?);
-        }
         if modelfuzz_runner::is_command(first) {
             return run_command(target, &arguments[1..], console);
         }
@@ -114,19 +115,18 @@ fn dispatch(
         if let Some(file) = &line.options_file {
             print_message(file);
         }
-        if minimize_crash::is_requested(&line) {
+        if line.minimizes() {
             return minimize_crash::run(target, &line);
         }
-        if line.jobs > 1 || line.keep_going {
+        if line.jobs > 1 || line.keep_going || line.follows_up && !line.has_children {
             choose_seed(&mut line);
             return supervised::run(target, &line, &arguments[1..]);
         }
     }
 
-    prepare(target, &mut line)?;
     choose_seed(&mut line);
     turn_off_value_profile(&mut line);
-    Ok(engine::run(&line.arguments))
+    Ok(engine::run(&prepare(target, line)?.arguments))
 }
 
 /// Reads options from the environment, falling back to `NAME.modelfuzz` next to the binary. In that
@@ -228,7 +228,10 @@ fn reject_mistyped_command(name: &str) -> Result<(), CommandError> {
 }
 
 /// Installs everything that libFuzzer calls.
-fn prepare(target: &'static dyn Target, line: &mut CommandLine) -> Result<(), CommandError> {
+fn prepare(
+    target: &'static dyn Target,
+    mut line: Box<CommandLine>,
+) -> Result<&'static CommandLine, CommandError> {
     let settings = &line.settings.clone();
     let log = match &line.log {
         Some(path) => Some(Log::append(&path.to_string_lossy())?),
@@ -258,26 +261,54 @@ fn prepare(target: &'static dyn Target, line: &mut CommandLine) -> Result<(), Co
         warn_about_disabled_choices(target, settings);
     }
 
-    let seeds = TextSeeds::convert(target, line)?;
+    let seeds = TextSeeds::convert(target, &mut line)?;
     for warning in &seeds.warnings {
         warn(warning);
     }
 
-    let driver = Driver::new(target, line, log, seeds)?;
-    let stops_at_each_failure = driver.stops_at_each_failure();
-    let file = driver.file().clone();
-    driver::install(driver, line.directories.clone());
+    let (line, runtime) = (&*Box::leak(line), target.description().runtime);
+    let mut session = start(target, line)?;
+    shutdown::set_timeout_for(runtime);
+    let mut job = Job::new(line, runtime, log, seeds)?;
+
+    let mut filter = CorpusFilter::default();
+    if let Some(path) = &line.dictionary {
+        let mut entries = dictionary::read(path)?;
+        entries.retain(|entry| filter.admits(entry, &session, &mut job));
+        session.search.set_dictionary(entries);
+    }
 
     if line.directories.is_some() || has_parent() {
         let capacity = settings.options.max_choices.saturating_mul(CHOICE_BYTES);
-        input_recorder::install(line.artifacts.clone(), capacity, file.text());
+        input_recorder::install(line.artifacts.clone(), capacity, session.template.text());
     }
+    report::install(target, line, session.template.clone());
 
-    report::install(target, line, file);
-    if stops_at_each_failure {
+    // If no panic can be a known failure, the first one ends the run wherever it happens.
+    let known = session.search.totals().known_failures().entries();
+    if !line.keep_going && known.iter().all(|entry| entry.is_tolerated) {
         panic_handlers::exit_after_panic();
     }
-    Ok(())
+
+    driver::install(session, job, filter);
+    Ok(line)
+}
+
+fn start(
+    target: &'static dyn Target,
+    line: &CommandLine,
+) -> Result<Session<'static>, CommandError> {
+    let _activity = (line.follows_up).then(|| Activity::start("starting the system"));
+    let mut session = Session::new(target, line.settings.clone())?;
+
+    // This flag marks the child process of `-set_cover_merge`. `-merge` reads only new features.
+    if line.number("merge_inner") == Some(2) {
+        session.search.report_all_features();
+    }
+    if matches!(line.scope, Some(Scope::Sample | Scope::Search)) {
+        session.require_controls();
+    }
+    Ok(session)
 }
 
 fn warn_about_disabled_choices(target: &dyn Target, settings: &Settings) {

@@ -7,18 +7,12 @@
 //!
 //! Both tools normally distinguish bugs by stack trace, but all spec violations share the same one.
 
-use std::ffi::OsString;
-use std::process::{Command, Stdio};
-
 use modelfuzz_engine::failure::{CRASH, Signature};
 use modelfuzz_report::printable;
 use modelfuzz_tla::hash::stable64;
 
 /// The prefix of the line that libFuzzer's minimiser compares.
 const TOKEN: &str = "DEDUP_TOKEN: ";
-
-/// The flag that marks the child processes in which libFuzzer tries smaller inputs.
-const MINIMIZING: &str = "-minimize_crash_internal_step=1";
 
 /// Returns both lines for a signature.
 pub(crate) fn lines(signature: &Signature) -> String {
@@ -54,40 +48,6 @@ fn crash_state(signature: &Signature) -> String {
     // With a colon, the text could look like another assertion.
     text.retain(|character| character != ':');
     format!("FuzzerHash={hash} {text}")
-}
-
-/// The signature to preserve while libFuzzer minimises an input.
-#[derive(Debug)]
-pub(crate) struct OriginalSignature(Option<String>);
-
-impl OriginalSignature {
-    /// Runs the original input in a child process, since it may crash. Returns `None` unless
-    /// libFuzzer is minimising.
-    pub(crate) fn find() -> Option<OriginalSignature> {
-        let mut arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
-        let position = arguments.iter().position(|word| word == MINIMIZING)?;
-
-        arguments.remove(position);
-        arguments.retain(|word| !word.to_string_lossy().starts_with("-exact_artifact_path="));
-
-        let program = modelfuzz_runner::this_program().expect("libFuzzer has started this program");
-        let output = Command::new(program)
-            .args(arguments)
-            .arg("-verbosity=1")
-            .stdin(Stdio::null())
-            .output()
-            .expect("libFuzzer has started this program");
-
-        let output = String::from_utf8_lossy(&output.stderr);
-        let token = output.lines().find_map(|line| line.strip_prefix(TOKEN));
-        Some(OriginalSignature(token.map(str::to_owned)))
-    }
-
-    /// Returns whether a failure has this signature. If the original input kills the process, no
-    /// failed check matches.
-    pub(crate) fn is(&self, signature: &Signature) -> bool {
-        self.0.as_ref() == Some(&token(signature))
-    }
 }
 
 #[cfg(test)]

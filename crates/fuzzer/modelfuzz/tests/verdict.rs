@@ -259,7 +259,7 @@ fn an_assertion_in_a_destructor_belongs_to_its_own_execution() {
         }
 
         // This failure might not survive the stable phase of a replay.
-        let unfinished = runner.failed_choices(&"timeout n1".parse().unwrap());
+        let unfinished = runner.failed_run(&"timeout n1".parse().unwrap(), false);
         assert!(unfinished.unwrap().is_none());
     }
 }

@@ -73,7 +73,7 @@ pub(crate) fn run(target: &dyn Target, args: &CausalityArgs, console: &mut Conso
 
     let activity = Activity::start("reproducing the failure");
     let mut runner = input.runner(target, console)?;
-    let explanation = crate::replay::explain(&input.settings, &input.schedule, &mut runner)?;
+    let explanation = input.settings.explain(&mut runner, &input.schedule)?;
     drop(activity);
 
     let runtime = target.description().runtime;

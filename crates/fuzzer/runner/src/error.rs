@@ -162,6 +162,15 @@ impl From<SetUpError> for CommandError {
     }
 }
 
+impl From<modelfuzz_pipeline::Error> for CommandError {
+    fn from(error: modelfuzz_pipeline::Error) -> CommandError {
+        match error {
+            modelfuzz_pipeline::Error::SetUp(error) => error.into(),
+            modelfuzz_pipeline::Error::Executor(error) => *error.downcast().expect("it is ours"),
+        }
+    }
+}
+
 impl From<io::Error> for CommandError {
     /// Converts an error from writing to the console. File errors are converted where the file is
     /// opened, so that they include its name.

@@ -6,7 +6,6 @@
 use clap::{Args, Command};
 use modelfuzz_core::{Description, Target};
 use modelfuzz_engine::features::CoverageSource;
-use modelfuzz_engine::minimize::default_limit;
 
 use crate::FuzzArgs;
 use crate::MinimizeLimits;
@@ -75,7 +74,6 @@ fn default_of(command: &str, option: &str, target: &Description) -> Option<Strin
         (_, "oracles") => target.defaults.oracles.to_string(),
         (_, "max-matching-states") => target.defaults.frontier.to_string(),
         (_, "coverage") => CoverageSource::default().to_string(),
-        ("minimize", "runs") => default_limit(target.runtime).to_string(),
         ("causality", "runs") => default_branches(target.runtime).to_string(),
         ("minimize", "timeout") => MinimizeLimits::default_timeout(target.runtime).to_string(),
         _ => return None,

@@ -7,6 +7,7 @@ use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::schedule::{ChoiceKind, Schedule};
 use modelfuzz_core::{Options, Target};
 use modelfuzz_engine::failure::{KnownFailures, SPEC, Signature};
+use modelfuzz_pipeline::dependencies;
 use modelfuzz_report::{join_options, printable, quoted_or};
 use modelfuzz_tla::shorten;
 
@@ -14,7 +15,6 @@ use crate::options::add_recorded_options;
 use crate::schedule_files::{
     head_beside, not_a_schedule, parse_text, read_bytes, read_repro_file, text_path,
 };
-use crate::settings::dependencies;
 use crate::{CommandError, Console, ExecutionArgs, KnownBugs, Needs, ReproFile, Runner, Settings};
 
 /// A schedule from a file, with the settings to run it.
@@ -49,12 +49,12 @@ impl Input {
         console: &mut Console<'_>,
     ) -> Result<Input, CommandError> {
         // Check the command line first, so that its errors are not blamed on the file.
-        let mut settings = Settings::from_args(target, &args.to_search_args())?;
+        let mut settings = args.to_search_args().settings(target)?;
 
         let bytes = read_bytes(path)?;
         if let Some(head) = parse_head(target, path, &bytes)?.or_else(|| view_beside(path)) {
             let merged = add_recorded_options(target, args, &head.options)
-                .and_then(|args| Settings::from_args(target, &args));
+                .and_then(|args| args.settings(target));
             settings = merged.map_err(|error| {
                 CommandError::usage(format!("in the '# options' line of {path}: {error}"))
             })?;

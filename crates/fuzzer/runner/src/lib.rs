@@ -91,12 +91,13 @@ pub use error::{CommandError, Exit, Outcome};
 pub use executable::this_program;
 pub use files::{creatable, directory, is_descriptor, name, not_there, regular, writable};
 pub use internal_panic::{exit_on_panic, is_test_panic_requested, test_panic};
+pub use modelfuzz_pipeline::Settings;
 use modelfuzz_report::{ExecutionLog, ReproFile};
 pub use options::parse_options;
+use printed_command::command_for;
 pub use printed_command::{detect_cli, next_commands};
 pub use progress::{Activity, Progress};
 pub use schedule_files::write_text_beside;
-pub use settings::Settings;
 pub use terminal::{Stream, detect_colour, print_message, warn};
 
 /// The environment variable that makes the CLI act as a built-in target's binary.

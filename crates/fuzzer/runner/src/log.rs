@@ -35,6 +35,9 @@ pub struct Sample {
     pub cpu_millis: u64,
     /// The number of distinct features.
     pub features: u64,
+    /// The number of distinct values of the view.
+    #[serde(default)]
+    pub views: u64,
     /// The number of libFuzzer counters in use.
     pub counters: u64,
 }
@@ -50,6 +53,7 @@ impl Sample {
             millis: time.as_millis() as u64,
             cpu_millis: ProcessTime::now().as_duration().as_millis() as u64,
             features: statistics.features as u64,
+            views: statistics.views as u64,
             counters: statistics.counters as u64,
         }
     }
@@ -234,6 +238,7 @@ impl Samples {
             millis: before.millis.saturating_add(sample.millis),
             cpu_millis: before.cpu_millis.saturating_add(sample.cpu_millis),
             features: before.features.max(sample.features),
+            views: before.views.max(sample.views),
             counters: before.counters.max(sample.counters),
         };
 

@@ -17,11 +17,11 @@ use modelfuzz_tla::hash::Map;
 use crate::input::read_schedule;
 use crate::output::prepare_directory;
 use crate::schedule_files::{files_in, write_schedule};
-use crate::{Activity, CommandError, Console, Exit, MergeArgs, Outcome, Runner, Settings};
+use crate::{Activity, CommandError, Console, Exit, MergeArgs, Outcome, Runner};
 
 /// Copies schedules with new features into a corpus. Failing schedules are reported and skipped.
 pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'_>) -> Outcome {
-    let settings = Settings::from_args(target, &args.search)?;
+    let settings = args.search.settings(target)?;
     if settings.coverage == CoverageSource::None {
         return Err(CommandError::usage(
             "invalid value 'none' for '--coverage': without features, `merge` would keep no \

@@ -48,8 +48,24 @@ pub(crate) fn check_out(out: Option<&str>) -> Result<Option<&str>, CommandError>
         return Ok(None);
     };
 
-    files::creatable(Path::new(path)).map_err(|error| not_created(Path::new(path), &error))?;
-    Ok(Some(path))
+    check_new(path.as_ref()).map(|()| Some(path))
+}
+
+/// Checks that a file does not exist, and can be created.
+pub(crate) fn check_new(path: &Path) -> Result<(), CommandError> {
+    files::creatable(path).map_err(|error| not_created(path, &error))
+}
+
+/// Returns the first of `STEM.EXTENSION`, `STEM-2.EXTENSION` and so on that does not exist. `extension`
+/// includes any dot.
+pub(crate) fn unused_path(stem: &str, extension: &str) -> String {
+    let mut path = format!("{stem}{extension}");
+    let mut number = 1;
+    while Path::new(&path).symlink_metadata().is_ok() {
+        number += 1;
+        path = format!("{stem}-{number}{extension}");
+    }
+    path
 }
 
 pub(crate) fn not_created(path: &Path, error: &io::Error) -> CommandError {

@@ -11,9 +11,10 @@
 use std::env;
 use std::sync::OnceLock;
 
+use modelfuzz_core::Target;
 use modelfuzz_report::quoted;
 
-use crate::{BUILT_IN_VARIABLE, cargo_fuzz};
+use crate::{BUILT_IN_VARIABLE, Settings, cargo_fuzz};
 
 const CLI: &str = "modelfuzz";
 
@@ -58,6 +59,16 @@ pub(crate) fn shell_command(
     words.extend(options.iter().map(String::as_str));
 
     Vec::from_iter(words.into_iter().map(quoted)).join(" ")
+}
+
+/// Returns the command that applies a subcommand to a path with these settings.
+pub(crate) fn command_for(
+    settings: &Settings,
+    target: &dyn Target,
+    name: &str,
+    path: &str,
+) -> String {
+    shell_command(name, target.name(), &[path], &settings.replay_args(target))
 }
 
 /// Returns two lines with the commands that replay and minimise a schedule.

@@ -3,18 +3,14 @@
 use std::io::{self, IsTerminal};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::mpsc::{self, RecvTimeoutError, Sender};
-use std::thread::{self, JoinHandle};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use modelfuzz_pipeline::Ticker;
 use modelfuzz_report::print_message;
 
-/// The time between an [`Activity`]'s updates on a terminal.
-const TERMINAL_INTERVAL: Duration = Duration::from_secs(1);
-
-/// Elsewhere every update adds a line, so the interval doubles from the first value to the second.
-const MIN_LOG_INTERVAL: Duration = Duration::from_secs(5);
-const MAX_LOG_INTERVAL: Duration = Duration::from_secs(60);
+/// The first and the longest pause between an [`Activity`]'s updates. Except on a terminal, each adds a line.
+const TERMINAL_PAUSES: [Duration; 2] = [Duration::from_secs(1); 2];
+const LOG_PAUSES: [Duration; 2] = [Duration::from_secs(5), Duration::from_secs(60)];
 
 /// The escape sequence that erases the terminal's current line.
 const CLEAR_LINE: &str = "\r\x1b[K";
@@ -83,15 +79,11 @@ impl Drop for Progress {
 
 /// Shows a status such as `ran 12 of 100 schedules (8 s)` until it is dropped. Quick work prints
 /// nothing.
-///
-/// A background thread prints the status, because a single step, such as starting a cluster of
-/// JVMs, can take minutes.
 #[derive(Debug)]
 #[must_use = "dropping an activity stops it"]
 pub struct Activity {
     count: Arc<AtomicU64>,
-    stop: Sender<()>,
-    thread: Option<JoinHandle<()>>,
+    _ticker: Ticker,
 }
 
 impl Activity {
@@ -106,52 +98,27 @@ impl Activity {
     }
 
     /// Starts an activity whose status depends on the latest [`Activity::set_count`].
-    #[expect(clippy::disallowed_methods, reason = "the status shows elapsed time")]
     pub fn counting(describe: impl Fn(u64) -> String + Send + 'static) -> Activity {
         let count = Arc::new(AtomicU64::new(0));
-        let shared_count = count.clone();
-        let (stop, stopped) = mpsc::channel();
-
-        let show = move || {
-            let start = Instant::now();
-            let mut line = Progress::new();
-            let mut interval = if line.is_terminal() {
-                TERMINAL_INTERVAL
-            } else {
-                MIN_LOG_INTERVAL
-            };
-
-            while stopped.recv_timeout(interval) == Err(RecvTimeoutError::Timeout) {
-                let text = describe(shared_count.load(Ordering::Relaxed));
-                line.update(&format!("{text} ({} s)", start.elapsed().as_secs()));
-
-                if !line.is_terminal() {
-                    interval = MAX_LOG_INTERVAL.min(2 * interval);
-                }
-            }
+        let (shared_count, mut line) = (count.clone(), Progress::new());
+        let pauses = if line.is_terminal() {
+            TERMINAL_PAUSES
+        } else {
+            LOG_PAUSES
         };
 
-        // If no thread is available, the work goes ahead without a status.
-        let thread = thread::Builder::new().spawn(show).ok();
+        let show = move |seconds| {
+            let text = describe(shared_count.load(Ordering::Relaxed));
+            line.update(&format!("{text} ({seconds} s)"));
+        };
         Activity {
             count,
-            stop,
-            thread,
+            _ticker: Ticker::start(pauses, show),
         }
     }
 
     /// Records how much work is done. This is cheap enough to call after every step.
     pub fn set_count(&self, count: u64) {
         self.count.store(count, Ordering::Relaxed);
-    }
-}
-
-impl Drop for Activity {
-    fn drop(&mut self) {
-        if let Some(thread) = self.thread.take()
-            && self.stop.send(()).is_ok()
-        {
-            thread.join().expect("printing a status does not panic");
-        }
     }
 }

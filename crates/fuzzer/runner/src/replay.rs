@@ -8,13 +8,10 @@ use modelfuzz_tla::shorten;
 use super::{Runner, dictionary, dump, stored_failure};
 use crate::input::Input;
 use crate::{
-    Activity, CommandError, Console, ExecutionLog, Exit, Outcome, ReplayArgs, ReplayFormat,
-    Settings, output,
+    Activity, CommandError, Console, ExecutionLog, Exit, Outcome, ReplayArgs, ReplayFormat, output,
 };
-use modelfuzz_core::schedule::Schedule;
 use modelfuzz_report::{
-    Explanation, Recording, Subject, TRACE_MODULE, html, itf, printable, quoted, text,
-    text_with_output, trace_spec,
+    Explanation, TRACE_MODULE, html, itf, printable, quoted, text, text_with_output, trace_spec,
 };
 
 /// Runs the command.
@@ -34,7 +31,10 @@ pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
     }
 
     let out = match args.format {
-        ReplayFormat::Tla | ReplayFormat::Dump => Some(out_directory(args)?),
+        ReplayFormat::Tla => {
+            output::prepare_directory(out_directory(args)?).map(|_| args.out.as_deref())?
+        }
+        ReplayFormat::Dump => Some(out_directory(args)?),
         _ => output::check_out(args.out.as_deref())?,
     };
     let text = match args.format {
@@ -129,7 +129,7 @@ fn render(
     format: fn(&Explanation) -> String,
     console: &mut Console<'_>,
 ) -> Result<(String, Exit), CommandError> {
-    let explanation = explain(&input.settings, &input.schedule, runner)?;
+    let explanation = input.settings.explain(runner, &input.schedule)?;
     write!(console.err, "{}", notes(input, &explanation.failure))?;
 
     let exit = exit(explanation.failure.as_ref());
@@ -181,14 +181,12 @@ fn print_steps(
     format: fn(&Explanation) -> String,
     console: &mut Console<'_>,
 ) -> Result<(String, Exit), CommandError> {
-    let mut recording = Recording::new(input.schedule.0.len(), &input.text_format);
-    let mut first = ExecutionLog::default();
+    let record = input.settings.record(runner, &input.schedule, true)?;
+    let (first, failure, now) = (record.log, record.failure, record.file);
     let mut second = ExecutionLog::default();
-    let failure = runner.run(&input.schedule, &mut (&mut recording, &mut first))?;
     let second_failure = runner.run(&input.schedule, &mut second)?;
 
-    let (settings, schedule) = (&input.settings, &input.schedule);
-    let explanation = explain_recording(settings, schedule, runner, recording, failure.clone());
+    let explanation = record.explanation.expect("it was asked for");
     let mut text = format(&explanation) + &notes(input, &failure);
 
     // The details of a hang can differ, because real time decides where the system stops.
@@ -202,9 +200,6 @@ fn print_steps(
     let Some(then) = &input.recorded else {
         return Ok((text, exit));
     };
-    let now = settings
-        .repro_file(runner, schedule)
-        .with_execution(&first, failure.as_ref());
     for change in then.changes(&now) {
         writeln!(console.err, "note: {change}")?;
     }
@@ -228,42 +223,6 @@ fn print_steps(
     }
 }
 
-fn subject(settings: &Settings, runner: &Runner<'_>) -> Subject {
-    let target = runner.target();
-    Subject {
-        target: target.name().to_owned(),
-        options: settings.to_args(target),
-        nodes: runner.execution().nodes(),
-        machine_names: runner.execution().profile().machine_names.clone(),
-        variables: runner.execution().variables().to_vec(),
-    }
-}
-
-pub(crate) fn explain(
-    settings: &Settings,
-    schedule: &Schedule,
-    runner: &mut Runner<'_>,
-) -> Result<Explanation, CommandError> {
-    let mut recording = Recording::new(schedule.0.len(), runner.execution().text_format());
-    let failure = runner.run(schedule, &mut recording)?;
-    Ok(explain_recording(
-        settings, schedule, runner, recording, failure,
-    ))
-}
-
-/// Explains the execution that the runner has just finished.
-pub(crate) fn explain_recording(
-    settings: &Settings,
-    schedule: &Schedule,
-    runner: &Runner<'_>,
-    recording: Recording,
-    failure: Option<Failure>,
-) -> Explanation {
-    let mut explanation = Explanation::new(subject(settings, runner), schedule, recording, failure);
-    explanation.doubt = runner.doubt();
-    explanation.with_history(runner.execution().explanation())
-}
-
 /// Writes a spec that lets TLC check the execution's events.
 fn write_trace_spec(
     runner: &mut Runner<'_>,
@@ -271,7 +230,7 @@ fn write_trace_spec(
     out: &str,
     console: &mut Console<'_>,
 ) -> Outcome {
-    let explanation = explain(&input.settings, &input.schedule, runner)?;
+    let explanation = input.settings.explain(runner, &input.schedule)?;
 
     let spec = runner
         .execution()
@@ -282,9 +241,8 @@ fn write_trace_spec(
     let trace_files = trace_spec(&explanation, &spec_files, spec)
         .map_err(|error| CommandError::usage(format!("--format=tla: {error}")))?;
 
-    let directory = output::prepare_directory(out)?;
     for (name, text) in &trace_files {
-        output::write_text(&directory.join(name), text)?;
+        output::write_text(&std::path::Path::new(out).join(name), text)?;
     }
 
     writeln!(

@@ -294,13 +294,3 @@ pub(crate) fn write_schedule(path: &Path, schedule: &Schedule) -> Result<(), Com
         Err(error) => Err(not_created(path, &error)),
     }
 }
-
-/// Checks that [`write_schedule`] can create a file, before the schedule is known.
-pub(crate) fn check_schedule_path(path: &Path) -> Result<(), CommandError> {
-    match files::creatable(path) {
-        // The file may already have the same schedule, which `write_schedule` accepts.
-        Err(error) if error.kind() == ErrorKind::AlreadyExists => files::regular(path),
-        Err(error) => Err(CommandError::unwritable(path, &error)),
-        Ok(()) => Ok(()),
-    }
-}

@@ -46,8 +46,13 @@ pub(crate) fn send_recheck(
 
     let mut failing = None;
     if exit == Exit::Failure {
-        let (file, _) = input.settings.record(runner, &input.schedule, &mut ())?;
-        failing = Some(file.text());
+        failing = Some(
+            input
+                .settings
+                .record(runner, &input.schedule, false)?
+                .file
+                .text(),
+        );
     }
     send(&Message::Rechecked(exit, failing))
 }

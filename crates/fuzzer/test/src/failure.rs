@@ -1,121 +1,117 @@
 //! Stores and explains test failures.
 
 use std::path::Path;
+use std::{fs, io};
 
-use modelfuzz_core::schedule::Schedule;
-use modelfuzz_engine::failure::Failure;
-use modelfuzz_engine::observer::Observer;
-use modelfuzz_engine::regression::Recorder;
-use modelfuzz_engine::runner::Runner;
-use modelfuzz_engine::search::Undecided;
-use modelfuzz_report::{
-    ExecutionLog, Explanation, Recording, ReproFile, SeeAlso, Subject, html, quoted, text,
-};
+use modelfuzz_pipeline::{Found, Minimized, Minimizer, Session};
+use modelfuzz_report::{Explanation, ReproFile, SeeAlso, Subject, html, quoted, text};
 
 use super::determinism::DETERMINISM_HELP;
-use super::progress::Activity;
+use super::limit::Limit;
 use super::reports::Kind;
-use super::{RunningTest, TestError, minimizer, stored};
+use super::{RunningTest, TestError, stored};
 
-/// A failure found by the search.
-pub struct Found<'a> {
-    pub failure: Failure,
-    pub schedule: &'a Schedule,
-    /// The number of schedules it took to find.
-    pub executions: u64,
+/// Minimises a new failure, stores the result if there is a directory, and returns its explanation.
+pub fn report_new(test: &mut RunningTest, session: &mut Session<'_>, found: Found) -> TestError {
+    let target = session.runner.target();
+    let (elapsed, runtime) = (test.start.elapsed(), target.description().runtime);
+    let mut report = format!(
+        "modelfuzz found a failure in {} on run {}",
+        target.name(),
+        session.search.statistics().executions
+    );
+
+    let mut minimizer = Minimizer {
+        runner: &mut session.runner,
+        settings: &session.settings,
+        budget: test.limit.for_minimizer(test.start, elapsed, runtime),
+        reporter: test,
+        executor: None,
+        explains: true,
+    };
+    let result = minimizer.minimize(&found.file.schedule, Some(&found.failure.signature));
+    let mut signature = found.failure.signature.to_string();
+
+    match result {
+        Ok(Some(minimized)) if minimized.record.failure.is_some() => {
+            signature = minimized.signature.to_string();
+            report += &describe_minimized(test, target.name(), minimized, &found.file);
+        }
+        other => {
+            let reason = match other {
+                Err(error) => format!("It could not be minimised: {error}"),
+                Ok(_) => format!(
+                    "The failure did not reproduce, so the system is not deterministic.\n\
+                     {DETERMINISM_HELP}"
+                ),
+            };
+            report += &format!(":\n\n{}\n{reason}\n", found.failure);
+            report.extend(test.original.as_ref().map(|it| place(it, &found.file)));
+        }
+    }
+
+    TestError::Failure {
+        signature,
+        explanation: report,
+    }
 }
 
-/// Minimises a new failure, stores it if there is a directory, and returns its explanation.
-///
-/// # Errors
-///
-/// Returns an error if the system cannot be started again.
-pub fn report_new(
-    test: &RunningTest,
-    runner: &mut Runner<'_>,
-    found: &Found<'_>,
-    directory: Option<&Path>,
-) -> Result<TestError, TestError> {
-    let minimized = minimizer::minimize(test, runner, found.schedule)?;
-    let is_unfinished = minimized.as_ref().is_some_and(|it| !it.complete);
-    let schedule = minimized
-        .as_ref()
-        .map_or(found.schedule, |minimized| &minimized.schedule);
-
-    test.progress.set(Activity::Reporting);
-    let mut recorder = Recorder::default();
-    let mut log = ExecutionLog::default();
-    let explanation = explain(runner, schedule, &mut (&mut log, &mut recorder))?;
-    let is_reproduced = explanation.failure.is_some();
-    let failure = explanation
-        .failure
-        .as_ref()
-        .unwrap_or(&found.failure)
-        .clone();
-
-    let name = runner.target().name();
+/// Stores a minimised failure in place of the `original`, and continues the report's first sentence.
+fn describe_minimized(
+    test: &mut RunningTest,
+    target: &str,
+    minimized: Minimized,
+    original: &ReproFile,
+) -> String {
+    let (file, explanation) = (minimized.record.file, minimized.record.explanation);
     let mut report = format!(
-        "modelfuzz found a failure in {name} on run {}",
-        found.executions
+        ", and {}minimised its schedule to length {}:\n\n{}",
+        if minimized.is_complete { "" } else { "partly " },
+        file.schedule.0.len(),
+        describe(test, explanation.expect("the minimiser explains"))
     );
-    if is_reproduced {
-        let verb = if is_unfinished {
-            "partly minimised"
-        } else {
-            "minimised"
-        };
-        report += &format!(
-            ", and {verb} its schedule to length {}:\n\n",
-            schedule.0.len()
-        );
-        report += &describe(test, explanation);
-    } else {
-        report += &format!(
-            ":\n\n{failure}\nThe failure did not reproduce, so the system is not deterministic.\n\
-             {DETERMINISM_HELP}\n"
-        );
-    }
+    let (Some(directory), Some(reports)) = (&test.failures, &test.reports) else {
+        return report;
+    };
 
-    if let Some(directory) = directory {
-        let mut file = ReproFile::new(runner.target(), runner.options(), schedule);
-        file.nodes = Some(runner.execution().nodes().to_string());
-        if is_reproduced {
-            file.script = Some(recorder.into_script(schedule));
-            file = file.with_execution(&log, Some(&failure));
-        }
-        let file = file.with_signature(&failure.signature);
+    let stored = stored::store(directory, &file);
 
-        match stored::store(directory, &file) {
-            Ok(path) => {
-                report += &format!(
-                    "schedule: {} (commit this file to keep it as a regression test)",
-                    path.display()
-                );
-                if is_unfinished && is_reproduced {
-                    report += &how_to_continue(test, name, &path);
-                }
-            }
-            Err(error) => {
-                report += &format!(
-                    "could not store the schedule in {}: {error}\n{}",
-                    directory.display(),
-                    file.text()
-                );
-            }
+    // The short schedule may reach the failure by another route, which can have another cause.
+    if let Ok(path) = &stored
+        && let Ok(kept) = reports.keep_original(path, &original.text())
+    {
+        report += &format!("original schedule: {}\n", kept.display());
+        if let Some(Ok(long)) = test.original.take() {
+            // A file that remains only makes the test ask for evidence of a fix.
+            let _ = fs::remove_file(long);
         }
     }
 
-    Ok(TestError::Failure {
-        signature: failure.signature.to_string(),
-        explanation: report,
-    })
+    report += &place(&stored, &file);
+    if let Ok(path) = stored
+        && !minimized.is_complete
+    {
+        report += &how_to_continue(test, target, &path);
+    }
+    report
+}
+
+/// Says where a schedule is stored, or shows it if that has failed.
+fn place(stored: &io::Result<impl AsRef<Path>>, file: &ReproFile) -> String {
+    match stored {
+        Ok(path) => format!(
+            "schedule: {} (commit this file to keep it as a regression test)",
+            path.as_ref().display()
+        ),
+        Err(error) => format!("could not store the schedule in {error}\n{}", file.text()),
+    }
 }
 
 /// Explains how to finish minimising a stored schedule. Each line starts with a line break.
 fn how_to_continue(test: &RunningTest, target: &str, path: &Path) -> String {
-    let limit = match test.budget.minimizer_executions() {
-        Some(executions) => format!("its limit of {executions} executions"),
-        None => "the test's time limit".to_owned(),
+    let limit = match test.limit {
+        Limit::Runs(_) => "its limit",
+        Limit::Time(_) => "the test's time limit",
     };
 
     // The test may run in another directory than the user's shell.
@@ -125,20 +121,15 @@ fn how_to_continue(test: &RunningTest, target: &str, path: &Path) -> String {
          help: delete the file and rerun the test with {}, which finds the same failure\n\
          help: if the test is also a fuzz target, the CLI can continue from here: \
          modelfuzz minimize {target} {}",
-        test.budget.larger_setting(test.timer.elapsed()),
+        test.limit.larger_setting(test.start.elapsed()),
         quoted(&path.to_string_lossy())
     )
 }
 
 /// Describes a mismatch that may or may not be a bug. Its schedule is no regression test, so it goes
 /// with the reports.
-pub fn report_undecided(
-    test: &RunningTest,
-    runner: &Runner<'_>,
-    Undecided { schedule, mismatch }: &Undecided,
-) -> String {
-    let file = ReproFile::new(runner.target(), runner.options(), schedule).text();
-    let reports = test.reports.as_ref();
+pub fn report_undecided(test: &RunningTest, Found { failure, file }: &Found) -> String {
+    let (file, reports) = (file.text(), test.reports.as_ref());
 
     let place = match reports.map(|reports| reports.write(Kind::UndecidedSchedule, &file)) {
         Some(Ok(path)) => format!(
@@ -148,7 +139,7 @@ pub fn report_undecided(
         Some(Err(error)) => format!("could not write the schedule: {error}\n{file}"),
         None => format!("schedule:\n{file}"),
     };
-    format!("\n{}\n{place}\n\n", mismatch.reason)
+    format!("\n{}\n{place}\n\n", failure.reason)
 }
 
 /// Reports a failing stored schedule. `verdict` is empty or ends with a line break.
@@ -166,38 +157,15 @@ pub fn report_stored(
     )
 }
 
-/// Runs a schedule and records it for a report.
-pub fn explain(
-    runner: &mut Runner<'_>,
-    schedule: &Schedule,
-    observer: &mut dyn Observer,
-) -> Result<Explanation, TestError> {
-    let mut recording = Recording::new(schedule.0.len(), runner.execution().text_format());
-    let failure = runner.run(schedule, &mut (&mut recording, observer))?;
-
-    let nodes = runner.execution().nodes();
-    let variables = runner.execution().variables().to_vec();
-    let subject = Subject {
-        target: runner.target().name().to_owned(),
-        options: Vec::new(),
-        nodes,
-        machine_names: Vec::new(),
-        variables,
-    };
-    let mut explanation = Explanation::new(subject, schedule, recording, failure)
-        .with_history(runner.execution().explanation());
-
+/// Formats the steps and the failure, followed by the path of the HTML report.
+fn describe(test: &RunningTest, mut explanation: Explanation) -> String {
     // Test schedules are already minimised, so the HTML report must not grey out any step.
     explanation.cone.fill(true);
     explanation.see_also = SeeAlso::Nothing;
-    Ok(explanation)
-}
-
-/// Formats the steps and the failure, followed by the path of the HTML report.
-fn describe(test: &RunningTest, mut explanation: Explanation) -> String {
-    let reports = test.reports.as_ref();
+    explanation.subject.options.clear();
 
     // The text report is enough on its own, so a read-only directory is not an error.
+    let reports = test.reports.as_ref();
     let last_line = match reports.map(|reports| reports.write(Kind::Html, &html(&explanation))) {
         Some(Ok(path)) => {
             explanation.see_also = SeeAlso::HtmlReport;

@@ -2,31 +2,26 @@
 //!
 //! The search itself runs in the engine, so this crate needs no optimisation.
 
-mod budget;
 mod determinism;
 mod exit_guard;
 mod failure;
-mod minimizer;
-mod progress;
+mod limit;
 mod reports;
+mod running;
 mod stored;
 mod summary;
 
 use std::fmt;
 use std::path::{Path, PathBuf};
-use std::thread;
 use std::time::Duration;
 
 use modelfuzz_core::{Owner, ScopedTarget, Target};
 use modelfuzz_engine::execution::SetUpError;
-use modelfuzz_engine::features::CoverageSource;
-use modelfuzz_engine::runner::Runner;
-use modelfuzz_engine::search::Search;
 use modelfuzz_engine::verdict::Scope;
+use modelfuzz_pipeline::{Found, Input, Outcome, Session, Settings, Spent};
 
-use budget::{Budget, Timer};
-use progress::{Activity, Progress};
-use reports::Reports;
+use limit::Limit;
+use running::RunningTest;
 pub use summary::{Calls, Summary};
 
 const DEFAULT_RUNS: u64 = 1000;
@@ -38,19 +33,12 @@ const FAILURES: &str = "modelfuzz-failures";
 #[must_use = "call `run` to start the test"]
 pub struct Test<'a> {
     target: ScopedTarget<'a>,
-    budget: Budget,
+    limit: Limit,
     seed: u64,
     /// The directory of stored failures, or `None` if the test expects a failure.
     failures: Option<PathBuf>,
-}
-
-/// What the stages of a test share.
-struct RunningTest {
-    budget: Budget,
-    timer: Timer,
-    progress: Progress,
-    /// `None` if the test expects a failure, and therefore writes no files.
-    reports: Option<Reports>,
+    /// A part of the signature of the failure that the test expects.
+    expected: Option<String>,
 }
 
 /// Why a test did not pass.
@@ -108,19 +96,19 @@ impl<'a> Test<'a> {
                 target,
                 after_choice: None,
             },
-            budget: Budget::Runs(DEFAULT_RUNS),
+            limit: Limit::Runs(DEFAULT_RUNS),
             seed: 0,
             failures: Some(Path::new(FAILURES).join(target.name())),
+            expected: None,
         }
     }
 
     /// Sets how many new schedules to try. The default is 1,000. Pass 0 to replay stored schedules
     /// without searching.
     ///
-    /// Minimising a failure may take another five executions for each of these runs, or 1,000 if
-    /// that is more.
+    /// The work for minimising a failure grows with this number, too.
     pub fn runs(mut self, runs: u64) -> Self {
-        self.budget = Budget::Runs(runs);
+        self.limit = Limit::Runs(runs);
         self
     }
 
@@ -132,7 +120,7 @@ impl<'a> Test<'a> {
     /// The test never interrupts an execution, replays all stored schedules, and tries at least one
     /// new schedule unless `time` is zero.
     pub fn time(mut self, time: Duration) -> Self {
-        self.budget = Budget::Time(time);
+        self.limit = Limit::Time(time);
         self
     }
 
@@ -176,7 +164,7 @@ impl<'a> Test<'a> {
     /// Panics if the search finds no failure, or finds one with a different signature.
     #[track_caller]
     pub fn expect_failure(mut self, text: &str) {
-        self.failures = None;
+        (self.failures, self.expected) = (None, Some(text.to_owned()));
 
         match self.try_run() {
             Err(TestError::Failure { signature, .. }) if signature.contains(text) => {}
@@ -200,34 +188,45 @@ impl<'a> Test<'a> {
     pub fn try_run(self) -> Result<Summary, TestError> {
         let _scope = Owner::Modelfuzz.enter();
         let _guard = exit_guard::ExitGuard::new();
-        let test = self.start();
+        let test = &mut RunningTest::start(self.target.name(), self.limit, self.failures.clone());
 
         let replayed = match &self.failures {
-            Some(directory) => stored::replay_all(&test, &self.target, directory)?,
+            Some(directory) => stored::replay_all(test, &self.target, directory)?,
             None => stored::Replayed::default(),
         };
 
         // Only one system exists at a time, because nodes may own resources such as files.
-        test.progress.set(Activity::Starting);
-        let mut runner = Runner::new(&self.target, &self.target.defaults())?;
-        let preparation = test.timer.elapsed();
-        let mut search = self.search(&test, &mut runner)?;
-        let statistics = search.statistics();
+        test.show("starting the system".to_owned());
+        let session = &mut Session::new(&self.target, Settings::defaults(&self.target))?;
+        let preparation = test.start.elapsed();
 
+        if let Some(found) = self.search(test, session)? {
+            let signature = found.failure.signature.to_string();
+            if self.expected.is_some_and(|text| signature.contains(&text)) {
+                let explanation = found.failure.to_string();
+                return Err(TestError::Failure {
+                    signature,
+                    explanation,
+                });
+            }
+            return Err(failure::report_new(test, session, *found));
+        }
+
+        let statistics = session.search.statistics();
         if replayed.count == 0 && statistics.executions == 0 {
             return Err(TestError::setup(
                 "the test ran no schedules, because its budget is 0 and none are stored",
             ));
         }
 
-        let mut summary = Summary::new(replayed, &search);
+        let mut summary = Summary::new(replayed, &session.search);
 
         // Stored schedules only check that their failures are gone.
         if statistics.executions == 0 {
             return Ok(summary);
         }
 
-        if matches!(self.budget, Budget::Time(limit) if preparation >= limit) {
+        if matches!(self.limit, Limit::Time(limit) if preparation >= limit) {
             summary.warnings.push(format!(
                 "starting the system and replaying stored schedules took {:.1} s, which left time \
                  for only one new schedule; raise the time limit",
@@ -235,82 +234,63 @@ impl<'a> Test<'a> {
             ));
         }
 
-        match search.totals().ledger().unknown(Scope::Search) {
-            Some(mut reason) => {
-                if let Some(found) = search.take_undecided(true) {
-                    reason += &failure::report_undecided(&test, &runner, &found);
-                }
-                Err(TestError::Unknown(format!("{reason}{summary}")))
-            }
-            None => Ok(summary),
-        }
+        let Some(mut reason) = session.search.totals().ledger().unknown(Scope::Search) else {
+            return Ok(summary);
+        };
+        session.report_undecided(true, test);
+        reason.extend(
+            test.undecided
+                .as_ref()
+                .map(|it| failure::report_undecided(test, it)),
+        );
+        Err(TestError::Unknown(format!("{reason}{summary}")))
     }
 
-    /// Starts the timer and the progress lines, and removes the previous run's reports.
-    fn start(&self) -> RunningTest {
-        let timer = Timer::start();
-
-        // The test harness names each thread after its test.
-        let thread = thread::current();
-        let test_name = thread.name().unwrap_or("unnamed");
-        let label = format!("{} ({test_name})", self.target.name());
-
-        let failures = self.failures.as_deref();
-        let reports = failures.map(|directory| Reports::new(directory, test_name));
-        if let Some(reports) = &reports {
-            reports.remove_old();
-        }
-
-        RunningTest {
-            budget: self.budget,
-            timer,
-            progress: Progress::start(label, timer),
-            reports,
-        }
-    }
-
-    fn search(&self, test: &RunningTest, runner: &mut Runner<'_>) -> Result<Search, TestError> {
-        let options = runner.options().clone();
-        let mut search = runner.new_search(CoverageSource::default());
+    /// Runs new schedules until one fails or the limit is reached.
+    fn search(
+        &self,
+        test: &mut RunningTest,
+        session: &mut Session<'_>,
+    ) -> Result<Option<Box<Found>>, TestError> {
+        let budget = self.limit.for_search(test.start);
 
         // Without this factor, seed 1 would repeat most schedules of seed 0.
         let first_seed = self.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
         for run in 0.. {
-            // Like minimising a failure, shortening an undecided schedule may exceed the number of runs.
-            if self.budget.allows_run(run, test.timer.elapsed()) {
-                test.progress.set(Activity::Searching {
-                    run: run + 1,
-                    budget: self.budget,
-                });
-            } else if !search.is_shortening() || matches!(self.budget, Budget::Time(_)) {
+            // A slow start must not turn the search into a test that passes without searching. And like
+            // minimising a failure, shortening an undecided schedule may exceed the number of runs.
+            let spent = Spent {
+                executions: run,
+                work: 0,
+            };
+            if run > 0 && budget.is_late()
+                || budget.is_used_up(spent) && !session.search.is_shortening()
+            {
                 break;
             }
+            test.show(match self.limit {
+                Limit::Runs(runs) => format!("searching, run {} of {runs}", runs.min(run + 1)),
+                Limit::Time(time) => {
+                    format!("searching until {} s, run {}", time.as_secs(), run + 1)
+                }
+            });
 
-            let mut plan = search.plan(&[], options.max_choices, first_seed.wrapping_add(run));
-            let mut failure =
-                runner.run_with(|execution| search.run(execution, &mut plan, &mut |_, _| {}))?;
-            if failure.is_none() && run < determinism::REPEATED_SCHEDULES {
-                failure = determinism::check(runner, plan.schedule())?;
+            let mut plan = session
+                .search
+                .plan(&[], usize::MAX, first_seed.wrapping_add(run));
+            let mut outcome = session.run(Input::Planned(&mut plan), &mut |_, _| {}, test)?;
+            if matches!(outcome, Outcome::Passed)
+                && run < determinism::REPEATED_SCHEDULES
+                && let Some(failure) = determinism::check(&mut session.runner, plan.schedule())?
+            {
+                outcome = session.classify(failure, plan.schedule().clone(), test);
             }
 
-            if let Some(failure) = failure
-                && !search.count_if_known(&failure)
-            {
-                let found = failure::Found {
-                    failure,
-                    schedule: plan.schedule(),
-                    executions: run + 1,
-                };
-                return Err(failure::report_new(
-                    test,
-                    runner,
-                    &found,
-                    self.failures.as_deref(),
-                )?);
+            if let Outcome::Failed(found) = outcome {
+                return Ok(Some(found));
             }
         }
-
-        Ok(search)
+        Ok(None)
     }
 
     fn with_environment(mut self) -> Result<Self, TestError> {

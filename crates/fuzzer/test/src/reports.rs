@@ -1,4 +1,4 @@
-//! Keeps HTML reports and undecided schedules in a subdirectory of the stored failures.
+//! Keeps HTML reports, and undecided and original schedules, in a subdirectory of the stored failures.
 //!
 //! A file's name consists of its test's name and a hash of its contents. A test can therefore remove
 //! the files of its previous run, and leave alone those of other tests and those that the user has
@@ -72,13 +72,22 @@ impl Reports {
     ///
     /// Fails if the file cannot be written, or if an edited version of it exists.
     pub fn write(&self, kind: Kind, text: &str) -> io::Result<PathBuf> {
+        self.create(self.path(kind, text.as_bytes()), text.as_bytes())
+    }
+
+    /// Writes the schedule from which a stored one was minimised. Later runs leave it alone.
+    pub fn keep_original(&self, stored: &Path, text: &str) -> io::Result<PathBuf> {
+        let name = stored.with_extension(format!("from-{:.8}.txt", file_name(text.as_bytes())));
+        let name = name.file_name().expect("a stored schedule has a name");
+        self.create(self.directory.join(name), text.as_bytes())
+    }
+
+    fn create(&self, path: PathBuf, bytes: &[u8]) -> io::Result<PathBuf> {
         fs::create_dir_all(&self.directory)?;
 
         // This fails if the file exists, perhaps with the user's changes.
         let _ = create(&self.directory.join(".gitignore"), GITIGNORE.as_bytes());
 
-        let bytes = text.as_bytes();
-        let path = self.path(kind, bytes);
         match create(&path, bytes) {
             Ok(()) => Ok(path),
             Err(_) if path.is_file() && fs::read(&path)? == bytes => Ok(path),

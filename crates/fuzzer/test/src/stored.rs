@@ -10,10 +10,10 @@ use modelfuzz_engine::failure::KnownFailures;
 use modelfuzz_engine::regression::{self, Unrecorded, Verdict};
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::verdict::Scope;
+use modelfuzz_pipeline::Settings;
 use modelfuzz_report::{ReproFile, file_name, printable};
 
 use super::determinism::DETERMINISM_HELP;
-use super::progress::Activity;
 use super::{RunningTest, TestError, failure, reports};
 
 /// The starts of header lines that change what a schedule tests, or what it takes to pass.
@@ -29,12 +29,14 @@ const HEADER_LINES: [&str; 5] = [
 pub fn store(directory: &Path, file: &ReproFile) -> io::Result<PathBuf> {
     let text = file.text();
     let path = directory.join(format!("{:.16}.txt", file_name(text.as_bytes())));
-    fs::create_dir_all(directory)?;
 
-    match modelfuzz_report::create(&path, text.as_bytes()) {
+    let created = fs::create_dir_all(directory);
+    match created.and_then(|()| modelfuzz_report::create(&path, text.as_bytes())) {
         // The name is a hash of the contents, so another test has already stored this failure.
-        Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(path),
-        result => result.map(|()| path),
+        Err(error) if error.kind() != ErrorKind::AlreadyExists || !path.is_file() => Err(
+            io::Error::other(format!("{}: {error}", directory.display())),
+        ),
+        _ => Ok(path),
     }
 }
 
@@ -75,11 +77,11 @@ pub fn replay_all(
     };
     let mut outdated = Vec::new();
     for (index, path) in paths.into_iter().enumerate() {
-        test.progress.set(Activity::Replaying {
-            path: path.clone(),
-            number: index + 1,
-            total: replayed.count,
-        });
+        let (name, total) = (printable(&path.to_string_lossy()), replayed.count);
+        test.show(format!(
+            "replaying stored schedule {} of {total}, {name}",
+            index + 1
+        ));
 
         match replay(test, target, &path)? {
             Status::AsExpected => {}
@@ -115,7 +117,11 @@ fn replay(test: &RunningTest, target: &dyn Target, path: &Path) -> Result<Status
         None => (file.schedule.clone(), None, String::new()),
     };
 
-    let explanation = failure::explain(&mut runner, &schedule, &mut ())?;
+    let settings = Settings {
+        options,
+        ..Settings::defaults(target)
+    };
+    let explanation = settings.explain(&mut runner, &schedule)?;
     let profile = runner.execution().profile();
     if let Some(failure) = &explanation.failure
         && KnownFailures::of(profile)

@@ -5,19 +5,15 @@
 
 #![allow(clippy::unwrap_used, reason = "a failed test panics")]
 
-use std::convert::Infallible;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use hashicorp_raft_target::{IS_BUILT, simulation};
-use modelfuzz_core::schedule::text::TextFormat;
-use modelfuzz_core::schedule::{Choice, Rng, Schedule};
-use modelfuzz_core::system::Applied;
-use modelfuzz_engine::execution::{Execution, Observer};
-use modelfuzz_engine::minimize::{FailedRun, Runner, minimize};
+use modelfuzz_core::schedule::Rng;
+use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::scheduler::Random;
-use modelfuzz_testkit::{is_built, options};
+use modelfuzz_testkit::{is_built, minimized, options};
 
 /// A patch to the library, and the event that the spec rejects.
 struct Bug {
@@ -136,37 +132,6 @@ fn build(bug: &Bug, directory: &Path) -> PathBuf {
     program
 }
 
-/// The choices that had an effect.
-#[derive(Default)]
-struct Done(Vec<Choice>);
-
-impl Observer for Done {
-    fn choice(&mut self, _: usize, _: Choice, applied: &Applied) {
-        if let Applied::Done(choice) = applied {
-            self.0.push(*choice);
-        }
-    }
-}
-
-struct Runs(Execution);
-
-impl Runner for Runs {
-    type Error = Infallible;
-
-    fn run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, Infallible> {
-        let mut done = Done::default();
-        let failure = self.0.run(schedule, &mut done).err();
-        Ok(failure.map(|failure| FailedRun {
-            signature: failure.signature,
-            done: done.0,
-        }))
-    }
-
-    fn max_choices(&self) -> usize {
-        usize::MAX
-    }
-}
-
 #[test]
 #[ignore = "builds the node program five times"]
 fn injected_bugs_are_found() {
@@ -180,28 +145,21 @@ fn injected_bugs_are_found() {
         let program = format!("program={}", build(bug, directory).display());
         let ignored = "allow-bug=torn_vote,snapshot_conflict";
         let options = options(&simulation(), &[ignored, bug.option, &program]);
-        let mut runs =
-            Runs(Execution::new(&simulation(), &options).unwrap_or_else(|error| panic!("{error}")));
+        let mut execution = Execution::new(&simulation(), &options).unwrap();
         let schedule = |seed| Random::with_macros(10).schedule(&mut Rng::new(seed), 120);
 
         // The minimiser can stop at a local minimum, so try several executions.
         let mut smallest = usize::MAX;
         let mut failures = 0;
         for seed in 0..20_000 {
-            let Ok(run) = runs.run(&schedule(seed));
+            let run = execution.run(&schedule(seed), &mut ()).err();
             if !run.is_some_and(|run| run.signature.to_string().contains(bug.found)) {
                 continue;
             }
 
             failures += 1;
-            let Ok(minimised) =
-                minimize(&mut runs, &schedule(seed), &TextFormat::default(), 20_000);
-            let minimised = minimised.unwrap();
-            let choices = minimised.schedule.0.len();
-            println!(
-                "{}: execution {seed}, {choices} choices: {}",
-                bug.name, minimised.signature
-            );
+            let choices = minimized(&simulation(), &schedule(seed), &options).0.len();
+            println!("{}: execution {seed}, {choices} choices", bug.name);
 
             smallest = smallest.min(choices);
             if smallest <= MAX_CHOICES || failures == MAX_FAILURES {

@@ -19,6 +19,7 @@
 //! The schedulers, the minimiser, reports and both schedule formats are all driven by this table.
 
 use super::{Choice, ChoiceKind, NodeRef, Rng, Unsynced};
+use crate::node::NodeId;
 
 /// The operands of [`Choice::Fault`]. A fault has no effect unless it is valid for the target's
 /// [`FaultTable`].
@@ -150,6 +151,31 @@ impl PartialEq for FaultTable {
 impl Eq for FaultTable {}
 
 impl FaultTable {
+    /// Returns a choice in which two nodes have changed places.
+    pub fn swap_nodes(self, mut choice: Choice, [one, other]: [u8; 2]) -> Choice {
+        let swap = |node: u8| match node {
+            _ if node == one => other,
+            _ if node == other => one,
+            _ => node,
+        };
+
+        if let Some(node) = choice.node_mut() {
+            node.0 = swap(node.0);
+        }
+        if let Some(link) = choice.link_mut() {
+            (link.from.0, link.to.0) = (swap(link.from.0), swap(link.to.0));
+        }
+        if let Choice::Partition { side } = &mut choice {
+            *side = side.iter().map(|node| NodeId(swap(node.0))).collect();
+        }
+        if let Choice::Fault(fault) = &mut choice
+            && (self.row_of(*fault)).is_some_and(|row| row.number == Number::Receiver)
+        {
+            fault.number = swap(fault.number as u8).into();
+        }
+        choice
+    }
+
     /// Lists the rows with their indices.
     pub fn rows(self) -> impl Iterator<Item = (u8, &'static FaultKind)> + Clone {
         (0..=u8::MAX).zip(self.0)

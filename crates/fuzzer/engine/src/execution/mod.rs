@@ -156,6 +156,8 @@ pub struct Execution {
     pub(crate) short_phase: Option<ShortPhase>,
     /// Interrupts the stable phase when it returns true.
     pub(crate) must_stop: Option<Box<dyn Fn() -> bool>>,
+    /// The number of choices applied so far, where each message of a delivery counts.
+    pub(crate) steps: u64,
 }
 
 impl Execution {
@@ -234,6 +236,7 @@ impl Execution {
             recorded: None,
             short_phase: None,
             must_stop: None,
+            steps: 0,
         })
     }
 
@@ -528,6 +531,11 @@ impl Execution {
         applied: &Applied,
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
+        self.steps += match applied {
+            Applied::Done(Choice::Deliver { count, .. }) => u64::from(*count),
+            _ => 1,
+        };
+
         // A configuration has taken effect when the nodes started.
         match (index, choice) {
             (0, Choice::Configure(_)) => observer.choice(index, choice, &Applied::Done(choice)),

@@ -3,7 +3,6 @@
 //!
 //! The search's tails aim for new behaviour. These keep the scenario, and add no faults.
 
-use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::fault::{FaultTable, Number};
 use modelfuzz_core::schedule::{Choice, ChoiceKind, Rng};
 
@@ -107,31 +106,8 @@ fn redraw_count(steps: &mut [Step], faults: FaultTable, rng: &mut Rng) {
     }
 }
 
-fn swap_nodes(script: &mut Script, [one, other]: [u8; 2], faults: FaultTable) {
-    let swap = |node: u8| match node {
-        _ if node == one => other,
-        _ if node == other => one,
-        _ => node,
-    };
-
+fn swap_nodes(script: &mut Script, nodes: [u8; 2], faults: FaultTable) {
     for choice in script.0.iter_mut().filter_map(|step| step.choice.as_mut()) {
-        if let Some(node) = choice.node_mut() {
-            node.0 = swap(node.0);
-        }
-        if let Some(link) = choice.link_mut() {
-            link.from.0 = swap(link.from.0);
-            link.to.0 = swap(link.to.0);
-        }
-        if let Choice::Partition { side } = choice {
-            *side = side.iter().map(|node| NodeId(swap(node.0))).collect();
-        }
-        if let Choice::Fault(fault) = choice
-            && faults
-                .row_of(*fault)
-                .is_some_and(|row| row.number == Number::Receiver)
-        {
-            let receiver = u8::try_from(fault.number).expect("the fault fits its row");
-            fault.number = swap(receiver).into();
-        }
+        *choice = faults.swap_nodes(*choice, nodes);
     }
 }

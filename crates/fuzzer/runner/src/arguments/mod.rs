@@ -130,7 +130,7 @@ pub struct ReplayArgs {
 /// Limits for minimising one schedule.
 #[derive(Args, Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub struct MinimizeLimits {
-    /// Stop after this many executions
+    /// Stop after this many executions, instead of a fixed amount of work
     #[arg(long, value_name = "N")]
     pub runs: Option<u64>,
     /// Stop searching after this many seconds, and keep the shortest schedule so far

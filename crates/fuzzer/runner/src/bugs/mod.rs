@@ -1,8 +1,8 @@
-//! The pipeline from failures to bugs, which serves `run`, campaigns and `minimize DIR`.
+//! The way from failures to bugs, which serves `run`, campaigns and `minimize DIR`.
 //!
 //! Failures arrive in a `BugStore` as [`Sighting`]s. `Triage` minimises and normalises a selection of
 //! them in child processes, and the store groups the results into bugs. The commands differ only in
-//! their budget, and in where they keep the files.
+//! their policy, and in where they keep the files.
 
 mod known;
 mod needs;

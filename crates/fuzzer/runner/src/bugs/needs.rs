@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::schedule::text::TextFormat;
-use modelfuzz_engine::minimize::NormalForm;
+use modelfuzz_pipeline::minimize::NormalForm;
 use serde::{Deserialize, Serialize};
 
 /// The faults and operations in a schedule.

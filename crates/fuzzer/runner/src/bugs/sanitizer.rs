@@ -1,6 +1,14 @@
-//! Failures that only a build with a sanitizer detects. The CLI builds targets without one.
+//! Failures that only libFuzzer or a build with a sanitizer detects. The CLI builds targets without one.
 
 use modelfuzz_engine::failure::Signature;
+
+/// The signature of a job that has exceeded libFuzzer's memory limit.
+pub(crate) const OUT_OF_MEMORY: &str = "crash: the process ran out of memory";
+
+/// Returns whether a failure shows only in a job, where libFuzzer runs the schedule.
+pub(crate) fn needs_job(signature: &str) -> bool {
+    signature == OUT_OF_MEMORY || signature == Signature::memory_leak().to_string()
+}
 
 /// Finds a sanitizer's summary in a process's output, as in `AddressSanitizer: heap-use-after-free`.
 pub(crate) fn error_in(output: &str) -> Option<String> {

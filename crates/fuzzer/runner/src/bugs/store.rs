@@ -11,7 +11,7 @@ use modelfuzz_engine::failure::Failure;
 use modelfuzz_report::ReproFile;
 use serde::{Deserialize, Serialize};
 
-use super::{Cause, Needs};
+use super::{Cause, KnownBugs, Needs};
 use crate::CommandError;
 
 /// The number of schedules with one signature that may wait for the minimiser.
@@ -23,7 +23,8 @@ const MAX_UNCOMPARED: usize = 32;
 /// A schedule that fails.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Failing {
-    pub(crate) bytes: Vec<u8>,
+    /// The schedule in binary form.
+    pub bytes: Vec<u8>,
     /// The faults and operations before the failure.
     pub(crate) needs: Needs,
     /// Whether the failure ends the process that runs the schedule.
@@ -104,6 +105,15 @@ impl Sighting {
         }
     }
 
+    /// Returns the report, followed by notes on any known bug that resembles it.
+    pub fn text(&self, known: &KnownBugs) -> String {
+        let mut text = self.report.clone().unwrap_or_default();
+        for note in (self.failing.iter()).flat_map(|it| known.notes(&self.signature, &it.needs)) {
+            push_line!(text, "  {note}");
+        }
+        text
+    }
+
     /// Returns the signature as a schedule file would record it.
     pub(crate) fn stored_signature(&self) -> String {
         signature_in(&ReproFile::default().with_signature(&self.signature)).to_owned()
@@ -161,7 +171,9 @@ pub(crate) trait Storage {
     fn save(&mut self, failure: &mut StoredFailure, file: &ReproFile) -> Result<(), CommandError>;
 
     /// Writes the HTML report of a failure's current schedule.
-    fn save_page(&mut self, failure: &mut StoredFailure, html: &str) -> Result<(), CommandError>;
+    fn save_page(&mut self, _: &mut StoredFailure, _html: &str) -> Result<(), CommandError> {
+        unreachable!("the policy asks for no pages")
+    }
 
     /// Makes the store durable after each of the minimiser's results, if the command can resume.
     fn commit(&mut self, _: &BugStore) -> Result<(), CommandError> {

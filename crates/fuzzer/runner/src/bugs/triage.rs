@@ -1,39 +1,39 @@
 //! Minimises a store's failures in turns, within a budget.
 //!
-//! Each turn runs in a child process. The next one resumes from its result with twice the executions,
+//! Each turn runs in a child process. The next one resumes from its result with twice the work,
 //! so that it gets past the candidates already rejected. Every result is saved as it arrives.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use modelfuzz_core::Target;
-use modelfuzz_engine::minimize::default_limit;
+use modelfuzz_pipeline::{Spent, default_work};
 use modelfuzz_report::ReproFile;
 
 use super::Sighting;
 use super::store::signature_in;
-use super::{BugStore, Cause, Failing, KnownBugs, Storage};
+use super::{BugStore, Cause, Failing, KnownBugs, Storage, sanitizer};
 use crate::child::{Finished, Message, Task, TaskRunner, executions};
 use crate::error::sanitize;
 use crate::fuzz::shutdown;
 use crate::minimize::{Isolation, Turn};
 use crate::{Activity, CommandError, MinimizeLimits, Settings, warn};
 
-/// In a run, a first turn gets the usual number of executions divided by this.
+/// In a run, a first turn gets the usual work divided by this.
 const FIRST_TURNS_IN_LIMIT: u64 = 5;
 
-/// The number of search executions that earn the minimiser one execution.
-const SEARCH_EXECUTIONS: u64 = 4;
+/// The search's work that earns the minimiser one unit.
+const SEARCH_WORK: u64 = 8;
 
 /// How much a triage may do.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Budget {
+pub(crate) struct Policy {
     /// The limits for one schedule.
     pub limits: MinimizeLimits,
-    /// The number of executions of a run's search, which must keep most of the time. If it is `None`, each
+    /// The work of a run's search, which must keep most of the time. If it is `None`, each
     /// schedule gets its whole limit at once.
     ///
-    /// Executions rather than seconds set this pace, so that a seed reproduces a run and its files.
+    /// Work rather than time sets this pace, so that a seed reproduces a run and its files.
     pub searched: Option<u64>,
     pub deadline: Option<Instant>,
     /// Whether to use all cores, which makes the order of the results depend on timing.
@@ -43,7 +43,7 @@ pub(crate) struct Budget {
     pub writes_pages: bool,
 }
 
-impl Budget {
+impl Policy {
     #[expect(clippy::disallowed_methods, reason = "the user limits the time")]
     pub(crate) fn must_stop(&self) -> bool {
         self.deadline.is_some_and(|end| Instant::now() >= end) || shutdown::is_requested()
@@ -87,9 +87,11 @@ pub(crate) struct Triage<'a> {
     /// A schedule file without choices.
     pub template: ReproFile,
     pub known_bugs: KnownBugs,
-    pub budget: Budget,
-    /// The number of executions in all turns so far.
-    pub used: u64,
+    pub policy: Policy,
+    /// What all turns have used so far.
+    pub spent: Spent,
+    /// The libFuzzer flags for failures that only a job detects.
+    pub job_flags: Vec<String>,
     /// The schedules that get no further turn, because theirs has timed out or had an error.
     abandoned: BTreeSet<Vec<u8>>,
     /// The schedules for which a smaller one has killed or hung the minimiser.
@@ -100,15 +102,16 @@ impl<'a> Triage<'a> {
     pub(crate) fn new(
         target: &'a dyn Target,
         settings: &'a Settings,
-        budget: Budget,
+        policy: Policy,
     ) -> Triage<'a> {
         Triage {
             target,
             settings,
             template: settings.template(target),
             known_bugs: KnownBugs::of(target, &settings.options),
-            budget,
-            used: 0,
+            policy,
+            spent: Spent::default(),
+            job_flags: Vec::new(),
             abandoned: BTreeSet::new(),
             dangerous: BTreeSet::new(),
         }
@@ -135,17 +138,17 @@ impl<'a> Triage<'a> {
         store: &mut BugStore,
         storage: &mut dyn Storage,
     ) -> Result<(), CommandError> {
-        let budget = self.budget;
-        let must_stop = || budget.must_stop();
+        let policy = self.policy;
+        let must_stop = || policy.must_stop();
         let mut runner = TaskRunner::new(self.target, self.settings);
-        (runner.processes, runner.must_stop) = (budget.processes(), &must_stop);
+        (runner.processes, runner.must_stop) = (policy.processes(), &must_stop);
 
         loop {
             let mut candidates = self.candidates(store);
             if candidates.is_empty() || must_stop() {
                 return Ok(());
             }
-            if !budget.is_parallel {
+            if !policy.is_parallel {
                 candidates.truncate(1);
             }
 
@@ -194,7 +197,7 @@ impl<'a> Triage<'a> {
     }
 
     fn can_afford(&self, failing: &Failing, id: Option<u32>) -> bool {
-        let Some(searched) = self.budget.searched else {
+        let Some(searched) = self.policy.searched else {
             return true;
         };
 
@@ -205,53 +208,48 @@ impl<'a> Triage<'a> {
         } else {
             1
         };
-        let allowed = free_turns * self.executions(0) + searched / SEARCH_EXECUTIONS;
+        let allowed = free_turns * self.work(0) + searched / SEARCH_WORK;
 
         // A fatal failure needs a process for each execution, and a hang also needs a timeout.
-        !failing.is_fatal && self.used + self.executions(failing.turns) <= allowed
+        !failing.is_fatal && self.spent.work + self.work(failing.turns) <= allowed
     }
 
-    fn limit(&self) -> u64 {
-        let default = default_limit(self.target.description().runtime);
-        self.budget.limits.runs.unwrap_or(default)
-    }
-
-    /// Returns the number of executions for a schedule that has had some turns.
-    fn executions(&self, turns: u32) -> u64 {
-        match self.budget.searched {
-            Some(_) => self
-                .limit()
-                .min((self.limit() / FIRST_TURNS_IN_LIMIT) << turns),
-            None => self.limit(),
+    /// Returns the work for a schedule that has had some turns.
+    fn work(&self, turns: u32) -> u64 {
+        let limit = default_work(self.target.description().runtime);
+        match self.policy.searched {
+            Some(_) => limit.min((limit / FIRST_TURNS_IN_LIMIT) << turns),
+            None => limit,
         }
     }
 
-    fn isolation(&self, failing: &Failing) -> Isolation {
-        if failing.is_fatal {
-            Isolation::All
-        } else if self.dangerous.contains(&failing.bytes) {
-            Isolation::Candidates
+    fn isolation(&self, candidate: &Candidate) -> Isolation {
+        if sanitizer::needs_job(&candidate.signature) {
+            Isolation::Jobs(self.job_flags.clone())
+        } else if candidate.failing.is_fatal || self.dangerous.contains(&candidate.failing.bytes) {
+            Isolation::Children
         } else {
             Isolation::None
         }
     }
 
+    /// Returns the work for a turn, unless it is a schedule's last one.
+    fn short_turn(&self, turns: u32) -> Option<u64> {
+        Some(self.work(turns)).filter(|work| *work < self.work(turns + 1))
+    }
+
     fn task(&self, candidate: &Candidate) -> Task {
         let failing = &candidate.failing;
-        let runs = self.executions(failing.turns);
         Task::Minimize(Turn {
             schedule: failing.bytes.clone(),
             signature: candidate.signature.clone(),
             view: self.settings.options.view.clone(),
-            deadline: self.budget.unix_deadline(),
-            limits: MinimizeLimits {
-                runs: Some(runs),
-                ..self.budget.limits
-            },
-            is_last: runs == self.limit(),
-            isolation: self.isolation(failing),
-            normalizes: self.budget.normalizes,
-            writes_page: self.budget.writes_pages,
+            deadline: self.policy.unix_deadline(),
+            limits: self.policy.limits,
+            work: self.short_turn(failing.turns),
+            isolation: self.isolation(candidate),
+            normalizes: self.policy.normalizes,
+            writes_page: self.policy.writes_pages,
         })
     }
 
@@ -280,13 +278,13 @@ impl<'a> Triage<'a> {
                 return candidate.replace(minimized, store, storage);
             }
             // Ctrl-C also reaches the minimiser's children, and their death looks like another symptom.
-            _ if self.budget.must_stop() => {}
+            _ if self.policy.must_stop() => {}
             Some(other) => {
                 candidate.withdraw(store);
                 store.add_other_symptom(&other.file, failing.is_fatal, storage)?;
             }
             None if has_passed => candidate.withdraw(store),
-            None if error.is_none() && self.isolation(failing) == Isolation::None => {
+            None if error.is_none() && self.isolation(candidate) == Isolation::None => {
                 self.dangerous.insert(failing.bytes.clone());
             }
             None => {
@@ -300,7 +298,7 @@ impl<'a> Triage<'a> {
         Ok(())
     }
 
-    /// Collects a turn's results, and counts its executions. A stopped turn may lack the later parts.
+    /// Collects a turn's results, and counts its work. A stopped turn may lack the later parts.
     fn read(&mut self, failing: &Failing, messages: Vec<Message>) -> Option<Minimized> {
         let mut result: Option<Minimized> = None;
         let mut may_continue = false;
@@ -310,23 +308,25 @@ impl<'a> Triage<'a> {
                 Message::Minimized {
                     file,
                     report,
-                    executions,
+                    spent: [executions, work],
                     is_final,
                 } => {
-                    self.used += executions;
-                    may_continue = !is_final && executions >= self.executions(failing.turns);
+                    self.spent.executions += executions;
+                    self.spent.work += work;
+                    may_continue =
+                        !is_final && self.short_turn(failing.turns).is_some_and(|it| work >= it);
 
                     result = Some(Minimized {
                         file: self.parse(&file)?,
                         report,
-                        is_final: is_final && !self.budget.normalizes,
+                        is_final: is_final && !self.policy.normalizes,
                         cause: None,
                         page: None,
                     });
                 }
-                Message::Normalized(cause, executions) => {
+                Message::Normalized(cause, work) => {
                     let result = result.as_mut()?;
-                    self.used += executions;
+                    self.spent.work += work;
                     (result.cause, result.is_final) = (Some(cause), true);
                 }
                 Message::Page(html) => result.as_mut()?.page = Some(html),
@@ -422,25 +422,25 @@ mod tests {
     #[test]
     fn the_search_must_run_before_the_minimiser_goes_on() {
         let settings = Settings::defaults(&Toy);
-        let mut triage = Triage::new(&Toy, &settings, Budget::default());
-        triage.budget.limits.runs = Some(500);
+        let mut triage = Triage::new(&Toy, &settings, Policy::default());
+        let turn = default_work(Toy.description().runtime) / FIRST_TURNS_IN_LIMIT;
 
         let mut search_needed = |used, turns, id| {
-            triage.used = used;
+            triage.spent.work = used * turn;
             let failing = Failing {
                 turns,
                 ..failing("heal")
             };
             (0..1000).find(|&searched| {
-                triage.budget.searched = Some(searched);
+                triage.policy.searched = Some(searched * turn);
                 triage.can_afford(&failing, id)
             })
         };
 
-        // After one turn of 100 executions, only a new signature gets a turn at once.
-        assert_eq!(search_needed(100, 0, Some(1)), Some(0));
-        assert_eq!(search_needed(100, 0, None), Some(400));
-        assert_eq!(search_needed(100, 1, Some(1)), Some(800));
-        assert_eq!(search_needed(200, 0, Some(1)), Some(400));
+        // In units of a first turn. After one, only a new signature gets a turn at once.
+        assert_eq!(search_needed(1, 0, Some(1)), Some(0));
+        assert_eq!(search_needed(1, 0, None), Some(8));
+        assert_eq!(search_needed(1, 1, Some(1)), Some(16));
+        assert_eq!(search_needed(2, 0, Some(1)), Some(8));
     }
 }

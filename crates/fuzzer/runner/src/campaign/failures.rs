@@ -9,7 +9,7 @@ use super::Campaign;
 use super::directory::{DRAFTS, REPORT};
 use super::state::{History, State, failure_file, replay_page};
 use super::worker_directory::WorkerResults;
-use crate::bugs::triage::{Budget, Triage};
+use crate::bugs::triage::{Policy, Triage};
 use crate::bugs::{BugStore, Failing, Sighting, Storage, StoredFailure};
 use crate::child::executions::ChildRunner;
 use crate::child::{Finished, Message, Task, TaskRunner};
@@ -91,17 +91,17 @@ pub(super) fn triage(
 
     let activity = Activity::start("replaying the stored failures");
     files.replay_all(&mut store)?;
-    let budget = Budget {
+    let policy = Policy {
         deadline: Some(Instant::now() + limit),
         is_parallel: true,
         normalizes: true,
         writes_pages: true,
-        ..Budget::default()
+        ..Policy::default()
     };
-    files.recheck_all(&mut store, budget)?;
+    files.recheck_all(&mut store, policy)?;
     drop(activity);
 
-    Triage::new(campaign.target, &campaign.settings, budget).run(&mut store, &mut files)
+    Triage::new(campaign.target, &campaign.settings, policy).run(&mut store, &mut files)
 }
 
 /// The `failures` directory, and the state that describes it.
@@ -208,7 +208,7 @@ impl Files<'_> {
 
             // The binary form changes with the order of the operations.
             failure.failing.bytes = file.schedule.to_bytes();
-            failure.failing.is_fatal = outcome.died;
+            failure.failing.is_fatal = outcome.failure.as_ref().is_some_and(|it| it.is_fatal);
             failure.reproduces = false;
 
             if let Some(failed) = outcome.failure {
@@ -216,7 +216,7 @@ impl Files<'_> {
                 let now = now.with_signature(&failed.signature);
                 failure.reproduces = failure.is_in(&now);
                 history.fixed_in = None;
-                other_symptoms.push((now, outcome.died));
+                other_symptoms.push((now, failed.is_fatal));
             }
 
             // An unrelated change can make a schedule miss its bug, so only a recheck can tell.
@@ -231,7 +231,7 @@ impl Files<'_> {
     }
 
     /// Decides, as `replay` would, whether the failures that no longer reproduce are fixed.
-    fn recheck_all(&mut self, store: &mut BugStore, budget: Budget) -> Result<(), CommandError> {
+    fn recheck_all(&mut self, store: &mut BugStore, policy: Policy) -> Result<(), CommandError> {
         let campaign = self.campaign;
         let (mut tasks, mut subjects) = (Vec::new(), Vec::new());
 
@@ -254,7 +254,7 @@ impl Files<'_> {
 
         // This search cannot be resumed, so with a deadline it might never finish on a slow server.
         let mut runner = TaskRunner::new(campaign.target, &campaign.settings);
-        (runner.processes, runner.must_stop) = (budget.processes(), &shutdown::is_requested);
+        (runner.processes, runner.must_stop) = (policy.processes(), &shutdown::is_requested);
 
         runner.run_all(&tasks, |index, child| {
             if shutdown::is_requested() {

@@ -36,7 +36,7 @@ struct Campaign<'a> {
 
 /// Runs the command.
 pub(crate) fn run(target: &dyn Target, args: &CampaignArgs, console: &mut Console<'_>) -> Outcome {
-    let settings = Settings::from_args(target, &args.search)?;
+    let settings = args.search.settings(target)?;
     let profile = target.profile(&settings.options)?;
 
     if args.merge && !args.directory.exists() {

@@ -25,7 +25,7 @@ use self::survey::survey;
 use crate::coverage::Counts;
 use crate::random::RandomSchedules;
 use crate::{
-    Activity, CheckTargetArgs, CommandError, Console, ExecutionLog, Exit, Outcome, Runner, Settings,
+    Activity, CheckTargetArgs, CommandError, Console, ExecutionLog, Exit, Outcome, Runner,
 };
 
 /// What a check's problems mean, in ascending order of urgency.
@@ -114,7 +114,7 @@ pub(super) fn run(
     args: &CheckTargetArgs,
     console: &mut Console<'_>,
 ) -> Outcome {
-    let settings = Settings::from_args(target, &args.execution.to_search_args())?;
+    let settings = args.execution.to_search_args().settings(target)?;
 
     // The later checks can take minutes, so each result is printed when it is known.
     let mut worst = None;

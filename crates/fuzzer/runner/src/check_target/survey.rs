@@ -13,7 +13,7 @@ use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_report::counted;
 
 use super::{CheckResult, Severity};
-use crate::bugs::triage::{Budget, Triage};
+use crate::bugs::triage::{Policy, Triage};
 use crate::bugs::{Failing, Sighting};
 use crate::fuzz::artifacts::Artifacts;
 use crate::fuzz::flags::artifact_flag;
@@ -108,7 +108,7 @@ pub(super) fn survey(
             failure.signature.detail,
             counted(count as usize, "execution"),
             failure.reason,
-            settings.command(target, "replay", &path)
+            crate::command_for(&settings, target, "replay", &path)
         ));
     }
     Ok(Some(result))
@@ -201,13 +201,13 @@ fn describe_failures(
     groups: &[Group],
     artifacts: &mut Artifacts,
 ) -> Result<Vec<String>, CommandError> {
-    let mut budget = Budget {
+    let mut policy = Policy {
         writes_pages: true,
-        ..Budget::default()
+        ..Policy::default()
     };
-    budget.limits.runs = Some(MINIMIZE_RUNS);
+    policy.limits.runs = Some(MINIMIZE_RUNS);
 
-    let mut triage = Triage::new(target, settings, budget);
+    let mut triage = Triage::new(target, settings, policy);
     let format = &triage.template.text_format;
 
     let mut sightings = Vec::new();

@@ -10,7 +10,7 @@ use modelfuzz_core::schedule::{Choice, Schedule};
 use modelfuzz_core::system::{Applied, System};
 use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::failure::{CRASH, Signature};
-use modelfuzz_engine::minimize::{AppliedChoices, FailedRun};
+use modelfuzz_engine::rerun::{AppliedChoices, FailedRun};
 
 use super::{Finished, Message, Task, TaskRunner, send};
 use crate::bugs::sanitizer;
@@ -67,8 +67,6 @@ pub(crate) struct ChildRunner(TaskRunner<'static>);
 #[derive(Clone, Debug)]
 pub(crate) struct ChildOutcome {
     pub failure: Option<FailedRun>,
-    /// Whether the schedule killed or hung the child process.
-    pub died: bool,
     /// Whether the signal that killed the child usually comes from another process.
     pub was_killed: bool,
 }
@@ -158,7 +156,6 @@ fn outcome(messages: &[Message], schedule: &Schedule, child: &Finished) -> Child
             });
             return ChildOutcome {
                 failure,
-                died: false,
                 was_killed: false,
             };
         }
@@ -177,8 +174,10 @@ fn outcome(messages: &[Message], schedule: &Schedule, child: &Finished) -> Child
 
     let signal = child.status.and_then(|status| status.signal());
     ChildOutcome {
-        failure: Some(applied.failed_run(schedule, signature)),
-        died: true,
+        failure: Some(FailedRun {
+            is_fatal: true,
+            ..applied.failed_run(schedule, signature)
+        }),
         was_killed: signal.is_some_and(|signal| EXTERNAL_SIGNALS.contains(&signal)),
     }
 }
@@ -254,10 +253,11 @@ mod tests {
         let [passed, hung] = &outcomes(&child, &schedules)[..] else {
             panic!("two executions began");
         };
-        assert!(passed.failure.is_none() && hung.died);
+        assert!(passed.failure.is_none());
 
         let failure = hung.failure.as_ref().unwrap();
         assert_eq!(failure.signature.detail, "the execution timed out");
         assert_eq!(failure.done, [second, third]);
+        assert!(failure.is_fatal);
     }
 }

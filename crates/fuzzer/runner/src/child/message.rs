@@ -37,7 +37,7 @@ pub enum Message {
 
     /// A job's statistics so far.
     Progress(Sample),
-    /// A job has run this many executions. Unlike `Progress`, this does not depend on timing.
+    /// A job has done this much work. Unlike `Progress`, this does not depend on timing.
     Searched(u64),
     /// A job has found failures.
     Failures(Sighting),
@@ -65,12 +65,12 @@ pub enum Message {
         file: String,
         /// The text that explains its failure, unless that is fatal.
         report: Option<String>,
-        /// The number of executions that the search took.
-        executions: u64,
+        /// The executions and the work that the search took.
+        spent: [u64; 2],
         /// Whether the schedule needs no further turn.
         is_final: bool,
     },
-    /// The normal form of the minimised schedule, and the executions that it took.
+    /// The normal form of the minimised schedule, and the work that it took.
     Normalized(Cause, u64),
     /// The HTML report of the minimised schedule.
     Page(String),

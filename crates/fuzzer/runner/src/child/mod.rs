@@ -10,6 +10,7 @@ mod task;
 
 pub(crate) use message::Mailbox;
 pub use message::{Message, connect, has_parent, send, send_error};
+pub use supervisor::messages_of;
 pub(crate) use supervisor::{Event, Supervisor, own_command};
 pub use task::WATCHED;
 pub(crate) use task::{Finished, Task, TaskRunner, run_task};

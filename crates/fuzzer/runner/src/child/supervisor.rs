@@ -1,6 +1,7 @@
 //! Starts child processes, delivers their messages, and stops them.
 
 use std::collections::VecDeque;
+use std::ffi::OsString;
 use std::io;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Duration;
@@ -45,6 +46,28 @@ pub(crate) fn own_command() -> Result<Command, CommandError> {
     let mut command = Command::new(crate::this_program().map_err(failed)?);
     command.stdin(Stdio::null());
     Ok(command)
+}
+
+/// Runs this program with other arguments and without output, and returns its messages.
+///
+/// # Errors
+///
+/// Fails if the process cannot be started.
+pub fn messages_of(arguments: &[OsString]) -> Result<Vec<Message>, CommandError> {
+    let mut command = own_command()?;
+    command
+        .args(arguments)
+        .stdout(Stdio::null())
+        .stderr(Stdio::null());
+
+    let (mut supervisor, mut messages) = (Supervisor::default(), Vec::new());
+    supervisor.start(0, command, Mailbox::create(None)?)?;
+    while let Some(event) = supervisor.next_event()? {
+        if let Event::Message(_, message) = event {
+            messages.push(message);
+        }
+    }
+    Ok(messages)
 }
 
 impl Supervisor {

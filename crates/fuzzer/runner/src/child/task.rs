@@ -56,7 +56,7 @@ pub(crate) fn run_task(target: &dyn Target, args: &TaskArgs, console: &mut Conso
         )));
     }
 
-    let settings = Settings::from_args(target, &args.execution.to_search_args())?;
+    let settings = args.execution.to_search_args().settings(target)?;
     let task = serde_json::from_reader(io::stdin().lock()).expect("the parent has written a task");
     let decode = |schedules: Vec<Vec<u8>>| {
         Vec::from_iter(

@@ -89,7 +89,7 @@ struct Inputs {
 
 impl Inputs {
     fn new(target: &dyn Target, args: &CoverageArgs) -> Result<Inputs, CommandError> {
-        let settings = Settings::from_args(target, &args.search)?;
+        let settings = args.search.settings(target)?;
         let profile = target.profile(&settings.options)?;
 
         let has_counters = args.instrumentation.counters.is_some();

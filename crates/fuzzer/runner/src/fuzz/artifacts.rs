@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use crate::bugs::{Storage, StoredFailure};
 use crate::fuzz::flags::{flag_value, is_flag_on};
 use crate::fuzz::recorded_input::input_name;
+use crate::output::unused_path;
 use crate::schedule_files::{has_other_recording, text_path, write_schedule, write_text_beside};
 use crate::{CommandError, ReproFile, output, warn, writable};
 
@@ -79,7 +80,7 @@ impl Artifacts {
         let path = self.path(kind, input, recording);
 
         // cargo-fuzz only shows files that have changed, so rewrite the file even if it is
-        // identical. While libFuzzer minimises, the exact path can also be the previous input.
+        // identical.
         let is_input = self.files.iter().any(|file| file == Path::new(&path));
         if self.exact.is_some() || !is_input {
             std::fs::write(&path, input)
@@ -176,8 +177,8 @@ impl Storage for Artifacts {
             .strip_suffix(".txt")
             .and_then(|it| it.rsplit_once(".short"))
         {
-            Some((original, _)) => unused_path(&format!("{original}.short"), "txt"),
-            None => unused_path(&format!("{}.short", text_stem(previous)), "txt"),
+            Some((original, _)) => unused_path(&format!("{original}.short"), ".txt"),
+            None => unused_path(&format!("{}.short", text_stem(previous)), ".txt"),
         };
         output::write_text(Path::new(&path), &file.text())?;
         failure.file = Some(path);
@@ -186,7 +187,7 @@ impl Storage for Artifacts {
 
     fn save_page(&mut self, failure: &mut StoredFailure, html: &str) -> Result<(), CommandError> {
         let file = failure.file.as_ref().expect("the schedule was saved first");
-        let path = unused_path(file.strip_suffix(".txt").unwrap_or(file), "html");
+        let path = unused_path(file.strip_suffix(".txt").unwrap_or(file), ".html");
 
         output::write_text(Path::new(&path), html)?;
         failure.page = Some(path);
@@ -202,17 +203,6 @@ fn text_stem(input: &str) -> String {
         .to_string()
 }
 
-/// Returns the first of `STEM.EXTENSION`, `STEM-2.EXTENSION` and so on that does not exist.
-fn unused_path(stem: &str, extension: &str) -> String {
-    let mut path = format!("{stem}.{extension}");
-    let mut number = 1;
-    while Path::new(&path).symlink_metadata().is_ok() {
-        number += 1;
-        path = format!("{stem}-{number}.{extension}");
-    }
-    path
-}
-
 /// Makes a path relative if it is under the current directory. cargo-fuzz passes absolute paths.
 fn relative(path: &str) -> String {
     if let Ok(directory) = std::env::current_dir()
@@ -224,12 +214,11 @@ fn relative(path: &str) -> String {
 }
 
 /// Flags that, when non-zero, select a libFuzzer mode other than fuzzing.
-const OTHER_MODES: [&str; 8] = [
+const OTHER_MODES: [&str; 7] = [
     "merge",
     "set_cover_merge",
     "merge_inner",
     "minimize_crash",
-    "minimize_crash_internal_step",
     "cleanse_crash",
     "analyze_dict",
     "help",
@@ -313,13 +302,6 @@ impl Directories {
             &self.artifacts,
             "choose another directory for failing inputs with -artifact_prefix=DIRECTORY/",
         )
-    }
-
-    /// Prints a warning if a directory has become read-only or its disk is full.
-    pub fn warn(&self) {
-        if let Err(error) = self.check() {
-            warn(error);
-        }
     }
 }
 

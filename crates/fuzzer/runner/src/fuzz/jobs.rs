@@ -8,7 +8,7 @@
 //! new job takes over.
 
 use std::ffi::OsString;
-use std::fs::File;
+use std::fs::{self, File};
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
@@ -17,13 +17,13 @@ use std::time::Instant;
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
 
-use crate::bugs::Sighting;
+use crate::bugs::{Sighting, sanitizer};
 use crate::child::executions::ChildRunner;
 use crate::child::{Event, Mailbox, Message, Supervisor, own_command};
 use crate::fuzz::artifacts::Artifacts;
 use crate::fuzz::recorded_input::{self, input_name};
 use crate::fuzz::shutdown;
-use crate::{CommandError, Exit, Settings, warn, write_text_beside};
+use crate::{CommandError, Exit, Settings, files, warn, write_text_beside};
 
 /// How often a job may start, including its restarts.
 pub(crate) const MAX_STARTS: usize = 10;
@@ -59,6 +59,48 @@ pub(crate) fn job_file(directory: &Path, number: usize, extension: &str) -> Path
     directory.join(format!("{number}.{extension}"))
 }
 
+/// Runs one schedule in a job with these libFuzzer flags, and returns its failure. It leaves no files.
+pub(crate) fn run_once(
+    target: &dyn Target,
+    settings: &Settings,
+    flags: &[String],
+    schedule: &Schedule,
+) -> Result<Option<Sighting>, CommandError> {
+    let directory = tempfile::tempdir().map_err(files::no_temporary)?;
+    let input = directory.path().join("input");
+    fs::write(&input, schedule.to_bytes()).map_err(files::no_temporary)?;
+
+    let mut words = [&settings.to_args(target), flags].concat();
+    words.push(format!("-artifact_prefix={}/", directory.path().display()));
+    let arguments = Vec::from_iter(words.into_iter().map(OsString::from).chain([input.into()]));
+
+    let mut jobs = Jobs::start(Plan {
+        target,
+        settings,
+        artifacts: Artifacts::from_arguments(&arguments),
+        arguments,
+        count: 1,
+        seed: None,
+        seconds: None,
+        keeps_going: false,
+        directory: Some(directory.path().to_owned()),
+        writes_journals: false,
+    })?;
+
+    let mut result = Ok(None);
+    while let Some(event) = jobs.next_event()? {
+        if let JobEvent::Message(_, Message::Failures(sighting)) = event {
+            result = Ok(Some(Sighting {
+                file: None,
+                ..sighting
+            }));
+        } else if let JobEvent::Message(_, Message::Error(exit, text)) = event {
+            result = Err(CommandError::of_child(exit, text));
+        }
+    }
+    result
+}
+
 /// What the parent has to act on. Jobs are numbered from 1.
 pub(crate) enum JobEvent {
     Message(usize, Message),
@@ -75,6 +117,8 @@ pub(crate) struct Jobs<'a> {
     /// The names of the inputs that have killed a job.
     fatal_inputs: Vec<String>,
     is_stopping: bool,
+    /// The exit code of the job that has ended last.
+    pub last_code: Option<i32>,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -97,6 +141,7 @@ impl<'a> Jobs<'a> {
             start: Instant::now(),
             fatal_inputs: Vec::new(),
             is_stopping: false,
+            last_code: None,
         };
         for _ in 0..jobs.plan.count {
             jobs.start_job(0, jobs.plan.seconds)?;
@@ -113,6 +158,9 @@ impl<'a> Jobs<'a> {
 
         // The last occurrence of a flag wins.
         let mut command = own_command()?;
+        if self.plan.directory.is_some() || self.plan.keeps_going {
+            command.arg("-reload=0");
+        }
         command.args(&self.plan.arguments);
         command.args(seed.map(|seed| format!("-seed={seed}")));
         command.args(seconds.map(|seconds| format!("-max_total_time={seconds}")));
@@ -181,6 +229,7 @@ impl<'a> Jobs<'a> {
         mailbox: &Mailbox,
     ) -> Result<JobEvent, CommandError> {
         let job = self.started[number - 1];
+        self.last_code = status.code();
         let is_interrupted = status.code() == Some(shutdown::EXIT_CODE)
             || matches!(status.signal(), Some(libc::SIGINT | libc::SIGTERM));
 
@@ -214,7 +263,7 @@ impl<'a> Jobs<'a> {
     fn fatal_signature(&self, input: &[u8], status: ExitStatus) -> Option<String> {
         // Without libFuzzer's limit, this input could exhaust the machine's memory.
         if status.code() == Some(OUT_OF_MEMORY) {
-            return Some("crash: the process ran out of memory".to_owned());
+            return Some(sanitizer::OUT_OF_MEMORY.to_owned());
         }
 
         let Plan {

@@ -7,9 +7,8 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 
-use modelfuzz_core::schedule::Choice;
 use modelfuzz_engine::failure::{Failure, Signature};
-use modelfuzz_report::ReproFile;
+use modelfuzz_pipeline::{Found, Record};
 
 use crate::CommandError;
 use crate::bugs::{Failing, Needs, Sighting};
@@ -52,17 +51,13 @@ impl FailureSampler {
         self.seen.contains_key(signature)
     }
 
-    /// Saves and sends the first failure with a signature. `applied` has the choices that led to it.
+    /// Saves and sends the first failure with a signature.
     ///
     /// # Errors
     ///
     /// Returns an error if a file cannot be written.
-    pub fn add_first(
-        &mut self,
-        failure: &Failure,
-        file: &ReproFile,
-        applied: &[Choice],
-    ) -> Result<(), CommandError> {
+    pub fn add_first(&mut self, failure: &Failure, record: &Record) -> Result<(), CommandError> {
+        let Record { file, applied, .. } = record;
         let path = self.artifacts.add(file).inspect_err(|_| {
             // Even a full disk has room for an empty file, which keeps a campaign from passing.
             let _ = File::create_new(format!("{}crash-unrecorded", self.artifacts.prefix()));
@@ -91,11 +86,10 @@ impl FailureSampler {
     /// # Errors
     ///
     /// Returns an error if the disk is full.
-    pub fn add_further(
-        &mut self,
-        signature: &Signature,
-        failing: Failing,
-    ) -> Result<(), CommandError> {
+    pub fn add_further(&mut self, Found { failure, file }: &Found) -> Result<(), CommandError> {
+        let (signature, executed) = (&failure.signature, failure.choices_of(&file.schedule));
+        let failing = Failing::new(&file.schedule, executed, &file.text_format);
+
         let seen = self
             .seen
             .get_mut(signature)

@@ -3,16 +3,17 @@
 
 pub mod artifacts;
 pub mod flags;
-pub mod follow_up;
+mod follow_up;
 pub mod jobs;
 pub mod journal;
 pub mod keep_going;
 pub mod minimize_crash;
 pub mod options_file;
+pub mod overview;
 pub mod recorded_input;
 pub mod shutdown;
 pub mod signals;
-pub mod status;
+mod status;
 pub mod supervised;
 pub mod text_seeds;
 pub mod verdict;

@@ -13,7 +13,7 @@ use modelfuzz_core::schedule::codec::CHOICE_BYTES;
 
 use crate::options::add_recorded_options;
 use crate::schedule_files::options_of_cargo_fuzz;
-use crate::{CommandError, ExecutionArgs, SearchArgs, Settings};
+use crate::{CommandError, ExecutionArgs, SearchArgs};
 
 /// A text file whose options a run uses.
 #[derive(Debug)]
@@ -75,8 +75,8 @@ fn restore_checks(
     merged: &mut ExecutionArgs,
     length: usize,
 ) -> Result<Vec<&'static str>, CommandError> {
-    let wanted = Settings::from_args(target, command_line)?.options;
-    let actual = Settings::from_args(target, &merged.to_search_args())?.options;
+    let wanted = command_line.settings(target)?.options;
+    let actual = merged.to_search_args().settings(target)?.options;
     let mut overruled = Vec::new();
 
     if wanted.model && !actual.model {
@@ -157,7 +157,7 @@ mod tests {
         let mut search = parse_options(&Lenient, &words).unwrap();
         add_options_of_input(&Lenient, &[path(name)], &mut search).unwrap();
 
-        let settings = Settings::from_args(&Lenient, &search).unwrap();
+        let settings = search.settings(&Lenient).unwrap();
         settings.to_args(&Lenient).join(" ")
     }
 

@@ -59,7 +59,6 @@ impl Status {
     /// Prints the status if an update is due. `failures` counts each signature once.
     pub fn update(&mut self, statistics: Statistics, failures: usize) {
         if self.must_warn(statistics.counters) {
-            self.clear();
             print_message(COUNTERS_WARNING);
         }
 
@@ -72,17 +71,8 @@ impl Status {
         }
     }
 
-    /// Removes the status from the terminal, so that a message can follow.
-    pub fn clear(&mut self) {
-        if let Some(line) = &mut self.terminal {
-            line.clear();
-        }
-    }
-
     /// Prints the final statistics of a process.
     pub fn finish(&mut self, statistics: Statistics) {
-        self.clear();
-
         let selected = match (100 * statistics.selected).checked_div(statistics.planned) {
             Some(percent) if self.is_verbose => {
                 format!("; {percent} % of the schedules began with libFuzzer's selection")

@@ -1,7 +1,7 @@
-//! `run --jobs` and `run --keep-going`: the parent process, which shows the jobs' progress, minimises
-//! their failures and gives the verdict.
+//! The parent process of `run`, which shows the jobs' progress, minimises their failures and gives the
+//! verdict. It survives whatever the system does to a job.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, ErrorKind};
@@ -10,21 +10,18 @@ use std::process::{ExitCode, ExitStatus};
 use std::time::{Duration, Instant};
 
 use modelfuzz_core::Target;
-use modelfuzz_engine::search::Statistics;
 use modelfuzz_report::{counted, printable};
 use modelfuzz_tla::shorten;
 
 use super::artifacts::Artifacts;
 use super::flags::CommandLine;
 use super::jobs::{JobEvent, Jobs, Plan, job_file};
+use super::overview::Overview;
 use super::recorded_input::recover;
-use super::shutdown;
-use super::status::Status;
-use super::verdict::{self, Evidence};
-use crate::bugs::triage::{Budget, Triage};
+use super::{follow_up, shutdown};
+use crate::bugs::triage::{Policy, Triage};
 use crate::bugs::{BugStore, Sighting, sanitizer};
 use crate::child::Message;
-use crate::log::Sample;
 use crate::{CommandError, Exit, files, print_message, warn};
 
 /// The time by which minimising may exceed `--seconds`.
@@ -44,10 +41,7 @@ pub fn run(
     arguments: &[OsString],
 ) -> Result<ExitCode, CommandError> {
     shutdown::defer();
-    let seconds = line
-        .number("max_total_time")
-        .filter(|&seconds| seconds != 0);
-    let mut run = Run::new(target, line, seconds)?;
+    let mut run = Run::new(target, line)?;
     run.recover_inputs();
 
     let mut jobs = Jobs::start(Plan {
@@ -57,7 +51,7 @@ pub fn run(
         artifacts: line.artifacts.clone(),
         count: line.jobs.into(),
         seed: line.number("seed").filter(|&seed| seed != 0),
-        seconds,
+        seconds: line.seconds(),
         keeps_going: line.keep_going,
         directory: run.directory.clone(),
         writes_journals: false,
@@ -70,7 +64,7 @@ pub fn run(
             run.error.get_or_insert(error);
         }
     }
-    run.conclude()
+    run.conclude(jobs.last_code)
 }
 
 struct Run<'a> {
@@ -78,11 +72,12 @@ struct Run<'a> {
     line: &'a CommandLine,
     /// Where the jobs' output goes, if there are several.
     directory: Option<PathBuf>,
-    status: Status,
+    overview: Overview<'a>,
     store: BugStore,
     triage: Triage<'a>,
     artifacts: Artifacts,
-    jobs: BTreeMap<usize, JobState>,
+    /// The failure that has ended the only job.
+    only_failure: Option<Sighting>,
     /// The warnings and the signatures that have been printed.
     shown: BTreeSet<String>,
     /// How the first lost job has ended.
@@ -90,28 +85,17 @@ struct Run<'a> {
     error: Option<CommandError>,
 }
 
-/// The latest that a job has reported.
-#[derive(Default)]
-struct JobState {
-    progress: Sample,
-    searched: u64,
-    evidence: Option<Evidence>,
-    summary: String,
-}
-
 impl<'a> Run<'a> {
     #[expect(clippy::disallowed_methods, reason = "the user limits the time")]
-    fn new(
-        target: &'a dyn Target,
-        line: &'a CommandLine,
-        seconds: Option<u32>,
-    ) -> Result<Run<'a>, CommandError> {
-        let time = seconds.map(|seconds| Duration::from_secs(seconds.into()) + EXTRA_TIME);
-        let budget = Budget {
+    fn new(target: &'a dyn Target, line: &'a CommandLine) -> Result<Run<'a>, CommandError> {
+        let time = line
+            .seconds()
+            .map(|seconds| Duration::from_secs(seconds.into()) + EXTRA_TIME);
+        let policy = Policy {
             deadline: time.map(|time| Instant::now() + time),
             normalizes: true,
             writes_pages: line.follows_up,
-            ..Budget::default()
+            ..Policy::default()
         };
 
         Ok(Run {
@@ -120,11 +104,11 @@ impl<'a> Run<'a> {
             directory: (line.jobs > 1)
                 .then(|| create_directory(line))
                 .transpose()?,
-            status: Status::new(!line.is_quiet()),
+            overview: Overview::new(line),
             store: BugStore::default(),
-            triage: Triage::new(target, &line.settings, budget),
+            triage: Triage::new(target, &line.settings, policy),
             artifacts: line.artifacts.clone(),
-            jobs: BTreeMap::new(),
+            only_failure: None,
             shown: BTreeSet::new(),
             lost: None,
             error: None,
@@ -134,15 +118,11 @@ impl<'a> Run<'a> {
     fn accept(&mut self, event: JobEvent) -> Result<(), CommandError> {
         match event {
             JobEvent::Message(number, message) => self.receive(number, message)?,
-            JobEvent::Idle => self
-                .status
-                .update(self.statistics(), self.store.symptoms.len()),
+            JobEvent::Idle => self.overview.show_status(self.store.symptoms.len()),
             JobEvent::Lost(number, status) => {
                 self.lost.get_or_insert(status);
-                print_message(format_args!(
-                    "job {number} ended with {status}\n{}",
-                    self.output_line(number)
-                ));
+                let output = self.output_line(number);
+                print_message(format_args!("job {number} ended with {status}\n{output}"));
                 self.recover_inputs();
             }
         }
@@ -150,26 +130,26 @@ impl<'a> Run<'a> {
     }
 
     fn receive(&mut self, number: usize, message: Message) -> Result<(), CommandError> {
-        let job = self.jobs.entry(number).or_default();
         match message {
             Message::Error(exit, text) => return Err(CommandError::of_child(exit, text)),
             Message::Warning(text) => self.warn_once(&text),
+            Message::Failures(sighting) if self.is_alone() => self.only_failure = Some(sighting),
             Message::Failures(sighting) => self.add_failures(number, sighting)?,
-            Message::Evidence(evidence) => job.evidence = Some(*evidence),
-            Message::Summary(text) => job.summary += &text,
-            Message::Progress(sample) => {
-                if std::mem::replace(&mut job.progress, sample).executions == 0 {
+            Message::Searched(_) | Message::Done => {
+                if self.overview.work() == 0 {
                     self.warn_about_flags(number);
                 }
-            }
-            Message::Searched(executions) => {
-                job.searched = executions;
+                self.overview.receive(number, message);
                 self.minimize()?;
             }
-            Message::Done => self.minimize()?,
-            other => unreachable!("a job has sent {other:?}"),
+            other => self.overview.receive(number, other),
         }
         Ok(())
+    }
+
+    /// Returns whether the run is one job that stops at its first failure.
+    fn is_alone(&self) -> bool {
+        self.line.jobs == 1 && !self.line.keep_going
     }
 
     fn warn_once(&mut self, text: &str) {
@@ -224,7 +204,7 @@ impl<'a> Run<'a> {
     }
 
     fn command(&self, name: &str, path: &str) -> String {
-        self.line.settings.command(self.target, name, path)
+        crate::command_for(&self.line.settings, self.target, name, path)
     }
 
     /// Takes the turns that the search has earned. With one job, they follow from its messages alone, so
@@ -235,7 +215,7 @@ impl<'a> Run<'a> {
         }
 
         let before = Vec::from_iter(self.store.failures.iter().map(|it| it.file.clone()));
-        self.triage.budget.searched = Some(self.jobs.values().map(|job| job.searched).sum());
+        self.triage.policy.searched = Some(self.overview.work());
         self.triage.run(&mut self.store, &mut self.artifacts)?;
 
         for failure in self
@@ -255,44 +235,21 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
-    fn statistics(&self) -> Statistics {
-        let mut total = Statistics::default();
-        for sample in self.jobs.values().map(|job| job.progress) {
-            total.executions += sample.executions;
-            total.checked += sample.checked;
-            total.planned += sample.planned;
-            total.selected += sample.selected;
-
-            // Jobs have most of their features in common, so a sum would be far too high.
-            total.features = total.features.max(sample.features as usize);
-            total.counters = total.counters.max(sample.counters as usize);
-        }
-        total
-    }
-
     /// Prints the results of all jobs, and returns the exit code.
-    fn conclude(mut self) -> Result<ExitCode, CommandError> {
+    fn conclude(mut self, last_code: Option<i32>) -> Result<ExitCode, CommandError> {
         self.recover_inputs();
-        for (number, job) in self.jobs.iter().filter(|(_, job)| !job.summary.is_empty()) {
-            if self.jobs.len() > 1 {
-                print_message(format_args!("job {number}:\n"));
-            }
-            print_message(&job.summary);
+        if self.only_failure.is_none() {
+            self.overview.print_missing();
         }
+        self.overview.print_totals();
 
-        let evidence =
-            Evidence::combine(self.jobs.values_mut().filter_map(|job| job.evidence.take()));
-        if let Some(evidence) = &evidence
-            && self.line.directories.is_some()
-        {
-            print_message(verdict::missing_text(
-                &evidence.reached,
-                &evidence.ledger,
-                self.line.scope,
+        // libFuzzer has codes of its own for timeouts and memory limits.
+        if let Some(sighting) = self.only_failure {
+            follow_up::run(self.target, &self.line.settings, sighting);
+            let code = last_code.filter(|&code| code != 0);
+            return Ok(ExitCode::from(
+                code.unwrap_or(self.line.failure_code()) as u8
             ));
-        }
-        if self.statistics().executions > 0 {
-            self.status.finish(self.statistics());
         }
 
         let has_failed = !self.store.symptoms.is_empty();
@@ -306,11 +263,11 @@ impl<'a> Run<'a> {
         } else if has_failed {
             Ok(ExitCode::from(self.line.failure_code() as u8))
         } else {
-            Ok(self.exit_without_failure(evidence))
+            Ok(self.exit_without_failure())
         }
     }
 
-    fn exit_without_failure(&self, evidence: Option<Evidence>) -> ExitCode {
+    fn exit_without_failure(&self) -> ExitCode {
         if let Some(status) = self.lost.filter(|status| !status.success()) {
             return ExitCode::from(status.code().unwrap_or(Exit::Internal as i32) as u8);
         }
@@ -318,13 +275,8 @@ impl<'a> Run<'a> {
             return Exit::Interrupted.into();
         }
 
-        let reason = match evidence {
-            Some(evidence) if self.lost.is_none() => self.line.scope.and_then(|scope| {
-                evidence
-                    .ledger
-                    .unknown(scope)
-                    .or_else(|| self.line.unverifiable_failure())
-            }),
+        let reason = match self.overview.evidence() {
+            Some(_) if self.lost.is_none() => self.overview.unknown(),
             _ => Some("unknown: a job did not report what it had checked\n".to_owned()),
         };
 

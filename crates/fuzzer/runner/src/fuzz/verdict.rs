@@ -8,9 +8,9 @@ use std::path::Path;
 
 use modelfuzz_core::Profile;
 use modelfuzz_core::obligation::{Need, Obligation};
-use modelfuzz_engine::execution::Execution;
-use modelfuzz_engine::totals::{Reached, Totals};
+use modelfuzz_engine::totals::Reached;
 use modelfuzz_engine::verdict::{Ledger, Scope, Tally};
+use modelfuzz_pipeline::Session;
 use modelfuzz_report::{ReproFile, file_name};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -153,8 +153,9 @@ fn hash_file(path: &Path) -> Option<String> {
 }
 
 impl Evidence {
-    /// Collects a job's evidence. `file` describes the run.
-    pub fn new(file: &ReproFile, totals: &Totals, execution: &mut Execution) -> Evidence {
+    /// Collects a job's evidence.
+    pub fn new(session: &mut Session<'_>) -> Evidence {
+        let (totals, execution) = (session.search.totals(), session.runner.execution_mut());
         let mut later_files = BTreeMap::new();
         let processes = execution.system_mut().processes();
         for path in processes.iter().flat_map(|it| it.files_read_later()) {
@@ -172,7 +173,7 @@ impl Evidence {
         }
 
         Evidence {
-            setup: hash_setup(file, execution.profile()),
+            setup: hash_setup(&session.template, execution.profile()),
             reached: totals.reached().clone(),
             later_files,
             operations,

@@ -7,7 +7,7 @@ use modelfuzz_core::Target;
 use modelfuzz_engine::failure::{KnownFailures, Signature};
 use modelfuzz_report::{ReproFile, counted};
 
-use crate::bugs::triage::{Budget, Triage};
+use crate::bugs::triage::{Policy, Triage};
 use crate::bugs::{Failing, Sighting, Storage, StoredFailure};
 use crate::child::executions::ChildRunner;
 use crate::fuzz::shutdown;
@@ -19,7 +19,7 @@ use crate::{
 };
 
 pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Console<'_>) -> Outcome {
-    let settings = Settings::from_args(target, &args.execution.to_search_args())?;
+    let settings = args.execution.to_search_args().settings(target)?;
     let out = args.out.as_deref().map(output::prepare_directory);
     let mut command = Command {
         target,
@@ -119,7 +119,7 @@ impl Command<'_> {
                     self.exits.push(exit);
                     continue;
                 }
-                outcome.failure = runner.failed_run(&input.schedule)?;
+                outcome.failure = runner.failed_run(&input.schedule, true)?;
             }
 
             let Some(failure) = outcome.failure else {
@@ -131,7 +131,7 @@ impl Command<'_> {
             }
 
             let mut failing = Failing::new(&input.schedule, &failure.done, &input.text_format);
-            failing.is_fatal = outcome.died;
+            failing.is_fatal = failure.is_fatal;
             sightings.push(Sighting {
                 file: Some(input.path),
                 ..Sighting::new(failure.signature.to_string(), failing)
@@ -147,12 +147,12 @@ impl Command<'_> {
         sightings: Vec<Sighting>,
         console: &mut Console<'_>,
     ) -> Result<(), CommandError> {
-        let budget = Budget {
+        let policy = Policy {
             limits: self.args.limits,
             normalizes: true,
-            ..Budget::default()
+            ..Policy::default()
         };
-        let mut triage = Triage::new(self.target, settings, budget);
+        let mut triage = Triage::new(self.target, settings, policy);
 
         if !sightings.is_empty() {
             shutdown::defer_once();
@@ -251,9 +251,5 @@ impl Storage for OutDirectory {
             failure.file = Some(write_failure(directory, file)?.display().to_string());
         }
         Ok(())
-    }
-
-    fn save_page(&mut self, _: &mut StoredFailure, _: &str) -> Result<(), CommandError> {
-        unreachable!("the budget has no pages")
     }
 }

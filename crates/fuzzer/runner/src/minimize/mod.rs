@@ -1,11 +1,10 @@
 //! `minimize`: shrinks a failing schedule. Given a directory, it groups the failures by bug.
 
 mod directory;
-mod minimizer;
-mod search;
 mod turn;
 
 use std::path::Path;
+use std::time::Instant;
 
 use modelfuzz_core::{Runtime, Target};
 use modelfuzz_report::counted;
@@ -13,18 +12,17 @@ use modelfuzz_report::counted;
 use crate::child::executions::ChildRunner;
 use crate::input::Input;
 use crate::schedule_files::{
-    check_schedule_path, has_text_name, write_repro_file, write_schedule, write_text_beside,
+    has_text_name, text_path, write_repro_file, write_schedule, write_text_beside,
 };
 use crate::stored_failure::DOES_NOT_FAIL;
 use crate::{
-    Activity, CommandError, Console, Exit, MinimizeArgs, Outcome, is_descriptor, stored_failure,
+    Activity, CommandError, Console, Exit, MinimizeArgs, Outcome, is_descriptor, output,
+    stored_failure,
 };
-pub(crate) use minimizer::Isolation;
-use minimizer::{Minimizer, Reproduction};
-pub(crate) use turn::Turn;
+pub(crate) use turn::{Isolation, Turn};
 
-const INCOMPLETE_NOTE: &str = "note: stopped by a signal or at the --runs or --seconds limit; \
-                               minimise the result again to continue";
+const INCOMPLETE_NOTE: &str = "note: stopped by a signal or at a limit; to continue, minimise the \
+                               result, or raise --runs or --seconds";
 
 /// Runs the command.
 pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Console<'_>) -> Outcome {
@@ -35,121 +33,109 @@ pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Consol
     }
 }
 
+#[expect(clippy::disallowed_methods, reason = "the result shows the time")]
 fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console<'_>) -> Outcome {
     let mut input = Input::read(target, &args.path, &args.execution, console)?;
-    let path = &args.path;
-    let out = output_path(args)?;
-    check_schedule_path(out.as_ref())?;
+    let (path, out) = (&args.path, output_path(args)?);
 
     let activity = Activity::start("reproducing the failure");
+    let is_fatal = is_fatal(target, &input, args)?;
+    let runner = &mut input.runner(target, console)?;
 
-    let isolation = probe(target, &input, args)?;
-    if isolation == Isolation::All {
+    let mut failed = None;
+    if is_fatal {
         writeln!(
             console.err,
             "note: {path} crashes or hangs, so each execution runs in a child process"
         )?;
-    }
-
-    let mut runner = input.runner(target, console)?;
-    let mut failed = None;
-    if isolation != Isolation::All {
-        failed = runner.failed_run(&input.schedule)?;
+    } else {
+        failed = runner.failed_run(&input.schedule, true)?;
         if failed.is_none() {
-            match stored_failure::revisit(&mut input, &mut runner, console)? {
+            match stored_failure::revisit(&mut input, runner, console)? {
                 Exit::Success | Exit::Failure => {}
                 exit => return Ok(exit),
             }
         }
     }
-
-    let mut minimizer = Minimizer {
-        settings: &input.settings,
-        limits: args.limits,
-        runner,
-        isolation,
-        writes_page: false,
-    };
     drop(activity);
 
-    let signature = failed.map(|failed| failed.signature);
-    let result = minimizer.minimize(&input.schedule, signature.as_ref())?;
-    let Some(Reproduction {
-        minimized,
-        time,
-        file,
-        ..
-    }) = result
-    else {
-        return Err(CommandError::usage(format!("{path} {DOES_NOT_FAIL}")));
+    let isolation = if is_fatal || args.in_child {
+        Isolation::Children
+    } else {
+        Isolation::None
     };
+    let (start, signature) = (Instant::now(), failed.map(|failed| failed.signature));
+    let result = turn::with_minimizer(runner, &input.settings, args.limits, &isolation, |it| {
+        it.minimize(&input.schedule, signature.as_ref())
+    })?;
+    let minimized = result.ok_or_else(|| CommandError::usage(format!("{path} {DOES_NOT_FAIL}")))?;
+    let file = &minimized.record.file;
 
     // Print the result first, so that it is not lost if the file cannot be written.
-    if !minimized.schedule.0.is_empty() {
-        let text = input.text_format.show_schedule(&minimized.schedule);
+    if !file.schedule.0.is_empty() {
+        let text = input.text_format.show_schedule(&file.schedule);
         writeln!(console.out, "{text}\n")?;
     }
     writeln!(console.out, "failure: {}", minimized.signature)?;
     write!(
         console.err,
         "{}",
-        input.notes(Some(&minimized.signature), &minimized.schedule)
+        input.notes(Some(&minimized.signature), &file.schedule)
     )?;
-    if !minimized.complete {
+    if !minimized.is_complete {
         writeln!(console.err, "{INCOMPLETE_NOTE}")?;
     }
 
     if has_text_name(&out) {
-        write_repro_file(out.as_ref(), &file)?;
+        write_repro_file(out.as_ref(), file)?;
     } else {
-        write_schedule(out.as_ref(), &minimized.schedule)?;
-        write_text_beside(out.as_ref(), &file)?;
+        write_schedule(out.as_ref(), &file.schedule)?;
+        write_text_beside(out.as_ref(), file)?;
     }
 
     writeln!(
         console.out,
         "minimised from {} to {} in {}, {} ms\nreplay: {}",
         input.schedule.0.len(),
-        counted(minimized.schedule.0.len(), "choice"),
-        counted(minimized.executions as usize, "execution"),
-        time.as_millis(),
-        input.settings.command(target, "replay", &out)
+        counted(file.schedule.0.len(), "choice"),
+        counted(minimized.spent.executions as usize, "execution"),
+        start.elapsed().as_millis(),
+        crate::command_for(&input.settings, target, "replay", &out)
     )?;
     Ok(Exit::Success)
 }
 
 /// Runs the schedule in a child process, to see whether this one would survive it.
-fn probe(
-    target: &dyn Target,
-    input: &Input,
-    args: &MinimizeArgs,
-) -> Result<Isolation, CommandError> {
+fn is_fatal(target: &dyn Target, input: &Input, args: &MinimizeArgs) -> Result<bool, CommandError> {
     // A server cannot harm this process, and a unit test has no program to start.
-    if target.description().runtime != Runtime::Processes && !cfg!(test) {
-        let child = ChildRunner::new(target, &input.settings, args.limits.timeout);
-        let outcome = child.run(&input.schedule);
-        if outcome.map_err(|error| input.with_options(error))?.died {
-            return Ok(Isolation::All);
-        }
+    if target.description().runtime == Runtime::Processes || cfg!(test) {
+        return Ok(false);
     }
 
-    Ok(if args.in_child {
-        Isolation::Candidates
-    } else {
-        Isolation::None
-    })
+    let outcome =
+        ChildRunner::new(target, &input.settings, args.limits.timeout).run(&input.schedule);
+    let failure = outcome.map_err(|error| input.with_options(error))?.failure;
+    Ok(failure.is_some_and(|failure| failure.is_fatal))
 }
 
+/// Returns a path at which the result and its text file can be created.
 fn output_path(args: &MinimizeArgs) -> Result<String, CommandError> {
     let input = &args.path;
-    match &args.out {
-        Some(out) => Ok(out.clone()),
-        None if is_descriptor(input) => Err(CommandError::usage(format!(
-            "{input} is not a regular file; specify an output file with --out"
-        ))),
-        None => match input.strip_suffix(".txt") {
-            Some(stem) => Ok(format!("{stem}.min.txt")),
-            None => Ok(format!("{input}.min")),
-        },
+    let out = match (&args.out, input.strip_suffix(".txt")) {
+        (Some(out), _) => out.clone(),
+        _ if is_descriptor(input) => {
+            return Err(CommandError::usage(format!(
+                "{input} is not a regular file; specify an output file with --out"
+            )));
+        }
+        (None, Some(stem)) => output::unused_path(&format!("{stem}.min"), ".txt"),
+        (None, None) => output::unused_path(&format!("{input}.min"), ""),
+    };
+
+    output::check_new(out.as_ref())?;
+    let text = text_path(out.as_ref());
+    if !has_text_name(&out) && text.symlink_metadata().is_ok() {
+        output::check_new(&text)?;
     }
+    Ok(out)
 }

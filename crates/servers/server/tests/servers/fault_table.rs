@@ -16,7 +16,6 @@ use modelfuzz_core::{
 };
 use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::features::CoverageSource;
-use modelfuzz_engine::minimize::{AppliedChoices, FailedRun, Runner, minimize};
 use modelfuzz_engine::scheduler::{DefaultPolicy, Factory, Kinds, Scheduler};
 use modelfuzz_engine::search::Search;
 
@@ -420,32 +419,11 @@ fn no_node_crashes_again_while_the_cluster_heals() {
     assert_eq!(execution.run(&schedule, &mut ()), Ok(()));
 }
 
-pub(crate) struct ServersRunner(pub Execution);
-
-impl Runner for ServersRunner {
-    type Error = String;
-
-    fn run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, String> {
-        let mut applied = AppliedChoices::default();
-        let failure = self.0.run(schedule, &mut applied).err();
-        Ok(failure.map(|failure| applied.failed_run(schedule, failure.signature)))
-    }
-
-    fn max_choices(&self) -> usize {
-        usize::MAX
-    }
-}
-
 fn minimized(bug: Bug, schedule: &str) -> String {
-    let mut runner = ServersRunner(execution(&servers(bug, &[])));
-    let format = TextFormat::from(table());
+    let (target, format) = (servers(bug, &[]), TextFormat::from(table()));
     let schedule = format.parse(&schedule.replace("; ", "\n")).unwrap();
-    let minimized = minimize(&mut runner, &schedule, &table().into(), 1000)
-        .unwrap()
-        .unwrap();
-    format
-        .show_schedule(&minimized.schedule)
-        .replace('\n', "; ")
+    let minimized = modelfuzz_testkit::minimized(&target, &schedule, &target.defaults());
+    format.show_schedule(&minimized).replace('\n', "; ")
 }
 
 #[test]

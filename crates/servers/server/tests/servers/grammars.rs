@@ -4,7 +4,6 @@ use modelfuzz_core::Target;
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::schedule::{Choice, Rng};
 use modelfuzz_engine::execution::Execution;
-use modelfuzz_engine::minimize::minimize;
 use modelfuzz_engine::scheduler::{Effect, Factory};
 use modelfuzz_server::Server;
 
@@ -44,10 +43,7 @@ fn the_minimiser_shrinks_requests() {
 
     let format = TextFormat::of(&Server, &setup.options).unwrap();
     let schedule = format.parse("call n1 stop `at 7001 at 7001 at 7001 stop 99`");
-    let mut runner = ServersRunner(Execution::new(&Server, &setup.options).unwrap());
-
-    let minimized = minimize(&mut runner, &schedule.unwrap(), &format, 100).unwrap();
-    let choices = minimized.unwrap().schedule.0;
+    let choices = modelfuzz_testkit::minimized(&Server, &schedule.unwrap(), &setup.options).0;
     assert_eq!(
         format.show(choices[0]).to_string(),
         "call 1 n1 stop `at 7001 stop 99`"

@@ -2,7 +2,7 @@
 
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::execution::ShortPhase;
-use modelfuzz_engine::minimize::Checkpoints;
+use modelfuzz_engine::rerun::Checkpoints;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_server::Server;
 
@@ -62,7 +62,11 @@ fn a_candidate_runs_from_a_checkpoint_as_it_does_from_the_start() {
         candidate.0.remove(index);
 
         let failed = checkpoints.run(&mut runner, &candidate, true).unwrap();
-        assert_eq!(failed, plain.failed_run(&candidate).unwrap(), "{index}");
+        assert_eq!(
+            failed,
+            plain.failed_run(&candidate, true).unwrap(),
+            "{index}"
+        );
         failures += usize::from(failed.is_some());
 
         let digests = [&mut plain, &mut runner].map(|it| it.execution_mut().system_mut().digest());

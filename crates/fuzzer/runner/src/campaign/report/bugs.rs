@@ -176,7 +176,7 @@ impl Campaign<'_> {
             reproduces: stored.reproduces,
             report: stored.report.clone(),
             schedule: stored.applied.clone().unwrap_or(choices),
-            replay: settings.command(self.target, "replay", &file),
+            replay: crate::command_for(&settings, self.target, "replay", &file),
             file,
             replay_page: self
                 .directory

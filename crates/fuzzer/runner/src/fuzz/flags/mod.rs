@@ -13,7 +13,6 @@ use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::verdict::Scope;
 use modelfuzz_report::{quoted, split_options};
 
-use crate::child::has_parent;
 use crate::error::sanitize;
 use crate::fuzz::artifacts::{Artifacts, Directories, missing_path};
 use crate::fuzz::options_file::{OptionsFile, add_options_of_input};
@@ -23,7 +22,7 @@ use crate::schedule_files::{has_failed_before, has_text_name, parse_text, read_b
 use crate::{CommandError, FuzzArgs, SearchArgs, Settings, cargo_fuzz, files, help, parse_options};
 
 /// The environment variable that passes options to child processes. libFuzzer forwards only its own
-/// flags when it spawns them for `-jobs`, `-fork`, `-merge` and `-minimize_crash`. Command-line
+/// flags when it spawns them for `-jobs`, `-fork` and `-merge`. Command-line
 /// options take precedence.
 pub const OPTIONS_VARIABLE: &str = "MODELFUZZ_OPTIONS";
 
@@ -118,7 +117,7 @@ impl CommandLine {
 
         let mut search = args.search.or(parse_inherited(target, inherited)?);
         let options_file = add_options_of_input(target, &args.corpus, &mut search)?;
-        let settings = Settings::from_args(target, &search)?;
+        let settings = search.settings(target)?;
         check_view(&search, &settings)?;
 
         let mut corpora = args.corpus;
@@ -129,8 +128,8 @@ impl CommandLine {
             flags.splice(..0, project_dictionary(root, target.name()));
         }
         // libFuzzer reloads recent files after a second and counts them as runs, which would make
-        // the stopping point depend on timing. Jobs would repeat each other's executions.
-        if is_flag_on(&flags, "seed") && is_flag_on(&flags, "runs") || has_parent() {
+        // the stopping point depend on timing.
+        if is_flag_on(&flags, "seed") && is_flag_on(&flags, "runs") {
             flags.insert(0, "-reload=0".into());
         }
         flags.extend(corpora.into_iter().map(OsString::from));
@@ -196,6 +195,24 @@ impl CommandLine {
         ))
     }
 
+    /// Returns the time limit, if there is one.
+    pub fn seconds(&self) -> Option<u32> {
+        self.number("max_total_time")
+            .filter(|&seconds| seconds != 0)
+    }
+
+    /// Returns whether the command line is for `cargo fuzz tmin`.
+    pub fn minimizes(&self) -> bool {
+        is_flag_on(&self.arguments, "minimize_crash")
+    }
+
+    /// Prints a warning if an output directory has become read-only or its disk is full.
+    pub fn warn_about_directories(&self) {
+        if let Some(Err(error)) = self.directories.as_ref().map(Directories::check) {
+            crate::warn(error);
+        }
+    }
+
     /// Returns the exit code after a failure.
     pub fn failure_code(&self) -> i32 {
         self.number("error_exitcode").unwrap_or(77)
@@ -214,7 +231,7 @@ impl CommandLine {
 ///
 /// Returns an error if an option is invalid.
 pub fn inherited_settings(target: &dyn Target, inherited: &str) -> Result<Settings, CommandError> {
-    Settings::from_args(target, &parse_inherited(target, inherited)?)
+    parse_inherited(target, inherited)?.settings(target)
 }
 
 fn parse_inherited(target: &dyn Target, inherited: &str) -> Result<SearchArgs, CommandError> {
@@ -371,14 +388,7 @@ fn scope(flags: &[OsString], is_search: bool, has_project: bool) -> Option<Scope
 
 /// Returns the flag that makes libFuzzer spawn child processes, if any.
 fn child_mode(arguments: &[OsString]) -> Option<&'static str> {
-    let modes = [
-        "merge",
-        "set_cover_merge",
-        "fork",
-        "jobs",
-        "minimize_crash",
-        "cleanse_crash",
-    ];
+    let modes = ["merge", "set_cover_merge", "fork", "jobs", "cleanse_crash"];
     modes.into_iter().find(|mode| is_flag_on(arguments, mode))
 }
 
@@ -468,8 +478,7 @@ pub(crate) fn project_dictionary(root: &Path, target: &str) -> Option<OsString> 
 ///   execution that stored spec states. modelfuzz checks batches of executions instead.
 /// - `-report_slow_units`: a normal server execution can exceed libFuzzer's ten seconds, and its
 ///   input must not be saved among the failures.
-/// - `-max_len`: the size of a schedule. libFuzzer sets a length of its own when it minimises, and
-///   accepts no other.
+/// - `-max_len`: the size of a schedule.
 fn default_flags(target: &dyn Target, settings: &Settings, rest: &[OsString]) -> Vec<OsString> {
     let mut flags = vec![
         "-len_control=0".into(),
@@ -490,10 +499,9 @@ fn default_flags(target: &dyn Target, settings: &Settings, rest: &[OsString]) ->
     if target.description().runtime.detects_hangs() {
         flags.push(format!("-report_slow_units={LONG_TIMEOUT_SECONDS}").into());
     }
-    if !is_flag_on(rest, "minimize_crash") && !is_flag_on(rest, "minimize_crash_internal_step") {
-        let bytes = settings.options.max_choices.saturating_mul(CHOICE_BYTES);
-        flags.push(format!("-max_len={bytes}").into());
-    }
+
+    let bytes = settings.options.max_choices.saturating_mul(CHOICE_BYTES);
+    flags.push(format!("-max_len={bytes}").into());
     flags
 }
 

@@ -131,7 +131,7 @@ pub(super) fn plain_crashes(node: NodeRef) -> [Choice; 2] {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::minimize::size;
+    use crate::minimize::shrinker::size;
     use modelfuzz_core::schedule::Schedule;
     use modelfuzz_core::schedule::fault::FaultKind;
     use modelfuzz_core::schedule::text::TextFormat;
@@ -201,11 +201,10 @@ mod tests {
 
     #[test]
     fn the_minimiser_accepts_each_simpler_choice_as_smaller() {
-        let operations = &Operations::default();
+        let format = &TextFormat::from(FAULTS);
         let check = |choice: Choice| {
-            for simpler in simpler(choice, FAULTS, operations) {
-                let is_smaller =
-                    size(&[simpler], FAULTS, operations) < size(&[choice], FAULTS, operations);
+            for simpler in simpler(choice, FAULTS, &format.operations) {
+                let is_smaller = size(&[simpler], format) < size(&[choice], format);
                 assert!(is_smaller, "{simpler} for {choice}");
             }
         };

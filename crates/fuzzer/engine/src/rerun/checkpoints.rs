@@ -22,8 +22,7 @@ pub struct Checkpoints {
 }
 
 impl Checkpoints {
-    /// Runs a schedule like [`Runner::failed_run`], or like [`Runner::failed_choices`] if it is to have no
-    /// stable phase.
+    /// Runs a schedule like [`Runner::failed_run`].
     ///
     /// # Errors
     ///

@@ -14,10 +14,13 @@ use std::collections::BTreeSet;
 use modelfuzz_core::operation::Operations;
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::schedule::{Call, Choice, Schedule};
+use modelfuzz_engine::failure::Signature;
 use modelfuzz_tla::cold_sort;
 
-use super::Runner;
-use crate::failure::Signature;
+use super::candidates::Stop;
+
+/// Runs a schedule, and returns the signature of its failure.
+type Run<'a> = &'a mut dyn FnMut(&Schedule) -> Result<Option<Signature>, Stop>;
 
 /// The maximum number of substitutes that are tried for one operation.
 const MAX_SUBSTITUTES: usize = 16;
@@ -35,18 +38,14 @@ pub struct NormalForm {
 }
 
 /// Normalises a minimised schedule that fails with `signature`.
-///
-/// # Errors
-///
-/// Fails if the runner fails.
-pub fn normalize<R: Runner>(
-    runner: &mut R,
+pub(super) fn normalize(
+    run: Run<'_>,
     schedule: &Schedule,
     signature: &Signature,
     format: &TextFormat,
-) -> Result<NormalForm, R::Error> {
+) -> Result<NormalForm, Stop> {
     let mut normalizer = Normalizer {
-        runner,
+        run,
         format,
         choices: schedule.0.clone(),
         signature: signature.clone(),
@@ -78,27 +77,27 @@ fn by_frequency(operations: &Operations) -> Vec<usize> {
     positions
 }
 
-struct Normalizer<'a, R> {
-    runner: &'a mut R,
+struct Normalizer<'a> {
+    run: Run<'a>,
     format: &'a TextFormat,
     choices: Vec<Choice>,
     signature: Signature,
 }
 
-impl<R: Runner> Normalizer<'_, R> {
+impl Normalizer<'_> {
     /// Keeps a candidate if it fails in a way that the same bug could explain.
-    fn attempt(&mut self, candidate: Vec<Choice>) -> Result<bool, R::Error> {
+    fn attempt(&mut self, candidate: Vec<Choice>) -> Result<bool, Stop> {
         let schedule = Schedule(candidate);
-        let Some(failed) = self.runner.run(&schedule)? else {
+        let Some(signature) = (self.run)(&schedule)? else {
             return Ok(false);
         };
 
         // A crash or an assertion names a place in the code, so another place is another bug.
-        let is_related = failed.signature == self.signature
-            || failed.signature.is_wrong_answer() && self.signature.is_wrong_answer();
+        let is_related = signature == self.signature
+            || signature.is_wrong_answer() && self.signature.is_wrong_answer();
         if is_related {
             self.choices = schedule.0;
-            self.signature = failed.signature;
+            self.signature = signature;
         }
         Ok(is_related)
     }
@@ -126,7 +125,7 @@ impl<R: Runner> Normalizer<'_, R> {
     }
 
     /// Tries to do without each fault and each operation.
-    fn remove_needs(&mut self) -> Result<(), R::Error> {
+    fn remove_needs(&mut self) -> Result<(), Stop> {
         for name in self.format.faults_and_operations(&self.choices) {
             let mut candidate = self.choices.clone();
             candidate.retain(|choice| self.format.name(*choice) != Some(&name));
@@ -136,7 +135,7 @@ impl<R: Runner> Normalizer<'_, R> {
     }
 
     /// Replaces each operation with the most common one that has the same effect.
-    fn substitute_operations(&mut self) -> Result<(), R::Error> {
+    fn substitute_operations(&mut self) -> Result<(), Stop> {
         let operations = &self.format.operations;
         let by_frequency = by_frequency(operations);
 
@@ -201,49 +200,33 @@ fn substitute(choices: &[Choice], new: usize, old: usize, operations: &Operation
 
 #[cfg(test)]
 mod tests {
-    use std::convert::Infallible;
-
     use modelfuzz_core::operation::{Domain, Operation};
 
     use super::*;
-    use crate::minimize::FailedRun;
 
     /// A system whose `merge` corrupts the data, after which every read fails in its own way. With
     /// a crash, `scan` panics instead. With a partition, `get` is stale. The rare `import` has
     /// a bug of its own.
-    struct Store(TextFormat);
+    fn run_store(format: &TextFormat, schedule: &Schedule) -> Option<Signature> {
+        let names = format.faults_and_operations(&schedule.0);
+        let has = |wanted: &[&str]| wanted.iter().all(|name| names.contains(*name));
 
-    impl Runner for Store {
-        type Error = Infallible;
-
-        fn run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, Infallible> {
-            let names = self.0.faults_and_operations(&schedule.0);
-            let has = |wanted: &[&str]| wanted.iter().all(|name| names.contains(*name));
-
-            let text = if has(&["crash", "scan"]) {
-                "crash: a panic"
-            } else if has(&["import", "scan"]) {
-                "linearizability: scan"
-            } else if has(&["import", "get"]) {
-                "conformance: Get"
-            } else if has(&["merge", "scan", "drop"]) {
-                "linearizability: scan after a retry"
-            } else if has(&["merge", "scan"]) {
-                "linearizability: scan"
-            } else if has(&["merge", "get"]) || has(&["partition", "get"]) {
-                "linearizability: get"
-            } else {
-                return Ok(None);
-            };
-            Ok(Some(FailedRun {
-                signature: Signature::parse(text).unwrap(),
-                done: schedule.0.clone(),
-            }))
-        }
-
-        fn max_choices(&self) -> usize {
-            usize::MAX
-        }
+        let text = if has(&["crash", "scan"]) {
+            "crash: a panic"
+        } else if has(&["import", "scan"]) {
+            "linearizability: scan"
+        } else if has(&["import", "get"]) {
+            "conformance: Get"
+        } else if has(&["merge", "scan", "drop"]) {
+            "linearizability: scan after a retry"
+        } else if has(&["merge", "scan"]) {
+            "linearizability: scan"
+        } else if has(&["merge", "get"]) || has(&["partition", "get"]) {
+            "linearizability: get"
+        } else {
+            return None;
+        };
+        Signature::parse(text)
     }
 
     fn normal_form(text: &str) -> String {
@@ -259,9 +242,9 @@ mod tests {
         let format = TextFormat::from(Operations::new(operations).unwrap());
         let schedule = format.parse(&text.replace("; ", "\n")).unwrap();
 
-        let mut store = Store(format.clone());
-        let signature = store.run(&schedule).unwrap().unwrap().signature;
-        let form = normalize(&mut store, &schedule, &signature, &format).unwrap();
+        let signature = run_store(&format, &schedule).unwrap();
+        let run = &mut |schedule: &Schedule| Ok(run_store(&format, schedule));
+        let form = normalize(run, &schedule, &signature, &format).ok().unwrap();
         let symptom = form.signature.map_or("any".to_owned(), |it| it.to_string());
         format!("{symptom} {:?}", form.needs)
     }

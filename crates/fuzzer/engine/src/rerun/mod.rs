@@ -1,13 +1,39 @@
-//! Records which choices of an execution had an effect.
+//! Runs a failing schedule again, to see which of its choices have an effect.
+
+mod checkpoints;
 
 use modelfuzz_core::schedule::{Choice, Schedule};
 use modelfuzz_core::system::Applied;
 
-use super::FailedRun;
 use crate::execution::SetUpError;
 use crate::failure::Signature;
 use crate::observer::Observer;
 use crate::runner::Runner;
+pub use checkpoints::Checkpoints;
+
+/// A failure and the schedule that led to it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FailedRun {
+    /// The failure signature.
+    pub signature: Signature,
+    /// The choices that had an effect, up to the failure, with the operands that the system used.
+    /// They can include stable-phase choices.
+    pub done: Vec<Choice>,
+    /// Whether the failure has ended the process that ran the schedule.
+    pub is_fatal: bool,
+}
+
+impl FailedRun {
+    /// Returns whether the failure depended on stable-phase choices after this schedule. Comparing
+    /// lengths is not enough, because some of the schedule's choices may have had no effect.
+    pub fn needs_stable_phase(&self, schedule: &[Choice]) -> bool {
+        let mut own = schedule.iter().map(|choice| choice.kind());
+        !self
+            .done
+            .iter()
+            .all(|done| own.any(|kind| kind == done.kind()))
+    }
+}
 
 /// An observer that records how the system applied each choice.
 #[derive(Clone, Debug, Default)]
@@ -37,7 +63,11 @@ impl AppliedChoices {
                 done.push(choice);
             }
         }
-        FailedRun { signature, done }
+        FailedRun {
+            signature,
+            done,
+            is_fatal: false,
+        }
     }
 }
 
@@ -61,22 +91,21 @@ impl Runner<'_> {
     /// # Errors
     ///
     /// Fails like [`Runner::run`].
-    pub fn failed_run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, SetUpError> {
-        let mut applied = AppliedChoices::default();
-        let failure = self.run(schedule, &mut applied)?;
-        Ok(failure.map(|failure| applied.failed_run(schedule, failure.signature)))
-    }
-
-    /// Runs a schedule like [`Runner::failed_run`], but without the stable phase.
-    ///
-    /// # Errors
-    ///
-    /// Fails like [`Runner::run`].
-    pub fn failed_choices(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, SetUpError> {
+    pub fn failed_run(
+        &mut self,
+        schedule: &Schedule,
+        has_stable_phase: bool,
+    ) -> Result<Option<FailedRun>, SetUpError> {
         let choices = &schedule.0[..schedule.0.len().min(self.options().max_choices)];
         let mut applied = AppliedChoices::default();
 
-        let failure = self.run_with(|execution| execution.begin_with(choices, &mut applied))?;
+        let failure = self.run_with(|execution| {
+            execution.begin_with(choices, &mut applied)?;
+            if has_stable_phase {
+                execution.finish(choices.len(), &mut applied)?;
+            }
+            Ok(())
+        })?;
         Ok(failure.map(|failure| applied.failed_run(schedule, failure.signature)))
     }
 

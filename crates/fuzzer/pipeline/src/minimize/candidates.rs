@@ -1,0 +1,183 @@
+//! Runs the minimiser's candidates, as cheaply as possible and within its budget.
+
+use modelfuzz_core::Runtime;
+use modelfuzz_core::schedule::Schedule;
+use modelfuzz_engine::execution::{SetUpError, ShortPhase};
+use modelfuzz_engine::failure::Signature;
+use modelfuzz_engine::rerun::{Checkpoints, FailedRun};
+use modelfuzz_engine::runner::Runner;
+
+use super::Minimizer;
+use crate::{Error, Spent};
+
+/// Shorter schedules run from the start, because rewinding a cluster is cheaper than copying a snapshot.
+const MIN_CHOICES_FOR_CHECKPOINTS: usize = 8;
+
+/// The work of starting a process for one candidate.
+const PROCESS_WORK: u64 = 1000;
+
+/// Why a search for smaller schedules ends early.
+pub(super) enum Stop {
+    /// The budget allows no further execution.
+    Budget,
+    /// A short stable phase has taken a slow recovery for the failure.
+    Impatient,
+    Error(Error),
+}
+
+impl<E: Into<Error>> From<E> for Stop {
+    fn from(error: E) -> Stop {
+        Stop::Error(error.into())
+    }
+}
+
+/// A cheap way to see whether a candidate probably has a certain failure.
+pub(super) struct Shortcut {
+    signature: Signature,
+    phase: Option<ShortPhase>,
+    /// Only servers take longer to repeat a prefix than to restore it.
+    checkpoints: Option<Checkpoints>,
+}
+
+impl Shortcut {
+    /// Lists the shortcuts for a failure, starting with the cheapest.
+    pub fn all_for(signature: &Signature, runtime: Runtime) -> Vec<Shortcut> {
+        let is_server = runtime == Runtime::Processes;
+        let phases = ShortPhase::all_for(signature).into_iter().map(Some);
+
+        let shortcut = |phase| Shortcut {
+            signature: signature.clone(),
+            phase,
+            checkpoints: is_server.then(Checkpoints::default),
+        };
+        let phases = phases.chain(is_server.then_some(None));
+        phases.map(shortcut).collect()
+    }
+
+    fn run(
+        &mut self,
+        runner: &mut Runner<'_>,
+        schedule: &Schedule,
+        has_stable_phase: bool,
+    ) -> Result<Option<FailedRun>, SetUpError> {
+        let is_long = schedule.0.len() >= MIN_CHOICES_FOR_CHECKPOINTS;
+        let mut execute = |runner: &mut Runner<'_>| match &mut self.checkpoints {
+            Some(checkpoints) if is_long => checkpoints.run(runner, schedule, has_stable_phase),
+            _ => runner.failed_run(schedule, has_stable_phase),
+        };
+        let mut failed = runner.with_short_phase(self.phase, &mut execute)?;
+
+        // A short phase may give up in an earlier wait, which only needed more time.
+        if let Some(FailedRun { signature, .. }) = &failed
+            && self.phase.is_some()
+            && *signature != self.signature
+            && signature.needs_stable_phase()
+        {
+            failed = execute(runner)?;
+        }
+        Ok(failed.filter(|failed| failed.signature == self.signature))
+    }
+}
+
+/// Runs the candidates for one failure.
+pub(super) struct Candidates<'m, 'a, 't> {
+    pub minimizer: &'m mut Minimizer<'a, 't>,
+    pub shortcut: Option<Shortcut>,
+    pub spent: Spent,
+    /// The latest schedule that is known to fail without a shortcut.
+    pub confirmed: Schedule,
+    /// The length of the best schedule, for the reporter.
+    pub shortest: usize,
+}
+
+impl<'m, 'a, 't> Candidates<'m, 'a, 't> {
+    pub fn new(minimizer: &'m mut Minimizer<'a, 't>, schedule: &Schedule) -> Self {
+        Candidates {
+            minimizer,
+            shortcut: None,
+            spent: Spent::default(),
+            confirmed: schedule.clone(),
+            shortest: schedule.0.len(),
+        }
+    }
+
+    /// Runs a schedule if the budget allows it.
+    pub fn run(
+        &mut self,
+        schedule: &Schedule,
+        has_stable_phase: bool,
+    ) -> Result<Option<FailedRun>, Stop> {
+        self.within_budget(|it| it.run_regardless(schedule, has_stable_phase))
+    }
+
+    /// Runs a schedule even if the budget is used up.
+    pub fn run_regardless(
+        &mut self,
+        schedule: &Schedule,
+        has_stable_phase: bool,
+    ) -> Result<Option<FailedRun>, Error> {
+        self.count(|minimizer, shortcut| match (minimizer.executor, shortcut) {
+            (Some(executor), _) => executor(schedule).map_err(Error::Executor),
+            (None, Some(it)) => Ok(it.run(minimizer.runner, schedule, has_stable_phase)?),
+            (None, None) => Ok(minimizer.runner.failed_run(schedule, has_stable_phase)?),
+        })
+    }
+
+    /// Checks that a library's best schedule also fails in a full stable phase, before more work is built on
+    /// it. For a server that takes minutes, so only its result is checked.
+    pub fn confirm(&mut self, best: &Schedule) -> Result<(), Stop> {
+        let shortcut = self.shortcut.as_ref().filter(|it| it.checkpoints.is_none());
+        let Some(Shortcut { signature, .. }) = shortcut.filter(|_| *best != self.confirmed) else {
+            return Ok(());
+        };
+        let signature = signature.clone();
+
+        let failed = self.within_budget(|candidates| {
+            candidates.count(|minimizer, _| Ok(minimizer.runner.failed_run(best, true)?))
+        })?;
+        if failed.is_none_or(|it| it.signature != signature) {
+            return Err(Stop::Impatient);
+        }
+        self.confirmed.clone_from(best);
+        Ok(())
+    }
+
+    fn within_budget<T>(
+        &mut self,
+        execute: impl FnOnce(&mut Self) -> Result<T, Error>,
+    ) -> Result<T, Stop> {
+        let budget = self.minimizer.budget;
+        if !budget.allows(self.spent) {
+            return Err(Stop::Budget);
+        }
+
+        let is_late = Box::new(move || budget.is_late());
+        self.minimizer.runner.interrupt_when(Some(is_late));
+        let result = execute(self);
+        self.minimizer.runner.interrupt_when(None);
+
+        // This discards an execution that was interrupted, or whose process Ctrl-C has killed.
+        if budget.is_late() {
+            return Err(Stop::Budget);
+        }
+        Ok(result?)
+    }
+
+    /// Calls a function that runs one candidate, and charges its work to the budget.
+    fn count<T>(
+        &mut self,
+        execute: impl FnOnce(&mut Minimizer<'a, 't>, Option<&mut Shortcut>) -> Result<T, Error>,
+    ) -> Result<T, Error> {
+        let minimizer = &mut *self.minimizer;
+        self.spent.executions += 1;
+        minimizer.reporter.minimizing(self.shortest, self.spent);
+
+        let before = minimizer.runner.work();
+        let result = execute(minimizer, self.shortcut.as_mut())?;
+        self.spent.work += match minimizer.executor {
+            Some(_) => PROCESS_WORK,
+            None => minimizer.runner.work() - before,
+        };
+        Ok(result)
+    }
+}

@@ -1,0 +1,150 @@
+//! Minimises a failing schedule while preserving its signature.
+//!
+//! Candidates for servers and for liveness failures take shortcuts, so one ordinary execution confirms and
+//! records the result. If that does not fail in the same way, the minimiser continues from the last schedule
+//! that did, with a more careful shortcut, and finally with none. Minimisation is deterministic.
+
+mod candidates;
+mod causality;
+mod normal_form;
+mod passes;
+mod shrinker;
+mod simpler;
+#[cfg(test)]
+mod tests;
+
+use modelfuzz_core::schedule::Schedule;
+use modelfuzz_engine::failure::Signature;
+use modelfuzz_engine::rerun::FailedRun;
+use modelfuzz_engine::runner::Runner;
+
+use crate::{Budget, Error, Record, Reporter, Settings, Spent};
+use candidates::{Candidates, Shortcut, Stop};
+pub use normal_form::NormalForm;
+use shrinker::Shrinker;
+
+/// Runs a schedule in another process, because it may crash or hang.
+pub type Executor<'a> =
+    &'a dyn Fn(&Schedule) -> Result<Option<FailedRun>, Box<dyn std::error::Error>>;
+
+/// Finds a short schedule for a failure.
+#[expect(missing_debug_implementations, reason = "a target has nothing to show")]
+pub struct Minimizer<'a, 't> {
+    /// The system.
+    pub runner: &'a mut Runner<'t>,
+    /// The settings with which the runner has started.
+    pub settings: &'a Settings,
+    /// The limits for one schedule.
+    pub budget: Budget,
+    /// Sees the progress.
+    pub reporter: &'a mut dyn Reporter,
+    /// Runs the candidates instead of the runner.
+    pub executor: Option<Executor<'a>>,
+    /// Whether the result gets a [`Record::explanation`].
+    pub explains: bool,
+}
+
+/// The result of [`Minimizer::minimize`].
+#[derive(Debug)]
+pub struct Minimized {
+    /// The failure signature.
+    pub signature: Signature,
+    /// The execution of the smallest schedule. A failure that ends its process has only a file.
+    pub record: Record,
+    /// What the candidates have used of the budget.
+    pub spent: Spent,
+    /// Whether the budget sufficed to remove every choice that can be removed.
+    pub is_complete: bool,
+}
+
+impl Minimizer<'_, '_> {
+    /// Minimises a schedule, or returns `None` if it does not fail. `expected` is the signature with which
+    /// it has failed before, if that is known.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a schedule cannot be run.
+    pub fn minimize(
+        &mut self,
+        schedule: &Schedule,
+        expected: Option<&Signature>,
+    ) -> Result<Option<Minimized>, Error> {
+        let runtime = self.runner.target().description().runtime;
+        let expected = expected.filter(|_| self.executor.is_none());
+        let shortcuts = expected.map_or_else(Vec::new, |it| Shortcut::all_for(it, runtime));
+
+        let mut candidates = Candidates::new(self, schedule);
+        for shortcut in shortcuts {
+            candidates.shortcut = Some(shortcut);
+            if let Some(result) = attempt(&mut candidates)?
+                && result.record.shows(&result.signature)
+            {
+                return Ok(Some(result));
+            }
+        }
+
+        candidates.shortcut = None;
+        attempt(&mut candidates)
+    }
+
+    /// Returns the normal form of a minimised schedule and what that took, unless time runs out.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a schedule cannot be run.
+    pub fn normalize(&mut self, result: &Minimized) -> Result<Option<(NormalForm, Spent)>, Error> {
+        let (schedule, format) = (
+            &result.record.file.schedule,
+            &result.record.file.text_format,
+        );
+        let mut candidates = Candidates::new(self, schedule);
+
+        let run =
+            &mut |schedule: &Schedule| Ok(candidates.run(schedule, true)?.map(|it| it.signature));
+        match normal_form::normalize(run, schedule, &result.signature, format) {
+            Ok(form) => Ok(Some((form, candidates.spent))),
+            Err(Stop::Error(error)) => Err(error),
+            Err(Stop::Budget | Stop::Impatient) => Ok(None),
+        }
+    }
+}
+
+/// Shrinks the confirmed schedule with the current shortcut, and records the result.
+fn attempt(candidates: &mut Candidates<'_, '_, '_>) -> Result<Option<Minimized>, Error> {
+    let start = candidates.confirmed.clone();
+    let Some(failed) = candidates.run_regardless(&start, true)? else {
+        return Ok(None);
+    };
+    let (signature, is_fatal) = (failed.signature.clone(), failed.is_fatal);
+
+    let mut shrinker = Shrinker::new(candidates, start, &failed);
+    let is_complete = match shrinker.run(failed) {
+        Ok(()) => true,
+        Err(Stop::Budget) => false,
+        Err(Stop::Impatient) => return Ok(None),
+        Err(Stop::Error(error)) => return Err(error),
+    };
+
+    let schedule = Schedule(shrinker.best);
+    let Minimizer {
+        runner,
+        settings,
+        explains,
+        ..
+    } = &mut *candidates.minimizer;
+    let record = if is_fatal {
+        Record {
+            file: (settings.repro_file(runner, &schedule)).with_signature(&signature),
+            ..Record::default()
+        }
+    } else {
+        settings.record(runner, &schedule, *explains)?
+    };
+
+    Ok(Some(Minimized {
+        signature,
+        record,
+        spent: candidates.spent,
+        is_complete,
+    }))
+}

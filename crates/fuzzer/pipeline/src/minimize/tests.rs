@@ -1,0 +1,174 @@
+//! Minimises the failures of toy systems, which are functions from a schedule to its result.
+
+use modelfuzz_core::schedule::{Choice, ChoiceKind};
+use modelfuzz_core::system::{Applied, System};
+use modelfuzz_core::trace::Trace;
+use modelfuzz_core::{Options, SpecFiles, Target, TargetError};
+
+use super::*;
+
+/// A target that never runs, because the tests supply an executor.
+struct Idle;
+
+impl System for Idle {
+    fn nodes(&self) -> u8 {
+        3
+    }
+
+    fn reset(&mut self, _: &mut Trace) {}
+
+    fn apply(&mut self, _: Choice, _: &mut Trace) -> Applied {
+        unreachable!("the executor runs all schedules")
+    }
+}
+
+impl Target for Idle {
+    fn name(&self) -> &'static str {
+        "idle"
+    }
+
+    fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
+        Err("there is no spec".into())
+    }
+
+    fn system(&self, _: &Options) -> Result<Box<dyn System>, TargetError> {
+        Ok(Box::new(Idle))
+    }
+}
+
+/// Returns the choices that had an effect, if the schedule fails.
+type Toy = fn(&[Choice]) -> Option<Vec<Choice>>;
+
+fn minimize(toy: Toy, text: &str, max_choices: usize, budget: Budget) -> Option<Minimized> {
+    let mut settings = Settings::defaults(&Idle);
+    (settings.options.model, settings.options.max_choices) = (false, max_choices);
+
+    let executor = |schedule: &Schedule| {
+        Ok(toy(&schedule.0).map(|done| FailedRun {
+            signature: Signature::parse("crash: a toy").unwrap(),
+            is_fatal: true,
+            done,
+        }))
+    };
+    let mut minimizer = Minimizer {
+        runner: &mut Runner::new(&Idle, &settings.options).unwrap(),
+        settings: &settings,
+        budget,
+        reporter: &mut (),
+        executor: Some(&executor),
+        explains: false,
+    };
+    minimizer.minimize(&text.parse().unwrap(), None).unwrap()
+}
+
+fn shortest(toy: Toy, text: &str, max_choices: usize) -> String {
+    let minimized = minimize(toy, text, max_choices, Budget::default()).unwrap();
+    assert!(minimized.is_complete && minimized.spent.executions < 500);
+    minimized.record.file.schedule.to_string()
+}
+
+/// Fails after three writes at n2, if n2 had a timeout before. Heals have no effect.
+fn sum(choices: &[Choice]) -> Option<Vec<Choice>> {
+    let (mut writes, mut is_ready, mut done) = (0, false, Vec::new());
+    for choice in choices.iter().filter(|choice| **choice != Choice::Heal) {
+        match choice {
+            Choice::Timeout { node } if node.0 == 1 => is_ready = true,
+            Choice::Call { node, call } if node.0 == 1 && is_ready => writes += call.count,
+            _ => {}
+        }
+
+        done.push(*choice);
+        if writes >= 3 {
+            return Some(done);
+        }
+    }
+    None
+}
+
+fn noisy_sum() -> String {
+    let noise = "heal\ntimeout n1\ndeliver n1->n2 8\ncrash n3 keep\nrestart n3\n".repeat(8);
+    format!("{noise}timeout n2\n{noise}call n2 0\n{noise}call n2 0\n{noise}call n2 0 x5\n{noise}")
+}
+
+#[test]
+fn only_the_necessary_choices_remain() {
+    assert_eq!(shortest(sum, &noisy_sum(), 500), "timeout n2\ncall n2 0 x3");
+}
+
+#[test]
+fn it_stops_at_either_limit_with_the_best_so_far() {
+    for (executions, work) in [(Some(10), None), (None, Some(10_000))] {
+        let budget = Budget {
+            executions,
+            work,
+            ..Budget::default()
+        };
+        let minimized = minimize(sum, &noisy_sum(), 500, budget).unwrap();
+        assert!(!minimized.is_complete && minimized.spent.executions == 10);
+
+        let best = minimized.record.file.schedule.0;
+        assert!(sum(&best).is_some() && best.len() < noisy_sum().lines().count());
+    }
+}
+
+#[test]
+fn a_schedule_without_a_failure_has_no_result() {
+    assert!(minimize(sum, "timeout n2\ncall n2 0 x2", 9, Budget::default()).is_none());
+}
+
+#[test]
+fn a_copy_keeps_its_original_when_later_messages_are_removed() {
+    // Fails if the first message on a link is delivered again.
+    let first_again: Toy = |choices| {
+        let mut delivered = 0;
+        for choice in choices {
+            match choice {
+                Choice::Deliver { count, .. } => delivered += count,
+                Choice::Redeliver { age, .. } if *age == delivered => {
+                    return Some(choices.to_vec());
+                }
+                _ => {}
+            }
+        }
+        None
+    };
+
+    let text = "deliver n1->n2 1\n".repeat(30) + "redeliver n1->n2 30";
+    assert_eq!(
+        shortest(first_again, &text, 500),
+        "deliver n1->n2 1\nredeliver n1->n2 1"
+    );
+}
+
+#[test]
+fn a_choice_without_an_effect_does_not_hide_the_stable_phase() {
+    // Fails after a write and a tick. A schedule without a tick gets one from the stable phase.
+    let needs_tick: Toy = |choices| {
+        let find = |kind| choices.iter().copied().find(|choice| choice.kind() == kind);
+        let tick = find(ChoiceKind::Tick).unwrap_or("tick n1 8".parse().unwrap());
+        Some(vec![find(ChoiceKind::Call)?, tick])
+    };
+    assert_eq!(
+        shortest(needs_tick, "restart n1\ncall n1 0", 500),
+        "call n1 0\ntick n1 1"
+    );
+}
+
+#[test]
+fn a_schedule_shrinks_even_if_it_has_no_room_for_the_stable_phase() {
+    // Fails once a write is followed by five ticks, which the stable phase supplies.
+    let needs_ticks: Toy = |choices| {
+        let write = choices
+            .iter()
+            .position(|it| it.kind() == ChoiceKind::Call)?;
+        let ticks = choices[write..]
+            .iter()
+            .filter(|it| it.kind() == ChoiceKind::Tick);
+        let missing = vec!["tick n1 1".parse().unwrap(); 5 - ticks.count()];
+        Some([choices, &missing].concat())
+    };
+    assert_eq!(
+        shortest(needs_ticks, "timeout n1\ncall n1 0\ntimeout n2", 4),
+        "call n1 0"
+    );
+}

@@ -1,0 +1,123 @@
+//! A target's settings, and how schedule files record them.
+
+use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::system::System;
+use modelfuzz_core::{Options, Target};
+use modelfuzz_engine::features::CoverageSource;
+use modelfuzz_engine::runner::Runner;
+use modelfuzz_report::ReproFile;
+
+/// A target's execution and coverage settings.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Settings {
+    /// Execution options.
+    pub options: Options,
+    /// The coverage that guides the search.
+    pub coverage: CoverageSource,
+}
+
+impl Settings {
+    /// Returns the target's default settings.
+    pub fn defaults(target: &dyn Target) -> Settings {
+        Settings {
+            options: target.defaults(),
+            coverage: CoverageSource::default(),
+        }
+    }
+
+    /// Returns the options that differ from the defaults, as arguments such as `--nodes=5`.
+    pub fn to_args(&self, target: &dyn Target) -> Vec<String> {
+        let defaults = Settings::defaults(target).all_args();
+        let mut args = self.all_args();
+        args.retain(|arg| !defaults.contains(arg));
+        args
+    }
+
+    /// Returns the arguments that `replay` and `minimize` need to reproduce an execution.
+    pub fn replay_args(&self, target: &dyn Target) -> Vec<String> {
+        let mut settings = self.clone();
+        let defaults = Settings::defaults(target);
+        settings.options.view = defaults.options.view;
+        settings.options.symmetry = defaults.options.symmetry;
+        settings.file_args(target)
+    }
+
+    /// Returns the arguments to record in a text schedule. These include `--view` and `--symmetry`,
+    /// which affect its state hashes.
+    pub fn file_args(&self, target: &dyn Target) -> Vec<String> {
+        let mut settings = self.clone();
+        settings.coverage = CoverageSource::default();
+
+        for option in target.description().options {
+            if option.is_filter {
+                settings.options.extra.remove(option.name);
+            }
+        }
+        settings.to_args(target)
+    }
+
+    /// Returns settings whose choice limit is high enough for a schedule.
+    pub fn allowing(&self, schedule: &Schedule) -> Settings {
+        let mut settings = self.clone();
+        settings.options.max_choices = self.options.max_choices.max(schedule.0.len());
+        settings
+    }
+
+    /// Returns a text file with the target, the options and the operations, but without choices.
+    pub fn template(&self, target: &dyn Target) -> ReproFile {
+        let mut file = ReproFile::new(target, &self.options, &Schedule::default());
+        file.options = self.file_args(target);
+        file
+    }
+
+    /// Returns the text file for a schedule that runs in this runner's system.
+    pub fn repro_file(&self, runner: &mut Runner<'_>, schedule: &Schedule) -> ReproFile {
+        let mut file = self
+            .template(runner.target())
+            .with_schedule(schedule.clone());
+        let system = runner.execution_mut().system_mut();
+        file.nodes = Some(system.nodes().to_string());
+        file.with_dependencies(&dependencies(system))
+    }
+
+    /// Returns all settings as sorted arguments.
+    fn all_args(&self) -> Vec<String> {
+        let options = &self.options;
+        let mut args = vec![
+            format!("--nodes={}", options.nodes),
+            format!("--max-choices={}", options.max_choices),
+            format!("--oracles={}", options.oracles),
+            format!("--max-matching-states={}", options.frontier),
+            format!("--coverage={}", self.coverage),
+        ];
+
+        if let Some(view) = &options.view {
+            args.push(format!("--view={view}"));
+        }
+        if let Some(bug) = &options.injected_bug {
+            args.push(format!("--inject={bug}"));
+        }
+        for (name, value) in &options.extra {
+            args.push(format!("--{name}={value}"));
+        }
+
+        for (switch, is_on) in [
+            ("--no-model", !options.model),
+            ("--symmetry", options.symmetry),
+            ("--compare-evaluators", options.compare_evaluators),
+        ] {
+            if is_on {
+                args.push(switch.to_owned());
+            }
+        }
+
+        args.sort();
+        args
+    }
+}
+
+/// Lists the external dependencies that affect a system's executions.
+pub fn dependencies(system: &mut dyn System) -> Vec<(String, String)> {
+    let processes = system.processes();
+    processes.map_or(Vec::new(), |processes| processes.dependencies())
+}
