@@ -54,7 +54,7 @@ impl TestProfile {
 
     /// Returns whether the tests' build of the library is fast enough for a search.
     pub fn optimises_library(&self) -> bool {
-        self.optimises("modelfuzz-engine") && self.optimises("modelfuzz-tla")
+        self.optimises("modelfuzz-conformance") && self.optimises("modelfuzz-tla")
     }
 
     /// Returns a Cargo configuration file that makes the profile fast enough for a search.
@@ -130,7 +130,7 @@ mod tests {
 3 clap v4.0.0
 3 libfuzzer-sys v0.4.13
 3 modelfuzz-report v0.1.0
-4 modelfuzz-engine v0.1.0
+4 modelfuzz-conformance v0.1.0
 5 memchr v2.0.0
 3 tempfile v3.0.0
 2 modelfuzz-test v0.1.0
@@ -139,7 +139,7 @@ mod tests {
 ";
 
     const NEW_PROJECT: &str = "[profile.dev.package]\n\
-                               modelfuzz-engine.opt-level = 2\n\
+                               modelfuzz-conformance.opt-level = 2\n\
                                modelfuzz-tla.opt-level = 2\n";
 
     /// Returns each overridden package with its optimisation level.
@@ -169,12 +169,13 @@ mod tests {
 
     #[test]
     fn an_unoptimised_library_is_not_reused() {
-        let undone = format!("{NEW_PROJECT}[profile.test.package]\nmodelfuzz-engine.opt-level = 0");
+        let undone =
+            format!("{NEW_PROJECT}[profile.test.package]\nmodelfuzz-conformance.opt-level = 0");
 
         for manifest in ["", &undone] {
             let levels = levels(manifest);
             assert!(levels.contains("memchr=3 "), "{levels}");
-            assert!(levels.contains("modelfuzz-engine=3 "), "{levels}");
+            assert!(levels.contains("modelfuzz-conformance=3 "), "{levels}");
         }
     }
 

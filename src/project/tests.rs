@@ -110,12 +110,12 @@ fn project_with_test(test_settings: &str) -> tempfile::TempDir {
         ("wire", ""),
         ("modelfuzz-tla", ""),
         (
-            "modelfuzz-engine",
+            "modelfuzz-conformance",
             "modelfuzz-tla.path = '../modelfuzz-tla'",
         ),
         (
             "modelfuzz-test",
-            "modelfuzz-engine.path = '../modelfuzz-engine'",
+            "modelfuzz-conformance.path = '../modelfuzz-conformance'",
         ),
         (
             "modelfuzz",
@@ -134,7 +134,7 @@ fn project_with_test(test_settings: &str) -> tempfile::TempDir {
     let manifest = "[package]\nname = 'shop'\nedition = '2024'\n\
                     [dev-dependencies]\nmodelfuzz.path = 'modelfuzz'\nwire.path = 'wire'\n\
                     [profile.dev.package]\n\
-                    modelfuzz-engine.opt-level = 2\nmodelfuzz-tla.opt-level = 2\n\
+                    modelfuzz-conformance.opt-level = 2\nmodelfuzz-tla.opt-level = 2\n\
                     [[test]]\nname = 'lock'\n";
     write("Cargo.toml", &format!("{manifest}{test_settings}"));
     write(
@@ -171,7 +171,7 @@ fn a_binary_reuses_the_library_of_the_test_and_optimises_the_rest() {
     assert_eq!(project.last_build("lock"), None);
 
     // Cargo would compile the broken file if the engine's settings differed in any way.
-    let source = project.root.join("modelfuzz-engine/src/lib.rs");
+    let source = project.root.join("modelfuzz-conformance/src/lib.rs");
     let modified = source.metadata().unwrap().modified().unwrap();
     fs::write(&source, "not Rust").unwrap();
     let file = fs::File::options().write(true).open(&source).unwrap();
@@ -210,7 +210,7 @@ fn the_libfuzzer_feature_changes_no_package_that_a_test_compiles() {
     assert_eq!(test, binary);
 
     let is_compiled = |name| test.keys().any(|package| package.starts_with(name));
-    assert!(is_compiled("modelfuzz-engine ") && !is_compiled("modelfuzz-checker "));
+    assert!(is_compiled("modelfuzz-conformance ") && !is_compiled("modelfuzz-checker "));
 }
 
 /// Returns the dependencies of a package in this repository, with their enabled features.

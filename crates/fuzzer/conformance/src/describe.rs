@@ -9,6 +9,7 @@ use modelfuzz_tla::{
 };
 
 use crate::failure::{one_line, place};
+use crate::summary;
 
 /// The width at which lines are wrapped, in bytes.
 const WIDTH: usize = 100;
@@ -62,44 +63,57 @@ pub fn describe_culprit(culprit: &Culprit, sources: &SourceMap) -> String {
     text + &details(culprit, sources)
 }
 
+/// Why an invariant or a property is false.
+#[derive(Debug, Default)]
+pub struct Violation {
+    /// The explanation, in whole lines.
+    pub text: String,
+    pub(crate) summary: String,
+}
+
+impl Violation {
+    fn new(culprit: Option<&Culprit>, sources: &SourceMap) -> Violation {
+        culprit.map_or_else(Violation::default, |culprit| Violation {
+            text: describe_culprit(culprit, sources),
+            summary: summary::of_culprit(&[], culprit, sources),
+        })
+    }
+}
+
 /// Explains why an invariant is false in a state.
-pub fn describe_invariant(spec: &Spec, invariant: ExprId, state: &State) -> String {
-    let mut text = String::new();
-    if let Some(culprit) = Evaluator::new(spec).culprit(spec, invariant, state) {
-        text = describe_culprit(&culprit, spec.sources());
-        if !culprit.is_partial {
-            return text;
-        }
+pub fn describe_invariant(spec: &Spec, invariant: ExprId, state: &State) -> Violation {
+    let culprit = Evaluator::new(spec).culprit(spec, invariant, state);
+    let mut why = Violation::new(culprit.as_ref(), spec.sources());
+    if culprit.is_some_and(|culprit| !culprit.is_partial) {
+        return why;
     }
 
     let mut variables = String::new();
     for &index in spec.reads(invariant) {
         let line = equation(spec.variables()[index].as_str(), &state.values()[index]);
-        if !text.contains(&line) {
+        if !why.text.contains(&line) {
             variables += &line;
         }
     }
     if !variables.is_empty() {
-        text += &format!("in this state\n{variables}");
+        why.text += &format!("in this state\n{variables}");
     }
-    text
+    why
 }
 
 /// Explains why a step violates an action property.
-pub fn describe_step(spec: &Spec, property: ExprId, before: &State, after: &State) -> String {
-    let mut text = String::new();
-    if let Some(culprit) = Evaluator::new(spec).step_culprit(spec, property, before, after) {
-        text = describe_culprit(&culprit, spec.sources());
-    }
+pub fn describe_step(spec: &Spec, property: ExprId, before: &State, after: &State) -> Violation {
+    let culprit = Evaluator::new(spec).step_culprit(spec, property, before, after);
+    let mut why = Violation::new(culprit.as_ref(), spec.sources());
 
-    text += "the step changes\n";
+    why.text += "the step changes\n";
     for &index in spec.reads(property) {
         let name = spec.variables()[index].as_str();
         for change in changes(name, &before.values()[index], &after.values()[index]) {
-            text += &wrap(INDENT, &change);
+            why.text += &wrap(INDENT, &change);
         }
     }
-    text
+    why
 }
 
 /// Returns everything that follows a culprit's formula.
@@ -175,7 +189,7 @@ fn equation(expression: &str, value: &Value) -> String {
     wrap(INDENT, &line)
 }
 
-fn abridge(expression: &str) -> String {
+pub(crate) fn abridge(expression: &str) -> String {
     let mut text = one_line(expression);
     if let Some((end, _)) = text.char_indices().nth(MAX_EXPRESSION) {
         text.replace_range(end.., "...");

@@ -1,10 +1,10 @@
 //! Failures that the model reports: events that the spec forbids, false invariants and errors in
 //! the spec.
 
-use super::MappingError;
 use super::describe::describe;
 use super::properties::PropertyKind;
 use super::stable_phase::{AFTER_HEALING, STABLE_ROUNDS};
+use super::{MappingError, summary};
 use crate::failure::{
     Doubt, Failure, FailureKind, INVARIANT, LIVENESS, PROPERTY, SPEC, Signature, one_line, place,
 };
@@ -13,7 +13,7 @@ use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::source::SourceMap;
 use modelfuzz_tla::{EvalError, FailedCondition, Requirement, shorten};
 
-pub use super::describe::{describe_culprit, describe_invariant, describe_step};
+pub use super::describe::{Violation, describe_culprit, describe_invariant, describe_step};
 
 const ORACLE: &str = "conformance";
 
@@ -41,6 +41,7 @@ pub fn forbidden(event: &Event, conditions: &[FailedCondition], sources: &Source
 
     let signature = signature(format!("{name} needs {}", closest.cause()));
     Failure::new(signature, event.to_string(), reason)
+        .with_summary(&summary::of_condition(closest, sources))
 }
 
 /// Reports an event that does not fit the spec in any state.
@@ -142,9 +143,8 @@ pub(super) fn signature(detail: String) -> Signature {
     }
 }
 
-/// Reports a false invariant or safety property. `why` is the result of [`describe_invariant`] or
-/// [`describe_step`].
-pub(crate) fn broken(kind: PropertyKind, name: &str, event: &str, why: &str) -> Failure {
+/// Reports a false invariant or safety property.
+pub(crate) fn broken(kind: PropertyKind, name: &str, event: &str, why: &Violation) -> Failure {
     let (oracle, when) = match kind {
         PropertyKind::Invariant => (INVARIANT, "after this step"),
         PropertyKind::Initial => (PROPERTY, "in an initial state"),
@@ -157,8 +157,8 @@ pub(crate) fn broken(kind: PropertyKind, name: &str, event: &str, why: &str) -> 
         oracle,
         detail: name.to_owned(),
     };
-    let reason = format!("the {oracle} {name} is false {when}\n{why}");
-    Failure::new(signature, event.to_owned(), reason)
+    let reason = format!("the {oracle} {name} is false {when}\n{}", why.text);
+    Failure::new(signature, event.to_owned(), reason).with_summary(&why.summary)
 }
 
 /// Reports that a conjunct of [`AFTER_HEALING`] has stayed false. `wait` describes how the cluster
@@ -177,6 +177,7 @@ pub(crate) fn unhealed(
         &format!("{AFTER_HEALING} needs {}", condition.cause()),
         reason,
     )
+    .with_summary(&summary::of_condition(condition, sources))
 }
 
 /// Reports a fair action that was enabled but did not happen. `sees_losses` says whether the spec

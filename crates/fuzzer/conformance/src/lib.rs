@@ -54,6 +54,7 @@ mod requirements;
 mod single_steps;
 mod stable_phase;
 mod stepper;
+mod summary;
 #[cfg(test)]
 mod tests;
 mod view;

@@ -9,11 +9,11 @@
 use modelfuzz_core::node::NodeId;
 use modelfuzz_tla::fast::StateRef;
 use modelfuzz_tla::hash::Map;
-use modelfuzz_tla::{Condition, EvalError, ExprId, Fairness, Formula, Requirement};
+use modelfuzz_tla::{Condition, EvalError, Evaluator, ExprId, Fairness, Formula, Requirement};
 
 use super::frontier::CheckedState;
 use super::stepper::Stepper;
-use super::{Model, failures};
+use super::{Model, failures, summary};
 use crate::failure::Failure;
 use modelfuzz_bridge::node_value;
 
@@ -232,7 +232,32 @@ impl Model {
 
         let state = self.stepper.frontier.states()[0].state;
         let variables = self.describe_reads(&conditions(requirement), state);
+        let summary = self.summarise(requirement, state).unwrap_or_default();
         failures::unfulfilled(requirement, wait, &variables, self.spec().sources())
+            .with_summary(&summary)
+    }
+
+    /// Says why the condition that a property waits for is false in a state.
+    fn summarise(&self, requirement: &Requirement, state: StateRef) -> Option<String> {
+        let (spec, state) = (self.spec(), self.stepper.evaluator.export(state));
+        let awaited = awaited_condition(&requirement.formula)?;
+
+        let culprit = Evaluator::new(spec).culprit(spec, awaited, &state)?;
+        Some(summary::of_culprit(
+            &requirement.arguments,
+            &culprit,
+            spec.sources(),
+        ))
+    }
+}
+
+/// Returns `Q` in formulas such as `<>Q`, `<>[]Q` and `P ~> Q`.
+fn awaited_condition(formula: &Formula) -> Option<ExprId> {
+    match formula {
+        Formula::Condition(condition) if !condition.is_step => Some(condition.code),
+        Formula::Always(inner) | Formula::Eventually(inner) => awaited_condition(inner),
+        Formula::Or(parts) => awaited_condition(parts.last()?),
+        _ => None,
     }
 }
 

@@ -45,7 +45,7 @@ pub use disabled::{Disabled, Variant};
 pub use error::{CheckError, TargetError};
 pub use liveness::Liveness;
 pub use lossless::lossless_text;
-pub use owner::{Owner, OwnerScope};
+pub use owner::{Owner, OwnerScope, RUNNING_NODE};
 pub use profile::Profile;
 pub use scoped_target::ScopedTarget;
 pub use serialize::as_set;

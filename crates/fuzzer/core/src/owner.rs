@@ -5,9 +5,14 @@
 
 use std::cell::Cell;
 
+use crate::node::NodeId;
+
 thread_local! {
     // The system may spawn threads that modelfuzz does not know about.
     static CURRENT: Cell<Owner> = const { Cell::new(Owner::System) };
+
+    /// The node whose callback is running.
+    pub static RUNNING_NODE: Cell<Option<NodeId>> = const { Cell::new(None) };
 }
 
 /// The side that is responsible for a piece of Rust code. Adapters do not need this type.

@@ -131,6 +131,8 @@ pub struct Matching {
     pub fault_actions: Vec<(FaultAction, &'static str)>,
     /// The kinds of message to which the default rules do not apply.
     pub exceptions: Vec<(Exception, Text)>,
+    /// Whether the user gives these settings on the command line, rather than in Rust.
+    pub has_options: bool,
 }
 
 /// A way in which the code may treat a kind of message differently from the default.
@@ -154,6 +156,15 @@ impl fmt::Display for Exception {
 }
 
 impl Matching {
+    /// Tells the user to change a setting, either with a method or with an option.
+    pub fn advise(&self, call: &str, option: &str) -> String {
+        if self.has_options {
+            format!("pass {option}")
+        } else {
+            format!("call `{call}`")
+        }
+    }
+
     /// Returns the fault that the action with this name models.
     pub fn fault_of(&self, action: &str) -> Option<FaultAction> {
         match self.fault_actions.iter().find(|(_, name)| *name == action) {

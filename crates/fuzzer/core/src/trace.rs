@@ -57,6 +57,9 @@ pub struct Event {
     /// The Rust code that emitted the event. It is ignored when comparing events.
     #[doc(hidden)]
     pub location: Option<&'static Location<'static>>,
+    /// The node that emitted the event, if it is known. It is ignored when comparing events.
+    #[doc(hidden)]
+    pub node: Option<NodeId>,
     /// The state after the event, if the system reports its state.
     #[doc(hidden)]
     pub report: Option<Arc<StateReport>>,
@@ -70,6 +73,7 @@ impl Event {
             fields: Vec::new(),
             after_sync: false,
             location: None,
+            node: None,
             report: None,
         }
     }

@@ -2,7 +2,7 @@
 
 use std::panic::PanicHookInfo;
 
-use modelfuzz_core::without_numbers;
+use modelfuzz_core::{RUNNING_NODE, without_numbers};
 
 pub use modelfuzz_conformance::failure::*;
 
@@ -27,11 +27,11 @@ pub fn panicked(info: &PanicHookInfo<'_>) -> Failure {
     let place = place.map_or_else(String::new, |(file, line)| format!(" at {file}:{line}"));
     let thread = std::thread::current();
     let name = thread.name().unwrap_or("<unnamed>");
-    Failure::new(
-        signature,
-        "a panic".to_owned(),
-        format!("thread {name} panicked{place}:\n{message}"),
-    )
+    let reason = format!("thread {name} panicked{place}:\n{message}");
+    Failure {
+        node: RUNNING_NODE.get(),
+        ..Failure::new(signature, "a panic".to_owned(), reason)
+    }
 }
 
 fn panic_signature(message: &str, place: Option<(&str, u32)>) -> String {

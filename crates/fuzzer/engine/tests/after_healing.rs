@@ -173,6 +173,7 @@ fn the_failure_has_the_false_conjunct_and_the_state() {
 
     let expected = "\
 failure: liveness: AfterHealing needs lag = 0
+  `lag = 0` is false: lag = 2
   after the schedule, all nodes ran without faults for 240.0 simulated seconds, but this is still false
       lag = 0
     at M.tla:7:13

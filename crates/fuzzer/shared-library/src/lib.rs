@@ -185,6 +185,7 @@ impl Target for SharedLibrary {
                 message_variable,
                 fault_actions: fault_actions(options)?,
                 exceptions: exceptions(options),
+                has_options: true,
             },
             operations: declaration.operations(),
             api,

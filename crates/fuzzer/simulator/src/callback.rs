@@ -3,13 +3,13 @@
 //! Code without a [`Context`](super::Context), such as a logger, emits its events here. They stay
 //! in order with the events emitted through the context.
 
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
 
+use modelfuzz_core::RUNNING_NODE;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::trace::{Event, Trace};
 
 thread_local! {
-    static NODE: Cell<Option<NodeId>> = const { Cell::new(None) };
     /// The events that are not in the trace yet.
     static EVENTS: RefCell<Trace> = const { RefCell::new(Vec::new()) };
 }
@@ -25,21 +25,21 @@ impl ThreadState {
     /// Removes the state from this thread.
     pub fn take() -> ThreadState {
         ThreadState {
-            node: NODE.take(),
+            node: RUNNING_NODE.take(),
             events: EVENTS.take(),
         }
     }
 
     /// Replaces this thread's state.
     pub fn install(self) {
-        NODE.set(self.node);
+        RUNNING_NODE.set(self.node);
         EVENTS.set(self.events);
     }
 }
 
 /// Returns the node whose callback is running. Only callbacks with a context count.
 pub fn running_node() -> Option<NodeId> {
-    NODE.get()
+    RUNNING_NODE.get()
 }
 
 /// Emits an event from the [running node](running_node).
@@ -47,8 +47,9 @@ pub fn running_node() -> Option<NodeId> {
 /// # Panics
 ///
 /// Panics if no callback is running.
-pub fn emit(event: Event) {
-    assert!(running_node().is_some(), "no node is running: {event}");
+pub fn emit(mut event: Event) {
+    event.node = running_node();
+    assert!(event.node.is_some(), "no node is running: {event}");
     EVENTS.with_borrow_mut(|events| events.push(event));
 }
 
@@ -74,7 +75,7 @@ pub(crate) struct Callback;
 impl Callback {
     #[inline]
     pub(crate) fn begin(node: NodeId) -> Callback {
-        NODE.set(Some(node));
+        RUNNING_NODE.set(Some(node));
         Callback
     }
 
@@ -87,7 +88,7 @@ impl Callback {
 impl Drop for Callback {
     #[inline]
     fn drop(&mut self) {
-        NODE.set(None);
+        RUNNING_NODE.set(None);
 
         // After a panic, the remaining events must not reach the next execution.
         discard();

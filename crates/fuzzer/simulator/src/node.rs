@@ -147,6 +147,7 @@ impl<N: Node> Context<'_, N> {
             event.location.get_or_insert(std::panic::Location::caller());
         }
 
+        event.node = Some(self.id);
         callback::flush(self.trace);
         self.trace.push(event);
     }

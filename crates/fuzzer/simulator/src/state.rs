@@ -109,13 +109,15 @@ impl Reported {
             None => self.unsynced.clear(),
         }
 
+        let node = state.node.to_node();
         let report = StateReport {
             nodes: vec![state],
             trigger,
             sent,
             waiting: self.waiting,
         };
-        let event = report.into_event();
+        let mut event = report.into_event();
+        event.node = node;
         self.last = event.report.clone();
         trace.push(event);
     }
@@ -201,6 +203,7 @@ impl<N: Node> Cluster<N> {
         trigger: Trigger,
         node: Option<NodeId>,
     ) -> Event {
+        event.node = node;
         if self.reports_state() {
             let state = node.map(|id| NodeState::new(Value::Node(id), Vec::new()));
             event.report = Some(Arc::new(StateReport {

@@ -315,7 +315,7 @@ fn values_of_the_spec_and_of_the_event_are_distinguished() {
     );
     assert_eq!(
         compared("{n} = {x}", 5, 3),
-        ["{x}: only the spec has: 5", "{x}: only the event has: 3"]
+        ["{n}: only the spec has: 5", "{n}: only the event has: 3"]
     );
     assert_eq!(
         compared("x = 1", 5, 3),

@@ -20,6 +20,9 @@ const MAX_DIFFERENCE_VALUE: usize = 300;
 /// The maximum length of a value in [`changes`], in bytes.
 const MAX_CHANGE_VALUE: usize = 10_000;
 
+/// The labels for the sides of an equation.
+pub(crate) const LEFT_AND_RIGHT: [&str; 2] = ["the left side has", "the right side has"];
+
 /// Two values that should be equal.
 #[derive(Clone, Debug)]
 pub struct Comparison {
@@ -74,6 +77,11 @@ impl Comparison {
     /// two values.
     pub fn has_parts(&self) -> bool {
         has_parts(&self.first.1) || has_parts(&self.second.1)
+    }
+
+    /// Returns whether the labels say where the values come from, rather than just their sides.
+    pub fn names_origins(&self) -> bool {
+        self.first.0 != LEFT_AND_RIGHT[0]
     }
 
     /// Checks whether [`Comparison::differences`] describes `value`: it is one of the two values,
@@ -137,16 +145,29 @@ impl Comparison {
     }
 
     fn compare_sets(&self, place: &str, first: &Set, second: &Set, lines: &mut Vec<String>) {
-        for (word, set, other) in [
-            (self.first.0, first, second),
-            (self.second.0, second, first),
-        ] {
-            let only = set.iter().filter(|element| !other.contains(element));
-            let only: Vec<String> = only
-                .map(|element| element.brief(MAX_DIFFERENCE_VALUE).to_string())
-                .collect();
+        let only = [(first, second), (second, first)].map(|(set, other)| {
+            Vec::from_iter(set.iter().filter(|it| !other.contains(it)).cloned())
+        });
+
+        // If each record has a counterpart, they probably share one wrong field.
+        if only[0].len() == only[1].len()
+            && let Some(record) = only[0].first()
+            && let Some(nearest) = Comparison::with_nearest(place, record, &only[1])
+            && record.domain() == nearest.second.1.domain()
+        {
+            let place = format!("an element of {place}");
+            self.compare(&place, Some(record), Some(&nearest.second.1), lines);
+        }
+
+        for (word, only) in [self.first.0, self.second.0].into_iter().zip(only) {
+            let shown = only
+                .iter()
+                .map(|it| it.brief(MAX_DIFFERENCE_VALUE).to_string());
             if !only.is_empty() {
-                lines.push(format!("{place}: only {word}: {}", only.join(", ")));
+                lines.push(format!(
+                    "{place}: only {word}: {}",
+                    Vec::from_iter(shown).join(", ")
+                ));
             }
         }
     }

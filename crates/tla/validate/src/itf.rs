@@ -166,7 +166,7 @@ impl Checker<'_> {
             let holds = self.evaluator.holds(spec, *predicate, state);
             if !holds.map_err(|error| self.failed(&error))? {
                 return Err(
-                    self.reject_property(name, &describe_invariant(spec, *predicate, state))
+                    self.reject_property(name, &describe_invariant(spec, *predicate, state).text)
                 );
             }
         }
@@ -178,7 +178,7 @@ impl Checker<'_> {
             let holds = self.evaluator.eval_step(spec, *action, before, state);
             if !holds.map_err(|error| self.failed(&error))? {
                 return Err(
-                    self.reject_property(name, &describe_step(spec, *action, before, state))
+                    self.reject_property(name, &describe_step(spec, *action, before, state).text)
                 );
             }
         }

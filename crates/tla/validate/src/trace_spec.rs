@@ -228,7 +228,7 @@ impl Trace<'_> {
         if let Some((invariant, state)) = verdict.false_invariant(self.spec) {
             why = format!(
                 "\n{}",
-                failures::describe_invariant(self.spec, invariant, state)
+                failures::describe_invariant(self.spec, invariant, state).text
             );
         }
 

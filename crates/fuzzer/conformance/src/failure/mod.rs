@@ -5,6 +5,7 @@ pub mod stable_calls;
 
 use std::fmt;
 
+use modelfuzz_core::node::NodeId;
 use modelfuzz_core::oracle::OracleKind;
 use modelfuzz_core::schedule::{Choice, Schedule};
 use modelfuzz_core::system::StableCheck;
@@ -113,11 +114,15 @@ pub struct Failure {
     /// Whether the failure occurred in the stable phase, in which case `choice` is the schedule's
     /// last choice.
     pub is_in_stable_phase: bool,
+    /// The node that was running, or whose event the check rejected.
+    pub node: Option<NodeId>,
     /// A further obligation that must hold before the failure counts as fixed, because the signature
     /// only names the whole check.
     pub obligation: Option<Box<str>>,
     /// The event that the check rejected, as text.
     pub event: String,
+    /// The values that matter most, as one line. It is empty if the reason starts with them.
+    pub summary: Box<str>,
     /// An explanation for the user, in one or more lines.
     pub reason: String,
 }
@@ -263,9 +268,7 @@ impl Failure {
     ///
     /// The texts may quote the system, so their control characters are replaced.
     pub fn new(mut signature: Signature, event: String, reason: String) -> Failure {
-        let is_unsafe = |c: char| c.is_control() && c != '\n' && c != '\t';
-        let [detail, event, reason] =
-            [signature.detail, event, reason].map(|text| text.replace(is_unsafe, "\u{fffd}"));
+        let [detail, event, reason] = [signature.detail, event, reason].map(|it| printable(&it));
         signature.detail = detail;
 
         Failure {
@@ -273,18 +276,37 @@ impl Failure {
             kind: FailureKind::Ordinary,
             choice: None,
             is_in_stable_phase: false,
+            node: None,
             obligation: None,
             event,
+            summary: Box::default(),
             reason,
         }
     }
+
+    /// Sets [`Failure::summary`].
+    pub(crate) fn with_summary(mut self, summary: &str) -> Failure {
+        self.summary = printable(summary).into();
+        self
+    }
+}
+
+fn printable(text: &str) -> String {
+    text.replace(
+        |c: char| c.is_control() && c != '\n' && c != '\t',
+        "\u{fffd}",
+    )
 }
 
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "failure: {}", shorten(&self.signature.to_string()))?;
         if !self.signature.needs_stable_phase() {
-            writeln!(f, "  {}", self.moment())?;
+            let node = self.node.map(|node| format!(", on {node}"));
+            writeln!(f, "  {}{}", self.moment(), node.unwrap_or_default())?;
+        }
+        if !self.summary.is_empty() {
+            writeln!(f, "  {}", shorten(&self.summary))?;
         }
 
         for line in shorten(&self.details()).lines() {

@@ -22,6 +22,8 @@ pub(super) struct Diff {
     pub lines: Vec<String>,
     /// What differs first, for the failure signature.
     pub subject: Option<String>,
+    /// The line that matters most, unless it is the first.
+    pub summary: String,
     /// A difference that no behaviour of the code could remove, such as a string for a number.
     pub type_error: Option<String>,
     /// Whether the node has not reported before. Later, a string may be a placeholder like "none".

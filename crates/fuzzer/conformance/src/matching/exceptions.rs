@@ -90,11 +90,13 @@ impl StateFollower<'_> {
                 Exception::Buffered => "a node is meant to ignore or postpone some",
                 Exception::Unsent => "a node is meant to keep to itself some",
             };
+            let advice = self.matcher.settings.advise(
+                &format!(".{exception}_messages(&{kinds:?})"),
+                &format!("--{exception}-messages={}", kinds.join(",")),
+            );
             help += &format!(
-                "help: if {condition} {}, call `.{exception}_messages(&{kinds:?})`, or pass \
-                 --{exception}-messages={} to `shared_library`\n",
-                describe_kinds(&kinds),
-                kinds.join(",")
+                "help: if {condition} {}, {advice}\n",
+                describe_kinds(&kinds)
             );
         }
         Some(help + "note: otherwise this is a bug, which the declaration would hide\n")

@@ -213,8 +213,8 @@ impl Search<'_, '_> {
             if !matcher.models(fault) {
                 return Some(format!(
                     "the network {verb} a message, but the spec has no {kind}Message action\n\
-                     help: call `.disable(&[ChoiceKind::{kind}])`, or pass --disable={} to `shared_library`",
-                    kind.to_lowercase()
+                     help: {}",
+                    self.advise_disabling(kind)
                 ));
             }
         }
@@ -246,6 +246,13 @@ impl Search<'_, '_> {
         let advice = "the network delivered a message that the spec has already removed\n\
                       help: if several copies can be in flight, use a bag in the spec";
         (is_missing && !matcher.network?.counts_copies).then(|| advice.to_owned())
+    }
+
+    pub fn advise_disabling(&self, kind: &str) -> String {
+        self.context.matcher.settings.advise(
+            &format!(".disable(&[ChoiceKind::{kind}])"),
+            &format!("--disable={}", kind.to_lowercase()),
+        )
     }
 
     /// Returns whether a message is not the oldest one in flight among those in its queue.

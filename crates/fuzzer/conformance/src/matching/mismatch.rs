@@ -69,7 +69,7 @@ impl Search<'_, '_> {
             {
                 return Ok(Failure::from_setup_error(error));
             }
-            self.explain_diff(nearest, diff)?
+            self.explain_diff(nearest, diff, causes)?
         };
 
         if let Some(mistake) = self.unmodelled_fault() {
@@ -92,7 +92,12 @@ impl Search<'_, '_> {
         })
     }
 
-    fn explain_diff(&mut self, nearest: usize, diff: Diff) -> Result<Failure, EvalError> {
+    fn explain_diff(
+        &mut self,
+        nearest: usize,
+        diff: Diff,
+        causes: &Causes,
+    ) -> Result<Failure, EvalError> {
         let mut reason = String::from("the spec cannot reach this state\n");
         for line in &diff.lines {
             reason += &format!("    {line}\n");
@@ -115,30 +120,44 @@ impl Search<'_, '_> {
         reason += &self.reactions(nearest)?;
 
         let mut detail = diff.subject.expect("a failed search leaves a difference");
+        let mut summary = diff.summary;
         let mut has_cause = self.candidates[nearest].due().is_some();
         if let Some(obstacle) = self.find_obstacle(nearest)? {
-            has_cause |= obstacle.signature.is_some();
             reason += &obstacle.text;
-            detail = obstacle.signature.unwrap_or(detail);
+            if let Some(signature) = obstacle.signature {
+                (has_cause, detail, summary) = (true, signature, obstacle.summary);
+            }
         }
         if !has_cause {
             reason += &self.exceeded_sets(nearest)?;
         }
-        reason += &self.notes();
+        reason += &self.notes(causes);
 
         let bound = self.context.matcher.max_detours;
-        if !has_cause && self.candidates.iter().any(|next| next.cost > bound) {
+        if !has_cause && self.was_cut_short(bound) {
             reason += &format!(
                 "note: not every path with more than {bound} detours was tried; InternalSteps sets this bound\n"
             );
         }
 
         let event = describe_trigger(self.goal.report);
-        Ok(Failure::new(failures::signature(detail), event, reason))
+        Ok(Failure::new(failures::signature(detail), event, reason).with_summary(&summary))
+    }
+
+    /// Returns whether the search has left a path beyond the bound that was not leading away from the report.
+    fn was_cut_short(&self, bound: usize) -> bool {
+        let mut beyond = self.candidates.iter().filter(|next| next.cost > bound);
+        beyond.any(|next| {
+            let parent = next
+                .step
+                .as_ref()
+                .map(|(parent, _)| &self.candidates[*parent]);
+            parent.is_some_and(|parent| next.distance() <= parent.distance())
+        })
     }
 
     /// Points out faults that the spec does not know about.
-    fn notes(&self) -> String {
+    fn notes(&self, causes: &Causes) -> String {
         let matcher = self.context.matcher;
         let mut notes = String::new();
 
@@ -147,17 +166,31 @@ impl Search<'_, '_> {
                       state that it reports\n";
         }
 
-        let was_duplicated = self.history.iter().any(|entry| {
-            matches!(&entry.report.trigger, Trigger::Duplicated(messages) if messages == self.goal.inputs)
-        });
-        if was_duplicated
-            && matches!(self.goal.report.trigger, Trigger::Received(_))
-            && !matcher.models(FaultAction::Duplication)
+        // The spec may have used up the first copy, in a message variable that the user has not named.
+        let may_track_messages =
+            matcher.network.is_none() && causes.variables & self.goal.reported.hidden != 0;
+        if may_track_messages && !matcher.models(FaultAction::Duplication) && self.is_second_copy()
         {
-            notes += "note: the network duplicated such a message; if the spec rules that out, call \
-                      `.disable(&[ChoiceKind::Duplicate])`, or pass --disable=duplicate to `shared_library`\n";
+            notes += &format!(
+                "note: this is a duplicate of an earlier message; if the spec rules that out, {}\n",
+                self.advise_disabling("Duplicate")
+            );
         }
         notes
+    }
+
+    /// Returns whether the network has duplicated the input, and has delivered it before.
+    fn is_second_copy(&self) -> bool {
+        let Trigger::Received(inputs) = &self.goal.report.trigger else {
+            return false;
+        };
+        let has_occurred = |trigger| {
+            self.history
+                .iter()
+                .any(|entry| entry.report.trigger == trigger)
+        };
+        has_occurred(Trigger::Duplicated(inputs.clone()))
+            && has_occurred(Trigger::Received(inputs.clone()))
     }
 
     fn diff(&mut self, nearest: usize, is_first_report: bool) -> Result<Diff, EvalError> {
@@ -187,16 +220,27 @@ impl Search<'_, '_> {
         if let Some(message) = self.goal.sent.get(wrong.trailing_zeros() as usize) {
             let Message { from, to, content } = message;
             let kind = message_kind(content).map_or_else(String::new, |kind| kind + " ");
-            diff.subject.get_or_insert(format!(
-                "the spec does not send this {kind}message{occasion}"
-            ));
+            let mut subject = format!("the spec does not send this {kind}message{occasion}");
             diff.lines.push(format!(
                 "{from} sent {to} a message that the spec does not: {content}"
             ));
 
-            if let Some(word) = self.nearest_message(nearest, message)? {
-                diff.add(self.context.comparer(), "message", content, word);
+            if let Some((action, word)) = self.nearest_message(nearest, message)? {
+                let (comparer, first) = (self.context.comparer(), diff.lines.len());
+                diff.add(comparer, "message", content, word);
+
+                // The action and the field tell one bug in a kind of message from another.
+                let action = &self.context.matcher.actions[action].disjunct.name;
+                let differences = comparer.differences(content, word);
+                let mut fields = differences.iter().filter_map(|it| it.field);
+                if let Some(field) = fields.find(|it| comparer.names.fields.contains(*it)) {
+                    subject += &format!(", whose {field} differs in {action}");
+                }
+                if let (Some(line), None) = (diff.lines.get(first), &diff.subject) {
+                    diff.summary = line.clone();
+                }
             }
+            diff.subject.get_or_insert(subject);
             diff.check_field_names(self.context.comparer(), content);
 
             let mut sent = self.goal.sent.iter();
@@ -325,18 +369,19 @@ impl Search<'_, '_> {
             .to_string()
     }
 
-    /// Returns the most similar message that the spec could have sent on the way to a candidate.
+    /// Returns the most similar message that the spec could have sent on the way to a candidate, with
+    /// the index of its action.
     fn nearest_message(
         &mut self,
         nearest: usize,
         message: &Message,
-    ) -> Result<Option<Word>, EvalError> {
+    ) -> Result<Option<(usize, Word)>, EvalError> {
         let variables = self.goal.reported.transport | self.goal.reported.outbox.variables;
 
         let mut packets = Vec::new();
         for index in self.path(nearest).into_iter().rev().take(MAX_STEPS) {
             let before = self.candidates[index].state;
-            for (_, state) in self.successors(index, variables)? {
+            for (action, state) in self.successors(index, variables)? {
                 if self.context.is_spent() {
                     break;
                 }
@@ -345,7 +390,8 @@ impl Search<'_, '_> {
                     .changed_lock(self.context, self.history, before, state)?
                     .is_none()
                 {
-                    packets.extend(self.sent_between(before, state)?);
+                    let sent = self.sent_between(before, state)?;
+                    packets.extend(sent.into_iter().map(|packet| (action, packet)));
                 }
             }
         }
@@ -358,19 +404,25 @@ impl Search<'_, '_> {
         };
 
         let mut similar = Vec::new();
-        for packet in packets.iter().filter(|packet| packet.is_on_route(message)) {
+        for (action, packet) in packets
+            .iter()
+            .filter(|(_, packet)| packet.is_on_route(message))
+        {
             let differences = comparer.differences(&message.content, packet.content);
             if differences.iter().all(is_comparable) || differs_only_in_tags(&differences) {
                 let names = differences
                     .iter()
                     .filter(|found| matches!(found.reported, Some(Value::Node(_) | Value::Str(_))));
-                similar.push(((names.count(), differences.len()), packet.content));
+                similar.push((
+                    (names.count(), differences.len()),
+                    (*action, packet.content),
+                ));
             }
         }
         Ok(similar
             .into_iter()
             .min_by_key(|(rank, _)| *rank)
-            .map(|(_, content)| content))
+            .map(|(_, found)| found))
     }
 }
 

@@ -4,6 +4,7 @@
 
 use std::ops::Range;
 
+use modelfuzz_core::state::Trigger;
 use modelfuzz_tla::cold_sort;
 use modelfuzz_tla::fast::{StateRef, Word};
 use modelfuzz_tla::value::Value;
@@ -18,7 +19,7 @@ use super::rating::StepKind;
 use super::search::Search;
 use crate::describe::describe;
 use crate::failure::Failure;
-use crate::failures;
+use crate::{failures, summary};
 
 /// The maximum number of values that are tried for one parameter.
 pub(super) const MAX_DOMAIN: usize = 256;
@@ -27,6 +28,8 @@ pub(super) const MAX_DOMAIN: usize = 256;
 pub(super) struct Obstacle {
     /// The action and its false guard, if there is one.
     pub signature: Option<String>,
+    /// The values for which that guard is false.
+    pub summary: String,
     pub text: String,
 }
 
@@ -96,8 +99,12 @@ impl<'a> Search<'a, '_> {
         let allowed = self.score(nearest, candidate, action, &arguments);
         let all = 0..relaxed.disjunct.footprint.guards.len();
 
+        // Without any guards, an action can imitate most steps. That explains nothing if the spec has a
+        // step of its own which differs only in its result.
+        let unguarded = (candidate == nearest).then(|| all.clone());
+
         let mut forbidden = Vec::new();
-        for guards in all.clone().map(|guard| guard..guard + 1).chain([all]) {
+        for guards in all.map(|guard| guard..guard + 1).chain(unguarded) {
             arguments.skip_guards(self.context, guards.clone());
             if let Some(score) = self.score(nearest, candidate, action, &arguments)
                 && allowed.is_none_or(|allowed| score < allowed)
@@ -210,6 +217,7 @@ impl<'a> Search<'a, '_> {
         };
         Ok(Some(Obstacle {
             signature: Some(format!("{} needs {}", disjunct.name, condition.cause())),
+            summary: summary::of_condition(&condition, self.context.spec.sources()),
             text: format!(
                 "the nearest action is {name}{bound}, but this is false\n{}{}",
                 describe(&condition, self.context.spec.sources()),
@@ -247,7 +255,8 @@ impl<'a> Search<'a, '_> {
             let step = self
                 .goal
                 .rate(self.context, &parent, step, StepKind::default())?;
-            let mismatches = step.map_or(parent.mismatches(), |step| step.candidate.mismatches());
+            let next = step.as_ref().map_or(&parent, |step| &step.candidate);
+            let (mismatches, leads_away) = (next.mismatches(), next.distance() > parent.distance());
 
             let changed = self
                 .context
@@ -258,7 +267,9 @@ impl<'a> Search<'a, '_> {
                 fields.all(|((part, _), (gap, _))| *gap == 0 || part.reads & changed != 0);
 
             // After a message, a spontaneous action is rarely what the code meant to do.
-            let has_input = !self.goal.inputs.is_empty() && self.context.matcher.network.is_some();
+            let is_received = matches!(self.goal.report.trigger, Trigger::Received(_));
+            let is_unrelated =
+                is_received && (leads_away || self.context.matcher.network.is_some());
 
             let lock = self
                 .goal
@@ -271,7 +282,7 @@ impl<'a> Search<'a, '_> {
                         part.node
                     )
                 }
-                None if changes_the_gap && !has_input && mismatches <= parent.mismatches() => {
+                None if changes_the_gap && !is_unrelated && mismatches <= parent.mismatches() => {
                     "computes a different value".to_owned()
                 }
                 _ => continue,
@@ -298,6 +309,7 @@ impl<'a> Search<'a, '_> {
         }
         Ok((!lines.is_empty()).then(|| Obstacle {
             signature: None,
+            summary: String::new(),
             text: lines.concat(),
         }))
     }

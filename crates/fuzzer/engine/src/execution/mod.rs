@@ -576,7 +576,11 @@ impl Execution {
         // `check_event` borrows all of `self`, so move the events out for the loop.
         let mut trace = std::mem::take(&mut self.trace);
         for event in trace.drain(..) {
-            self.check_event(&event, observer)?;
+            self.check_event(&event, observer)
+                .map_err(|failure| Failure {
+                    node: event.node,
+                    ..failure
+                })?;
             if let Some(recorded) = &mut self.recorded {
                 recorded.push(event);
             }

@@ -103,6 +103,7 @@ fn assert_failure(simulation: &Simulation<Tiny>, expected: &[&str]) {
     };
 
     assert!(!signature.contains(".rs"), "{signature}");
+    assert!(explanation.contains(", on n"), "{explanation}");
     for part in expected {
         assert!(explanation.contains(part), "{part}: {explanation}");
     }

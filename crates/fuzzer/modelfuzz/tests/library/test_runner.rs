@@ -268,6 +268,7 @@ fn a_panic_in_the_system_is_minimised() {
         "{text}"
     );
     assert!(text.contains("a duplicate"), "{text}");
+    assert!(text.contains(" of the schedule, on n"), "{text}");
 
     // The steps end with the message that caused the panic.
     let (steps, _) = text

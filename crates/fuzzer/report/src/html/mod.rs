@@ -118,6 +118,7 @@ fn add_failure(explanation: &Explanation, page: &mut String) {
         if explanation.has_state_reports() && failure.has_event() {
             lines.rotate_left(1);
         }
+        lines.splice(..0, failure.summary.lines());
         push_line!(page, "<pre class=\"reason\">{}</pre>", escape_lines(&lines));
     }
 }

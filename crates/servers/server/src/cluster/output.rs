@@ -241,7 +241,11 @@ impl Output {
 
         for line in printed.lines() {
             match reader.event(line, &node) {
-                Ok(event) => trace.extend(event),
+                Ok(Some(mut event)) => {
+                    event.node = self.machines[id.index()].is_server().then_some(id);
+                    trace.push(event);
+                }
+                Ok(None) => {}
                 // Libraries log errors to the client program's standard error.
                 Err(_) if !self.machines[id.index()].is_server() && !self.has_log_format => {}
                 Err(error) => {

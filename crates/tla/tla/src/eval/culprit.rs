@@ -40,6 +40,8 @@ pub struct Culprit {
     pub conjunct: Option<String>,
     /// The source text and value of each operand, including those in the part's premises.
     pub values: Vec<(String, Value)>,
+    /// Those of `values` that are operands of the part itself.
+    pub operands: Vec<(String, Value)>,
     /// The two sides of an equation between compound values.
     pub compared: Option<Comparison>,
     /// For `m \in S`, the record `m` and the most similar element of `S`.
@@ -101,6 +103,7 @@ impl CulpritSites {
         let span = spec.span_of(self.site);
 
         let mut values: Vec<(String, Value)> = Vec::new();
+        let mut operands = Vec::new();
         for operand in self.operands.values {
             // A compiler-generated operand carries the location of the whole part.
             if spec.span_of(operand.site) == span {
@@ -113,6 +116,9 @@ impl CulpritSites {
                 .contains(&(text.as_str().into(), operand.value.clone()));
             let pair = (text, operand.value);
             if !is_bound && !values.contains(&pair) {
+                if operand.parent == self.site {
+                    operands.push(pair.clone());
+                }
                 values.push(pair);
             }
         }
@@ -140,6 +146,7 @@ impl CulpritSites {
                 .conjunct
                 .map(|site| spec.sources().text(spec.span_of(site)).to_owned()),
             values,
+            operands,
             compared,
             nearest,
             candidates,

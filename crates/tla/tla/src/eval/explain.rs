@@ -3,14 +3,14 @@
 use std::rc::Rc;
 
 use crate::compile::ir::{Action, ActionId, Binder, Expr, Kind, Site, VarId};
-use crate::difference::Comparison;
+use crate::difference::{Comparison, LEFT_AND_RIGHT};
 use crate::source::Span;
 use crate::spec::Spec;
 use crate::value::Value;
 
 use super::action::Continuation;
 use super::culprit::{Bindings, Culprit, CulpritSites, MAX_CANDIDATES};
-use super::operands::{LEFT_AND_RIGHT, is_informative, operand_text};
+use super::operands::{is_informative, operand_text};
 use super::{Eval, Machine};
 
 /// The maximum number of values in an explanation.
@@ -40,6 +40,8 @@ pub struct FailedCondition {
     pub progress: usize,
     /// The source text and values of the subexpressions that explain why the condition is false.
     pub values: Vec<(String, Value)>,
+    /// Those of `values` that are operands of the condition itself.
+    pub operands: Vec<(String, Value)>,
     /// The two values that should be equal, if the condition is an equation.
     pub compared: Option<Comparison>,
     /// The innermost false part, if it explains more than `values`.
@@ -152,6 +154,7 @@ impl Explanation {
                 text,
                 progress: 0,
                 values: Vec::new(),
+                operands: Vec::new(),
                 compared: None,
                 culprit: None,
                 bound: Vec::new(),
@@ -161,6 +164,7 @@ impl Explanation {
 
         let span = spec.span_of(site);
         let mut values: Vec<(String, Value)> = Vec::new();
+        let mut operands = Vec::new();
         for (part, value) in self.values {
             // An argument can share the whole condition's location, in which case its value would
             // be mistaken for the condition's.
@@ -172,6 +176,9 @@ impl Explanation {
             }
             let text = part.text(spec);
             if !text.is_empty() && !values.iter().any(|(known, _)| *known == text) {
+                if matches!(part, Part::Operand(_, parent) if parent == site) {
+                    operands.push((text.clone(), value.clone()));
+                }
                 values.push((text, value));
             }
         }
@@ -200,6 +207,7 @@ impl Explanation {
             text,
             progress: progress as usize,
             values,
+            operands,
             compared,
             culprit: self.culprit.map(|found| found.into_culprit(spec)),
             bound: self.bound,
@@ -403,8 +411,16 @@ impl<'r> Machine<'r> {
                     (true, false) if depends_on_state(right) => (right, left, STATE_AND_EVENT),
                     _ => (left, right, LEFT_AND_RIGHT),
                 };
+
+                // An event's field makes a better name than a formula that computes its value.
+                let is_named = matches!(first.kind, Kind::Var(_) | Kind::Primed(_) | Kind::Path(_));
+                let place = if labels == STATE_AND_EVENT && !is_named {
+                    second
+                } else {
+                    first
+                };
                 (
-                    Part::of(first, expr?.site),
+                    Part::of(place, expr?.site),
                     labels,
                     self.eval(first).ok()?,
                     self.eval(second).ok()?,

@@ -1,7 +1,7 @@
 //! Collects the operand values that explain a false condition, and names them.
 
 use crate::compile::ir::{Expr, Kind, PathAccess, Site};
-use crate::difference::Comparison;
+use crate::difference::{Comparison, LEFT_AND_RIGHT};
 use crate::spec::Spec;
 use crate::value::{Set, Value};
 
@@ -16,14 +16,11 @@ const MAX_SEARCHED: usize = 10_000;
 /// The length above which an inlined definition is named by its call rather than its body.
 const MAX_INLINED_TEXT: usize = 40;
 
-/// The labels for the sides of an equation.
-pub(super) const LEFT_AND_RIGHT: [&str; 2] = ["the left side has", "the right side has"];
-
 /// A subexpression with its value.
 pub(super) struct Operand {
     pub site: Site,
     /// The expression that contains the operand.
-    parent: Site,
+    pub parent: Site,
     /// The variable, if the operand is one. In an instance, its location is the substitution.
     variable: Option<u32>,
     /// Whether the value comes from the next state.

@@ -150,6 +150,7 @@ failure: liveness: Finish(i) stays enabled
 fn the_report_names_the_property_and_its_variables() {
     let expected = "\
 failure: liveness: Goal is not fulfilled
+  for i = n1, `(x[i] = 1)` is false: x[i] = 2
   after the schedule, all nodes ran without faults for 80 ticks, but this formula is still not satisfied
       <>(x[i] = 1)
     at M.tla:15:25

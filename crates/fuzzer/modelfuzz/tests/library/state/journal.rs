@@ -239,6 +239,7 @@ fn a_mismatch_names_the_node_the_values_and_the_false_guard() {
         "timeout n1, timeout n2, deliver n1->n3, deliver n2->n3",
         &[
             r"conformance: Answer needs endorsed[m.to] \in {Nil, m.from}",
+            "at choice 4 of the schedule, on n3\n",
             "endorsed[n3]: the code has n2, the spec has n1",
             "n3 sent n2 a message that the spec does not",
         ],

@@ -3,6 +3,7 @@
 mod brute_force;
 mod debug_messages;
 mod differences;
+mod first_lines;
 mod ignored_message;
 mod journal;
 mod messages;

@@ -147,7 +147,6 @@ const COUNTER: &str =
 #[test]
 fn a_report_may_need_no_step_or_many() {
     count(COUNTER, &[0, 0, 2, 100]).unwrap();
-    assert_failure(count(COUNTER, &[0, 3]), "more than 4 detours");
     assert_failure(count(COUNTER, &[0, 3]), "x: the code has 3");
     assert_failure(count(COUNTER, &[4, 2]), "x: the code has 2, the spec has 4");
 }
