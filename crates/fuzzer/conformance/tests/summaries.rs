@@ -15,6 +15,7 @@ VARIABLE term
 Init == term = <<3, 4>>
 Next == UNCHANGED term
 Reply(i) == [to |-> i, term |-> term[i]]
+At(s, k) == IF k = 0 \/ k > 2 THEN 0 ELSE s[k] + s[k]
 Step(reply) == Next /\ {condition}
 Safe == {invariant}
 ===="
@@ -51,6 +52,10 @@ fn a_false_condition_shows_both_values() {
         (
             "term[1] + 1 > reply.term",
             "`term[1] + 1 > reply.term` is false: term[1] + 1 = 4, reply.term = 7",
+        ),
+        (
+            r"\A i \in {reply.to} : i = At(term, i + 1)",
+            "for i = 1, `i = At(term, i + 1)` is false: At(term, i + 1) = 8",
         ),
         ("~(term[1] = 3)", "`~(term[1] = 3)` is false: term[1] = 3"),
         (

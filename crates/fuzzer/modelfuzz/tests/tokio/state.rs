@@ -64,6 +64,6 @@ fn an_invalid_state_or_message_is_a_failure() {
     );
     assert_eq!(
         replay(&counters(|_| Update(0), u64::max), choices),
-        ["conformance: the spec does not send this Update message"]
+        ["conformance: the spec does not send this Update message, whose value differs in Add"]
     );
 }

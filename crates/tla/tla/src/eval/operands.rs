@@ -209,8 +209,11 @@ impl<'r> Machine<'r> {
             }
         }
 
+        // The body of a `LET` stands for the whole expression.
+        let is_let = matches!(expr.kind, Kind::Let(..));
+        let parent = if is_let { parent } else { expr.site };
         for operand in operands {
-            self.add_values(operand, expr.site, found);
+            self.add_values(operand, parent, found);
         }
     }
 }
