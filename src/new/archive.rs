@@ -227,9 +227,9 @@ mod tests {
     }
 
     #[test]
-    fn the_library_has_at_most_21_files() {
+    fn the_library_has_at_most_23_files() {
         let paths: Vec<String> = files().into_iter().map(|(path, _)| path).collect();
-        assert!(paths.len() <= 21, "{paths:?}");
+        assert!(paths.len() <= 23, "{paths:?}");
     }
 
     /// The shared build script replaces the crates' own, so those must do nothing else.

@@ -25,7 +25,7 @@ use libfuzzer_sys::{Corpus, fuzz_mutator, fuzz_target};
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::features::{COUNTERS, CoverageSource};
-use modelfuzz_runner::{Settings, parse_options};
+use modelfuzz_runner::parse_options;
 
 use queue::{Guide, Queue};
 use trial::{Contender, Trial};
@@ -87,7 +87,7 @@ fn start() -> Trial {
 
     let target = target_named(target);
     let options = parse_options(target, options)
-        .and_then(|args| Settings::from_args(target, &args))
+        .and_then(|args| args.settings(target))
         .unwrap_or_else(|error| panic!("{error}"))
         .options;
 

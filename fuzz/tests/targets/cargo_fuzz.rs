@@ -102,10 +102,7 @@ fn tmin_saves_and_names_one_result() {
 
     let result = directory.schedule(".", "minimized-from-");
     assert_eq!(directory.files("."), ["input", &result, "text"]);
-    assert_eq!(
-        directory.files("text"),
-        ["input.txt".to_owned(), format!("{result}.txt")]
-    );
+    assert_eq!(directory.files("text"), [format!("{result}.txt")]);
 
     let last = output.stderr.lines().last().unwrap();
     assert_eq!(

@@ -521,7 +521,7 @@ fn a_disk_that_becomes_full() {
 
     // The `filling` file makes the disk fill up before the log needs its second block.
     let script = r#"
-        cp -r corpus found mounted; cd mounted; head -c 100000 /dev/zero > filling
+        cp -r corpus found mounted; cd mounted; head -c 120000 /dev/zero > filling
         "$0" corpus -artifact_prefix=found/ -seed=1 -runs=300 --max-choices=30 --coverage=view --log=log
         cd ..; cp mounted/log log
         cp -r mounted/corpus after; ls -A mounted/found > left"#;

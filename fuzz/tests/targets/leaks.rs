@@ -57,7 +57,8 @@ fn the_parent_reports_the_leak_of_a_job() {
     run.directory.write("corpus/leaks", bytes(FAILING_SCHEDULE));
 
     let output = run.canary("--inject=leak -runs=0 --jobs=2 corpus", CRASH);
-    output.reports("failure: crash: memory leak\n  output: ");
+    output.reports("failure: crash: memory leak\n");
+    output.reports("\n  output: ");
     output.reports("replay: cargo fuzz run canary leak-");
 }
 

@@ -386,7 +386,7 @@ fn user_files_are_not_overwritten() {
         ("input --inject=panic", CRASH),
         ("copy --inject=panic", CRASH),
         ("--jobs=2 -runs=1", SUCCESS),
-        ("minimize input --inject=panic", USAGE),
+        ("minimize input --inject=panic", SUCCESS),
         ("minimize input --inject=panic --out=notes", USAGE),
         ("replay input --out=notes", USAGE),
         ("replay input --format=tla --out=trace", USAGE),

@@ -9,6 +9,7 @@
 use std::cell::Cell;
 use std::io::{self, Write};
 use std::panic::{self, AssertUnwindSafe, PanicHookInfo};
+use std::ptr::NonNull;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, Once, OnceLock, PoisonError};
 
@@ -34,6 +35,9 @@ pub struct Handlers {
     pub system: Option<Handler>,
 }
 
+/// A function that gets the system's first panic, just before a panic aborts the process.
+pub type LastWords<'a> = dyn Fn(Failure) + 'a;
+
 type Hook = Box<dyn Fn(&PanicHookInfo<'_>) + Sync + Send>;
 
 /// The previously installed hook, which prints the panic message.
@@ -56,6 +60,8 @@ thread_local! {
 
     /// Whether this thread has recorded a panic. Reading the flag is faster than locking the record.
     static HAS_PANICKED: Cell<bool> = const { Cell::new(false) };
+
+    static LAST_WORDS: Cell<Option<NonNull<LastWords<'static>>>> = const { Cell::new(None) };
 }
 
 /// The data that the hook and a runner exchange.
@@ -82,6 +88,7 @@ pub struct ThreadState {
     has_panicked: bool,
     choice: usize,
     first_panic: Option<Failure>,
+    last_words: Option<NonNull<LastWords<'static>>>,
 }
 
 impl ThreadState {
@@ -92,6 +99,7 @@ impl ThreadState {
             has_panicked: HAS_PANICKED.take(),
             choice: record.choice.load(Ordering::Relaxed),
             first_panic: lock(&record.first_panic).take(),
+            last_words: LAST_WORDS.take(),
         })
     }
 
@@ -99,6 +107,7 @@ impl ThreadState {
     pub fn install(self) {
         IS_EXECUTING.set(self.is_executing);
         HAS_PANICKED.set(self.has_panicked);
+        LAST_WORDS.set(self.last_words);
         THREAD_RECORD.with(|record| {
             record.choice.store(self.choice, Ordering::Relaxed);
             *lock(&record.first_panic) = self.first_panic;
@@ -111,6 +120,27 @@ impl ThreadState {
 pub fn handle_all_threads(handlers: Handlers) {
     *lock(&HANDLERS) = Some(handlers);
     set_hook();
+}
+
+/// Calls a function that runs the system on this thread. `last_words` may store the failure if a panic
+/// cannot unwind, for example because a destructor panics too.
+pub fn with_last_words<T>(last_words: &LastWords<'_>, run: impl FnOnce() -> T) -> T {
+    struct Restore(Option<NonNull<LastWords<'static>>>);
+
+    impl Drop for Restore {
+        fn drop(&mut self) {
+            LAST_WORDS.set(self.0);
+        }
+    }
+
+    // SAFETY: only the lifetime changes, and the pointer is gone before the borrow ends.
+    let last_words = unsafe {
+        std::mem::transmute::<NonNull<LastWords<'_>>, NonNull<LastWords<'static>>>(
+            last_words.into(),
+        )
+    };
+    let _outer = Restore(LAST_WORDS.replace(Some(last_words)));
+    run()
 }
 
 /// Prints the panic message.
@@ -225,6 +255,25 @@ fn record(info: &PanicHookInfo<'_>) {
             ..panicked(info)
         });
     });
+
+    // `PanicHookInfo::can_unwind` is not stable yet.
+    if cfg!(panic = "abort") || format!("{info:?}").contains("can_unwind: false") {
+        prepare_for_abort();
+    }
+}
+
+/// Saves the first panic, which the runner will never get to take.
+fn prepare_for_abort() {
+    let _scopes = (Owner::Modelfuzz.enter(), environment::enter(None));
+    let panic = take().expect("a panic has been recorded");
+    let report = format!("{panic}note: a panic could not unwind, so the process aborts\n");
+    CURRENT_EXECUTION.store(0, Ordering::Relaxed);
+
+    if let Some(last_words) = LAST_WORDS.take() {
+        // SAFETY: `with_last_words` has not returned, or the pointer would be gone.
+        unsafe { last_words.as_ref()(panic) };
+    }
+    let _ = io::stderr().write_all(report.as_bytes());
 }
 
 fn with_record<T>(access: impl FnOnce(&Record) -> T) -> T {

@@ -6,6 +6,8 @@ use std::panic::resume_unwind;
 
 use modelfuzz_core::environment;
 use modelfuzz_core::schedule::{Choice, Schedule};
+use modelfuzz_core::system::System;
+use modelfuzz_core::trace::Trace;
 use modelfuzz_core::{Options, Target};
 
 use crate::execution::{Execution, Observer, SetUpError, ShortPhase};
@@ -19,15 +21,18 @@ use crate::{own_thread, panics};
 /// The work of starting a node at the beginning of an execution.
 const START_WORK: u64 = 10;
 
+/// The number of nodes that may be left behind on abandoned threads. Each may hold several of the
+/// process's 1,024 file descriptors.
+const MAX_ABANDONED_NODES: usize = 160;
+
 /// An [`Execution`] that survives panics in the system.
 #[expect(missing_debug_implementations, reason = "a target has nothing to show")]
 pub struct Runner<'a> {
     target: &'a dyn Target,
     options: Options,
-    /// `None` only while the runner is replacing it, and after [`Runner::shut_down`].
-    execution: Option<Execution>,
-    /// Systems that panic when dropped. They stay reachable, or LeakSanitizer would report them.
-    abandoned: Vec<ManuallyDrop<Execution>>,
+    execution: Execution,
+    /// Systems that cannot be dropped. They stay reachable, or LeakSanitizer would report them.
+    abandoned: Vec<ManuallyDrop<Box<dyn System>>>,
     /// Whether the search needs no views.
     skips_views: bool,
     undecided: Option<Failure>,
@@ -44,25 +49,27 @@ impl<'a> Runner<'a> {
     pub fn new(target: &'a dyn Target, options: &Options) -> Result<Runner<'a>, SetUpError> {
         panics::install_hook();
 
-        // Warm up any statics that nodes initialise at startup, so that they do not affect the
-        // first execution. A panic here will recur in that execution.
-        let mut execution = start(target, options)?;
-        if execution.profile().needs_new_threads {
-            let _ = execute_on_new_thread(&mut execution, &mut |execution| {
-                execution.reset_system();
-                Ok(())
-            })?;
-        }
-
         let mut runner = Runner {
             target,
             options: options.clone(),
-            execution: Some(execution),
+            execution: Execution::new(target, options)?,
             abandoned: Vec::new(),
             skips_views: false,
             undecided: None,
             work: 0,
         };
+
+        // Do not attribute earlier panics to the first schedule.
+        panics::take();
+
+        // Warm up any statics that nodes initialise at startup, so that they do not affect the
+        // first execution. A panic here will recur in that execution.
+        if runner.execution.profile().needs_new_threads {
+            let _ = runner.execute_on_new_thread(&mut |execution| {
+                execution.reset_system();
+                Ok(())
+            })?;
+        }
         runner.check_doubtful_operations()?;
         Ok(runner)
     }
@@ -108,6 +115,17 @@ impl<'a> Runner<'a> {
         self.work
     }
 
+    /// Returns whether a panic has forced the runner to leak a system.
+    pub fn has_leaked(&self) -> bool {
+        !self.abandoned.is_empty()
+    }
+
+    /// Returns whether the process would survive this many more panics that cannot unwind.
+    pub fn may_leak(&self, systems: usize) -> bool {
+        (self.abandoned.len() + systems) * usize::from(self.execution.nodes())
+            <= MAX_ABANDONED_NODES
+    }
+
     /// Returns the target.
     pub fn target(&self) -> &'a dyn Target {
         self.target
@@ -126,12 +144,12 @@ impl<'a> Runner<'a> {
 
     /// Returns the execution, in its state after the last schedule.
     pub fn execution(&self) -> &Execution {
-        self.execution.as_ref().expect("the system has started")
+        &self.execution
     }
 
     /// Returns the execution mutably. Use [`Runner::run_with`] to run the system.
     pub fn execution_mut(&mut self) -> &mut Execution {
-        self.execution.as_mut().expect("the system has started")
+        &mut self.execution
     }
 
     /// Makes stable phases end with an [interruption](Failure::is_interruption) once a function returns
@@ -148,17 +166,13 @@ impl<'a> Runner<'a> {
     ) -> T {
         self.execution_mut().short_phase = phase;
         let result = run(self);
-
-        // The system may have failed to start again after a panic.
-        if let Some(execution) = &mut self.execution {
-            execution.short_phase = None;
-        }
+        self.execution.short_phase = None;
         result
     }
 
     /// Drops the system, in a process that will exit without dropping the runner.
     pub fn shut_down(&mut self) {
-        self.execution = None;
+        self.execution.take_system();
     }
 
     /// Returns the mismatch that has ended the last execution without a verdict, if any.
@@ -183,9 +197,7 @@ impl<'a> Runner<'a> {
     /// search needs them.
     pub fn new_search(&mut self, coverage: CoverageSource) -> Search {
         self.skips_views = coverage != CoverageSource::View;
-
-        let execution = self.execution.as_mut().expect("the system has started");
-        Search::new(self.target, &self.options, coverage, execution)
+        Search::new(self.target, &self.options, coverage, &mut self.execution)
     }
 
     /// Creates the totals for a run without a search.
@@ -230,9 +242,8 @@ impl<'a> Runner<'a> {
         totals.begin(0..schedule.0.len().max(1));
         let failure = self.run(schedule, &mut (&mut *totals, observer))?;
 
-        let execution = self.execution.as_mut().expect("the system has started");
         totals.end(
-            execution,
+            &mut self.execution,
             &schedule.0,
             failure.as_ref().or(self.undecided.as_ref()),
         );
@@ -273,15 +284,14 @@ impl<'a> Runner<'a> {
     fn execute(&mut self, run: &mut Run<'_>) -> Result<Option<Failure>, SetUpError> {
         self.undecided = None;
 
-        let execution = self.execution.as_mut().expect("the system has started");
-        let (outcome, panic) = if execution.profile().needs_new_threads {
-            execute_on_new_thread(execution, run)?
+        let (outcome, panic) = if self.execution.profile().needs_new_threads {
+            self.execute_on_new_thread(run)?
         } else {
-            (execute_here(execution, run), panics::take())
+            (execute_here(&mut self.execution, run), panics::take())
         };
 
-        self.work +=
-            std::mem::take(&mut execution.steps) + START_WORK * u64::from(execution.nodes());
+        let steps = std::mem::take(&mut self.execution.steps);
+        self.work += steps + START_WORK * u64::from(self.execution.nodes());
 
         if let Some(panic) = panic {
             self.replace_system()?;
@@ -311,21 +321,63 @@ impl<'a> Runner<'a> {
 
     /// Starts a new system, because a panic may have left the old system in an inconsistent state.
     fn replace_system(&mut self) -> Result<(), SetUpError> {
-        let mut old = self.execution.take().expect("the system has started");
+        let mut old = self.execution.take_system();
 
         // A broken node may panic again when it is dropped, and two such panics at once would abort
         // the process. A reset drops one node at a time.
         let mut attempts = 0..=self.options.nodes;
-        let has_stopped = old.profile().needs_new_threads;
-        if has_stopped || attempts.any(|_| panics::executing(|| old.reset_system()).is_ok()) {
+        let mut reset = || panics::executing(|| old.reset(&mut Trace::new())).is_ok();
+        if self.execution.profile().needs_new_threads || attempts.any(|_| reset()) {
             // The old nodes must release their resources before new nodes start.
             drop(old);
         } else {
             self.abandoned.push(ManuallyDrop::new(old));
         }
+        self.start_system()
+    }
 
-        self.execution = Some(start(self.target, &self.options)?);
-        Ok(())
+    fn start_system(&mut self) -> Result<(), SetUpError> {
+        let started = self.execution.start_system(self.target, &self.options);
+
+        // Do not attribute earlier panics to the next schedule.
+        panics::take();
+        started
+    }
+
+    /// Returns the outcome, and the first panic of a system that can still be dropped.
+    fn execute_on_new_thread(
+        &mut self,
+        run: &mut Run<'_>,
+    ) -> Result<(Outcome, Option<Failure>), SetUpError> {
+        let (may_abandon, execution) = (self.may_leak(1), &mut self.execution);
+        let mut result = None;
+        let mut execute = || {
+            let outcome = execute_here(execution, run);
+
+            // After a failure, the nodes are still there. Each one's destructor may panic.
+            for _ in 0..=execution.nodes() {
+                if panics::executing(|| execution.system_mut().stop()).is_ok() {
+                    break;
+                }
+            }
+
+            result = Some((outcome, panics::take()));
+        };
+
+        // SAFETY: the thread creates and drops the nodes, and the engine retains no thread-bound data.
+        let abandoned = unsafe { own_thread::run(&mut execute, may_abandon) }.map_err(|error| {
+            SetUpError::Options(format!(
+                "could not start a thread for an execution: {error}"
+            ))
+        })?;
+        let Some(failure) = abandoned else {
+            return Ok(result.expect("the thread has called the function"));
+        };
+
+        self.abandoned
+            .push(ManuallyDrop::new(self.execution.take_system()));
+        self.start_system()?;
+        Ok((Ok(Err(failure)), None))
     }
 }
 
@@ -350,43 +402,6 @@ fn execute_here(execution: &mut Execution, run: &mut Run<'_>) -> Outcome {
         Some(error) => Ok(Err(Failure::from_setup_error(error))),
         None => outcome,
     }
-}
-
-/// Returns the outcome, and the first panic in the system.
-fn execute_on_new_thread(
-    execution: &mut Execution,
-    run: &mut Run<'_>,
-) -> Result<(Outcome, Option<Failure>), SetUpError> {
-    let nodes = execution.nodes();
-    let mut result = None;
-    let mut execute = || {
-        let outcome = execute_here(execution, run);
-
-        // After a failure, the nodes are still there. Each one's destructor may panic.
-        for _ in 0..=nodes {
-            if panics::executing(|| execution.system_mut().stop()).is_ok() {
-                break;
-            }
-        }
-
-        result = Some((outcome, panics::take()));
-    };
-
-    // SAFETY: the thread creates and drops the nodes, and the engine retains no thread-bound data.
-    unsafe { own_thread::run(&mut execute) }.map_err(|error| {
-        SetUpError::Options(format!(
-            "could not start a thread for an execution: {error}"
-        ))
-    })?;
-    Ok(result.expect("the thread has called the function"))
-}
-
-fn start(target: &dyn Target, options: &Options) -> Result<Execution, SetUpError> {
-    let execution = Execution::new(target, options);
-
-    // Do not attribute earlier panics to the next schedule.
-    panics::take();
-    execution
 }
 
 /// An observer that tells the panic hook which choice the system is applying.

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use modelfuzz_core::node::NodeId;
-use modelfuzz_core::schedule::{Choice, Schedule};
+use modelfuzz_core::schedule::{Choice, ChoiceKind};
 use modelfuzz_core::system::{Applied, Status, System, Time};
 use modelfuzz_core::trace::{Event, Trace};
 use modelfuzz_core::{Description, Options, Profile, Runtime, SpecFiles, Target, TargetError};

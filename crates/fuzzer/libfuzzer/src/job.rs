@@ -4,6 +4,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use modelfuzz_core::Runtime;
+use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::features::Feature;
 use modelfuzz_engine::search::Statistics;
 use modelfuzz_pipeline::{Found, Outcome, Reporter, Session};
@@ -175,20 +176,10 @@ impl Job {
         }
 
         let record = session.record(found);
-        if let Some(other) = record
-            .as_ref()
-            .ok()
-            .filter(|it| !it.shows(&failure.signature))
+        if let Ok(second) = &record
+            && let Some(warning) = repetition_warning(failure, second.failure.as_ref())
         {
-            let result = match &other.failure {
-                Some(other) => format!("failed with `{}`", other.signature),
-                None => "passed".to_owned(),
-            };
-            warn(format_args!(
-                "a schedule failed with `{}`, but its second execution {result}; run \
-                 `modelfuzz check-target` to see whether the target is deterministic",
-                failure.signature
-            ));
+            warn(warning);
         }
 
         let Some(failures) = &mut self.failures else {
@@ -288,6 +279,20 @@ impl Job {
     }
 }
 
+fn repetition_warning(first: &Failure, second: Option<&Failure>) -> Option<String> {
+    let result = match second {
+        Some(second) if second.signature == first.signature => return None,
+        Some(second) => format!("failed with `{}`", second.signature),
+        None => "passed".to_owned(),
+    };
+
+    Some(format!(
+        "a schedule failed with `{}`, but its second execution {result}; run \
+         `modelfuzz check-target` to see whether the target is deterministic",
+        first.signature
+    ))
+}
+
 fn warn_about_totals(session: &Session<'_>) {
     for warning in session.search.totals().warnings() {
         warn(warning);
@@ -313,5 +318,22 @@ impl Reporter for Job {
             Err(error) => error.to_string(),
         };
         warn(format_args!("{}\nnote: {place}", failure.reason));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use modelfuzz_engine::failure::wrong;
+
+    use super::*;
+
+    #[test]
+    fn an_unreproducible_failure_causes_a_warning() {
+        let (lost, stale) = (wrong("lost"), wrong("stale"));
+        let warning = |second| repetition_warning(&lost, second);
+
+        assert_eq!(warning(Some(&lost)), None);
+        assert!(warning(None).unwrap().contains("passed"));
+        assert!(warning(Some(&stale)).unwrap().contains("stale"));
     }
 }

@@ -9,8 +9,8 @@ use modelfuzz_core::Runtime;
 /// result on every machine.
 pub fn default_work(runtime: Runtime) -> u64 {
     match runtime {
-        Runtime::Native => 1_200_000,
-        Runtime::WebAssembly => 120_000,
+        Runtime::Native => 1_500_000,
+        Runtime::WebAssembly => 350_000,
         Runtime::Processes => 40_000,
     }
 }

@@ -7,6 +7,7 @@ use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::controls::Controls;
 use modelfuzz_engine::execution::{SetUpError, ShortPhase};
 use modelfuzz_engine::failure::{CRASH, Failure};
+use modelfuzz_engine::panics;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::search::{Plan, Recorder, Search};
 use modelfuzz_report::ReproFile;
@@ -104,12 +105,18 @@ impl<'t> Session<'t> {
             failure
         };
 
-        let search = &mut self.search;
-        let failure = self.runner.run_with(|execution| match input {
-            Input::Planned(plan) => search.run(execution, plan, record),
-            Input::Stored(schedule) => search.add(execution, schedule, record),
+        let shared = RefCell::new(&mut *reporter);
+        let last_words = |failure| {
+            let found = Found::new(&self.template, locate(failure), schedule.take());
+            shared.borrow_mut().found(&found);
+        };
+        let failure = panics::with_last_words(&last_words, || {
+            self.runner.run_with(|execution| match input {
+                Input::Planned(plan) => self.search.run(execution, plan, record),
+                Input::Stored(schedule) => self.search.add(execution, schedule, record),
+            })
         })?;
-        let (failure, schedule) = (failure.map(locate), schedule.into_inner());
+        let (failure, schedule) = (failure.map(locate), schedule.take());
         reporter.searched(self.search.statistics());
 
         if let Some(failure) = failure {

@@ -70,6 +70,10 @@ pub(crate) fn unused_path(stem: &str, extension: &str) -> String {
 
 pub(crate) fn not_created(path: &Path, error: &io::Error) -> CommandError {
     match error.kind() {
+        ErrorKind::AlreadyExists if path.is_dir() => CommandError::usage(format!(
+            "{} is a directory, expected a file",
+            path.display()
+        )),
         ErrorKind::AlreadyExists => CommandError::usage(format!(
             "the file {} already exists; choose another path with --out",
             path.display()

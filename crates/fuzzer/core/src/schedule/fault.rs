@@ -276,3 +276,23 @@ pub(crate) const EXAMPLES: FaultTable = FaultTable(&[
         ..FaultKind::new("reinstall")
     },
 ]);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::schedule::Schedule;
+    use crate::schedule::text::TextFormat;
+
+    #[test]
+    fn nodes_are_swapped_in_every_kind_of_choice() {
+        let format = TextFormat::from(EXAMPLES);
+        let text = "timeout n3\ndeliver n3->n2 4\npartition {n1, n2}\ncrash n1 keep\nhold n1->n3";
+        let choices = format.parse(text).unwrap().0.into_iter();
+        let swapped = Schedule(choices.map(|it| EXAMPLES.swap_nodes(it, [0, 2])).collect());
+
+        assert_eq!(
+            format.show_schedule(&swapped),
+            "timeout n1\ndeliver n1->n2 4\npartition {n2, n3}\ncrash n3 keep\nhold n3->n1"
+        );
+    }
+}

@@ -322,6 +322,24 @@ impl Execution {
         self.system.reset(&mut Trace::new());
     }
 
+    /// Removes the system. Every execution is a setup error until [`Execution::start_system`].
+    pub(crate) fn take_system(&mut self) -> Box<dyn System> {
+        (self.checkpoint, self.recorded) = (None, None);
+        let placeholder = Box::new(NoSystem(self.nodes()));
+        std::mem::replace(&mut self.system, placeholder)
+    }
+
+    /// Starts another system, and keeps the model, which takes longer to load.
+    pub(crate) fn start_system(
+        &mut self,
+        target: &dyn Target,
+        options: &Options,
+    ) -> Result<(), SetUpError> {
+        self.system = target.system(options)?;
+        self.system.keep_past_messages(self.can_redeliver);
+        Ok(())
+    }
+
     /// Returns the system's node count, which may differ from [`Options::nodes`].
     pub fn nodes(&self) -> u8 {
         self.system.nodes()
@@ -671,6 +689,25 @@ impl Execution {
         } else {
             Ok(())
         }
+    }
+}
+
+/// What remains of a system with this many nodes once it has been removed.
+struct NoSystem(u8);
+
+impl System for NoSystem {
+    fn nodes(&self) -> u8 {
+        self.0
+    }
+
+    fn reset(&mut self, _: &mut Trace) {}
+
+    fn apply(&mut self, _: Choice, _: &mut Trace) -> Applied {
+        Applied::Skipped
+    }
+
+    fn setup_error(&self) -> Option<String> {
+        Some("the system has stopped, and could not start again".to_owned())
     }
 }
 

@@ -4,10 +4,9 @@ use modelfuzz_core::Runtime;
 use modelfuzz_core::schedule::{Choice, Configuration, LinkRef, Schedule};
 use modelfuzz_core::system::PendingLinks;
 
-use super::observed::Observed;
 use super::script::{Recorder, Script, Step};
 use super::similarity::Words;
-use crate::execution::{Execution, SetUpError};
+use crate::execution::{Execution, Observer, SetUpError};
 use crate::failure::Failure;
 use crate::runner::Runner;
 
@@ -60,11 +59,12 @@ pub(super) fn follow(
     runner: &mut Runner<'_>,
     script: &Script,
     manner: Manner,
-    observed: &mut Observed,
+    observed: &mut dyn Observer,
 ) -> Result<Attempt, SetUpError> {
     // A server's `reorder` selects a connection, so it cannot be aimed at a message.
     let can_overtake = runner.target().description().runtime != Runtime::Processes;
     let messages = script.0.iter().flat_map(|step| &step.messages);
+    let messages = messages.filter(|_| manner.delivers_unrecorded);
     let recorded = Vec::from_iter(messages.map(|message| Words::of(message)));
 
     // These outlive a panic in the system.
@@ -103,10 +103,31 @@ pub(super) fn follow(
     })
 }
 
+impl Runner<'_> {
+    /// Runs the steps of a script that are still possible, and returns the choices that this took if they
+    /// fail. Unlike the choices of a schedule, the steps keep their messages when others are deleted.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Runner::run`].
+    pub fn follow_script(
+        &mut self,
+        script: &Script,
+        runs_stable_phase: bool,
+    ) -> Result<Option<(Schedule, Failure)>, SetUpError> {
+        let manner = Manner {
+            delivers_unrecorded: false,
+            runs_stable_phase,
+        };
+        let attempt = follow(self, script, manner, &mut ())?;
+        Ok(attempt.failure.map(|failure| (attempt.schedule, failure)))
+    }
+}
+
 struct Follower<'a> {
     execution: &'a mut Execution,
     recorder: &'a mut Recorder,
-    observed: &'a mut Observed,
+    observed: &'a mut dyn Observer,
     /// All messages in the script.
     recorded: &'a [Words<'a>],
     delivers_unrecorded: bool,
@@ -128,7 +149,7 @@ impl Follower<'_> {
 
         let mut missing = None;
         for message in &step.messages {
-            if !self.act_on(choice, link, &Words::of(message))? {
+            if !self.act_on(choice, link, message)? {
                 missing.get_or_insert_with(|| Missing::Message(message.clone()));
             }
         }
@@ -150,12 +171,7 @@ impl Follower<'_> {
     }
 
     /// Applies a choice to the closest match for a message. Returns whether that was possible.
-    fn act_on(
-        &mut self,
-        mut choice: Choice,
-        link: LinkRef,
-        wanted: &Words<'_>,
-    ) -> Result<bool, Failure> {
+    fn act_on(&mut self, mut choice: Choice, link: LinkRef, wanted: &str) -> Result<bool, Failure> {
         if let Choice::Redeliver { .. } = choice {
             return self.redeliver(link, wanted);
         }
@@ -193,8 +209,8 @@ impl Follower<'_> {
     }
 
     /// Delivers a copy of the closest match among the messages that have left a link.
-    fn redeliver(&mut self, link: LinkRef, wanted: &Words<'_>) -> Result<bool, Failure> {
-        let mut matches = Vec::new();
+    fn redeliver(&mut self, link: LinkRef, wanted: &str) -> Result<bool, Failure> {
+        let (wanted, mut matches) = (Words::of(wanted), Vec::new());
         for (age, message) in self.recorder.past(link) {
             let words = Words::of(self.recorder.description(message));
             matches.extend(wanted.distance(&words).map(|distance| (distance, age)));
@@ -208,7 +224,7 @@ impl Follower<'_> {
     }
 
     /// Finds the closest match on a link, delivering unrecorded messages until there is one.
-    fn wait_for(&mut self, link: LinkRef, wanted: &Words<'_>) -> Result<Option<u64>, Failure> {
+    fn wait_for(&mut self, link: LinkRef, wanted: &str) -> Result<Option<u64>, Failure> {
         for _ in 0..MAX_DETOUR {
             if let Some(message) = self.closest(link, wanted) {
                 return Ok(Some(message));
@@ -225,9 +241,15 @@ impl Follower<'_> {
     }
 
     /// Returns the most similar message on a link, preferring those near the head.
-    fn closest(&self, link: LinkRef, wanted: &Words<'_>) -> Option<u64> {
-        let mut matches = Vec::new();
-        for message in self.queue(link) {
+    fn closest(&self, link: LinkRef, wanted: &str) -> Option<u64> {
+        let queue = self.queue(link);
+        let is_same = |message: &&u64| self.recorder.description(**message) == wanted;
+        if let Some(same) = queue.iter().find(is_same) {
+            return Some(*same);
+        }
+
+        let (wanted, mut matches) = (Words::of(wanted), Vec::new());
+        for message in queue {
             let words = Words::of(self.recorder.description(message));
             if let Some(distance) = wanted.distance(&words) {
                 matches.push((distance, message));

@@ -3,11 +3,13 @@
 //! Tests that use `assert_sometimes!` have their own binaries, because every simulation in a binary
 //! reports all of that binary's assertions.
 
+mod aborts;
 mod connections;
 mod determinism;
 mod events;
 mod late_messages;
 mod liveness;
+mod local_minima;
 mod lock;
 mod observations;
 mod operations;

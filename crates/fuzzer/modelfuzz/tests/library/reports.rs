@@ -46,13 +46,19 @@ fn each_run_replaces_the_previous_report() {
     // Each stable phase has a different length, and thus a different report.
     for rounds in [30, 31, 32] {
         let (_, page) = fail(&simulation(false).stable_rounds(rounds), directory.path());
-        assert_eq!(files(&reports), [gitignore.clone(), page]);
+        let mut others = files(&reports);
+        let original = others.remove(1);
+        assert!(
+            original.to_string_lossy().contains(".from-"),
+            "{original:?}"
+        );
+        assert_eq!(others, [gitignore.clone(), page]);
     }
     assert_eq!(files(&directory).len(), 1);
     assert!(fs::read_to_string(&gitignore).unwrap().ends_with("\n*\n"));
 
     pass(directory.path());
-    assert_eq!(files(&reports), [gitignore]);
+    assert_eq!(files(&reports).len(), 2, "only the original schedule stays");
 }
 
 #[test]

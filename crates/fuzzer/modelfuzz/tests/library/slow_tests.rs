@@ -89,7 +89,7 @@ fn the_time_limit_covers_minimising() {
 #[test]
 fn the_number_of_runs_limits_minimising() {
     let run = |runs| {
-        let simulation = simulation(20, |_| {});
+        let simulation = simulation(70, |_| {});
         let directory = tempdir().unwrap();
         let test = modelfuzz::test(&simulation).failures(directory.path());
         let text = test.runs(runs).try_run().unwrap_err().to_string();
@@ -99,12 +99,12 @@ fn the_number_of_runs_limits_minimising() {
     };
 
     let text = run(1);
-    assert!(text.contains("its limit of 1000 executions"), "{text}");
+    assert!(text.contains("reached its limit"), "{text}");
     assert!(text.contains("with MODELFUZZ_RUNS=800,"), "{text}");
 
     let text = run(800);
     assert!(
-        text.contains("and minimised its schedule to length 60"),
+        text.contains("and minimised its schedule to length 210"),
         "{text}"
     );
     assert!(!text.contains("not fully"), "{text}");
@@ -152,7 +152,7 @@ fn stuck_tests_show_their_progress_although_output_is_captured() {
     let mut missing = vec![
         ("replay", "replaying stored schedule 1 of 1, "),
         ("search", "searching, run 1 of 7"),
-        ("minimise", "execution 1 of at most 1000"),
+        ("minimise", "execution 1"),
     ];
     let mut output = String::new();
     for line in BufReader::new(child.stderr.take().unwrap()).lines() {
@@ -168,7 +168,11 @@ fn stuck_tests_show_their_progress_although_output_is_captured() {
 
     assert!(child.wait().unwrap().success(), "{output}");
     assert!(missing.is_empty(), "{missing:?}: {output}");
-    assert!(!output.contains("(quick)"), "{output}");
+    assert_eq!(output.matches("(quick)").count(), 1, "{output}");
+
+    // The failure was stored while its minimiser was stuck.
+    let position = |part| output.find(part).unwrap();
+    assert!(position("(minimise): found check: ") < position("minimising a failure"));
 }
 
 /// Runs tests in parallel. Each is stuck in one execution until the file `go` exists.

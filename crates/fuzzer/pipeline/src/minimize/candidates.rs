@@ -8,20 +8,24 @@ use modelfuzz_engine::rerun::{Checkpoints, FailedRun};
 use modelfuzz_engine::runner::Runner;
 
 use super::Minimizer;
-use crate::{Error, Spent};
+use crate::{Error, Spent, default_work};
 
 /// Shorter schedules run from the start, because rewinding a cluster is cheaper than copying a snapshot.
 const MIN_CHOICES_FOR_CHECKPOINTS: usize = 8;
 
-/// The work of starting a process for one candidate.
-const PROCESS_WORK: u64 = 1000;
+/// Starting a process and loading its spec costs the usual work divided by this.
+const PROCESSES_IN_LIMIT: u64 = 500;
+
+/// The executions that must still be possible if each of them leaks its system: a candidate, and those
+/// that confirm and record the result.
+const FINAL_EXECUTIONS: usize = 5;
 
 /// Why a search for smaller schedules ends early.
 pub(super) enum Stop {
     /// The budget allows no further execution.
     Budget,
-    /// A short stable phase has taken a slow recovery for the failure.
-    Impatient,
+    /// A shortcut has accepted a schedule that does not really fail.
+    Misled,
     Error(Error),
 }
 
@@ -41,8 +45,17 @@ pub(super) struct Shortcut {
 
 impl Shortcut {
     /// Lists the shortcuts for a failure, starting with the cheapest.
-    pub fn all_for(signature: &Signature, runtime: Runtime) -> Vec<Shortcut> {
-        let is_server = runtime == Runtime::Processes;
+    pub fn all_for(signature: &Signature, minimizer: &Minimizer<'_, '_>) -> Vec<Shortcut> {
+        // An executor's shortcut is to reuse its process, whose memory an earlier candidate may have corrupted.
+        if minimizer.executor.is_some() {
+            return vec![Shortcut {
+                signature: signature.clone(),
+                phase: None,
+                checkpoints: None,
+            }];
+        }
+
+        let is_server = minimizer.runner.target().description().runtime == Runtime::Processes;
         let phases = ShortPhase::all_for(signature).into_iter().map(Some);
 
         let shortcut = |phase| Shortcut {
@@ -116,14 +129,23 @@ impl<'m, 'a, 't> Candidates<'m, 'a, 't> {
         schedule: &Schedule,
         has_stable_phase: bool,
     ) -> Result<Option<FailedRun>, Error> {
-        self.count(|minimizer, shortcut| match (minimizer.executor, shortcut) {
-            (Some(executor), _) => executor(schedule).map_err(Error::Executor),
-            (None, Some(it)) => Ok(it.run(minimizer.runner, schedule, has_stable_phase)?),
-            (None, None) => Ok(minimizer.runner.failed_run(schedule, has_stable_phase)?),
-        })
+        let Some(executor) = &mut self.minimizer.executor else {
+            return self.count(|minimizer, shortcut| match shortcut {
+                Some(it) => Ok(it.run(minimizer.runner, schedule, has_stable_phase)?),
+                None => Ok(minimizer.runner.failed_run(schedule, has_stable_phase)?),
+            });
+        };
+
+        let result = executor(schedule, self.shortcut.is_none());
+        let (failed, has_started) = result.map_err(Error::Executor)?;
+
+        let runtime = self.minimizer.runner.target().description().runtime;
+        let start = u64::from(has_started) * default_work(runtime) / PROCESSES_IN_LIMIT;
+        self.spent.work += start + schedule.0.len() as u64;
+        self.count(|_, _| Ok(failed))
     }
 
-    /// Checks that a library's best schedule also fails in a full stable phase, before more work is built on
+    /// Checks that a library's best schedule also fails without the shortcut, before more work is built on
     /// it. For a server that takes minutes, so only its result is checked.
     pub fn confirm(&mut self, best: &Schedule) -> Result<(), Stop> {
         let shortcut = self.shortcut.as_ref().filter(|it| it.checkpoints.is_none());
@@ -132,14 +154,30 @@ impl<'m, 'a, 't> Candidates<'m, 'a, 't> {
         };
         let signature = signature.clone();
 
-        let failed = self.within_budget(|candidates| {
-            candidates.count(|minimizer, _| Ok(minimizer.runner.failed_run(best, true)?))
-        })?;
-        if failed.is_none_or(|it| it.signature != signature) {
-            return Err(Stop::Impatient);
+        let shortcut = self.shortcut.take();
+        let failed = self.run(best, true);
+        self.shortcut = shortcut;
+
+        if failed?.is_none_or(|it| it.signature != signature) {
+            return Err(Stop::Misled);
         }
-        self.confirmed.clone_from(best);
+        if best.0.len() <= self.confirmed.0.len() {
+            self.confirmed.clone_from(best);
+        }
         Ok(())
+    }
+
+    /// Calls a function that runs one execution in this process, if the budget allows it.
+    pub fn run_with<T>(
+        &mut self,
+        execute: impl FnOnce(&mut Runner<'t>) -> Result<T, SetUpError>,
+    ) -> Result<T, Stop> {
+        self.within_budget(|candidates| {
+            candidates.count(|minimizer, shortcut| {
+                let phase = shortcut.and_then(|it| it.phase);
+                Ok(minimizer.runner.with_short_phase(phase, execute)?)
+            })
+        })
     }
 
     fn within_budget<T>(
@@ -147,7 +185,7 @@ impl<'m, 'a, 't> Candidates<'m, 'a, 't> {
         execute: impl FnOnce(&mut Self) -> Result<T, Error>,
     ) -> Result<T, Stop> {
         let budget = self.minimizer.budget;
-        if !budget.allows(self.spent) {
+        if !budget.allows(self.spent) || !self.minimizer.runner.may_leak(FINAL_EXECUTIONS) {
             return Err(Stop::Budget);
         }
 
@@ -174,10 +212,7 @@ impl<'m, 'a, 't> Candidates<'m, 'a, 't> {
 
         let before = minimizer.runner.work();
         let result = execute(minimizer, self.shortcut.as_mut())?;
-        self.spent.work += match minimizer.executor {
-            Some(_) => PROCESS_WORK,
-            None => minimizer.runner.work() - before,
-        };
+        self.spent.work += minimizer.runner.work() - before;
         Ok(result)
     }
 }

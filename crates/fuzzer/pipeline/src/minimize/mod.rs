@@ -1,11 +1,13 @@
 //! Minimises a failing schedule while preserving its signature.
 //!
-//! Candidates for servers and for liveness failures take shortcuts, so one ordinary execution confirms and
-//! records the result. If that does not fail in the same way, the minimiser continues from the last schedule
+//! Candidates for servers, crashes and liveness failures take shortcuts, so an ordinary execution confirms the
+//! result. If that does not fail in the same way, the minimiser continues from the last schedule
 //! that did, with a more careful shortcut, and finally with none. Minimisation is deterministic.
 
 mod candidates;
 mod causality;
+mod edits;
+mod escapes;
 mod normal_form;
 mod passes;
 mod shrinker;
@@ -23,9 +25,13 @@ use candidates::{Candidates, Shortcut, Stop};
 pub use normal_form::NormalForm;
 use shrinker::Shrinker;
 
-/// Runs a schedule in another process, because it may crash or hang.
+/// Runs a schedule in another process, because it may crash or hang. The flag asks for a process that has
+/// run nothing else. Returns the failure, and whether a process was started.
 pub type Executor<'a> =
-    &'a dyn Fn(&Schedule) -> Result<Option<FailedRun>, Box<dyn std::error::Error>>;
+    &'a mut dyn FnMut(
+        &Schedule,
+        bool,
+    ) -> Result<(Option<FailedRun>, bool), Box<dyn std::error::Error>>;
 
 /// Finds a short schedule for a failure.
 #[expect(missing_debug_implementations, reason = "a target has nothing to show")]
@@ -69,16 +75,12 @@ impl Minimizer<'_, '_> {
         schedule: &Schedule,
         expected: Option<&Signature>,
     ) -> Result<Option<Minimized>, Error> {
-        let runtime = self.runner.target().description().runtime;
-        let expected = expected.filter(|_| self.executor.is_none());
-        let shortcuts = expected.map_or_else(Vec::new, |it| Shortcut::all_for(it, runtime));
+        let shortcuts = expected.map_or_else(Vec::new, |it| Shortcut::all_for(it, self));
 
         let mut candidates = Candidates::new(self, schedule);
         for shortcut in shortcuts {
             candidates.shortcut = Some(shortcut);
-            if let Some(result) = attempt(&mut candidates)?
-                && result.record.shows(&result.signature)
-            {
+            if let Some(result) = attempt(&mut candidates)? {
                 return Ok(Some(result));
             }
         }
@@ -104,7 +106,7 @@ impl Minimizer<'_, '_> {
         match normal_form::normalize(run, schedule, &result.signature, format) {
             Ok(form) => Ok(Some((form, candidates.spent))),
             Err(Stop::Error(error)) => Err(error),
-            Err(Stop::Budget | Stop::Impatient) => Ok(None),
+            Err(Stop::Budget | Stop::Misled) => Ok(None),
         }
     }
 }
@@ -118,14 +120,21 @@ fn attempt(candidates: &mut Candidates<'_, '_, '_>) -> Result<Option<Minimized>,
     let (signature, is_fatal) = (failed.signature.clone(), failed.is_fatal);
 
     let mut shrinker = Shrinker::new(candidates, start, &failed);
-    let is_complete = match shrinker.run(failed) {
-        Ok(()) => true,
-        Err(Stop::Budget) => false,
-        Err(Stop::Impatient) => return Ok(None),
+    match shrinker.run(failed) {
+        Ok(()) | Err(Stop::Budget) => {}
+        Err(Stop::Misled) => return Ok(None),
         Err(Stop::Error(error)) => return Err(error),
-    };
+    }
 
-    let schedule = Schedule(shrinker.best);
+    let (schedule, is_complete) = (Schedule(shrinker.best), shrinker.has_converged);
+    let has_shortcut = candidates.shortcut.take().is_some();
+    if has_shortcut && is_fatal && schedule != candidates.confirmed {
+        let failed = candidates.run_regardless(&schedule, true)?;
+        if failed.is_none_or(|it| it.signature != signature) {
+            return Ok(None);
+        }
+    }
+
     let Minimizer {
         runner,
         settings,
@@ -140,6 +149,10 @@ fn attempt(candidates: &mut Candidates<'_, '_, '_>) -> Result<Option<Minimized>,
     } else {
         settings.record(runner, &schedule, *explains)?
     };
+
+    if has_shortcut && !is_fatal && !record.shows(&signature) {
+        return Ok(None);
+    }
 
     Ok(Some(Minimized {
         signature,

@@ -8,9 +8,6 @@ use super::candidates::Stop;
 use super::shrinker::{Attempt, Shrinker};
 use super::simpler::{plain_crashes, simpler, simpler_requests};
 
-/// The maximum number of choices for steps that try all pairs.
-const MAX_CHOICES_FOR_PAIRS: usize = 60;
-
 impl Shrinker<'_, '_, '_, '_> {
     /// Deletes runs of choices, starting with half of the schedule and ending with single choices.
     /// This is delta debugging (Zeller and Hildebrandt, 2002). Later choices go first, because fewer others depend on them.
@@ -49,7 +46,7 @@ impl Shrinker<'_, '_, '_, '_> {
     /// Deletes pairs of choices that depend on each other, such as a crash and its restart.
     pub fn remove_pairs(&mut self) -> Result<(), Stop> {
         let mut first = 0;
-        while first < self.best.len() && self.best.len() <= MAX_CHOICES_FOR_PAIRS {
+        while first < self.best.len() && self.best.len() <= self.max_choices_for_pairs {
             let mut second = first + 1;
             while second < self.best.len() {
                 let mut candidate = self.best.clone();
@@ -73,7 +70,7 @@ impl Shrinker<'_, '_, '_, '_> {
     /// raising a count to the maximum makes any other choice redundant.
     pub fn merge_counts(&mut self) -> Result<(), Stop> {
         let mut first = 0;
-        while first < self.best.len() && self.best.len() <= MAX_CHOICES_FOR_PAIRS {
+        while first < self.best.len() && self.best.len() <= self.max_choices_for_pairs {
             let mut second = 0;
             while second < self.best.len() {
                 if self.merge(first, second)? {
@@ -170,7 +167,7 @@ impl Shrinker<'_, '_, '_, '_> {
     /// Tries to replace each delayed crash with a `crash` after one of the later choices.
     pub fn replace_delayed_crashes(&mut self) -> Result<(), Stop> {
         let mut index = 0;
-        while index < self.best.len() && self.best.len() <= MAX_CHOICES_FOR_PAIRS {
+        while index < self.best.len() && self.best.len() <= self.max_choices_for_pairs {
             if !self.replace_delayed_crash(index)? {
                 index += 1;
             }

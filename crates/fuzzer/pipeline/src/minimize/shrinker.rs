@@ -10,6 +10,12 @@ use super::candidates::{Candidates, Stop};
 use super::causality;
 use super::simpler::{request_length, weight};
 
+/// The passes that try all pairs of choices skip longer schedules.
+const MAX_CHOICES_FOR_PAIRS: usize = 60;
+
+/// The same limit until the escapes have run, which gain more on a long schedule for the same work.
+const MAX_CHOICES_FOR_EARLY_PAIRS: usize = 16;
+
 /// Whether a candidate became the best schedule.
 pub(super) type Attempt = Result<bool, Stop>;
 
@@ -17,11 +23,14 @@ pub(super) struct Shrinker<'c, 'm, 'a, 't> {
     pub candidates: &'c mut Candidates<'m, 'a, 't>,
     pub format: TextFormat,
     pub best: Vec<Choice>,
-    signature: Signature,
+    pub signature: Signature,
     /// Whether the failure needs stable-phase choices that could not be added to the schedule.
-    omits_stable_choices: bool,
+    pub omits_stable_choices: bool,
     /// Hashes of all candidates so far.
-    tried: Set<u128>,
+    pub tried: Set<u128>,
+    pub max_choices_for_pairs: usize,
+    /// Whether the passes have once run until none made progress.
+    pub has_converged: bool,
 }
 
 /// Orders schedules by length, then weight, then the length of their requests, then bytes.
@@ -55,6 +64,8 @@ impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
             best: schedule.0,
             signature: failed.signature.clone(),
             tried: Set::default(),
+            max_choices_for_pairs: MAX_CHOICES_FOR_PAIRS,
+            has_converged: false,
         }
     }
 
@@ -71,11 +82,22 @@ impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
 
         self.attempt(failed.done)?;
         self.attempt(causality::cone(&self.best))?;
+
+        if self.can_escape() {
+            self.max_choices_for_pairs = MAX_CHOICES_FOR_EARLY_PAIRS;
+            self.repeat_passes()?;
+            match self.escape() {
+                // A new schedule may reach a part of the system that cannot be simulated.
+                Ok(()) | Err(Stop::Error(_)) => {}
+                Err(stop) => return Err(stop),
+            }
+            self.max_choices_for_pairs = MAX_CHOICES_FOR_PAIRS;
+        }
         self.repeat_passes()
     }
 
     /// Repeats all passes until none makes progress.
-    fn repeat_passes(&mut self) -> Result<(), Stop> {
+    pub fn repeat_passes(&mut self) -> Result<(), Stop> {
         let passes = [
             Self::remove_runs,
             Self::merge_counts,
@@ -91,6 +113,7 @@ impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
                 self.candidates.confirm(&Schedule(self.best.clone()))?;
             }
             if self.best == before {
+                self.has_converged = true;
                 return Ok(());
             }
         }
@@ -113,7 +136,7 @@ impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
         if failed.needs_stable_phase(&schedule.0) && !self.omits_stable_choices {
             return self.attempt(failed.done);
         }
-        self.candidates.shortest = schedule.0.len();
+        self.candidates.shortest = self.candidates.shortest.min(schedule.0.len());
         self.best = schedule.0;
 
         // The resolved choices name the nodes that the system really used. Try them too: that costs
@@ -123,7 +146,7 @@ impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
     }
 
     /// Runs a schedule, and returns the execution if it reproduces the failure.
-    fn fails(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, Stop> {
+    pub fn fails(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, Stop> {
         let has_stable_phase = self.signature.needs_stable_phase() || self.omits_stable_choices;
         let failed = self.candidates.run(schedule, has_stable_phase)?;
         Ok(failed.filter(|failed| failed.signature == self.signature))

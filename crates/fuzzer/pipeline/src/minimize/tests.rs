@@ -39,23 +39,25 @@ impl Target for Idle {
 /// Returns the choices that had an effect, if the schedule fails.
 type Toy = fn(&[Choice]) -> Option<Vec<Choice>>;
 
+fn crash(done: Vec<Choice>) -> FailedRun {
+    FailedRun {
+        signature: Signature::parse("crash: a toy").unwrap(),
+        is_fatal: true,
+        done,
+    }
+}
+
 fn minimize(toy: Toy, text: &str, max_choices: usize, budget: Budget) -> Option<Minimized> {
     let mut settings = Settings::defaults(&Idle);
     (settings.options.model, settings.options.max_choices) = (false, max_choices);
 
-    let executor = |schedule: &Schedule| {
-        Ok(toy(&schedule.0).map(|done| FailedRun {
-            signature: Signature::parse("crash: a toy").unwrap(),
-            is_fatal: true,
-            done,
-        }))
-    };
+    let mut executor = |schedule: &Schedule, _| Ok((toy(&schedule.0).map(crash), true));
     let mut minimizer = Minimizer {
         runner: &mut Runner::new(&Idle, &settings.options).unwrap(),
         settings: &settings,
         budget,
         reporter: &mut (),
-        executor: Some(&executor),
+        executor: Some(&mut executor),
         explains: false,
     };
     minimizer.minimize(&text.parse().unwrap(), None).unwrap()
@@ -97,7 +99,7 @@ fn only_the_necessary_choices_remain() {
 
 #[test]
 fn it_stops_at_either_limit_with_the_best_so_far() {
-    for (executions, work) in [(Some(10), None), (None, Some(10_000))] {
+    for (executions, work) in [(Some(10), None), (None, Some(30_000))] {
         let budget = Budget {
             executions,
             work,
@@ -109,6 +111,31 @@ fn it_stops_at_either_limit_with_the_best_so_far() {
         let best = minimized.record.file.schedule.0;
         assert!(sum(&best).is_some() && best.len() < noisy_sum().lines().count());
     }
+}
+
+#[test]
+fn a_crash_that_an_earlier_candidate_has_caused_does_not_count() {
+    let mut executor = |schedule: &Schedule, needs_new_process: bool| {
+        let is_corrupted = !needs_new_process && schedule.0.len() == 1;
+        let done = sum(&schedule.0).or(is_corrupted.then(|| schedule.0.clone()));
+        Ok((done.map(crash), needs_new_process))
+    };
+
+    let mut settings = Settings::defaults(&Idle);
+    settings.options.model = false;
+    let mut minimizer = Minimizer {
+        runner: &mut Runner::new(&Idle, &settings.options).unwrap(),
+        settings: &settings,
+        budget: Budget::default(),
+        reporter: &mut (),
+        executor: Some(&mut executor),
+        explains: false,
+    };
+
+    let (schedule, signature) = (noisy_sum().parse().unwrap(), crash(Vec::new()).signature);
+    let minimized = minimizer.minimize(&schedule, Some(&signature)).unwrap();
+    let result = minimized.unwrap().record.file.schedule;
+    assert_eq!(result.to_string(), "timeout n2\ncall n2 0 x3");
 }
 
 #[test]

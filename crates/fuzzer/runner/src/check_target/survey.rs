@@ -108,7 +108,7 @@ pub(super) fn survey(
             failure.signature.detail,
             counted(count as usize, "execution"),
             failure.reason,
-            crate::command_for(&settings, target, "replay", &path)
+            crate::command_for(settings, target, "replay", &path)
         ));
     }
     Ok(Some(result))

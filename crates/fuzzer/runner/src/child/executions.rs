@@ -1,9 +1,12 @@
 //! Runs schedules in a child process, so that a crash or a hang is a failure like any other.
 //!
-//! The child reports each choice before applying the next, so the parent can tell how far it got.
+//! The child reports each choice before applying the next, so the parent can tell how far it got. A process
+//! takes much longer to start than a schedule to run, so it serves until a schedule ends it.
 
+use std::io::{self, PipeWriter};
 use std::os::unix::process::ExitStatusExt;
-use std::time::Duration;
+use std::process::ExitStatus;
+use std::time::{Duration, Instant};
 
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::{Choice, Schedule};
@@ -12,32 +15,34 @@ use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::failure::{CRASH, Signature};
 use modelfuzz_engine::rerun::{AppliedChoices, FailedRun};
 
-use super::{Finished, Message, Task, TaskRunner, send};
+use super::task::RunningTask;
+use super::{Event, Finished, Mailbox, Message, Supervisor, Task, WATCHED, send};
 use crate::bugs::sanitizer;
 use crate::{CommandError, MinimizeLimits, Runner, Settings};
 
 /// The signals that usually come from another process.
 const EXTERNAL_SIGNALS: [i32; 4] = [libc::SIGHUP, libc::SIGINT, libc::SIGKILL, libc::SIGTERM];
 
-/// The number of choices after which a child gets no further schedule. The time for reading its task
-/// counts towards the startup timeout, so it must not grow with the corpus.
-const BATCH_CHOICES: usize = 20_000;
-
 /// Carries out [`Task::Execute`] in the child process.
 pub(super) fn send_all(
     target: &dyn Target,
-    mut settings: Settings,
-    schedules: &[Schedule],
+    settings: &Settings,
+    schedules: impl Iterator<Item = Schedule>,
 ) -> Result<(), CommandError> {
-    // A stored schedule may be longer than those that a search tries now.
+    let mut current: Option<Runner<'_>> = None;
     for schedule in schedules {
-        settings = settings.allowing(schedule);
-    }
+        // A stored schedule may be longer than those that a search tries now.
+        current.take_if(|runner| runner.options().max_choices < schedule.0.len());
+        let runner = match &mut current {
+            Some(runner) => runner,
+            None => current.insert(Runner::new(
+                target,
+                &settings.clone().allowing(&schedule).options,
+            )?),
+        };
 
-    let mut runner = Runner::new(target, &settings.options)?;
-    for schedule in schedules {
         send(&Message::Began)?;
-        let failure = runner.run(schedule, &mut ChoiceSender)?;
+        let failure = runner.run(&schedule, &mut ChoiceSender)?;
         send(&Message::Ended(failure.map(|it| it.signature.to_string())))?;
     }
     Ok(())
@@ -61,7 +66,15 @@ impl Observer for ChoiceSender {
 }
 
 /// Runs schedules in child processes.
-pub(crate) struct ChildRunner(TaskRunner<'static>);
+pub(crate) struct ChildRunner {
+    options: Vec<String>,
+    timeout: Duration,
+    supervisor: Supervisor,
+    /// The child that waits for another schedule, and its standard input.
+    idle: Option<(RunningTask, PipeWriter)>,
+    /// The number of processes so far.
+    pub starts: u64,
+}
 
 /// The result of an execution in a child process.
 #[derive(Clone, Debug)]
@@ -80,66 +93,117 @@ impl ChildRunner {
     ) -> ChildRunner {
         let default = MinimizeLimits::default_timeout(target.description().runtime);
 
-        let mut runner = TaskRunner::new(target, settings);
-        runner.timeout = Some(Duration::from_secs(seconds.unwrap_or(default)));
-        ChildRunner(runner)
+        ChildRunner {
+            options: [&[WATCHED.to_owned()], &settings.replay_args(target)[..]].concat(),
+            timeout: Duration::from_secs(seconds.unwrap_or(default)),
+            supervisor: Supervisor::default(),
+            idle: None,
+            starts: 0,
+        }
     }
 
-    /// Runs schedules in sequence. Fails if no process can be started or the setup is invalid.
+    /// Runs schedules in sequence. Fails like [`ChildRunner::run`].
     pub(crate) fn run_all(
-        &self,
+        mut self,
         schedules: &[Schedule],
     ) -> Result<Vec<ChildOutcome>, CommandError> {
-        let mut all = Vec::new();
+        schedules.iter().map(|it| self.run(it)).collect()
+    }
 
-        // After a crash, a new process continues with the next schedule.
-        while all.len() < schedules.len() {
-            let batch = first_batch(&schedules[all.len()..]);
-            let task = Task::Execute(batch.iter().map(Schedule::to_bytes).collect());
-            let child = self.0.run(task)?;
+    /// Runs a schedule. Fails if no process can be started or the setup is invalid.
+    pub(crate) fn run(&mut self, schedule: &Schedule) -> Result<ChildOutcome, CommandError> {
+        let is_new = self.idle.is_none();
+        let (mut task, input) = match self.idle.take() {
+            Some(idle) => idle,
+            None => self.start()?,
+        };
 
-            // The child could not set up the system, which is not the schedule's fault.
-            let outcomes = outcomes(&child, batch);
-            if outcomes.is_empty() {
-                return Err(CommandError::usage(format!(
-                    "the system did not start in a child process: {}\n{}",
-                    ending(&child),
-                    child.output
-                )));
+        // If the child has died, its exit will say why.
+        let _ = Task::Execute(schedule.to_bytes()).write(&input);
+
+        let Some((status, mailbox)) = self.wait(&mut task.messages)? else {
+            let messages = std::mem::take(&mut task.messages);
+            self.idle = Some((task, input));
+            return Ok(outcome(&messages, schedule, None));
+        };
+
+        let mut child = task.finish(status, &mailbox)?;
+        if let Some(error) = child.error.take() {
+            return Err(error);
+        }
+
+        // The child has died while it was idle, or could not set up the system. Neither is the schedule's fault.
+        if !child.messages.iter().any(|it| matches!(it, Message::Began)) {
+            if !is_new {
+                return self.run(schedule);
             }
-            all.extend(outcomes);
+            return Err(CommandError::usage(format!(
+                "the system did not start in a child process: {}\n{}",
+                ending(&child),
+                child.output
+            )));
         }
-        Ok(all)
+        Ok(outcome(&child.messages, schedule, Some(&child)))
     }
 
-    /// Runs one schedule. Fails like [`ChildRunner::run_all`].
-    pub(crate) fn run(&self, schedule: &Schedule) -> Result<ChildOutcome, CommandError> {
-        Ok(self.run_all(std::slice::from_ref(schedule))?.remove(0))
+    /// Ends the idle child, so that the next schedule runs in a new process.
+    pub(crate) fn reset(&mut self) -> Result<(), CommandError> {
+        if self.idle.take().is_some() {
+            self.wait(&mut Vec::new())?;
+        }
+        Ok(())
     }
-}
 
-/// Returns the schedules for the next child. They include the first one, however long it is.
-fn first_batch(schedules: &[Schedule]) -> &[Schedule] {
-    let mut choices = 0;
-    for (index, schedule) in schedules.iter().enumerate() {
-        choices += schedule.0.len();
-        if choices >= BATCH_CHOICES {
-            return &schedules[..=index];
+    fn start(&mut self) -> Result<(RunningTask, PipeWriter), CommandError> {
+        self.starts += 1;
+        let (reader, writer) = io::pipe()?;
+        let task = RunningTask::start(&mut self.supervisor, 0, &self.options, reader.into())?;
+        Ok((task, writer))
+    }
+
+    /// Collects messages until the execution ends, or else returns how the child has exited. A hung
+    /// one has no status.
+    #[expect(clippy::disallowed_methods, reason = "only a clock can detect a hang")]
+    fn wait(
+        &mut self,
+        messages: &mut Vec<Message>,
+    ) -> Result<Option<(Option<ExitStatus>, Mailbox)>, CommandError> {
+        let (mut last_message, mut has_killed) = (Instant::now(), false);
+        self.supervisor.expect_message();
+
+        loop {
+            match self.supervisor.next_event()?.expect("there is a child") {
+                Event::Message(_, message) => {
+                    let has_ended = matches!(message, Message::Ended(_));
+                    last_message = Instant::now();
+                    messages.push(message);
+                    if has_ended && !has_killed {
+                        return Ok(None);
+                    }
+                }
+                Event::Exited(_, status, mailbox) => {
+                    return Ok(Some(((!has_killed).then_some(status), mailbox)));
+                }
+                Event::Idle if last_message.elapsed() > self.timeout => {
+                    self.supervisor.kill();
+                    has_killed = true;
+                }
+                Event::Idle => {}
+            }
         }
     }
-    schedules
 }
 
-/// Returns the outcome of each execution that a child has begun.
-fn outcomes(child: &Finished, schedules: &[Schedule]) -> Vec<ChildOutcome> {
-    let executions = child.messages.split(|it| matches!(it, Message::Began));
-    let executions = executions.skip(1).zip(schedules);
-    executions
-        .map(|(messages, schedule)| outcome(messages, schedule, child))
-        .collect()
+impl Drop for ChildRunner {
+    /// Waits for the child, because its system may own resources such as files.
+    fn drop(&mut self) {
+        // After an error, the supervisor still stops the child.
+        let _ = self.reset();
+    }
 }
 
-fn outcome(messages: &[Message], schedule: &Schedule, child: &Finished) -> ChildOutcome {
+/// Reads the messages about one execution, and the process if that has exited.
+fn outcome(messages: &[Message], schedule: &Schedule, child: Option<&Finished>) -> ChildOutcome {
     let mut applied = AppliedChoices::default();
     let mut count = 0;
 
@@ -161,6 +225,7 @@ fn outcome(messages: &[Message], schedule: &Schedule, child: &Finished) -> Child
         }
     }
 
+    let child = child.expect("only an exit keeps an execution from ending");
     let mut signature = Signature {
         oracle: CRASH,
         detail: ending(child),
@@ -224,22 +289,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_batch_is_bounded_but_never_empty() {
-        for (choices, expected) in [(0, 5), (BATCH_CHOICES / 2, 2), (2 * BATCH_CHOICES, 1)] {
-            let schedules = vec![Schedule(vec![Choice::Heal; choices]); 5];
-            assert_eq!(first_batch(&schedules).len(), expected, "{choices} choices");
-        }
-    }
-
-    #[test]
-    fn the_messages_show_how_far_each_execution_got() {
+    fn the_messages_show_how_far_an_execution_got() {
         let [first, second, third] = [0, 1, 2].map(|node| Choice::Timeout {
             node: NodeRef(node),
         });
         let child = Finished {
             messages: vec![
-                Message::Began,
-                Message::Ended(None),
                 Message::Began,
                 Message::Applied(Vec::new()),
                 Message::Applied(Schedule(vec![second]).to_bytes()),
@@ -249,13 +304,10 @@ mod tests {
             output: String::new(),
         };
 
-        let schedules = vec![Schedule(vec![first, second, third, Choice::Heal]); 3];
-        let [passed, hung] = &outcomes(&child, &schedules)[..] else {
-            panic!("two executions began");
-        };
-        assert!(passed.failure.is_none());
+        let schedule = Schedule(vec![first, second, third, Choice::Heal]);
+        let hung = outcome(&child.messages, &schedule, Some(&child));
 
-        let failure = hung.failure.as_ref().unwrap();
+        let failure = hung.failure.unwrap();
         assert_eq!(failure.signature.detail, "the execution timed out");
         assert_eq!(failure.done, [second, third]);
         assert!(failure.is_fatal);

@@ -82,7 +82,7 @@ impl Supervisor {
         let process = command.spawn().map_err(failed)?;
         let id = process.id();
 
-        self.pause = MIN_PAUSE;
+        self.expect_message();
         self.children.push(Supervised {
             number,
             process,
@@ -90,6 +90,11 @@ impl Supervisor {
             is_stopping: false,
         });
         Ok(id)
+    }
+
+    /// Polls quickly again, because a child has got new work.
+    pub(super) fn expect_message(&mut self) {
+        self.pause = MIN_PAUSE;
     }
 
     /// Waits briefly for the next event. Returns `None` once all children have exited.

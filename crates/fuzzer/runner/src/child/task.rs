@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::iter;
 use std::process::{ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
@@ -34,8 +35,8 @@ const MAX_OUTPUT_BYTES: u64 = 8192;
 /// What a child process is to do. Schedules are in binary form.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Task {
-    /// Run schedules, and report each choice.
-    Execute(Vec<Vec<u8>>),
+    /// Run this schedule and those that follow on standard input, and report each choice.
+    Execute(Vec<u8>),
     /// Run schedules, and report everything that is observable.
     Observe(Vec<Vec<u8>>),
     Minimize(Turn),
@@ -57,19 +58,23 @@ pub(crate) fn run_task(target: &dyn Target, args: &TaskArgs, console: &mut Conso
     }
 
     let settings = args.execution.to_search_args().settings(target)?;
-    let task = serde_json::from_reader(io::stdin().lock()).expect("the parent has written a task");
-    let decode = |schedules: Vec<Vec<u8>>| {
-        Vec::from_iter(
-            schedules
-                .iter()
-                .map(|it| Schedule::from_bytes(it, usize::MAX)),
-        )
-    };
+    let decode = |bytes: Vec<u8>| Schedule::from_bytes(&bytes, usize::MAX);
 
-    match task {
-        Task::Execute(schedules) => executions::send_all(target, settings, &decode(schedules))?,
+    match receive().expect("the parent has written a task") {
+        Task::Execute(first) => {
+            let further = iter::from_fn(|| match receive()? {
+                Task::Execute(bytes) => Some(bytes),
+                other => unreachable!("{other:?} follows an execution"),
+            });
+            executions::send_all(
+                target,
+                &settings,
+                iter::once(first).chain(further).map(decode),
+            )?;
+        }
         Task::Observe(schedules) => {
-            check_target::send_observations(target, &settings, &decode(schedules))?;
+            let schedules = Vec::from_iter(schedules.into_iter().map(decode));
+            check_target::send_observations(target, &settings, &schedules)?;
         }
         Task::Minimize(turn) => turn.run(target, settings)?,
         Task::Recheck {
@@ -83,6 +88,21 @@ pub(crate) fn run_task(target: &dyn Target, args: &TaskArgs, console: &mut Conso
         }
     }
     Ok(Exit::Success)
+}
+
+/// Reads the next task, unless the parent has no more.
+fn receive() -> Option<Task> {
+    let mut line = String::new();
+    io::stdin().read_line(&mut line).ok()?;
+    serde_json::from_str(&line).ok()
+}
+
+impl Task {
+    /// Writes the task for [`receive`].
+    pub(super) fn write(&self, mut input: impl Write) -> io::Result<()> {
+        let json = serde_json::to_string(self).expect("a task has no maps");
+        input.write_all((json + "\n").as_bytes())
+    }
 }
 
 /// A task whose process has exited.
@@ -102,8 +122,6 @@ pub(crate) struct TaskRunner<'a> {
     options: Vec<String>,
     /// The number of tasks that run at once.
     pub processes: usize,
-    /// Kills the children if they send no message for this long.
-    pub timeout: Option<Duration>,
     /// Once this returns true, running tasks are stopped and the others never start.
     pub must_stop: &'a dyn Fn() -> bool,
 }
@@ -114,7 +132,6 @@ impl TaskRunner<'_> {
         TaskRunner {
             options: settings.replay_args(target),
             processes: 1,
-            timeout: None,
             must_stop: &|| false,
         }
     }
@@ -132,7 +149,7 @@ impl TaskRunner<'_> {
     }
 
     /// Calls `accept` with the index and result of each task, as soon as it has finished.
-    #[expect(clippy::disallowed_methods, reason = "only a clock can detect a hang")]
+    #[expect(clippy::disallowed_methods, reason = "a stopped task has a time limit")]
     pub(crate) fn run_all(
         &self,
         tasks: &[Task],
@@ -141,7 +158,6 @@ impl TaskRunner<'_> {
         let mut supervisor = Supervisor::default();
         let mut waiting = tasks.iter().enumerate();
         let mut running = BTreeMap::new();
-        let mut last_message = Instant::now();
         let mut stopped_at = None;
         let mut has_killed = false;
 
@@ -158,7 +174,6 @@ impl TaskRunner<'_> {
             match supervisor.next_event()? {
                 None => return Ok(()),
                 Some(Event::Message(index, message)) => {
-                    last_message = Instant::now();
                     running
                         .get_mut(&index)
                         .expect("it runs")
@@ -166,18 +181,14 @@ impl TaskRunner<'_> {
                         .push(message);
                 }
                 Some(Event::Exited(index, status, mailbox)) => {
-                    // If the disk is full, the child could not report, and the system is not to blame.
-                    mailbox.send(&Message::Done)?;
-
                     let task = running.remove(&index).expect("it ran");
-                    accept(index, task.finish((!has_killed).then_some(status))?)?;
+                    accept(
+                        index,
+                        task.finish((!has_killed).then_some(status), &mailbox)?,
+                    )?;
                 }
                 Some(Event::Idle) => {
-                    if self
-                        .timeout
-                        .is_some_and(|limit| last_message.elapsed() > limit)
-                        || stopped_at.is_some_and(|time| time.elapsed() > GRACE_PERIOD)
-                    {
+                    if stopped_at.is_some_and(|time| time.elapsed() > GRACE_PERIOD) {
                         supervisor.kill();
                         has_killed = true;
                     }
@@ -193,20 +204,28 @@ impl TaskRunner<'_> {
         task: &Task,
     ) -> Result<RunningTask, CommandError> {
         let mut input = files::temporary()?;
-        let json = serde_json::to_vec(task).expect("a task has no maps");
-        let written = input.write_all(&json).and_then(|()| input.rewind());
+        let written = task.write(&input).and_then(|()| input.rewind());
         written.map_err(files::no_temporary)?;
+        RunningTask::start(supervisor, index, &self.options, input.into())
+    }
+}
 
+pub(super) struct RunningTask {
+    pub messages: Vec<Message>,
+    output: File,
+}
+
+impl RunningTask {
+    pub(super) fn start(
+        supervisor: &mut Supervisor,
+        index: usize,
+        options: &[String],
+        input: Stdio,
+    ) -> Result<RunningTask, CommandError> {
         let output = files::temporary()?;
         let mut command = own_command()?;
-        command
-            .arg(TASK_COMMAND)
-            .args(self.timeout.map(|_| WATCHED))
-            .args(&self.options);
-        command
-            .stdin(input)
-            .stdout(Stdio::null())
-            .stderr(output.try_clone()?);
+        command.arg(TASK_COMMAND).args(options).stdin(input);
+        command.stdout(Stdio::null()).stderr(output.try_clone()?);
 
         supervisor.start(index, command, Mailbox::create(None)?)?;
         Ok(RunningTask {
@@ -214,15 +233,15 @@ impl TaskRunner<'_> {
             output,
         })
     }
-}
 
-struct RunningTask {
-    messages: Vec<Message>,
-    output: File,
-}
+    pub(super) fn finish(
+        mut self,
+        status: Option<ExitStatus>,
+        mailbox: &Mailbox,
+    ) -> Result<Finished, CommandError> {
+        // If the disk is full, the child could not report, and the system is not to blame.
+        mailbox.send(&Message::Done)?;
 
-impl RunningTask {
-    fn finish(mut self, status: Option<ExitStatus>) -> io::Result<Finished> {
         let start = self
             .output
             .metadata()?

@@ -7,7 +7,6 @@ mod source;
 mod statistics;
 
 use std::collections::BTreeMap;
-use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::Path;
 
 use functions::Functions;
@@ -177,16 +176,8 @@ impl Measurements {
             model.record_steps();
         }
 
-        // The runner replaces the model after a panic, so its steps must be counted first.
-        let outcome = catch_unwind(AssertUnwindSafe(|| {
-            let observer = &mut (&mut self.counts, &mut self.coverage);
-            search.add_observed(execution, schedule, &mut |_, _| {}, observer)
-        }));
-
-        if let Some(model) = execution.model_mut() {
-            model.count_branches(&mut self.branches);
-        }
-        outcome.unwrap_or_else(|panic| resume_unwind(panic))
+        let observer = &mut (&mut self.counts, &mut self.coverage);
+        search.add_observed(execution, schedule, &mut |_, _| {}, observer)
     }
 }
 
@@ -218,6 +209,9 @@ fn measure(
         let failure =
             runner.run_with(|execution| measured.run(&mut search, execution, &schedule))?;
         measured.coverage.end_execution();
+        if let Some(model) = runner.execution_mut().model_mut() {
+            model.count_branches(&mut measured.branches);
+        }
         if let Some(failure) = failure {
             *measured.failures.entry(failure.signature).or_default() += 1;
         }

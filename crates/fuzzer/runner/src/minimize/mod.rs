@@ -7,6 +7,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use modelfuzz_core::{Runtime, Target};
+use modelfuzz_engine::rerun::FailedRun;
 use modelfuzz_report::counted;
 
 use crate::child::executions::ChildRunner;
@@ -39,10 +40,10 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
     let (path, out) = (&args.path, output_path(args)?);
 
     let activity = Activity::start("reproducing the failure");
-    let is_fatal = is_fatal(target, &input, args)?;
+    let mut failed = fatal_run(target, &input, args)?;
+    let is_fatal = failed.is_some();
     let runner = &mut input.runner(target, console)?;
 
-    let mut failed = None;
     if is_fatal {
         writeln!(
             console.err,
@@ -105,17 +106,21 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
     Ok(Exit::Success)
 }
 
-/// Runs the schedule in a child process, to see whether this one would survive it.
-fn is_fatal(target: &dyn Target, input: &Input, args: &MinimizeArgs) -> Result<bool, CommandError> {
+/// Runs the schedule in a child process, and returns its failure if this one would not survive it.
+fn fatal_run(
+    target: &dyn Target,
+    input: &Input,
+    args: &MinimizeArgs,
+) -> Result<Option<FailedRun>, CommandError> {
     // A server cannot harm this process, and a unit test has no program to start.
     if target.description().runtime == Runtime::Processes || cfg!(test) {
-        return Ok(false);
+        return Ok(None);
     }
 
     let outcome =
         ChildRunner::new(target, &input.settings, args.limits.timeout).run(&input.schedule);
     let failure = outcome.map_err(|error| input.with_options(error))?.failure;
-    Ok(failure.is_some_and(|failure| failure.is_fatal))
+    Ok(failure.filter(|failure| failure.is_fatal))
 }
 
 /// Returns a path at which the result and its text file can be created.

@@ -42,18 +42,23 @@ pub(super) fn with_minimizer<T>(
         is_cancelled: Some(shutdown::is_requested),
     };
 
-    let executor = |schedule: &Schedule| {
+    let mut child = ChildRunner::new(target, settings, limits.timeout);
+    let mut executor = |schedule: &Schedule, needs_new_process| {
         let Isolation::Jobs(flags) = isolation else {
-            return Ok(ChildRunner::new(target, settings, limits.timeout)
-                .run(schedule)?
-                .failure);
+            if needs_new_process {
+                child.reset()?;
+            }
+            let starts = child.starts;
+            return Ok((child.run(schedule)?.failure, child.starts > starts));
         };
+
         let sighting = jobs::run_once(target, settings, flags, schedule)?;
-        Ok(sighting.map(|sighting| FailedRun {
+        let failed = sighting.map(|sighting| FailedRun {
             signature: Signature::parse(&sighting.signature).expect("the job has the same oracles"),
             done: schedule.0.clone(),
             is_fatal: true,
-        }))
+        });
+        Ok((failed, true))
     };
 
     // Ctrl-C and `kill` end the search, rather than discard its progress.
@@ -66,7 +71,7 @@ pub(super) fn with_minimizer<T>(
         settings,
         budget,
         reporter: &mut Activity::counting(status),
-        executor: (*isolation != Isolation::None).then_some(&executor),
+        executor: (*isolation != Isolation::None).then_some(&mut executor),
         explains: false,
     })?)
 }

@@ -20,12 +20,8 @@ fn minimize_writes_the_smallest_schedule_to_a_new_file() {
     assert_eq!(fs::read(&small).unwrap(), writes(3));
     assert_eq!(fs::read(&file).unwrap(), writes(7));
 
-    let again = run_line(&format!("minimize {file} --inject=bad"));
-    assert_eq!(
-        again.2,
-        Exit::Success,
-        "a file with the same schedule is no error"
-    );
+    run_line(&format!("minimize {file} --inject=bad"));
+    assert_eq!(fs::read(format!("{small}-2")).unwrap(), writes(3));
 
     let (_, err, exit) = run_line(&format!("minimize {file} --inject=bad --out={file}"));
     assert_eq!(exit, Exit::Usage);
@@ -44,7 +40,7 @@ fn minimize_needs_a_failure_and_respects_its_limits() {
     let (out, err, exit) = run_line(&format!("minimize {file} --inject=panic --runs=1"));
     assert_eq!(exit, Exit::Success);
     assert!(
-        err.contains("at the --runs") && out.contains("from 7 to 7 choices in 1 execution,"),
+        err.contains("or at a limit") && out.contains("from 7 to 7 choices in 1 execution,"),
         "{out}"
     );
 
@@ -96,5 +92,5 @@ fn a_time_limit_keeps_the_best_schedule_so_far() {
 
     let text = String::from_utf8([out, err].concat()).unwrap();
     assert!(text.contains("to 7 choices in 1 execution,"), "{text}");
-    assert!(text.contains("--seconds limit"), "{text}");
+    assert!(text.contains("or at a limit"), "{text}");
 }

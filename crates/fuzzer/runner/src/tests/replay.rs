@@ -254,10 +254,11 @@ fn replay_and_minimize_use_a_variation_that_exceeds_the_choice_limit() {
     // An earlier version failed after only two writes.
     let schedule = Schedule::from_bytes(&writes(2), 2);
     let mut runner = Runner::new(&Toy, &Toy.defaults()).unwrap();
-    let old = Settings::defaults(&Toy)
-        .record(&mut runner, &schedule, &mut ())
-        .unwrap()
-        .0;
+    let mut recorder = modelfuzz_engine::regression::Recorder::default();
+    runner.run(&schedule, &mut recorder).unwrap();
+
+    let mut old = Settings::defaults(&Toy).repro_file(&mut runner, &schedule);
+    old.script = Some(recorder.into_script(&schedule));
     let text = old
         .with_signature(&"conformance: Bad needs count > 7")
         .text();

@@ -3,11 +3,9 @@
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::schedule::{Choice, Rng};
-use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::scheduler::{Effect, Factory};
 use modelfuzz_server::Server;
 
-use crate::fault_table::ServersRunner;
 use crate::workloads::{assert_outcomes, store};
 
 #[test]

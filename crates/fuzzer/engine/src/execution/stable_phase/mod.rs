@@ -16,6 +16,7 @@ mod attempts;
 mod calls;
 mod expected_errors;
 mod goals;
+mod livelock;
 mod outage;
 mod rounds;
 mod shortened;
@@ -35,6 +36,7 @@ use crate::failure::{Failure, LIVENESS};
 use crate::verdict::obligations::stable_call;
 use attempts::Attempts;
 use goals::{Goals, Moment};
+use livelock::Exchange;
 use outage::Outage;
 use rounds::Rounds;
 
@@ -79,6 +81,7 @@ struct StablePhase<'a> {
     outage: Outage,
     rounds: Rounds,
     attempts: Attempts,
+    exchange: Exchange,
     /// A buffer for the links that have messages.
     links: PendingLinks,
 }
@@ -140,6 +143,7 @@ impl Execution {
             outage: Outage::default(),
             rounds: Rounds::default(),
             attempts: Attempts::default(),
+            exchange: Exchange::default(),
             links: PendingLinks::default(),
         };
 
@@ -148,7 +152,8 @@ impl Execution {
             processes.report_spinning_thread(result.is_err());
         }
 
-        if let Err(failure) = result {
+        if let Err(mut failure) = result {
+            phase.exchange.explain(&mut failure);
             let mut failure = phase.execution.with_notes(failure);
             if !failure.signature.needs_stable_phase() {
                 failure.obligation.get_or_insert(LIVENESS.into());
@@ -328,7 +333,8 @@ impl StablePhase<'_> {
             return Err(Failure::interruption());
         }
 
-        let observer = &mut (&mut self.attempts, &mut *self.observer);
+        let own = &mut (&mut self.attempts, &mut self.exchange);
+        let observer = &mut (own, &mut *self.observer);
         let has_effect = self.execution.force(self.index, choice, observer)?;
         self.examine_results();
 

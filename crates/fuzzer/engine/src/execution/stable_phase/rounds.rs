@@ -168,12 +168,31 @@ impl StablePhase<'_> {
 
     /// Delivers messages until no link has any, with at most `limit` choices.
     fn deliver(&mut self, limit: usize) -> Result<(), Failure> {
-        for _ in 0..limit {
+        self.exchange.begin();
+        let is_endless = self.deliver_until_quiet(limit)?;
+        self.exchange.end(is_endless);
+
+        // Describing messages takes time, so the system starts only when they are needed.
+        if is_endless {
+            self.execution.system.watch_messages(true);
+        }
+        Ok(())
+    }
+
+    /// Returns whether messages remain that could be delivered.
+    fn deliver_until_quiet(&mut self, limit: usize) -> Result<bool, Failure> {
+        let nodes = usize::from(self.execution.nodes());
+        for count in 0.. {
             // The link with the oldest message comes first, so each link gets its turn.
             let links = self.links.read(&*self.execution.system);
             let Some(oldest) = links.iter().min_by_key(|link| link.messages.first()) else {
                 break;
             };
+
+            // Even in a livelock, a message gets once around the cluster and back.
+            if count == limit || count >= 2 * nodes && self.exchange.is_all_that_remains(links) {
+                return Ok(true);
+            }
 
             let delivery = Choice::Deliver {
                 link: LinkRef::between(oldest.from, oldest.to),
@@ -184,7 +203,7 @@ impl StablePhase<'_> {
             }
             self.rounds.busy = self.rounds.count + 1;
         }
-        Ok(())
+        Ok(false)
     }
 
     pub(super) fn now(&self) -> Instant {

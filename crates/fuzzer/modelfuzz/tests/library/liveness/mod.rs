@@ -4,6 +4,7 @@
 
 mod calls;
 mod formulas;
+mod livelocks;
 mod streams;
 
 use modelfuzz_core::Target;

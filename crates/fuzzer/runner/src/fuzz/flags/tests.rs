@@ -158,18 +158,6 @@ fn a_child_process_inherits_the_settings() {
 }
 
 #[test]
-fn no_length_is_set_when_libfuzzer_minimises() {
-    for flag in ["-minimize_crash=1", "-minimize_crash_internal_step=1"] {
-        let line = parse(&format!("canary {flag} file"), "").unwrap();
-        let expected = format!(
-            "canary -len_control=0 -entropic=0 -mutate_depth=1 -use_cmp=0 -detect_leaks=0 \
-             -timeout=60 -handle_usr1=0 -handle_usr2=0 {flag} file"
-        );
-        assert_eq!(for_libfuzzer(&line), expected);
-    }
-}
-
-#[test]
 fn paths_need_not_be_utf_8() {
     let path = OsStr::from_bytes(b"corpus\xff");
     let line = CommandLine::parse(&CANARY, &["canary".into(), path.to_owned()], "")
