@@ -10,6 +10,7 @@ that every build minimises the same schedules.
 import argparse
 import re
 import shutil
+import sys
 import tempfile
 from pathlib import Path
 from statistics import mean
@@ -41,13 +42,13 @@ def run(args: argparse.Namespace) -> bool:
         programs = {build: prepare(bug, binaries) for build, binaries in builds.items()}
         found = find(bug, next(iter(programs.values())), args.seed)
         if found is None:
-            print(f"{bug.name}: not found")
+            print(f"{bug.name}: not found", file=sys.stderr)
             continue
 
         for build, program in programs.items():
             key = f"{bug.name} {args.seed} {program.binary}"
             length, seconds = journal.run_once(args.results, key, minimize, program, found)
-            print(f"{bug.name}, {build}: {length} choices in {seconds:.1f} CPU-seconds")
+            print(f"{bug.name}, {build}: {length} choices, {seconds:.1f} s", file=sys.stderr)
 
             for group in (bug.target, "all"):
                 results.setdefault(group, {}).setdefault(build, []).append((length, seconds))
@@ -57,7 +58,11 @@ def run(args: argparse.Namespace) -> bool:
         cells = [cell for arm in results[group].values() for cell in summarize(arm)]
         rows.append([group, len(results[group]["now"]), *cells])
 
-    columns = [f"{unit} {build}" for build in builds for unit in ("Choices", "CPU-seconds")]
+    columns = [
+        f"{unit} {build}" if args.against else unit
+        for build in builds
+        for unit in ("Choices", "CPU-seconds")
+    ]
     project.print_table(["Library", "Bugs", *columns], rows)
     return True
 
