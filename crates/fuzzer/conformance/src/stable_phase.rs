@@ -100,12 +100,12 @@ impl Model {
         self.has_after_healing() || !self.requirements.is_empty()
     }
 
-    /// Returns the value of [`STABLE_ROUNDS`], if the spec defines it.
+    /// Returns the value of `StableRounds`, if the spec defines it.
     pub fn stable_rounds(&self) -> Option<usize> {
         self.definitions.rounds
     }
 
-    /// Returns whether [`TOLERATED`] contains a set of nodes in all states that match the events, or
+    /// Returns whether `Tolerated` contains a set of nodes in all states that match the events, or
     /// `None` if the spec has no such definition.
     ///
     /// # Errors
@@ -133,7 +133,7 @@ impl Model {
         Ok(Some(sets.iter().all(|set| set.iter().any(has_these_nodes))))
     }
 
-    /// Removes nodes that are missing from [`SERVING_NODES`] in some matching state.
+    /// Removes nodes that are missing from `ServingNodes` in some matching state.
     ///
     /// # Errors
     ///
