@@ -61,7 +61,7 @@ def test_every_benchmark_runs():
     for command in set(COMMANDS) - {"build-time", "page", "series"}:
         assert f"bench.py {command}" in code, command
     for name in bugs.LISTS:
-        assert re.search(rf"bench.py (replay|find) {name}", code), name
+        assert re.search(rf"bench.py (replay |find )?{name}", code), name
     assert git_files("*/benches/*.rs") == [], "no job runs `cargo bench`"
 
 

@@ -10,7 +10,7 @@ import sys
 from benchmark import (
     admissions,
     build_time,
-    continuous,
+    corpus,
     depth,
     determinism,
     experiment,
@@ -32,7 +32,7 @@ COMMANDS = {
     "find": find,
     "minimize": minimize,
     "depth": depth,
-    "continuous": continuous,
+    "corpus": corpus,
     "replay": replay,
     "signatures": signatures,
     "experiment": experiment,

@@ -11,7 +11,7 @@ from benchmark import (
     build_time,
     canaries,
     changes,
-    continuous,
+    corpus,
     depth,
     experiment,
     find,
@@ -267,22 +267,25 @@ def test_hard_bugs_are_selected_by_the_other_search_and_by_both(capsys):
     assert "the 2 that take one of the searches more than 30 CPU-seconds: 1.00" in output
 
 
-def test_a_continuous_trial_counts_each_listed_canary_once(capsys):
-    reached = [["stale_vote", "unlisted"], ["figure_8"], ["stale_vote"]]
-    trial = [continuous.Round(names, 0, 1000, 5, 300) for names in reached]
-    continuous.print_results({"default": [trial, trial[::-1]]}, 300)
+def test_a_corpus_exposes_a_bug_only_by_failing_in_time(tmp_path, monkeypatch):
+    monkeypatch.setattr(corpus, "REPLAY_SECONDS", 1)
 
-    rows = [line.split(" | ")[1:3] for line in capsys.readouterr().out.splitlines()[2:5]]
-    assert rows == [["5", "1, 1"], ["10", "2, 2"], ["15", "2, 2"]]
+    def exposes(script):
+        write_script(tmp_path / "target", script)
+        return corpus.exposes(Program(tmp_path / "target", []), "corpus")
+
+    assert [exposes(it) for it in ("exit 1", "exit 0", "while :; do :; done")] == [True, False, False]
+    with pytest.raises(Error, match="exit code 2"):
+        exposes("exit 2")
 
 
-def test_a_continuous_round_must_run_for_all_its_time():
-    totals = "modelfuzz: 845 executions, 11608 features, {} s; 7 % of the schedules began"
-    assert continuous.read_totals(totals.format(301), 300) == (845, 7)
+def test_corpora_are_compared_with_the_longer_random_search(capsys):
+    row = {"Corpus": [True], corpus.RANDOM_EARLY: [False, False], corpus.RANDOM: [True, False]}
+    corpus.print_results({"a": row, "b": row})
 
-    for output in [totals.format(16), "error: the build failed"]:
-        with pytest.raises(Error, match="ended before its 300 seconds"):
-            continuous.read_totals(output, 300)
+    output = capsys.readouterr().out
+    assert "| **exposed, of 2** | **2.0** | **0.0** | **1.0** |" in output
+    assert "+1.0 bugs (95% interval: +1.0 to +1.0)" in output
 
 
 def test_one_trial_times_each_canary(tmp_path, capsys):

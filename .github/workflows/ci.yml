@@ -32,13 +32,13 @@ jobs:
       options: --init --security-opt seccomp=unconfined --security-opt apparmor=unconfined
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       # A test clones the checkout, which belongs to another user.
       - run: git config --global --add safe.directory '*'
       - id: rust
         run: echo "version=$(rustc --version | cut -d ' ' -f 2)" >>"$GITHUB_OUTPUT"
       # The checkout is newer than the cache, so cargo reuses only the dependencies.
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: |
             /usr/local/cargo/registry
@@ -50,7 +50,7 @@ jobs:
           key: ${{ matrix.name }}-${{ steps.rust.outputs.version }}-${{ hashFiles('Cargo.lock', 'Cargo.toml', '.ci/setup') }}
       - run: ${{ matrix.command }}
       - if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: step-times-${{ matrix.name }}-${{ github.run_attempt }}
           path: target/step-times

@@ -15,25 +15,25 @@ jobs:
       options: --init --security-opt seccomp=unconfined --security-opt apparmor=unconfined
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - run: git config --global --add safe.directory "$PWD"
       - run: .ci/daily
       - if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: step-times-${{ github.run_attempt }}
           path: target/step-times
   advisories:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - run: .ci/setup cargo-deny
       - run: source .ci/environment && cargo deny --locked check advisories
   public-specs:
     runs-on: ubuntu-latest
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - run: .ci/setup tlc quint
       - run: .ci/public-specs
   targets:
@@ -41,7 +41,7 @@ jobs:
     outputs:
       names: ${{ steps.list.outputs.names }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - id: list
         shell: bash
         run: .ci/campaign --list | jq -Rnr '"names=\([inputs])"' >>"$GITHUB_OUTPUT"
@@ -57,7 +57,7 @@ jobs:
       matrix:
         target: ${{ fromJSON(needs.targets.outputs.names) }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - run: git config --global --add safe.directory "$PWD"
       # Redis 8, MongoDB and RabbitMQ 4 come from conda-forge.
       - if: matrix.target == 'redis_cluster_8' || startsWith(matrix.target, 'mongodb') || matrix.target == 'rabbitmq_minority'
@@ -66,7 +66,7 @@ jobs:
           init-shell: none
       - run: .ci/setup systems further-systems
       - run: cargo install --path . --locked
-      - uses: actions/cache/restore@v4
+      - uses: actions/cache/restore@v5
         id: restore
         with:
           path: nightly
@@ -74,12 +74,12 @@ jobs:
           restore-keys: campaign-${{ matrix.target }}-
       - run: .ci/campaign ${{ matrix.target }} nightly 7200
       - if: always() && steps.restore.outcome == 'success'
-        uses: actions/cache/save@v4
+        uses: actions/cache/save@v5
         with:
           path: nightly
           key: campaign-${{ matrix.target }}-${{ github.run_id }}-${{ github.run_attempt }}
       - if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.target }}-${{ github.run_attempt }}
           path: |

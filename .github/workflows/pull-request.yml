@@ -11,7 +11,7 @@ jobs:
       options: --init --security-opt seccomp=unconfined --security-opt apparmor=unconfined
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           fetch-depth: 0
       - run: git config --global --add safe.directory "$PWD"
@@ -19,7 +19,7 @@ jobs:
       - run: cargo install --path . --locked
       - run: .ci/pull-request "origin/$GITHUB_BASE_REF"
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: failures
           path: |

@@ -14,7 +14,7 @@ jobs:
     outputs:
       names: ${{ steps.list.outputs.names }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - id: list
         shell: bash
         run: ${{ inputs.script }} --list | jq -Rnr '"names=\([inputs] - ["setup"])"' >>"$GITHUB_OUTPUT"
@@ -30,7 +30,7 @@ jobs:
       matrix:
         name: ${{ fromJSON(needs.list.outputs.names) }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           # .ci/semver needs the previous release.
           fetch-depth: 0

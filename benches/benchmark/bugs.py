@@ -8,6 +8,7 @@ from pathlib import Path
 from .project import ROOT, Error, read_toml
 
 LISTS = {
+    "corpus": "benches/corpus_bugs.toml",
     "databases": "benches/database_bugs.toml",
     "hard": "benches/hard_bugs/bugs.toml",
     "known": "benches/known_bugs/*.toml",

@@ -1,15 +1,12 @@
 """Builds raft-rs and its adapter with canaries. benches/canaries/README.md explains them."""
 
-import os
 import re
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 
-from . import bugs, changes, rewritten
+from . import bugs, changes
 from .bugs import Bug
 from .cargo import Crate, Project
-from .project import ROOT, Error, run
+from .project import ROOT
 
 TARGET = "raft_rs"
 DIRECTORY = ROOT / "benches/canaries"
@@ -19,14 +16,6 @@ REACHED = re.compile(r"canary: (\w+)")
 
 # The historical bugs only test their conditions.
 SWITCHES = changes.RUST_SWITCHES | {"HAS_BUG": "false"}
-
-# modelfuzz hides the edges of functions from libFuzzer by their crates' names. These replacements
-# have the same length, so they move the canaries to such a crate without changing any address.
-DISGUISES = {
-    b"raft_rs_target8canaries": b"modelfuzz_hide8canaries",
-    b"raft_rs_target..canaries": b"modelfuzz_hide..canaries",
-    b"raft8canaries": b"core8canaries",
-}
 
 
 def hook(file: str, after: str, replace: str, text: str) -> dict:
@@ -82,31 +71,3 @@ def changed_crates(project: Project) -> tuple[list[Crate], dict[Path, str]]:
 def build(binary: Path) -> None:
     project = Project.above(ROOT, TARGET)
     changes.build_changed_crates(project, *changed_crates(project), binary, {})
-
-
-@contextmanager
-def built_with_edges(command: list, target_directory: Path) -> Iterator[dict]:
-    """Runs `cargo fuzz build`, and provides the environment in which cargo-fuzz reuses that build."""
-    crates, files = changed_crates(Project.above(ROOT, TARGET))
-    sources = {path: text.encode() for path, text in files.items()}
-
-    with rewritten.copy_of(sources, target_directory / "canaries") as copy:
-        environment = os.environ | rewritten.wrapper_variables(crates, copy)
-        run(command, env=environment)
-
-        (binary,) = target_directory.glob(f"*/release/{TARGET}")
-        hide_edges(binary)
-        yield environment
-
-
-def hide_edges(binary: Path) -> None:
-    """Keeps the canaries' own branches from guiding the search."""
-    content = binary.read_bytes()
-    for name, disguise in DISGUISES.items():
-        content = content.replace(name, disguise)
-
-    if not (b"modelfuzz_hide8canaries" in content and b"core8canaries" in content):
-        raise Error(f"{binary} has no symbols of canaries: update DISGUISES for this compiler")
-
-    # Writing in place also changes cargo's other link to this file.
-    binary.write_bytes(content)

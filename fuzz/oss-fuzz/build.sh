@@ -1,14 +1,29 @@
 #!/bin/bash -eu
+# Copyright the modelfuzz authors. Licensed under the Apache License, Version 2.0:
+# http://www.apache.org/licenses/LICENSE-2.0
+#
 # Builds the fuzz targets for OSS-Fuzz and ClusterFuzzLite, and copies their binaries, seeds and
 # options to $OUT. Expects the OSS-Fuzz environment variables, such as $SRC, $OUT and $SANITIZER.
 cd "$SRC/modelfuzz"
 
-sanitizer=${SANITIZER:-address}
-[ "$sanitizer" != coverage ] || sanitizer=none
-cargo fuzz build --release --features all --sanitizer "$sanitizer"
+# modelfuzz targets have a `main` of their own, and the service's libFuzzer cannot be linked without its `main`.
+export RUSTFLAGS="${RUSTFLAGS:-} -Clink-arg=-Wl,--allow-multiple-definition"
+
+# build CARGO_OPTION...: builds some targets into the directory $built.
+build() {
+  if [ "$SANITIZER" = coverage ]; then
+    # The service's wrapper would drop the options of `cargo fuzz build`.
+    cargo build --package modelfuzz-fuzz --bins --target x86_64-unknown-linux-gnu "$@"
+    built=target/x86_64-unknown-linux-gnu/debug
+  else
+    cargo fuzz build --release --sanitizer "$SANITIZER" "$@"
+    built=target/x86_64-unknown-linux-gnu/release
+  fi
+}
+
+build --features all
 # These targets fuzz modelfuzz itself, which is not instrumented in the others.
-cargo fuzz build --release --no-default-features --features tla --sanitizer "$sanitizer"
-built=target/x86_64-unknown-linux-gnu/release
+build --no-default-features --features tla
 
 # Shared libraries available on every OSS-Fuzz machine.
 everywhere='linux-vdso|ld-linux|libc\.so|libm\.so|libdl\.so|librt\.so|libpthread\.so|libgcc_s\.so|libstdc\+\+\.so|libresolv\.so'
@@ -43,8 +58,8 @@ for source in fuzz/fuzz_targets/*.rs; do
   case $name in gossip | ordinary | server | shared_library) continue ;; esac
   # These targets fail within seconds because of known bugs.
   case $name in chitchat | smoltcp) continue ;; esac
-  # The `all` feature omits targets that take minutes to compile.
-  [ -e "$built/$name" ] || continue
+  # The `all` feature omits this target, which takes minutes to compile.
+  [ "$name" != hashicorp_raft ] || continue
 
   why=$(why_not "$built/$name")
   if [ -n "$why" ]; then

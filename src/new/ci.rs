@@ -14,7 +14,7 @@ use crate::Ended;
 use crate::project::{current_directory, nearest_with};
 
 /// Output paths, relative to the repository root, and their templates.
-const TEMPLATES: [(&str, &str); 5] = [
+const TEMPLATES: [(&str, &str); 6] = [
     (
         ".github/workflows/modelfuzz-pull-request.yml",
         include_str!("templates/ci/pull-request.yml"),
@@ -30,6 +30,10 @@ const TEMPLATES: [(&str, &str); 5] = [
     (
         ".clusterfuzzlite/build.sh",
         include_str!("templates/ci/build.sh"),
+    ),
+    (
+        ".clusterfuzzlite/target.options",
+        include_str!("templates/ci/target.options"),
     ),
     (".clusterfuzzlite/project.yaml", "language: rust\n"),
 ];

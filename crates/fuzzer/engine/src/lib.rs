@@ -13,6 +13,7 @@
 //! result.
 
 pub mod controls;
+pub mod edits;
 pub mod execution;
 pub mod failure;
 pub mod features;
@@ -20,6 +21,7 @@ pub mod observer;
 pub mod oracle;
 mod own_thread;
 pub mod panics;
+pub mod prune;
 pub mod regression;
 pub mod rerun;
 pub mod runner;

@@ -18,9 +18,6 @@ use crate::totals::Totals;
 use crate::verdict::Ledger;
 use crate::{own_thread, panics};
 
-/// The work of starting a node at the beginning of an execution.
-const START_WORK: u64 = 10;
-
 /// The number of nodes that may be left behind on abandoned threads. Each may hold several of the
 /// process's 1,024 file descriptors.
 const MAX_ABANDONED_NODES: usize = 160;
@@ -290,8 +287,8 @@ impl<'a> Runner<'a> {
             (execute_here(&mut self.execution, run), panics::take())
         };
 
-        let steps = std::mem::take(&mut self.execution.steps);
-        self.work += steps + START_WORK * u64::from(self.execution.nodes());
+        self.work += self.execution.work();
+        self.execution.steps = 0;
 
         if let Some(panic) = panic {
             self.replace_system()?;

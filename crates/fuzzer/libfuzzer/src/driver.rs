@@ -11,15 +11,14 @@ use modelfuzz_engine::features::{COUNTERS, CoverageSource, Feature};
 use modelfuzz_engine::search::Plan;
 use modelfuzz_pipeline::{self as pipeline, Outcome, Session};
 use modelfuzz_runner::CommandError;
+use modelfuzz_runner::edges::Edges;
 use modelfuzz_runner::fuzz::shutdown;
 
 use crate::corpus_filter::CorpusFilter;
-#[cfg(any(fuzzing, test))]
-use crate::edges::HiddenEdges;
 use crate::engine::Input;
 use crate::job::Job;
 use crate::leaks::LeakCheck;
-use crate::{input_recorder, report, signals, system_exit, timeout_watchdog};
+use crate::{input_recorder, report, signals, stack_depth, system_exit, timeout_watchdog};
 
 /// The return value that tells libFuzzer to read the counters.
 const ACCEPT: libc::c_int = 0;
@@ -39,10 +38,10 @@ struct Driver {
     job: Job,
     filter: CorpusFilter,
     leak_check: LeakCheck,
-    #[cfg(any(fuzzing, test))]
-    hidden_edges: HiddenEdges,
+    edges: Edges,
     /// Whether any coverage decides what the corpus holds. Otherwise it has one arbitrary input.
     has_feedback: bool,
+    is_set_cover: bool,
 }
 
 /// Makes a session execute all of libFuzzer's inputs.
@@ -53,14 +52,14 @@ pub(crate) fn install(session: Session<'static>, job: Job, filter: CorpusFilter)
     let driver = Driver {
         leak_check: LeakCheck::new(runtime, runs_named_files),
         // libFuzzer ignores coverage while it reruns files.
-        #[cfg(any(fuzzing, test))]
-        hidden_edges: if runs_named_files {
-            HiddenEdges::default()
+        edges: if runs_named_files {
+            Edges::default()
         } else {
-            HiddenEdges::find(runtime)
+            Edges::find(runtime)
         },
         has_feedback: session.settings.coverage != CoverageSource::None
             || cfg!(fuzzing) && runtime == Runtime::Native,
+        is_set_cover: job.line.number("merge_inner") == Some(2),
         session,
         job,
         filter,
@@ -87,7 +86,11 @@ impl Driver {
             session.run(pipeline::Input::Planned(plan), before_choice, job)?
         } else if let Some(schedule) = self.filter.load(input.bytes(), session, job) {
             let before_choice = &mut |index, _| count(index);
-            session.run(pipeline::Input::Stored(&schedule), before_choice, job)?
+            let stored = match job.seeds.needs_every_check(input.bytes()) {
+                true => pipeline::Input::Stored(&schedule),
+                false => pipeline::Input::Loaded(&schedule),
+            };
+            session.run(stored, before_choice, job)?
         } else {
             Outcome::Ignored
         };
@@ -100,9 +103,15 @@ impl Driver {
             }
         }
 
+        let is_loaded = plan.is_none();
+        job.note_passed(input.bytes(), is_loaded, &session.search, &self.edges)?;
         self.leak_check.add(&mut session.runner, input.bytes())?;
-        let (features, is_loaded) = (session.search.features(), plan.is_none());
-        job.note_passed(input.bytes(), is_loaded, features)?;
+
+        // libFuzzer keeps an input for its new features. Only the child of `-set_cover_merge` needs the others.
+        let features = match self.is_set_cover {
+            true => session.search.all_features(),
+            false => session.search.features(),
+        };
 
         if !features.is_empty() {
             COUNTERS.set(features);
@@ -184,7 +193,7 @@ pub(crate) fn test(mut input: Input) -> libc::c_int {
 
     driver.job.after_input(&mut driver.session);
 
-    #[cfg(any(fuzzing, test))]
-    driver.hidden_edges.clear();
+    driver.edges.hide();
+    stack_depth::hide();
     result
 }

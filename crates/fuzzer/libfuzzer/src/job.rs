@@ -5,10 +5,10 @@ use std::time::{Duration, Instant};
 
 use modelfuzz_core::Runtime;
 use modelfuzz_engine::failure::Failure;
-use modelfuzz_engine::features::Feature;
-use modelfuzz_engine::search::Statistics;
+use modelfuzz_engine::search::{Search, Statistics};
 use modelfuzz_pipeline::{Found, Outcome, Reporter, Session};
 use modelfuzz_runner::child::{self, Message, has_parent, send_error};
+use modelfuzz_runner::edges::Edges;
 use modelfuzz_runner::fuzz::flags::{CommandLine, timeout_seconds};
 use modelfuzz_runner::fuzz::journal::Journal;
 use modelfuzz_runner::fuzz::keep_going::FailureSampler;
@@ -89,11 +89,13 @@ impl Job {
         &mut self,
         input: &[u8],
         is_loaded: bool,
-        features: &[Feature],
+        search: &Search,
+        edges: &Edges,
     ) -> Result<(), CommandError> {
         match &mut self.journal {
-            Some(journal) if (is_loaded || !features.is_empty()) && !input.is_empty() => {
-                journal.add(self.start.elapsed(), input, features)
+            Some(journal) if (is_loaded || !search.features().is_empty()) && !input.is_empty() => {
+                let features = edges.with(search.all_features());
+                journal.add(self.start.elapsed(), input, search.work(), &features)
             }
             _ => Ok(()),
         }
@@ -215,6 +217,7 @@ impl Job {
         self.summarize(session);
         if !send_error(error.exit(), format_args!("{error}")) {
             print_message(format_args!("error: {error}\n"));
+            report::alert("error: the target cannot be tested");
         }
         exit_without_failure(error.exit())
     }
@@ -238,6 +241,7 @@ impl Job {
         let unknown = self.overview.as_ref().and_then(Overview::unknown);
         if let Some(reason) = unknown.filter(|_| !shutdown::is_requested()) {
             print_message(reason);
+            report::alert("unknown: the run checked too little");
             exit_without_failure(Exit::Unknown);
         }
     }

@@ -21,9 +21,6 @@ compile_error!("fuzz target binaries require Linux; on other platforms, use `car
 pub mod callbacks;
 mod corpus_filter;
 mod driver;
-// Only cargo-fuzz builds use this module. Tests compile it too, so that every change checks it.
-#[cfg(any(fuzzing, test))]
-mod edges;
 mod engine;
 mod exit_hook;
 mod fmt;
@@ -38,6 +35,7 @@ mod run;
 mod sanitizer_options;
 mod signals;
 mod signature;
+mod stack_depth;
 mod system_exit;
 mod target_watchdog;
 mod timeout_watchdog;

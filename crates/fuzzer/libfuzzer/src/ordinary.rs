@@ -10,11 +10,10 @@ use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::features::COUNTERS;
 use modelfuzz_pipeline::{Input, Outcome, Session};
 use modelfuzz_runner::child::{self, Message};
+use modelfuzz_runner::edges::Edges;
 use modelfuzz_runner::fuzz::flags::inherited_settings;
 use modelfuzz_runner::{CommandError, Exit, print_message};
 
-#[cfg(any(fuzzing, test))]
-use crate::edges::HiddenEdges;
 use crate::run::inherited_options;
 use crate::{panic_handlers, signals, signature, timeout_watchdog};
 
@@ -43,8 +42,8 @@ pub fn execute<T: Target + 'static>(schedule: &Schedule, create: impl FnOnce() -
         };
         let result = checker.execute(schedule);
 
-        #[cfg(any(fuzzing, test))]
-        checker.hidden_edges.clear();
+        checker.edges.hide();
+        crate::stack_depth::hide();
         result.map_err(CommandError::from)
     });
 
@@ -57,8 +56,7 @@ pub fn execute<T: Target + 'static>(schedule: &Schedule, create: impl FnOnce() -
 struct Checker {
     /// Used only to check schedules and compute features, never to plan them.
     session: Session<'static>,
-    #[cfg(any(fuzzing, test))]
-    hidden_edges: HiddenEdges,
+    edges: Edges,
     /// While libFuzzer minimises an input, the signature of the check that it fails, if any.
     original: Option<Option<String>>,
 }
@@ -74,19 +72,15 @@ impl Checker {
         // SAFETY: libFuzzer's own threads do not use the environment, and the system has not started.
         unsafe { child::connect() }?;
         let settings = inherited_settings(target, &inherited_options()?)?;
-        let mut session = Session::new(target, settings)?;
+        let session = Session::new(target, settings)?;
 
         // The `libfuzzer-sys` panic hook would abort without printing the signature.
         panic_handlers::continue_after_panic();
         timeout_watchdog::install();
 
-        // libFuzzer counts how often each feature occurs.
-        session.search.report_all_features();
-
         Ok(Checker {
             session,
-            #[cfg(any(fuzzing, test))]
-            hidden_edges: HiddenEdges::find(target.description().runtime),
+            edges: Edges::find(target.description().runtime),
             original: original_signature()?,
         })
     }
@@ -107,7 +101,8 @@ impl Checker {
             Outcome::Failed(found) => found.failure,
             Outcome::Ignored if runner.undecided().is_none() => return Ok(()),
             Outcome::Passed | Outcome::Ignored => {
-                COUNTERS.set(search.features());
+                // libFuzzer counts how often each feature occurs.
+                COUNTERS.set(search.all_features());
                 return Ok(());
             }
         };

@@ -6,6 +6,7 @@ use modelfuzz_engine::failure::{Failure, panicked};
 use modelfuzz_engine::panics::{self, Handlers};
 use modelfuzz_runner::Exit;
 use modelfuzz_runner::child::send_error;
+use modelfuzz_runner::fuzz::standard_error;
 
 use crate::{input_recorder, report, signals};
 
@@ -34,7 +35,9 @@ pub(crate) fn exit_without_failure(exit: Exit) -> ! {
 }
 
 fn report_bug(info: &PanicHookInfo<'_>) -> ! {
+    standard_error::reopen();
     panics::print_bug(info);
+    report::alert("error: a bug in modelfuzz");
     send_error(
         Exit::Internal,
         format_args!("a child process {info}\n{}", panics::BUG_NOTICE),
@@ -44,6 +47,7 @@ fn report_bug(info: &PanicHookInfo<'_>) -> ! {
 
 fn report_failure(info: &PanicHookInfo<'_>) -> ! {
     input_recorder::freeze();
+    standard_error::reopen();
     panics::print(info);
 
     if let Some((input, choice)) = input_recorder::current() {

@@ -70,6 +70,7 @@ pub(crate) fn fail(failure: &Failure, input: &[u8], file: &ReproFile) -> ! {
     // ClusterFuzz and scripts expect these lines from libFuzzer.
     if !context.line.is_quiet() {
         print_artifact(&path);
+        print_message(signature::markers(&failure.signature));
         print_message(signature::lines(&failure.signature));
     }
     if context.line.number::<i32>("print_final_stats").unwrap_or(0) != 0 {
@@ -77,6 +78,16 @@ pub(crate) fn fail(failure: &Failure, input: &[u8], file: &ReproFile) -> ! {
         print_message(format_args!("stat::number_of_executed_units: {inputs}\n"));
     }
     signals::exit(context.line.failure_code())
+}
+
+/// Has a fuzzing service tell a person about an exit that is no failure, but no pass either. ClusterFuzz files it
+/// with an empty input, and would discard it without these lines.
+pub(crate) fn alert(title: &str) {
+    if CONTEXT.get().is_some_and(|it| it.line.has_service()) {
+        let (oracle, detail) = ("modelfuzz", title.to_owned());
+        let signature = Signature { oracle, detail };
+        print_message(signature::markers(&signature) + &signature::lines(&signature));
+    }
 }
 
 /// Saves the input behind LeakSanitizer's report, or says why there is none, and exits.
@@ -125,7 +136,9 @@ fn store(kind: &str, input: &[u8], file: &ReproFile, report: &str) -> String {
         });
     input_recorder::discard();
 
-    if let Err(error) = write_text_beside(Path::new(&path), file) {
+    // While ClusterFuzz prunes a corpus, it takes every artifact for an input.
+    let is_pruning = line.has_service() && line.number::<u8>("merge_inner").is_some();
+    if !is_pruning && let Err(error) = write_text_beside(Path::new(&path), file) {
         print_message(format_args!("modelfuzz: {error}\n"));
     }
     path

@@ -14,7 +14,9 @@ use modelfuzz_report::{join_options, split_options};
 use modelfuzz_runner::child::{self, has_parent};
 use modelfuzz_runner::fuzz::flags::{CommandLine, OPTIONS_VARIABLE, Parsed, timeout_seconds};
 use modelfuzz_runner::fuzz::text_seeds::TextSeeds;
-use modelfuzz_runner::fuzz::{minimize_crash, recorded_input, shutdown, supervised};
+use modelfuzz_runner::fuzz::{
+    fork, minimize_crash, recorded_input, shutdown, standard_error, supervised,
+};
 use modelfuzz_runner::log::Log;
 use modelfuzz_runner::{
     Activity, CommandError, Console, Settings, Stream, dictionary, directory,
@@ -54,6 +56,14 @@ pub fn run(target: &'static dyn Target) -> ExitCode {
                  './run'",
             );
         }
+    }
+
+    // `cargo fuzz run NAME -- merge INTO` passes a flag before the command, and its own corpus after it.
+    if let [_, flag, command, ..] = &arguments[..]
+        && flag.to_string_lossy().starts_with("-artifact_prefix=")
+        && command == "merge"
+    {
+        arguments.remove(1);
     }
 
     let mut console = Console {
@@ -122,6 +132,13 @@ fn dispatch(
             choose_seed(&mut line);
             return supervised::run(target, &line, &arguments[1..]);
         }
+    }
+
+    if let Some(code) = fork::check_corpus(&line, arguments)? {
+        return Ok(code);
+    }
+    if line.number::<u8>("close_fd_mask").is_some() {
+        standard_error::keep();
     }
 
     choose_seed(&mut line);
@@ -301,10 +318,6 @@ fn start(
     let _activity = (line.follows_up).then(|| Activity::start("starting the system"));
     let mut session = Session::new(target, line.settings.clone())?;
 
-    // This flag marks the child process of `-set_cover_merge`. `-merge` reads only new features.
-    if line.number("merge_inner") == Some(2) {
-        session.search.report_all_features();
-    }
     if matches!(line.scope, Some(Scope::Sample | Scope::Search)) {
         session.require_controls();
     }

@@ -1,6 +1,8 @@
 //! Output lines that convey a failure signature to ClusterFuzz and libFuzzer.
 //!
 //! ```text
+//! ==4711== ERROR: libFuzzer: failure of invariant ReadsAreFresh
+//! SUMMARY: libFuzzer: failure
 //! DEDUP_TOKEN: invariant: ReadsAreFresh
 //! ASSERTION FAILED: FuzzerHash=edidcoefachc invariant ReadsAreFresh
 //! ```
@@ -14,7 +16,14 @@ use modelfuzz_tla::hash::stable64;
 /// The prefix of the line that libFuzzer's minimiser compares.
 const TOKEN: &str = "DEDUP_TOKEN: ";
 
-/// Returns both lines for a signature.
+/// Returns the first two lines, which libFuzzer prints only for a crash. ClusterFuzz requires both while it prunes a
+/// corpus, and `-fork` shows only the first.
+pub(crate) fn markers(signature: &Signature) -> String {
+    let (process, text) = (std::process::id(), token(signature).replace(':', ""));
+    format!("=={process}== ERROR: libFuzzer: failure of {text}\nSUMMARY: libFuzzer: failure\n")
+}
+
+/// Returns the other two lines.
 pub(crate) fn lines(signature: &Signature) -> String {
     let (token, state) = (token_line(signature), crash_state(signature));
     format!("{token}ASSERTION FAILED: {state}\n")

@@ -9,6 +9,7 @@
 //! The pipeline prints nothing and writes no files. It tells a [`Reporter`] what happens.
 
 mod budget;
+pub mod corpus;
 pub mod minimize;
 mod record;
 mod session;

@@ -12,6 +12,7 @@ use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::search::{Plan, Recorder, Search};
 use modelfuzz_report::ReproFile;
 
+use crate::corpus::Rank;
 use crate::{Found, Record, Reporter, Settings};
 
 /// The number of executions after which the negative controls run, unless the search ends earlier. Only a
@@ -41,6 +42,8 @@ pub enum Input<'a> {
     Planned(&'a mut Plan),
     /// A schedule from elsewhere.
     Stored(&'a Schedule),
+    /// One that an earlier search has passed. Like a plan, it only sometimes gets a stable phase.
+    Loaded(&'a Schedule),
 }
 
 /// What has come of an input.
@@ -91,7 +94,9 @@ impl<'t> Session<'t> {
         // The execution may never return, so these say at any moment how far it has got.
         let (schedule, last) = match &input {
             Input::Planned(plan) => (RefCell::new(plan.schedule().clone()), Cell::new(0)),
-            Input::Stored(schedule) => (RefCell::new((*schedule).clone()), Cell::new(0)),
+            Input::Stored(schedule) | Input::Loaded(schedule) => {
+                (RefCell::new((*schedule).clone()), Cell::new(0))
+            }
         };
         let record = &mut |index: usize, choice| {
             schedule.borrow_mut().0[index] = choice;
@@ -114,6 +119,7 @@ impl<'t> Session<'t> {
             self.runner.run_with(|execution| match input {
                 Input::Planned(plan) => self.search.run(execution, plan, record),
                 Input::Stored(schedule) => self.search.add(execution, schedule, record),
+                Input::Loaded(schedule) => self.search.load(execution, schedule, record),
             })
         })?;
         let (failure, schedule) = (failure.map(locate), schedule.take());
@@ -131,6 +137,28 @@ impl<'t> Session<'t> {
             controls.offer(&schedule, self.search.totals());
         }
         Ok(Outcome::Passed)
+    }
+
+    /// Checks a schedule of a corpus for a regression, as quickly as its rank allows. Returns `None` if it has a
+    /// [disabled choice](Search::disabled_choice).
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Runner::run`].
+    pub fn replay(
+        &mut self,
+        mut schedule: Schedule,
+        rank: Rank,
+        reporter: &mut dyn Reporter,
+    ) -> Result<Option<Outcome>, SetUpError> {
+        schedule.0.truncate(self.settings.options.max_choices);
+        if self.search.disabled_choice(&schedule).is_some() {
+            return Ok(None);
+        }
+
+        let mut plan = Plan::replay(schedule, rank == Rank::Own);
+        let outcome = self.run(Input::Planned(&mut plan), &mut |_, _| {}, reporter)?;
+        Ok(Some(outcome))
     }
 
     /// Counts a known failure, or reports a new one.

@@ -33,6 +33,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::str::Utf8Error;
 
 use modelfuzz_core::schedule::text::{TextError, TextFormat};
 use modelfuzz_core::schedule::{Choice, Schedule};
@@ -118,6 +119,8 @@ pub struct RecordedStep {
 pub enum ReproFileError {
     /// The first line names a format that this version cannot read.
     Format(String),
+    /// The file starts like a text schedule, but is not valid UTF-8.
+    Encoding(Utf8Error),
     /// A quote in the `# options` line is not closed.
     OpenQuote,
     /// A line is not a choice.
@@ -134,6 +137,7 @@ impl fmt::Display for ReproFileError {
                 "unsupported format '{format}': this version reads format {FORMAT}; use the \
                  version of modelfuzz that wrote the file, or a newer one"
             ),
+            ReproFileError::Encoding(error) => error.fmt(f),
             ReproFileError::OpenQuote => f.write_str("unterminated quote in the '# options' line"),
             ReproFileError::Schedule(error) => error.fmt(f),
             ReproFileError::Setting(setting) => write!(
@@ -337,6 +341,31 @@ impl ReproFile {
             file.configure(choice.map_err(ReproFileError::Setting)?);
         }
         Ok(file)
+    }
+
+    /// Parses a text schedule, which may be bare choices. Returns `None` for a binary one, in which no line starts with
+    /// the name of a choice.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`ReproFile::parse`].
+    pub fn from_bytes(
+        bytes: &[u8],
+        format: &TextFormat,
+    ) -> Result<Option<ReproFile>, ReproFileError> {
+        let text = str::from_utf8(bytes);
+        if ReproFile::is_text(bytes) {
+            return ReproFile::parse(text.map_err(ReproFileError::Encoding)?, format).map(Some);
+        }
+
+        let text = text.unwrap_or_default();
+        let mut first_words = text.lines().filter_map(|it| it.split_whitespace().next());
+        if !first_words.any(|word| format.faults.kind(word).is_some()) {
+            return Ok(None);
+        }
+
+        let schedule = format.parse(text).map_err(ReproFileError::Schedule)?;
+        Ok(Some(ReproFile::default().with_schedule(schedule)))
     }
 
     /// Starts the schedule with a `configure` choice, in place of any other.

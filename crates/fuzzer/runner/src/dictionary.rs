@@ -14,7 +14,7 @@ use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::schedule::codec::CHOICE_BYTES;
 use modelfuzz_core::schedule::text::TextFormat;
 
-use crate::{CommandError, files};
+use crate::{CommandError, files, warn};
 
 /// Formats an entry with a leading blank line, ready to be appended to a dictionary.
 pub fn entry(schedule: &Schedule, format: &TextFormat) -> String {
@@ -29,17 +29,18 @@ pub fn entry(schedule: &Schedule, format: &TextFormat) -> String {
     text
 }
 
-/// Reads a dictionary's entries.
+/// Reads a dictionary's entries. It may be shared with other fuzz targets, so entries that are not whole choices only
+/// cause a warning.
 ///
 /// # Errors
 ///
-/// Returns an error if the file cannot be read or a line is not a sequence of choices.
+/// Returns an error if the file cannot be read or a line is not an entry.
 pub fn read(path: &Path) -> Result<Vec<Schedule>, CommandError> {
     files::regular(path)?;
     let text =
         std::fs::read_to_string(path).map_err(|error| CommandError::unreadable(path, error))?;
 
-    let mut entries = Vec::new();
+    let (mut entries, mut foreign) = (Vec::new(), Vec::new());
     for (number, line) in (1..).zip(text.lines().map(str::trim)) {
         if line.is_empty() || line.starts_with('#') {
             continue;
@@ -52,25 +53,29 @@ pub fn read(path: &Path) -> Result<Vec<Schedule>, CommandError> {
                 path.display()
             ))
         })?;
-        entries.push(entry);
+        if entry.is_empty() || !entry.len().is_multiple_of(CHOICE_BYTES) {
+            foreign.push((number, entry.len()));
+        } else {
+            entries.push(Schedule::from_bytes(&entry, usize::MAX));
+        }
+    }
+
+    if let Some((number, length)) = foreign.first() {
+        warn(format_args!(
+            "{}:{number}: the entry has {length} bytes, but each choice needs {CHOICE_BYTES}; \
+             skipping all such entries, {} in total",
+            path.display(),
+            foreign.len()
+        ));
     }
     Ok(entries)
 }
 
 /// Parses a line of the form `name="bytes"`. The name is optional.
-fn parse_line(line: &str) -> Result<Schedule, String> {
+fn parse_line(line: &str) -> Result<Vec<u8>, &'static str> {
     let quoted = line.strip_suffix('"').and_then(|line| line.split_once('"'));
-    let Some(bytes) = quoted.and_then(|(_, text)| unescape(text.as_bytes())) else {
-        return Err(r"expected a quoted string, with escapes such as `\x40`".to_owned());
-    };
-
-    if bytes.is_empty() || !bytes.len().is_multiple_of(CHOICE_BYTES) {
-        return Err(format!(
-            "the entry has {} bytes, but each choice needs {CHOICE_BYTES} bytes",
-            bytes.len()
-        ));
-    }
-    Ok(Schedule::from_bytes(&bytes, usize::MAX))
+    let bytes = quoted.and_then(|(_, text)| unescape(text.as_bytes()));
+    bytes.ok_or(r"expected a quoted string, with escapes such as `\x40`")
 }
 
 /// Replaces the escapes `\\`, `\"` and `\xAB`. Returns `None` for other escapes.
@@ -100,22 +105,33 @@ mod tests {
         for byte in 0..=255 {
             let schedule = Schedule::from_bytes(&[byte; 2 * CHOICE_BYTES], usize::MAX);
             let text = entry(&schedule, &TextFormat::default());
-            assert_eq!(parse_line(text.lines().last().unwrap()), Ok(schedule));
+            assert_eq!(
+                parse_line(text.lines().last().unwrap()),
+                Ok(schedule.to_bytes())
+            );
         }
     }
 
     #[test]
     fn an_entry_can_have_a_name_and_plain_characters() {
         let entry = parse_line(r#"start="@\"\\aaaaaaaaaaaaa""#).unwrap();
-        assert_eq!(entry.to_string(), "timeout n35");
+        assert_eq!(Schedule::from_bytes(&entry, 9).to_string(), "timeout n35");
     }
 
     #[test]
     fn other_lines_are_errors() {
-        for line in ["timeout n1", r#""""#, r#""\x4""#, r#""\n234567""#] {
+        for line in ["timeout n1", r#""\x4""#, r#""\n234567""#] {
             assert!(parse_line(line).is_err(), "{line}");
         }
-        let error = parse_line(r#""EXTENDS""#).unwrap_err();
-        assert!(error.contains("has 7 bytes"), "{error}");
+    }
+
+    #[test]
+    fn entries_for_other_fuzz_targets_are_skipped() {
+        let schedule: Schedule = "timeout n1".parse().unwrap();
+        let ours = entry(&schedule, &TextFormat::default());
+
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, format!("\"EXTENDS\"\n\"\"\n{ours}")).unwrap();
+        assert_eq!(read(file.path()).unwrap(), [schedule]);
     }
 }

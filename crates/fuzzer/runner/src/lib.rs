@@ -47,6 +47,7 @@ mod console;
 mod coverage;
 pub mod dictionary;
 mod dump;
+pub mod edges;
 #[cfg_attr(not(target_os = "linux"), allow(unused))]
 mod error;
 mod executable;
@@ -70,6 +71,7 @@ mod progress;
 mod property_table;
 mod random;
 mod replay;
+mod replay_corpus;
 #[cfg_attr(not(target_os = "linux"), allow(unused))]
 mod schedule_files;
 #[cfg_attr(not(target_os = "linux"), allow(unused))]
@@ -79,6 +81,8 @@ mod stored_failure;
 mod terminal;
 #[cfg(test)]
 mod toy;
+
+use std::path::Path;
 
 use clap::{Command, FromArgMatches, Subcommand};
 use modelfuzz_core::Target;
@@ -153,6 +157,9 @@ fn parse_and_execute(
     options::add_own_options(target, matches, command.execution_mut());
 
     match command {
+        TargetCommand::Replay(args) if Path::new(&args.file).is_dir() => {
+            replay_corpus::run(target, &args, console)
+        }
         TargetCommand::Replay(args) => replay::run(target, &args, console),
         #[cfg(target_os = "linux")]
         TargetCommand::Minimize(args) => minimize::run(target, &args, console),

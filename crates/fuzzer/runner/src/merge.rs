@@ -1,28 +1,29 @@
-//! `merge`: selects a small set of schedules that covers all features of the given corpora.
-//!
-//! libFuzzer's `-set_cover_merge` does the same job, but stores every input's features as text,
-//! which takes gigabytes after a few minutes of fuzzing.
+//! `merge`: copies the schedules that are most worth replaying into a corpus, best first.
 
-use std::cmp::Reverse;
-use std::collections::BinaryHeap;
 use std::fs;
+use std::path::Path;
 
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::features::{CoverageSource, Feature};
+use modelfuzz_engine::prune::{Pruner, default_budget};
 use modelfuzz_engine::verdict::Scope;
-use modelfuzz_report::file_name;
-use modelfuzz_tla::hash::Map;
+use modelfuzz_pipeline::corpus::{Rank, selected_name};
+use modelfuzz_pipeline::{self as pipeline, Input, Session};
+use modelfuzz_tla::hash::{Set, stable128};
 
+use crate::edges::Edges;
 use crate::input::read_schedule;
 use crate::output::prepare_directory;
-use crate::schedule_files::{files_in, write_schedule};
-use crate::{Activity, CommandError, Console, Exit, MergeArgs, Outcome, Runner};
+use crate::schedule_files::{files_in, parse_text, read_bytes, write_new};
+use crate::{Activity, CommandError, Console, Exit, MergeArgs, Outcome, files};
 
-/// Copies schedules with new features into a corpus. Failing schedules are reported and skipped.
+/// Runs the command. Failing schedules are reported and skipped.
 pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'_>) -> Outcome {
     let settings = args.search.settings(target)?;
-    if settings.coverage == CoverageSource::None {
+    let runtime = target.description().runtime;
+    let edges = Edges::find(runtime);
+    if settings.coverage == CoverageSource::None && edges.is_empty() {
         return Err(CommandError::usage(
             "invalid value 'none' for '--coverage': without features, `merge` would keep no \
              schedules; expected model, view or events",
@@ -31,93 +32,145 @@ pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'
 
     let sources = source_files(args)?;
     let starting = Activity::start("starting the system");
-    let mut runner = Runner::new(target, &settings.options)?;
+    let mut merge = Merge {
+        session: Session::new(target, settings)?,
+        edges,
+        pruner: Pruner::default(),
+        candidates: Vec::new(),
+        texts: Vec::new(),
+        seen: Set::default(),
+        exit: Exit::Success,
+    };
     drop(starting);
 
     let directory = prepare_directory(&args.into)?;
     let present = files_in(&args.into)?;
 
-    let mut search = runner.new_search(settings.coverage);
-    search.report_all_features();
-
-    let mut numbers = Map::default();
-    let mut covered = FeatureSet::default();
-    let mut candidates = Vec::new();
-    let mut exit = Exit::Success;
-
     let activity = Activity::for_schedules("merging", present.len() + sources.len());
     for (index, path) in present.iter().chain(&sources).enumerate() {
         activity.set_count(index as u64);
-
-        let schedule = read_schedule(target, path, &settings.options, console)?;
-        if let Some(choice) = search.disabled_choice(&schedule) {
-            let choice = runner.execution().text_format().show(choice);
-            writeln!(
-                console.err,
-                "skipping {path}, which contains the disabled choice `{choice}`"
-            )?;
-            continue;
-        }
-
-        let failure =
-            runner.run_with(|execution| search.add(execution, &schedule, &mut |_, _| {}))?;
-        if let Some(failure) = failure {
-            if search.count_if_known(&failure) {
-                writeln!(
-                    console.err,
-                    "skipping {path}, which triggers a known failure"
-                )?;
-                continue;
-            }
-
-            writeln!(
-                console.err,
-                "skipping {path}, which fails: {}",
-                failure.signature
-            )?;
-            exit = Exit::Failure;
-            continue;
-        }
-
-        if runner.undecided().is_some() {
-            writeln!(console.err, "skipping {path}, which is undecided")?;
-            continue;
-        }
-
-        let features = FeatureSet::new(search.features(), &mut numbers);
-        if index < present.len() {
-            covered.add(&features);
-        } else {
-            candidates.push(Candidate { schedule, features });
-        }
+        merge.add(path, index < present.len(), console)?;
     }
     drop(activity);
 
-    let limit = args
-        .max_schedules
-        .map_or(usize::MAX, |limit| limit as usize);
-    let selected = select(&candidates, &mut covered, limit);
-    for schedule in &selected {
-        write_schedule(&directory.join(file_name(&schedule.to_bytes())), schedule)?;
+    for (name, bytes) in &merge.texts {
+        write_new(&directory.join(name), bytes)?;
+    }
+
+    // An explicit limit replaces the budget.
+    let selection = match args.max_schedules {
+        Some(limit) => merge.pruner.select(limit as usize, u64::MAX),
+        None => merge.pruner.select(usize::MAX, default_budget(runtime)),
+    };
+    for (position, index) in (next_position(&present)..).zip(&selection.candidates) {
+        let bytes = merge.candidates[*index].to_bytes();
+        write_new(&directory.join(selected_name(position, &bytes)), &bytes)?;
     }
 
     writeln!(
         console.out,
         "added {} of {} schedules to {}, which now reaches {} of {} features",
-        selected.len(),
+        merge.texts.len() + selection.candidates.len(),
         sources.len(),
         args.into,
-        covered.count_outside(&FeatureSet::default()),
-        numbers.len()
+        selection.covered,
+        selection.features
     )?;
 
-    if exit == Exit::Success
-        && let Some(reason) = search.totals().ledger().unknown(Scope::Schedules)
+    let ledger = merge.session.search.totals().ledger();
+    if merge.exit == Exit::Success
+        && let Some(reason) = ledger.unknown(Scope::Schedules)
     {
         write!(console.err, "{reason}")?;
         return Ok(Exit::Unknown);
     }
-    Ok(exit)
+    Ok(merge.exit)
+}
+
+/// A merge in progress.
+struct Merge<'t> {
+    session: Session<'t>,
+    edges: Edges,
+    pruner: Pruner,
+    /// The pruner's candidates.
+    candidates: Vec<Schedule>,
+    /// The names and the contents of the text schedules. Someone has written these, so they are copied as they are.
+    texts: Vec<(String, Vec<u8>)>,
+    /// The hashes of the files so far.
+    seen: Set<u128>,
+    exit: Exit,
+}
+
+impl Merge<'_> {
+    /// Runs a file, which may be in the destination already.
+    fn add(
+        &mut self,
+        path: &str,
+        is_present: bool,
+        console: &mut Console<'_>,
+    ) -> Result<(), CommandError> {
+        let bytes = read_bytes(path)?;
+        if !self.seen.insert(stable128(&bytes)) {
+            return Ok(());
+        }
+
+        let Session {
+            runner, settings, ..
+        } = &self.session;
+        let schedule = read_schedule(runner.target(), path, &settings.options, console)?;
+        let is_text = parse_text(path, &bytes, runner.execution().text_format())?.is_some();
+        let is_copied = is_text && !is_present;
+
+        match self.features(&schedule)? {
+            Ok(features) if is_present || is_text => self.pruner.keep(&features),
+            Ok(features) => {
+                self.pruner.add(&features, self.session.search.work());
+                self.candidates.push(schedule);
+            }
+            Err(reason) if is_copied => writeln!(console.err, "keeping {path}, which {reason}")?,
+            Err(reason) => writeln!(console.err, "skipping {path}, which {reason}")?,
+        }
+
+        if is_copied {
+            self.texts.push((files::name(Path::new(path)), bytes));
+        }
+        Ok(())
+    }
+
+    /// Returns the features of a schedule that passes, or else what is wrong with it.
+    fn features(
+        &mut self,
+        schedule: &Schedule,
+    ) -> Result<Result<Vec<Feature>, String>, CommandError> {
+        let session = &mut self.session;
+        if let Some(choice) = session.search.disabled_choice(schedule) {
+            let choice = session.template.text_format.show(choice);
+            return Ok(Err(format!("contains the disabled choice `{choice}`")));
+        }
+
+        self.edges.reset();
+        let outcome = session.run(Input::Stored(schedule), &mut |_, _| {}, &mut ())?;
+        Ok(match outcome {
+            pipeline::Outcome::Passed => Ok(self.edges.with(session.search.all_features())),
+            pipeline::Outcome::Ignored if session.runner.undecided().is_some() => {
+                Err("is undecided".to_owned())
+            }
+            pipeline::Outcome::Ignored => Err("triggers a known failure".to_owned()),
+            pipeline::Outcome::Failed(found) => {
+                self.exit = Exit::Failure;
+                Err(format!("fails: {}", found.failure.signature))
+            }
+        })
+    }
+}
+
+/// Returns the position after those of an earlier merge's files.
+fn next_position(present: &[String]) -> u64 {
+    let positions = present.iter().map(|path| match Rank::of(path) {
+        Rank::Selected(position) => position,
+        Rank::Own | Rank::Found => 0,
+    });
+    positions.max().unwrap_or(0).saturating_add(1)
 }
 
 /// Lists the files of the corpora to merge.
@@ -135,93 +188,4 @@ fn source_files(args: &MergeArgs) -> Result<Vec<String>, CommandError> {
         }
     }
     Ok(files)
-}
-
-struct Candidate {
-    schedule: Schedule,
-    features: FeatureSet,
-}
-
-/// Selects the schedule that adds the most features to `covered`, up to `limit` times. The shorter
-/// schedule wins a tie.
-fn select<'a>(
-    candidates: &'a [Candidate],
-    covered: &mut FeatureSet,
-    limit: usize,
-) -> Vec<&'a Schedule> {
-    // Gains only decrease, so stale queue entries are still upper bounds.
-    let mut queue = BinaryHeap::new();
-    for (index, candidate) in candidates.iter().enumerate() {
-        queue.push((u32::MAX, Reverse(candidate.schedule.0.len()), index));
-    }
-
-    let mut selected = Vec::new();
-    while selected.len() < limit
-        && let Some((old_gain, length, index)) = queue.pop()
-    {
-        let candidate = &candidates[index];
-        let gain = candidate.features.count_outside(covered);
-        if gain == old_gain {
-            covered.add(&candidate.features);
-            selected.push(&candidate.schedule);
-        } else if gain > 0 {
-            queue.push((gain, length, index));
-        }
-    }
-    selected
-}
-
-/// A bitset over the features of all corpora.
-#[derive(Default)]
-struct FeatureSet(Vec<u64>);
-
-impl FeatureSet {
-    /// Creates a set. `numbers` maps features to bit indices, and is extended with any new ones.
-    fn new(features: &[Feature], numbers: &mut Map<Feature, usize>) -> FeatureSet {
-        let mut words = Vec::new();
-        for feature in features {
-            let next = numbers.len();
-            let number = *numbers.entry(*feature).or_insert(next);
-
-            words.resize(numbers.len().div_ceil(64), 0);
-            words[number / 64] |= 1 << (number % 64);
-        }
-        FeatureSet(words)
-    }
-
-    fn add(&mut self, other: &FeatureSet) {
-        self.0.resize(self.0.len().max(other.0.len()), 0);
-        for (word, other) in self.0.iter_mut().zip(&other.0) {
-            *word |= other;
-        }
-    }
-
-    /// Returns the number of features that `other` lacks.
-    fn count_outside(&self, other: &FeatureSet) -> u32 {
-        let others = other.0.iter().chain(std::iter::repeat(&0));
-        let words = self.0.iter().zip(others);
-        words
-            .map(|(word, other)| (word & !other).count_ones())
-            .sum()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use modelfuzz_core::schedule::Choice;
-
-    use super::*;
-
-    #[test]
-    fn schedules_are_selected_by_their_new_features_and_then_by_their_length() {
-        let candidates = [(1, 0b00111), (2, 0b01111), (3, 0b10000), (4, 0b10011)];
-        let candidates = candidates.map(|(length, bits)| Candidate {
-            schedule: Schedule(vec![Choice::Heal; length]),
-            features: FeatureSet(vec![bits]),
-        });
-
-        let selected = select(&candidates, &mut FeatureSet::default(), 9);
-        let lengths: Vec<usize> = selected.iter().map(|schedule| schedule.0.len()).collect();
-        assert_eq!(lengths, [2, 3]);
-    }
 }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
-use modelfuzz_core::schedule::text::{TextError, TextFormat};
+use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_report::file_name;
 
 use crate::output::not_created;
@@ -29,31 +29,7 @@ pub(crate) fn parse_text(
     bytes: &[u8],
     format: &TextFormat,
 ) -> Result<Option<ReproFile>, CommandError> {
-    let Ok(text) = std::str::from_utf8(bytes) else {
-        return Ok(None);
-    };
-
-    if ReproFile::is_text(bytes) {
-        let file = ReproFile::parse(text, format);
-        file.map(Some).map_err(|error| not_a_schedule(path, error))
-    } else {
-        parse_choices(text, format).map_err(|error| not_a_schedule(path, error))
-    }
-}
-
-/// Parses bare choices, as printed by `replay --format=schedule`. Returns `None` if no line starts
-/// with a choice name, in which case the file is a binary schedule.
-fn parse_choices(text: &str, format: &TextFormat) -> Result<Option<ReproFile>, TextError> {
-    let mut first_words = text
-        .lines()
-        .filter_map(|line| line.split_whitespace().next());
-    if !first_words.any(|word| format.faults.kind(word).is_some()) {
-        return Ok(None);
-    }
-
-    Ok(Some(
-        ReproFile::default().with_schedule(format.parse(text)?),
-    ))
+    ReproFile::from_bytes(bytes, format).map_err(|error| not_a_schedule(path, error))
 }
 
 pub(crate) fn head_beside(path: &str) -> Option<ReproFile> {
@@ -282,8 +258,12 @@ pub(crate) fn write_repro_file(path: &Path, file: &ReproFile) -> Result<(), Comm
 
 /// Writes a binary schedule to a new file. An existing identical file is not an error.
 pub(crate) fn write_schedule(path: &Path, schedule: &Schedule) -> Result<(), CommandError> {
-    let bytes = schedule.to_bytes();
-    match modelfuzz_report::create(path, &bytes) {
+    write_new(path, &schedule.to_bytes())
+}
+
+/// Writes a new file. An existing identical file is not an error.
+pub(crate) fn write_new(path: &Path, bytes: &[u8]) -> Result<(), CommandError> {
+    match modelfuzz_report::create(path, bytes) {
         Ok(()) => Ok(()),
         Err(error)
             if error.kind() == ErrorKind::AlreadyExists

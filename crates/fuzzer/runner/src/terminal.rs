@@ -91,6 +91,11 @@ impl Write for Stream {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         progress::erase_line();
 
+        #[cfg(target_os = "linux")]
+        if let (Stream::Stderr, Some(mut file)) = (*self, crate::fuzz::standard_error::kept()) {
+            return file.write(bytes);
+        }
+
         // Without colour, anstream would strip control characters from results.
         match self {
             Stream::Stdout if self.has_colour() => anstream::stdout().write(bytes),

@@ -12,14 +12,16 @@ use super::reports::Kind;
 use super::{RunningTest, TestError, stored};
 
 /// Minimises a new failure, stores the result if there is a directory, and returns its explanation.
-pub fn report_new(test: &mut RunningTest, session: &mut Session<'_>, found: Found) -> TestError {
+/// `origin` says how the test has found it.
+pub fn report_new(
+    test: &mut RunningTest,
+    session: &mut Session<'_>,
+    found: Found,
+    origin: &str,
+) -> TestError {
     let target = session.runner.target();
     let (elapsed, runtime) = (test.start.elapsed(), target.description().runtime);
-    let mut report = format!(
-        "modelfuzz found a failure in {} on run {}",
-        target.name(),
-        session.search.statistics().executions
-    );
+    let mut report = format!("modelfuzz found a failure in {} {origin}", target.name());
 
     let mut minimizer = Minimizer {
         runner: &mut session.runner,
@@ -126,9 +128,20 @@ fn how_to_continue(test: &RunningTest, target: &str, path: &Path) -> String {
     )
 }
 
+/// Adds the first undecided mismatch, if any, to the reason for an "unknown" verdict.
+pub fn with_undecided(
+    test: &mut RunningTest,
+    session: &mut Session<'_>,
+    mut reason: String,
+) -> String {
+    session.report_undecided(true, test);
+    reason.extend(test.undecided.as_ref().map(|it| report_undecided(test, it)));
+    reason
+}
+
 /// Describes a mismatch that may or may not be a bug. Its schedule is no regression test, so it goes
 /// with the reports.
-pub fn report_undecided(test: &RunningTest, Found { failure, file }: &Found) -> String {
+fn report_undecided(test: &RunningTest, Found { failure, file }: &Found) -> String {
     let (file, reports) = (file.text(), test.reports.as_ref());
 
     let place = match reports.map(|reports| reports.write(Kind::UndecidedSchedule, &file)) {

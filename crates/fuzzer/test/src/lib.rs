@@ -2,6 +2,7 @@
 //!
 //! The search itself runs in the engine, so this crate needs no optimisation.
 
+mod corpus;
 mod determinism;
 mod exit_guard;
 mod failure;
@@ -103,8 +104,8 @@ impl<'a> Test<'a> {
         }
     }
 
-    /// Sets how many new schedules to try. The default is 1,000. Pass 0 to replay stored schedules
-    /// without searching.
+    /// Sets how many new schedules to try. The default is 1,000. Pass 0 to replay the stored schedules
+    /// and the corpus without searching.
     ///
     /// The work for minimising a failure grows with this number, too.
     pub fn runs(mut self, runs: u64) -> Self {
@@ -118,7 +119,7 @@ impl<'a> Test<'a> {
     /// If time runs out while a failure is being minimised, the test stores and reports the shortest
     /// schedule so far. A failure that is found late still gets a tenth of `time` for minimising.
     /// The test never interrupts an execution, replays all stored schedules, and tries at least one
-    /// new schedule unless `time` is zero.
+    /// new schedule unless `time` is zero. The corpus gets at most half of the time.
     pub fn time(mut self, time: Duration) -> Self {
         self.limit = Limit::Time(time);
         self
@@ -198,6 +199,10 @@ impl<'a> Test<'a> {
         // Only one system exists at a time, because nodes may own resources such as files.
         test.show("starting the system".to_owned());
         let session = &mut Session::new(&self.target, Settings::defaults(&self.target))?;
+        let corpus = match &self.failures {
+            Some(_) => corpus::replay_all(test, session)?,
+            None => corpus::Corpus::default(),
+        };
         let preparation = test.start.elapsed();
 
         if let Some(found) = self.search(test, session)? {
@@ -209,17 +214,18 @@ impl<'a> Test<'a> {
                     explanation,
                 });
             }
-            return Err(failure::report_new(test, session, *found));
+            let origin = format!("on run {}", session.search.statistics().executions);
+            return Err(failure::report_new(test, session, *found, &origin));
         }
 
         let statistics = session.search.statistics();
-        if replayed.count == 0 && statistics.executions == 0 {
+        if replayed.count + corpus.count == 0 && statistics.executions == 0 {
             return Err(TestError::setup(
                 "the test ran no schedules, because its budget is 0 and none are stored",
             ));
         }
 
-        let mut summary = Summary::new(replayed, &session.search);
+        let mut summary = Summary::new(replayed, corpus, &session.search);
 
         // Stored schedules only check that their failures are gone.
         if statistics.executions == 0 {
@@ -234,15 +240,10 @@ impl<'a> Test<'a> {
             ));
         }
 
-        let Some(mut reason) = session.search.totals().ledger().unknown(Scope::Search) else {
+        let Some(reason) = session.search.totals().ledger().unknown(Scope::Search) else {
             return Ok(summary);
         };
-        session.report_undecided(true, test);
-        reason.extend(
-            test.undecided
-                .as_ref()
-                .map(|it| failure::report_undecided(test, it)),
-        );
+        let reason = failure::with_undecided(test, session, reason);
         Err(TestError::Unknown(format!("{reason}{summary}")))
     }
 

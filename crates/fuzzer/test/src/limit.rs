@@ -34,6 +34,17 @@ impl Limit {
         budget
     }
 
+    /// Returns the budget for replaying corpora, which leave half of the time to the search.
+    pub fn for_corpus(self, start: Instant) -> Budget {
+        let mut budget = Budget::default();
+        if let Limit::Time(time) = self
+            && !time.is_zero()
+        {
+            budget.deadline = start.checked_add(time / 2);
+        }
+        budget
+    }
+
     /// Returns the budget for a failure that the search has found after the time `found`.
     pub fn for_minimizer(self, start: Instant, found: Duration, runtime: Runtime) -> Budget {
         let mut budget = Budget::default();

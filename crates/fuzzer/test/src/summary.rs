@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use modelfuzz_engine::search::Search;
 use modelfuzz_report::print_message;
 
+use super::corpus::Corpus;
 use super::stored::Replayed;
 
 /// Statistics from a test that found no failure. `Display` shows the table of calls, the warnings and
@@ -17,6 +18,8 @@ pub struct Summary {
     pub replayed: usize,
     /// The stored failures that are fixed: their recorded scenarios pass, as do variations of them.
     pub fixed: Vec<PathBuf>,
+    /// The number of schedules from `corpus/NAME` and `fuzz/corpus/NAME` that passed.
+    pub corpus: usize,
     /// The number of new schedules that passed.
     pub executions: u64,
     /// The number of distinct features that the new schedules reached.
@@ -29,7 +32,7 @@ pub struct Summary {
     /// succeeds. Their wording may change.
     pub warnings: Vec<String>,
     table: String,
-    /// Lines on what was not checked.
+    /// Lines on the corpus, and on what was not checked.
     notes: Vec<String>,
 }
 
@@ -46,7 +49,7 @@ pub struct Calls {
 }
 
 impl Summary {
-    pub(super) fn new(replayed: Replayed, search: &Search) -> Summary {
+    pub(super) fn new(replayed: Replayed, corpus: Corpus, search: &Search) -> Summary {
         let (statistics, totals) = (search.statistics(), search.totals());
 
         let mut calls = BTreeMap::new();
@@ -59,7 +62,7 @@ impl Summary {
             calls.insert(operation.name, outcomes);
         }
 
-        let mut notes = Vec::new();
+        let mut notes = corpus.notes;
         if statistics.executions > 0 {
             notes.extend(totals.reached().missing_lines());
             notes.extend(totals.ledger().notes());
@@ -69,11 +72,12 @@ impl Summary {
         Summary {
             replayed: replayed.count,
             fixed: replayed.fixed,
+            corpus: corpus.count,
             executions: statistics.executions,
             features: statistics.features,
             calls,
             missing_actions: missing_actions.into_iter().map(str::to_owned).collect(),
-            warnings: totals.warnings(),
+            warnings: [corpus.warnings, totals.warnings()].concat(),
             table: totals.text(),
             notes,
         }

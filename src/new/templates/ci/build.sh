@@ -1,15 +1,26 @@
 #!/bin/bash
-# Builds all fuzz targets for ClusterFuzzLite, which sets SRC, OUT and SANITIZER.
+# Builds all fuzz targets for ClusterFuzzLite or OSS-Fuzz, which set SRC, OUT and SANITIZER.
 set -euo pipefail
 cd "$SRC/repository/@directory@"
 
-# Debug assertions and overflow checks help to expose bugs.
+# modelfuzz targets have a `main` of their own, and the service's libFuzzer cannot be linked without its `main`.
+export RUSTFLAGS="${RUSTFLAGS:-} -Clink-arg=-Wl,--allow-multiple-definition"
+
 build=${CARGO_TARGET_DIR:-$PWD/fuzz/target}
-cargo fuzz build --fuzz-dir fuzz --target-dir "$build" --release --debug-assertions --sanitizer "$SANITIZER"
+if [ "$SANITIZER" = coverage ]; then
+  # The service's wrapper would drop the options of `cargo fuzz build`.
+  cargo build --manifest-path fuzz/Cargo.toml --bins --target-dir "$build" --target x86_64-unknown-linux-gnu
+  profile=debug
+else
+  # Debug assertions and overflow checks help to expose bugs.
+  cargo fuzz build --fuzz-dir fuzz --target-dir "$build" --release --debug-assertions --sanitizer "$SANITIZER"
+  profile=release
+fi
 
 targets=$(cargo fuzz list --fuzz-dir fuzz)
 for target in $targets; do
-  cp "$build/x86_64-unknown-linux-gnu/release/$target" "$OUT/"
+  cp "$build/x86_64-unknown-linux-gnu/$profile/$target" "$OUT/"
+  cp "$SRC/repository/.clusterfuzzlite/target.options" "$OUT/$target.options"
 
   # Seed the first run with the target's corpus, if it has one.
   seeds=("corpus/$target"/*)

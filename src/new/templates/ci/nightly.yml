@@ -1,6 +1,7 @@
 # Fuzzes all targets every night with ClusterFuzzLite. Each machine starts from the corpus on the
 # `fuzz-corpus` branch and pushes its new schedules there. Failures are uploaded as artifacts;
-# reproduce one with `modelfuzz replay TARGET FILE`.
+# reproduce one with `modelfuzz replay TARGET FILE`. An empty file stands for an error or an
+# "unknown" verdict, which the `.summary` file beside it explains.
 name: Nightly fuzzing
 on:
   schedule:
@@ -54,6 +55,12 @@ jobs:
           github-token: ${{ secrets.GITHUB_TOKEN }}
           storage-repo: ${{ env.CORPUS_REPOSITORY }}
           storage-repo-branch: ${{ env.CORPUS_BRANCH }}
+      # ClusterFuzzLite gives every machine's upload the same name, so only the first would be kept.
+      - uses: actions/upload-artifact@v7
+        if: failure()
+        with:
+          name: failures-${{ matrix.machine }}
+          path: out/artifacts
   prune:
     needs: [branch, fuzz]
     if: ${{ !cancelled() && needs.branch.result == 'success' }}
@@ -72,3 +79,11 @@ jobs:
           github-token: ${{ secrets.GITHUB_TOKEN }}
           storage-repo: ${{ env.CORPUS_REPOSITORY }}
           storage-repo-branch: ${{ env.CORPUS_BRANCH }}
+      # ClusterFuzzLite drops a schedule that has started to fail, and reports nothing.
+      - name: Check that every schedule has passed
+        run: test -z "$(find out/artifacts -type f -name 'crash-*')"
+      - uses: actions/upload-artifact@v7
+        if: failure()
+        with:
+          name: failures-while-pruning
+          path: out/artifacts

@@ -1,4 +1,4 @@
-# Replays the stored failures and runs a short search for each pull request.
+# Replays the stored failures and the committed corpus, and runs a short search for each pull request.
 name: Fuzz the pull request
 on: pull_request
 permissions:
@@ -8,8 +8,8 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
-@go@      - uses: actions/setup-go@v5
+      - uses: actions/checkout@v6
+@go@      - uses: actions/setup-go@v6
 @go@        with:
 @go@          go-version: "@go_version@"
 @go@          cache: false
@@ -23,7 +23,7 @@ jobs:
       - name: Collect the failures
         if: failure()
         run: git ls-files -z --others --exclude-standard | tar --null --files-from=- -czf "$RUNNER_TEMP/failures.tar.gz"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: failure()
         with:
           name: failures

@@ -26,18 +26,18 @@ jobs:
     env:
       CLUSTER: ${{ matrix.cluster }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - run: bash -ec "$INSTALL_SERVERS"
       - run: bash -ec "$INSTALL_MODELFUZZ"
       - run: echo "NAME=$(sha256sum <<<"$CLUSTER" | cut -c -16)" >>"$GITHUB_ENV"
-      - uses: actions/cache/restore@v4
+      - uses: actions/cache/restore@v5
         with:
           path: modelfuzz-campaign
           key: modelfuzz-${{ env.NAME }}-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: modelfuzz-${{ env.NAME }}-
       - run: modelfuzz campaign server modelfuzz-campaign --cluster="$CLUSTER" --seconds=3600 --worker=${{ matrix.worker }}
       # The machines share no directory, so each worker's results travel as an artifact.
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
           name: worker-${{ env.NAME }}-${{ matrix.worker }}
@@ -59,27 +59,27 @@ jobs:
     env:
       CLUSTER: ${{ matrix.cluster }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - run: bash -ec "$INSTALL_SERVERS"
       - run: bash -ec "$INSTALL_MODELFUZZ"
       - run: echo "NAME=$(sha256sum <<<"$CLUSTER" | cut -c -16)" >>"$GITHUB_ENV"
-      - uses: actions/cache/restore@v4
+      - uses: actions/cache/restore@v5
         with:
           path: modelfuzz-campaign
           key: modelfuzz-${{ env.NAME }}-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: modelfuzz-${{ env.NAME }}-
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           pattern: worker-${{ env.NAME }}-*
           merge-multiple: true
           path: modelfuzz-campaign
       - run: modelfuzz campaign server modelfuzz-campaign --cluster="$CLUSTER" --seconds=1800 --jobs=4 --merge
-      - uses: actions/cache/save@v4
+      - uses: actions/cache/save@v5
         if: ${{ !cancelled() }}
         with:
           path: modelfuzz-campaign
           key: modelfuzz-${{ env.NAME }}-${{ github.run_id }}-${{ github.run_attempt }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
           name: report-${{ strategy.job-index }}-${{ github.run_attempt }}

@@ -38,6 +38,9 @@ use modelfuzz_tla::value::Symbol;
 pub(crate) use required::actions;
 use required::check_required;
 
+/// The work of starting a node at the beginning of an execution.
+const START_WORK: u64 = 10;
+
 /// An error that prevents a target from running.
 #[derive(Debug)]
 pub enum SetUpError {
@@ -343,6 +346,11 @@ impl Execution {
     /// Returns the system's node count, which may differ from [`Options::nodes`].
     pub fn nodes(&self) -> u8 {
         self.system.nodes()
+    }
+
+    /// Returns the [work](crate::runner::Runner::work) of the current execution so far.
+    pub(crate) fn work(&self) -> u64 {
+        self.steps + START_WORK * u64::from(self.nodes())
     }
 
     /// Returns the target's operations.

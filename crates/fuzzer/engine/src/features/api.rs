@@ -44,7 +44,7 @@ impl ApiFeatures {
         reader.read(visit.state, &mut self.units);
 
         self.group.clear();
-        for scalar in reader.scalars(Some(visit.result)) {
+        for scalar in reader.scalars_except(visit.result) {
             self.group.add(scalar);
         }
 

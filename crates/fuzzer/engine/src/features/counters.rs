@@ -12,20 +12,74 @@ const BUCKETS: [u8; 8] = [1, 2, 3, 4, 8, 16, 32, 128];
 /// The number of values that each counter uses. libFuzzer distinguishes only 2^21 features.
 const VALUES: u64 = 4;
 
+/// The cap on the features that a search remembers, which bounds its memory. libFuzzer's counters saturate long before
+/// this.
+pub(crate) const MAX_FEATURES: usize = 1 << 22;
+
+/// The number of a feature's bits that come from its hash. The others are its family.
+const HASH_BITS: u32 = 61;
+
 /// The hash of something that an execution has reached. libFuzzer sees only a counter with one of
 /// four values, so it cannot tell all features apart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Feature(u64);
 
+/// Features that have the same weight when a corpus is pruned.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Family {
+    /// All that the other families leave. Only these are few enough for the search to keep a prefix for each.
+    Basic,
+    /// A step, with a comparison of one of its arguments.
+    Comparison,
+    /// A step, with a relation that held before it.
+    Context,
+    /// An uncommon transition, with a later action of its node.
+    Sequel,
+    /// An edge in the system's code.
+    Edge,
+    /// A value of the `VIEW`.
+    View,
+}
+
+impl Family {
+    pub(crate) const ALL: [Family; 6] = [
+        Self::Basic,
+        Self::Comparison,
+        Self::Context,
+        Self::Sequel,
+        Self::Edge,
+        Self::View,
+    ];
+}
+
 impl Feature {
-    /// Returns the feature of a hash.
-    pub fn from_hash(hash: u64) -> Feature {
-        Feature(hash)
+    /// Returns the feature of a hash in a family.
+    #[inline]
+    pub fn new(family: Family, hash: u64) -> Feature {
+        Feature(((family as u64) << HASH_BITS) | (hash % (1 << HASH_BITS)))
     }
 
-    /// Returns a number that identifies the feature in every process.
-    pub fn hash(self) -> u64 {
+    /// Returns the [basic](Family::Basic) feature of a hash.
+    pub fn from_hash(hash: u64) -> Feature {
+        Feature::new(Family::Basic, hash)
+    }
+
+    pub(crate) fn hash(self) -> u64 {
         self.0
+    }
+
+    /// Returns bytes that identify the feature in every process.
+    pub fn to_bytes(self) -> [u8; 8] {
+        self.0.to_le_bytes()
+    }
+
+    /// Reverses [`Feature::to_bytes`].
+    pub fn from_bytes(bytes: [u8; 8]) -> Feature {
+        Feature(u64::from_le_bytes(bytes))
+    }
+
+    pub(crate) fn family(self) -> Family {
+        Family::ALL[(self.0 >> HASH_BITS) as usize]
     }
 
     /// Returns the index of the counter, which is below [`SIZE`].

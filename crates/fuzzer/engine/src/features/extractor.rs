@@ -6,20 +6,17 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::search::FeatureSource;
+use modelfuzz_core::state::STATE_EVENT;
 use modelfuzz_core::system::{Applied, Movement};
-use modelfuzz_core::trace::Event;
+use modelfuzz_core::trace::{Event, Value};
 use modelfuzz_tla::hash::stable64;
 
 use super::api::ApiFeatures;
-use super::traffic::Traffic;
-use super::{CoverageSource, Feature, Reader, Vocabulary, mix};
+use super::scalar::{Groups, Place, Scalar};
+use super::traffic::{self, Traffic};
+use super::transitions::{Step, Trail, Transitions};
+use super::{CoverageSource, Feature, Reader, mix};
 use crate::observer::{ApiVisit, ModelState, Observer, Visit};
-
-/// How many of each link's oldest messages contribute features.
-const MESSAGES_PER_LINK: usize = 4;
-
-/// The number of message features that always count. Raft has a few thousand.
-const MESSAGE_ALLOWANCE: usize = 1 << 14;
 
 /// An observer that computes features.
 #[derive(Debug)]
@@ -31,21 +28,23 @@ pub(crate) struct Extractor {
     pub is_paused: bool,
     /// The number of the current execution.
     execution: u64,
-    /// The traffic at the end of the current prefix.
-    saved: Traffic,
+    transitions: Transitions,
+    /// The node whose step the next visit ends.
+    actor: Option<NodeId>,
+    /// The traffic and the trail at the end of the current prefix.
+    saved: (Traffic, Trail),
     /// The receiver of the messages that the current choice delivers.
     receiver: Option<NodeId>,
-    /// The features of events, assertions and the API spec since the last report.
+    /// The features of replies, assertions and the API spec since the last report.
     hashes: Vec<u64>,
     /// The views since the last report, if they are the only source.
     pub views: Vec<u64>,
     /// The features of the lines since the last report, with the nodes that printed them.
     lines: Vec<(NodeId, u64)>,
-    messages: Vocabulary,
     api: ApiFeatures,
     /// The target's own source of features.
     extra: Option<Box<dyn FeatureSource>>,
-    relations: Vec<u64>,
+    arguments: Vec<Scalar>,
 }
 
 impl Extractor {
@@ -61,15 +60,16 @@ impl Extractor {
             reader: Reader::new(model.filter(|_| source == CoverageSource::Model), nodes),
             is_paused: false,
             execution: 0,
-            saved: Traffic::new(nodes),
+            transitions: Transitions::new(nodes),
+            actor: None,
+            saved: (Traffic::new(nodes), Trail::default()),
             receiver: None,
             hashes: Vec::new(),
             views: Vec::new(),
             lines: Vec::new(),
-            messages: Vocabulary::new(MESSAGE_ALLOWANCE),
             api: ApiFeatures::default(),
             extra: None,
-            relations: Vec::new(),
+            arguments: Vec::new(),
         }
     }
 
@@ -82,91 +82,87 @@ impl Extractor {
     pub fn begin(&mut self) {
         self.execution += 1;
         self.is_paused = false;
-        self.receiver = None;
+        (self.receiver, self.actor) = (None, None);
         self.reader.begin();
+        self.transitions.begin();
         self.api.begin();
-        self.clear_unreported();
+        self.discard();
     }
 
-    /// Saves the messages at the end of a prefix. The prefix itself has no new features.
-    pub fn save(&mut self) {
-        self.saved.clone_from(&self.reader.traffic);
-        self.clear_unreported();
-    }
-
-    fn clear_unreported(&mut self) {
+    /// Forgets the features since the last report.
+    pub fn discard(&mut self) {
+        self.transitions.trail.found.clear();
         self.hashes.clear();
         self.views.clear();
         self.lines.clear();
     }
 
-    /// Continues at the end of the saved prefix.
-    pub fn restore(&mut self) {
-        self.reader.traffic.clone_from(&self.saved);
+    /// Saves the end of a prefix. Each of its tails reports the transitions since the last report again.
+    pub fn save(&mut self) {
+        self.saved.0.clone_from(&self.reader.traffic);
+        self.saved.1.clone_from(&self.transitions.trail);
+        self.transitions.begin_tail();
     }
 
-    /// Calls `add` for each feature of the current state, with the node that it belongs to.
-    pub fn report(
-        &mut self,
-        state: Option<ModelState<'_>>,
-        mut add: impl FnMut(Feature, Option<NodeId>),
-    ) {
-        if !self.uses_relations() {
-            return;
-        }
-        let mut add = |hash, node| add(Feature::from_hash(hash), node);
+    /// Continues at the end of the saved prefix, which has led to this state.
+    pub fn restore(&mut self, state: Option<ModelState<'_>>) {
+        self.reader.traffic.clone_from(&self.saved.0);
+        self.reader.traffic.changed = Groups::ALL;
+        self.transitions.trail.clone_from(&self.saved.1);
+        self.end_choice(state);
+    }
 
+    /// Reads the state after a choice or the start-up, and ends the steps that had no visit.
+    pub fn end_choice(&mut self, state: Option<ModelState<'_>>) {
+        if self.is_collecting() {
+            self.actor = None;
+            self.reader.read(state);
+            for node in self.reader.nodes() {
+                self.transitions.end_step(node, &self.reader, state);
+            }
+        }
+    }
+
+    /// Calls `add` for each feature since the last report, with the node that it belongs to.
+    pub fn report(&mut self, mut add: impl FnMut(Feature, Option<NodeId>)) {
         for hash in self.hashes.drain(..) {
-            add(hash, None);
+            add(Feature::from_hash(hash), None);
         }
         for (node, hash) in self.lines.drain(..) {
-            add(hash, Some(node));
+            add(Feature::from_hash(hash), Some(node));
         }
-
-        self.reader.read(state, None);
-        let (reader, relations) = (&self.reader, &mut self.relations);
-
-        relations.clear();
-        reader.group(None).own_relations(relations);
-        for relation in &*relations {
-            add(mix(reader.group(None).role(), *relation), None);
-        }
-
-        for node in reader.nodes() {
-            let role = reader.group(Some(node)).role();
-            reader.relations(node, state, relations);
-            for relation in &*relations {
-                add(mix(role, *relation), Some(node));
-            }
-        }
-
-        let mut add_message = |message, from, to, is_late: bool| {
-            let arrival = mix(
-                reader.group(Some(to)).role(),
-                reader.signature(message, from, to),
-            );
-            let hash = mix(arrival, is_late.into());
-            if self.messages.admits(hash, self.execution) {
-                add(hash, Some(to));
-            }
-        };
-
-        for to in reader.nodes() {
-            for from in reader.nodes() {
-                let in_flight = &reader.traffic.link(from, to).in_flight;
-                for message in in_flight.iter().take(MESSAGES_PER_LINK) {
-                    add_message(message, from, to, false);
-                }
-            }
-        }
-
-        // Such a copy is never in flight between two choices.
-        if let Some((message, from, to)) = &reader.traffic.redelivered {
-            add_message(message, *from, *to, true);
+        for (feature, node) in self.transitions.trail.found.drain(..) {
+            add(feature, Some(node));
         }
     }
 
-    /// Returns whether the features include relations and messages.
+    /// Begins the step of an event, whose fields are its arguments.
+    fn begin_event(&mut self, event: &Event, node: NodeId) {
+        let (root, units) = (Place::root("", None), &mut self.reader.units);
+        self.arguments.clear();
+        for (name, value) in &event.fields {
+            traffic::read(value, units.field(root, name), units, &mut self.arguments);
+        }
+
+        // An event such as `Ignore(m)` is another action for each type of message.
+        let kind = self.arguments.iter().find_map(Scalar::name).unwrap_or(0);
+        let step = Step {
+            node,
+            action: mix(stable64(event.name.as_bytes()), kind),
+            arguments: &self.arguments,
+            peer: named_nodes(event).find(|other| *other != node),
+        };
+        self.transitions.begin_step(&step, &self.reader);
+    }
+
+    /// Returns the first of some nodes that exists. A step without a node belongs to the receiver of its choice.
+    fn existing(&self, nodes: impl Iterator<Item = NodeId>) -> NodeId {
+        let count = self.reader.nodes().count();
+        let mut nodes = nodes.chain(self.receiver);
+        nodes.find(|it| it.index() < count).unwrap_or(NodeId(0))
+    }
+
+    /// Returns whether the features include transitions.
     pub fn uses_relations(&self) -> bool {
         matches!(self.source, CoverageSource::Model | CoverageSource::Events)
     }
@@ -174,6 +170,15 @@ impl Extractor {
     fn is_collecting(&self) -> bool {
         self.uses_relations() && !self.is_paused
     }
+}
+
+/// Lists the nodes among an event's fields, and among the fields of its records.
+fn named_nodes(event: &Event) -> impl Iterator<Item = NodeId> {
+    let values = event.fields.iter().flat_map(|field| match &field.1 {
+        Value::Record(fields) => &fields[..],
+        _ => std::slice::from_ref(field),
+    });
+    values.filter_map(|(_, value)| value.to_node())
 }
 
 impl Observer for Extractor {
@@ -195,9 +200,26 @@ impl Observer for Extractor {
     }
 
     fn movement(&mut self, movement: &Movement) {
-        if self.uses_relations() {
-            let reader = &mut self.reader;
-            reader.traffic.movement(movement, &mut reader.units);
+        if !self.uses_relations() {
+            return;
+        }
+
+        let reader = &mut self.reader;
+        let arrived = reader.traffic.movement(movement, &mut reader.units);
+        let Some(message) = arrived.filter(|_| !self.is_paused) else {
+            return;
+        };
+
+        let step = Step {
+            node: movement.to,
+            action: message.kind,
+            arguments: reader.traffic.scalars(&message),
+            peer: Some(movement.from),
+        };
+        // A spec has actions for the rest, but they need not have the message as an argument.
+        match reader.state {
+            Some(_) => self.transitions.compare(&step, reader),
+            None => self.transitions.begin_step(&step, reader),
         }
     }
 
@@ -233,25 +255,42 @@ impl Observer for Extractor {
             extra.event(event, self.execution, &mut self.hashes);
         }
 
-        // The corpus should cover every action, even one that changes no relation.
-        self.hashes.push(stable64(event.name.as_bytes()));
+        let named = event.fields.iter().filter_map(|(_, value)| value.to_node());
+        let node = self.existing(event.node.into_iter().chain(named));
+        let has_spec = self.reader.state.is_some();
 
-        let reader = &mut self.reader;
-        if reader.state.is_none() {
-            // An event belongs to the first node that it names.
-            let named = event.fields.iter().find_map(|(_, value)| value.to_node());
-            let node = named.or(self.receiver).unwrap_or(NodeId(0));
+        if !has_spec || event.name != STATE_EVENT {
+            self.begin_event(event, node);
+            self.actor = Some(node);
+        }
+        if !has_spec {
+            let reader = &mut self.reader;
             reader.traffic.event(event, node, &mut reader.units);
+            reader.read(None);
+            self.transitions.end_step(node, reader, None);
         }
     }
 
-    fn inferred(&mut self, action: &str, _: Option<NodeId>) {
+    fn inferred(&mut self, action: &str, node: Option<NodeId>) {
         if self.is_collecting() {
-            self.hashes.push(stable64(action.as_bytes()));
+            let step = Step {
+                node: self.existing(node.into_iter()),
+                action: stable64(action.as_bytes()),
+                arguments: &[],
+                peer: None,
+            };
+            self.transitions.begin_step(&step, &self.reader);
+            self.actor = Some(step.node);
         }
     }
 
     fn visit(&mut self, visit: Visit<'_>) {
+        if let Some(node) = self.actor.take() {
+            let state = Some(visit.after);
+            self.reader.read(state);
+            self.transitions.end_step(node, &self.reader, state);
+        }
+
         let is_wanted = self.source == CoverageSource::View && !self.is_paused;
         if is_wanted && self.views.last() != Some(&visit.to) {
             self.views.push(visit.to);

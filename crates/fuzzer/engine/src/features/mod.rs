@@ -1,28 +1,28 @@
 //! Features: the coverage that guides the search.
 //!
-//! For example, this is a feature of a Raft spec, which stands for a stale leader:
+//! For example, this is a feature of a Raft spec, which stands for a read at a stale leader:
 //!
 //! ```text
-//! state[i] = "Leader"    commitIndex[i] < Len(committed)
+//! Read(i)    state[i] = "Leader"    commitIndex[i] < Len(committed)
 //! ```
 //!
-//! It combines a node's *role* with one of its *relations*. The role is also combined with the *signature* of each
-//! message that is in flight to the node, or was just redelivered to it. The spec needs no annotations:
+//! It combines an action with the acting node's *role* and one of its *relations*. The spec needs no annotations:
 //!
-//! 1. `state` and `traffic` split the state and the messages into scalars.
+//! 1. `state` and `traffic` split states, events and messages into scalars.
 //! 2. `relations` compares numbers that have the same [type](modelfuzz_tla::types) in the spec.
-//! 3. `extractor` hashes each combination to a [`Feature`].
+//! 3. `transitions` hashes each combination to a [`Feature`].
 //! 4. [`Counters`] exposes the features to libFuzzer.
 //!
 //! Relations cannot tell 2 from 20, so each `magnitude` in the state is a feature too, as is the hash of
 //! the spec's `VIEW`. Further features come from the API spec's state (`api`), and from the target's
-//! own [source](modelfuzz_core::search::FeatureSource), if it has one.
+//! own [source](modelfuzz_core::search::FeatureSource), if it has one. `extractor` collects them all.
 //!
-//! A schedule's features are the same in every process, so corpora can be merged. The exception is a
-//! source that finds something new in most executions, which `vocabulary` mutes.
+//! A feature is the same in every process, so corpora can be merged. Earlier executions decide only which
+//! transitions are uncommon enough for sequels, and which sources `vocabulary` mutes.
 
 mod api;
 mod counters;
+mod edges;
 mod extractor;
 mod magnitude;
 mod reader;
@@ -33,9 +33,12 @@ mod state;
 #[cfg(test)]
 mod tests;
 mod traffic;
+mod transitions;
 mod vocabulary;
 
-pub use counters::{COUNTERS, Counters, Feature, SIZE};
+pub(crate) use counters::MAX_FEATURES;
+pub use counters::{COUNTERS, Counters, Family, Feature, SIZE};
+pub use edges::add_edges;
 pub(crate) use extractor::Extractor;
 pub(crate) use magnitude::Magnitude;
 pub use modelfuzz_tla::hash::mix;

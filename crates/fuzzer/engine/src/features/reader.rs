@@ -14,11 +14,11 @@ use modelfuzz_conformance::Model;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_tla::types::Types;
 
-use super::Magnitude;
 use super::relations::Group;
-use super::scalar::Units;
+use super::scalar::{Groups, Units};
 use super::state::StateReader;
 use super::traffic::{Message, Traffic};
+use super::{Magnitude, mix};
 use crate::observer::ModelState;
 
 /// What the features and the releases know about the current execution.
@@ -31,6 +31,8 @@ pub struct Reader {
     /// The scalars of each node, and those that belong to no node.
     nodes: Vec<Group>,
     global: Group,
+    /// Changes whenever any of them does.
+    pub(super) version: u64,
 }
 
 impl Reader {
@@ -41,6 +43,7 @@ impl Reader {
             traffic: Traffic::new(nodes),
             nodes: vec![Group::default(); nodes.into()],
             global: Group::default(),
+            version: 0,
         };
 
         if let Some(model) = model
@@ -57,6 +60,8 @@ impl Reader {
     pub(super) fn begin(&mut self) {
         self.units.begin();
         self.traffic.clear();
+        self.global.clear();
+        self.nodes.iter_mut().for_each(Group::clear);
         if let Some(state) = &mut self.state {
             state.begin();
         }
@@ -66,33 +71,44 @@ impl Reader {
         (0..self.nodes.len() as u8).map(NodeId)
     }
 
-    /// Reads the current state, which the other methods then describe. It is faster to read `only` what one node's
-    /// relations and signatures need.
-    pub fn read(&mut self, state: Option<ModelState<'_>>, only: Option<NodeId>) {
-        self.global.clear();
-        for group in &mut self.nodes {
-            group.clear();
+    /// Reads the current state, which the other methods then describe. Most steps change only one group.
+    pub fn read(&mut self, state: Option<ModelState<'_>>) {
+        let mut changed = std::mem::take(&mut self.traffic.changed);
+        if let (Some(reader), Some(state)) = (&mut self.state, state) {
+            changed.extend(reader.read(state, &mut self.units));
+        }
+        if changed == Groups::default() {
+            return;
+        }
+        self.version += 1;
+
+        let is_changed = |index: usize| changed.contains(Some(NodeId(index as u8)));
+        let nodes = Vec::from_iter((0..self.nodes.len()).filter(|it| is_changed(*it)));
+        for index in &nodes {
+            self.nodes[*index].clear();
+        }
+        if changed.contains(None) {
+            self.global.clear();
         }
 
-        if let (Some(reader), Some(state)) = (&mut self.state, state) {
-            reader.read(state, &mut self.units);
-
-            for scalar in reader.scalars(None) {
-                let is_needed = only.is_none() || scalar.node == only;
-                match scalar.node.and_then(|id| self.nodes.get_mut(id.index())) {
-                    Some(group) if is_needed => group.add(scalar),
-                    Some(group) => group.add_comparable(scalar),
-                    None => self.global.add(scalar),
+        if let (Some(reader), Some(state)) = (&self.state, state) {
+            for scalars in reader.scalars_of(changed) {
+                for scalar in scalars.iter().filter(|it| changed.contains(it.node)) {
+                    match scalar.node.map(|node| self.nodes.get_mut(node.index())) {
+                        Some(Some(group)) => group.add(scalar),
+                        Some(None) => {}
+                        None => self.global.add(scalar),
+                    }
                 }
             }
-            for group in &mut self.nodes {
-                group.add_conflicts(&self.global, state.evaluator());
+            for index in &nodes {
+                self.nodes[*index].add_conflicts(&self.global, state.evaluator());
             }
         }
 
-        for (group, remembered) in self.nodes.iter_mut().zip(&self.traffic.remembered) {
-            for scalar in remembered {
-                group.add(scalar);
+        for index in nodes {
+            for scalar in &self.traffic.remembered[index] {
+                self.nodes[index].add(scalar);
             }
         }
     }
@@ -110,6 +126,15 @@ impl Reader {
         relations.clear();
         group.own_relations(relations);
         group.cluster_relations(&self.nodes, &self.global, evaluator, relations);
+    }
+
+    /// Appends the relations among the scalars that belong to no node, which have a role of their own.
+    pub(super) fn add_global_relations(&self, relations: &mut Vec<u64>) {
+        let start = relations.len();
+        self.global.own_relations(relations);
+        for relation in &mut relations[start..] {
+            *relation = mix(self.global.role(), *relation);
+        }
     }
 
     /// Returns the signature of a message on a link.

@@ -9,6 +9,7 @@ use modelfuzz_tla::types::Type;
 
 use super::mix;
 use super::scalar::{Content, Scalar, Unit};
+use super::transitions::Step;
 
 /// The maximum number of scalars in a group. The number of relations grows with its square.
 const MAX_SCALARS: usize = 48;
@@ -71,25 +72,16 @@ impl Group {
         } else if self.simple.len() < MAX_SCALARS {
             self.role = self.role.or(scalar.name());
             self.simple.extend(simple(scalar));
-            self.add_comparable(scalar);
-        }
-    }
+            self.numbers.extend(number(scalar));
 
-    /// Adds a scalar only if other nodes are compared with it.
-    #[inline]
-    pub fn add_comparable(&mut self, scalar: &Scalar) {
-        if scalar.peer.is_some() {
-            return;
-        }
-
-        self.numbers.extend(number(scalar));
-        if let Content::Sequence(items, item_type) = scalar.content {
-            let length = *self.numbers.last().expect("a sequence follows its length");
-            self.sequences.push(Sequence {
-                length,
-                items,
-                item_type,
-            });
+            if let Content::Sequence(items, item_type) = scalar.content {
+                let length = *self.numbers.last().expect("a sequence follows its length");
+                self.sequences.push(Sequence {
+                    length,
+                    items,
+                    item_type,
+                });
+            }
         }
     }
 
@@ -132,7 +124,7 @@ impl Group {
     pub fn own_relations(&self, relations: &mut Vec<u64>) {
         relations.extend(&self.simple);
         for (index, one) in self.numbers.iter().enumerate() {
-            compare(one, &self.numbers[..index], relations);
+            compare(one, self.numbers[..index].iter().copied(), relations);
         }
     }
 
@@ -148,7 +140,7 @@ impl Group {
         let share = |count: usize| i64::from(count > 0) + i64::from(2 * count > nodes.len());
 
         for one in &self.numbers {
-            compare(one, &global.numbers, relations);
+            compare(one, global.numbers.iter().copied(), relations);
 
             let ahead = nodes.iter().filter(|node| node.value(one.path) > one.value);
             relations.push(relation(Form::Rank, one.path, 0, share(ahead.count())));
@@ -165,6 +157,24 @@ impl Group {
             if count > 0 {
                 relations.push(relation(Form::ConflictWithPeers, path, 0, share(count)));
             }
+        }
+    }
+
+    /// Adds the labels among the arguments of this node's step, and how each number compares with those of the node,
+    /// of the `global` group and of the earlier arguments.
+    pub fn comparisons(&self, step: &Step<'_>, global: &Group, relations: &mut Vec<u64>) {
+        for (index, argument) in step.arguments.iter().enumerate() {
+            let Some(one) = number(argument) else {
+                relations.extend(simple(argument));
+                continue;
+            };
+
+            let about_peer = self.about_peers.iter().filter(|it| Some(it.1) == step.peer);
+            let earlier = step.arguments[..index].iter().filter_map(number);
+            compare(&one, self.numbers.iter().copied(), relations);
+            compare(&one, global.numbers.iter().copied(), relations);
+            compare(&one, about_peer.map(|it| it.0), relations);
+            compare(&one, earlier, relations);
         }
     }
 
@@ -229,7 +239,7 @@ fn number(scalar: &Scalar) -> Option<Number> {
 
 /// Adds whether a number is less than, equal to or greater than each number of the same unit.
 #[inline]
-fn compare(one: &Number, others: &[Number], relations: &mut Vec<u64>) {
+fn compare(one: &Number, others: impl Iterator<Item = Number>, relations: &mut Vec<u64>) {
     for other in others {
         if one.unit == other.unit {
             let order = one.value.cmp(&other.value) as i64;

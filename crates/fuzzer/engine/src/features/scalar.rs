@@ -41,6 +41,36 @@ impl Scalar {
     }
 }
 
+/// Some nodes, and perhaps the global group of the scalars that belong to none. It may contain more than was added.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Groups(u64);
+
+impl Groups {
+    pub const ALL: Groups = Groups(u64::MAX);
+
+    /// Returns the group of a node's scalars. All nodes are compared with the global group, so it counts as all.
+    pub fn one(node: Option<NodeId>) -> Groups {
+        node.map_or(Groups::ALL, |node| Groups(1 << (node.0 % 63)))
+    }
+
+    pub fn of(scalars: &[Scalar]) -> Groups {
+        let groups = scalars.iter().map(|scalar| Groups::one(scalar.node).0);
+        Groups(groups.fold(0, |all, one| all | one))
+    }
+
+    pub fn extend(&mut self, other: Groups) {
+        self.0 |= other.0;
+    }
+
+    pub fn meets(self, other: Groups) -> bool {
+        self.0 & other.0 != 0
+    }
+
+    pub fn contains(self, node: Option<NodeId>) -> bool {
+        self.0 | Groups::one(node).0 == self.0
+    }
+}
+
 /// The value of a scalar.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Content {

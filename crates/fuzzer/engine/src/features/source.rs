@@ -8,14 +8,14 @@ use crate::UnknownName;
 /// The coverage that guides the search. In an instrumented binary, libFuzzer adds code coverage.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum CoverageSource {
-    /// The relations in spec states and API spec states, the messages in flight, and `VIEW` hashes.
-    /// Without a spec, the relations come from events.
+    /// The spec's transitions, magnitudes and `VIEW` hashes, and the relations in API spec states.
+    /// Without a spec, events and messages stand in for its state.
     #[default]
     Model,
     /// Hashes of the spec's `VIEW`, or of whole states if it has none. This is the coverage of
     /// "Model-guided Fuzzing of Distributed Systems" (OOPSLA 2025).
     View,
-    /// The relations in events, and the messages in flight. The spec still checks the executions.
+    /// The transitions that events and messages show. The spec still checks the executions.
     Events,
     /// No coverage. The search has no archive.
     None,

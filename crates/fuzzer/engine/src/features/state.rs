@@ -14,7 +14,7 @@ use modelfuzz_tla::fast::{FastEvaluator, Kind, Word};
 use modelfuzz_tla::types::{Part, Types};
 
 use super::Magnitude;
-use super::scalar::{Content, MAX_SET_SIZE, Place, Scalar, Unit, Units};
+use super::scalar::{Content, Groups, MAX_SET_SIZE, Place, Scalar, Unit, Units};
 use crate::observer::ModelState;
 
 /// How many set elements or map entries are read.
@@ -35,6 +35,10 @@ const OTHER_NODE: u64 = 3;
 #[derive(Debug)]
 pub struct StateReader {
     pieces: Vec<Piece>,
+    /// The values of the variables at the last reading, like [`Piece::value`].
+    values: Vec<Option<(Word, u64)>>,
+    /// The scalars of a piece before it changed.
+    old: Vec<Scalar>,
     /// The fingerprints of the constants `n1`, `n2` and so on.
     names: Vec<u64>,
     nodes: usize,
@@ -51,6 +55,8 @@ struct Piece {
     /// memory and reuse the word.
     value: Option<(Word, u64)>,
     scalars: Vec<Scalar>,
+    /// The groups that they belong to.
+    groups: Groups,
     /// The magnitudes that are not among the scalars.
     sizes: Vec<Magnitude>,
     /// Whether the value has changed since [`StateReader::take_magnitudes`].
@@ -77,6 +83,7 @@ impl StateReader {
                 place: Place::root(name.as_str(), Some(types.variable(index))),
                 value: None,
                 scalars: Vec::new(),
+                groups: Groups::default(),
                 sizes: Vec::new(),
                 is_new: false,
             }));
@@ -85,6 +92,8 @@ impl StateReader {
         let names = (0..nodes).map_while(|node| spec.constant(&NodeId(node).to_string()));
         StateReader {
             pieces,
+            values: vec![None; spec.variables().len()],
+            old: Vec::new(),
             names: names.map(|name| name.fingerprint()).collect(),
             nodes: usize::from(nodes),
         }
@@ -92,17 +101,31 @@ impl StateReader {
 
     /// Starts an execution. The words of earlier executions are no longer valid.
     pub fn begin(&mut self) {
+        self.values.fill(None);
         for piece in &mut self.pieces {
             piece.value = None;
+            piece.scalars.clear();
+            piece.groups = Groups::default();
             piece.is_new = false;
         }
     }
 
-    /// Reads the pieces that have changed since the last call.
-    pub fn read(&mut self, state: ModelState<'_>, units: &mut Units) {
-        let evaluator = state.evaluator();
+    /// Reads the pieces that have changed since the last call. Returns the groups whose scalars differ.
+    pub fn read(&mut self, state: ModelState<'_>, units: &mut Units) -> Groups {
+        let (evaluator, values) = (state.evaluator(), state.values());
+        let mut changed = Groups::default();
+        let (mut variable, mut is_same) = (usize::MAX, false);
         for piece in &mut self.pieces {
-            let whole = state.values()[piece.variable];
+            let whole = values[piece.variable];
+            if piece.variable != variable {
+                variable = piece.variable;
+                let current = Some((whole, evaluator.fingerprint(whole)));
+                is_same = std::mem::replace(&mut self.values[variable], current) == current;
+            }
+            if is_same {
+                continue;
+            }
+
             let entry = piece
                 .entry
                 .filter(|_| has_entries(evaluator, whole, self.nodes));
@@ -115,6 +138,7 @@ impl StateReader {
 
             piece.value = current;
             piece.is_new = true;
+            std::mem::swap(&mut piece.scalars, &mut self.old);
             piece.scalars.clear();
             piece.sizes.clear();
 
@@ -131,7 +155,14 @@ impl StateReader {
                 (None, None | Some(0)) => walk.value(whole, piece.place),
                 (None, Some(_)) => {}
             }
+
+            if piece.scalars != self.old {
+                changed.extend(piece.groups);
+                piece.groups = Groups::of(&piece.scalars);
+                changed.extend(piece.groups);
+            }
         }
+        changed
     }
 
     /// Returns the magnitudes in the pieces that have changed since the last call.
@@ -156,13 +187,16 @@ impl StateReader {
         magnitudes
     }
 
-    /// Returns the scalars of all variables, or of all but the one with this index.
-    pub fn scalars(&self, except: Option<usize>) -> impl Iterator<Item = &Scalar> {
-        let pieces = self
-            .pieces
-            .iter()
-            .filter(move |piece| Some(piece.variable) != except);
+    /// Returns the scalars of all variables but the one with this index.
+    pub fn scalars_except(&self, variable: usize) -> impl Iterator<Item = &Scalar> {
+        let pieces = self.pieces.iter().filter(move |it| it.variable != variable);
         pieces.flat_map(|piece| &piece.scalars)
+    }
+
+    /// Returns the scalars of some groups, and perhaps of others.
+    pub fn scalars_of(&self, groups: Groups) -> impl Iterator<Item = &[Scalar]> {
+        let pieces = self.pieces.iter().filter(move |it| it.groups.meets(groups));
+        pieces.map(|piece| &piece.scalars[..])
     }
 }
 

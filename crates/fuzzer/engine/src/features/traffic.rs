@@ -15,7 +15,7 @@ use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::types::Part;
 
 use super::mix;
-use super::scalar::{Content, MAX_SET_SIZE, Place, Scalar, Unit, Units};
+use super::scalar::{Content, Groups, MAX_SET_SIZE, Place, Scalar, Unit, Units};
 
 /// The limit on scalars per message and on remembered fields per node.
 const MAX_SCALARS: usize = 32;
@@ -33,7 +33,7 @@ pub struct Message {
 /// The messages from one node to another, oldest first.
 #[derive(Clone, Debug, Default)]
 pub struct Link {
-    pub in_flight: Vec<Message>,
+    in_flight: Vec<Message>,
     /// The messages that were delivered or lost.
     past: Vec<Message>,
 }
@@ -62,10 +62,10 @@ pub struct Traffic {
     scalars: Vec<Scalar>,
     /// Whether the current choice delivers a copy, which does not become a past message itself.
     is_redelivering: bool,
-    /// The copy that it has delivered, with its sender and its receiver.
-    pub redelivered: Option<(Message, NodeId, NodeId)>,
     /// The last value of each field, for each node.
     pub(super) remembered: Vec<Vec<Scalar>>,
+    /// The nodes for which these have changed since the last reading.
+    pub(super) changed: Groups,
     buffer: Vec<Scalar>,
 }
 
@@ -76,8 +76,8 @@ impl Traffic {
             links: vec![vec![Link::default(); nodes]; nodes],
             scalars: Vec::new(),
             is_redelivering: false,
-            redelivered: None,
             remembered: vec![Vec::new(); nodes],
+            changed: Groups::default(),
             buffer: Vec::new(),
         }
     }
@@ -88,7 +88,6 @@ impl Traffic {
             link.past.clear();
         }
         self.scalars.clear();
-        self.redelivered = None;
         self.remembered.iter_mut().for_each(Vec::clear);
     }
 
@@ -100,11 +99,12 @@ impl Traffic {
         &self.scalars[message.scalars.clone()]
     }
 
-    pub(super) fn movement(&mut self, movement: &Movement, units: &mut Units) {
+    /// Follows a message, and returns it if it has arrived.
+    pub(super) fn movement(&mut self, movement: &Movement, units: &mut Units) -> Option<Message> {
         // A node can address a message to one that does not exist.
         let (from, to) = (movement.from.index(), movement.to.index());
         if from.max(to) >= self.links.len() {
-            return;
+            return None;
         }
 
         let (link, number) = (&mut self.links[to][from], movement.message);
@@ -121,9 +121,9 @@ impl Traffic {
                 });
                 self.scalars.extend(&self.buffer);
 
-                for scalar in &self.buffer {
-                    if let Content::Number(_, Unit::Name(_)) = scalar.content {
-                        remember(&mut self.remembered[from], *scalar);
+                for index in 0..self.buffer.len() {
+                    if let Content::Number(_, Unit::Name(_)) = self.buffer[index].content {
+                        self.remember(movement.from, self.buffer[index]);
                     }
                 }
             }
@@ -133,25 +133,20 @@ impl Traffic {
                 }
             }
             Moved::Delivered | Moved::Lost | Moved::Unsent => {
-                let Some(position) = link.in_flight.iter().position(|it| it.number == number)
-                else {
-                    return;
-                };
-
+                let position = link.in_flight.iter().position(|it| it.number == number)?;
                 let message = link.in_flight.remove(position);
-                if self.is_redelivering {
-                    self.redelivered = Some((message, movement.from, movement.to));
-                } else if movement.what != Moved::Unsent {
-                    link.past.push(message);
+                if !self.is_redelivering && movement.what != Moved::Unsent {
+                    link.past.push(message.clone());
                 }
+                return (movement.what == Moved::Delivered).then_some(message);
             }
         }
+        None
     }
 
     /// Remembers faults and calls, because specs and messages do not show them.
     pub fn choice(&mut self, choice: Choice, faults: FaultTable) {
         self.is_redelivering = matches!(choice, Choice::Redeliver { .. });
-        self.redelivered = None;
 
         let (node, label) = match choice {
             Choice::Fault(fault) => match faults.row_of(fault) {
@@ -162,20 +157,14 @@ impl Traffic {
             _ => return,
         };
 
-        if let Some(remembered) = self.remembered.get_mut(usize::from(node.0)) {
-            remember(
-                remembered,
-                Place::root(faults.word(choice.kind()), None).label(label),
-            );
+        if usize::from(node.0) < self.remembered.len() {
+            let place = Place::root(faults.word(choice.kind()), None);
+            self.remember(NodeId(node.0), place.label(label));
         }
     }
 
     /// Records the name and simple fields of a node's event or state report.
     pub(super) fn event(&mut self, event: &Event, node: NodeId, units: &mut Units) {
-        let Some(remembered) = self.remembered.get_mut(node.index()) else {
-            return;
-        };
-
         let root = Place::root("event", None);
         self.buffer.clear();
 
@@ -197,29 +186,27 @@ impl Traffic {
             }
         }
 
-        for scalar in &self.buffer {
-            remember(remembered, *scalar);
+        for index in 0..self.buffer.len() {
+            self.remember(node, self.buffer[index]);
         }
     }
-}
 
-fn remember(remembered: &mut Vec<Scalar>, mut scalar: Scalar) {
-    // The remembered value must differ from the same field of a message in flight.
-    scalar.path = mix(scalar.path, 0);
+    fn remember(&mut self, node: NodeId, mut scalar: Scalar) {
+        // The remembered value must differ from the same field of a message in flight.
+        scalar.path = mix(scalar.path, 0);
 
-    if let Some(known) = remembered
-        .iter_mut()
-        .find(|known| known.path == scalar.path)
-    {
-        *known = scalar;
-    } else if remembered.len() < MAX_SCALARS {
-        let position = remembered.partition_point(|known| known.path < scalar.path);
-        remembered.insert(position, scalar);
+        let remembered = &mut self.remembered[node.index()];
+        match remembered.binary_search_by_key(&scalar.path, |known| known.path) {
+            Ok(position) if remembered[position] != scalar => remembered[position] = scalar,
+            Err(position) if remembered.len() < MAX_SCALARS => remembered.insert(position, scalar),
+            _ => return,
+        }
+        self.changed.extend(Groups::one(Some(node)));
     }
 }
 
 /// Appends the scalars of a message or of one of its parts.
-fn read(value: &Value, place: Place, units: &mut Units, scalars: &mut Vec<Scalar>) {
+pub(super) fn read(value: &Value, place: Place, units: &mut Units, scalars: &mut Vec<Scalar>) {
     if place.is_too_deep() || scalars.len() >= MAX_SCALARS {
         return;
     }

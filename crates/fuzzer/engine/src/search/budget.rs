@@ -4,6 +4,10 @@
 //! prefixes, and the archive climbs from one to the next. Raft has thousands within seconds, nearly all of which are
 //! rare by accident, and new schedules then find bugs sooner. The archive's share therefore falls with its size, and
 //! grows again in a long run.
+//!
+//! libFuzzer's corpus is worth as much as the search that has built it. A young search therefore spends little on it: it
+//! rarely follows libFuzzer, and computes few features. A search *matures* as it goes on, or at once if it loads a corpus.
+//! Most schedules then start from an input that libFuzzer has selected, and all have features.
 
 /// A way to begin the next schedule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,6 +21,8 @@ pub enum Strategy {
     Archive,
     /// Continues a prefix of the input that libFuzzer selected.
     Input,
+    /// Reorders some choices of that input.
+    Mutation,
 }
 
 /// The greatest percentage of the work that continues earlier schedules.
@@ -31,6 +37,15 @@ const SLOW_SHARES: [u64; 3] = [44, 0, 56];
 
 /// One in this many prefixes comes from libFuzzer's input, and the others from the archive.
 const INPUT_INTERVAL: u64 = 3;
+
+/// The percentage of a mature search's plans that start from libFuzzer's input.
+const LEADING_PERCENT: u64 = 55;
+
+/// The number of plans after which a search is mature.
+const MATURE_PLANS: u64 = 20_000;
+
+/// One in this many of the inputs that libFuzzer leads with is mutated.
+const MUTATION_INTERVAL: u64 = 3;
 
 /// A unit of work.
 #[derive(Clone, Copy, Debug)]
@@ -49,15 +64,23 @@ pub enum Work {
 #[derive(Debug)]
 pub struct Budget {
     accounts: Vec<Account>,
-    /// The index of the account that pays for the current execution.
-    current: usize,
+    /// The index of the account that pays for the current execution. None does when libFuzzer leads.
+    current: Option<usize>,
     /// The number of prefixes that were continued.
     prefixes: u64,
     has_archive: bool,
     /// The total number of plans.
     pub plans: u64,
-    /// The number of plans with [`Strategy::Input`].
+    /// The number of plans that started from libFuzzer's input.
     pub input_plans: u64,
+    /// A hundred times the number of plans by which libFuzzer is behind its share.
+    owed: i64,
+    /// The number of inputs that libFuzzer has led with.
+    leads: u64,
+    /// Whether the search has loaded a corpus.
+    pub has_loaded: bool,
+    /// How mature the search is, in percent. It stays young without libFuzzer.
+    maturity: u64,
     /// Whether the system takes most of the time.
     is_slow: bool,
 }
@@ -73,10 +96,11 @@ struct Account {
 
 /// Returns the percentages for [`Strategy::New`], [`Strategy::CheckOnly`] and [`Strategy::Archive`].
 /// [`Strategy::Input`] is part of the archive's share.
-fn shares(archive: u64) -> [u64; 3] {
+fn shares(archive: u64, maturity: u64) -> [u64; 3] {
     // The features of new schedules are needed in proportion, but the corpus must always keep growing.
     let new = (archive / 8).max(3);
-    [new, 100 - new - archive, archive]
+    let unseen = (100 - new - archive) * (100 - maturity) / 100;
+    [100 - unseen - archive, unseen, archive]
 }
 
 impl Budget {
@@ -85,7 +109,7 @@ impl Budget {
         let shares = if is_slow {
             SLOW_SHARES
         } else {
-            shares(MAX_ARCHIVE_SHARE)
+            shares(MAX_ARCHIVE_SHARE, 0)
         };
         let accounts = strategies
             .into_iter()
@@ -98,11 +122,15 @@ impl Budget {
 
         Budget {
             accounts: accounts.collect(),
-            current: 0,
+            current: None,
             prefixes: 0,
             has_archive,
             plans: 0,
             input_plans: 0,
+            owed: 0,
+            leads: 0,
+            has_loaded: false,
+            maturity: 0,
             is_slow,
         }
     }
@@ -115,13 +143,29 @@ impl Budget {
 
         let affordable = FEW_PREFIXES + self.plans / PLANS_PER_PREFIX;
         let archive = (100 * affordable / (prefixes as u64 + 1)).clamp(1, MAX_ARCHIVE_SHARE);
-        for (account, share) in self.accounts.iter_mut().zip(shares(archive)) {
+        for (account, share) in self.accounts.iter_mut().zip(shares(archive, self.maturity)) {
             account.share = share;
         }
     }
 
     /// Selects the strategy that is furthest behind its share.
     pub fn select(&mut self, has_input: bool) -> Strategy {
+        if has_input {
+            let plans = if self.has_loaded {
+                MATURE_PLANS
+            } else {
+                self.plans
+            };
+            self.maturity = 100 * plans.min(MATURE_PLANS) / MATURE_PLANS;
+        }
+        if has_input && self.owed > 0 {
+            (self.current, self.leads) = (None, self.leads + 1);
+            return match self.leads % MUTATION_INTERVAL {
+                0 => Strategy::Mutation,
+                _ => Strategy::Input,
+            };
+        }
+
         let is_guided = self.has_archive || has_input;
         let (index, account) = self
             .accounts
@@ -132,7 +176,7 @@ impl Budget {
             .min_by_key(|(_, account)| account.spent)
             .expect("new schedules are always possible");
 
-        self.current = index;
+        self.current = Some(index);
         if account.strategy != Strategy::Archive {
             return account.strategy;
         }
@@ -148,8 +192,13 @@ impl Budget {
 
     /// Counts a plan.
     pub fn count(&mut self, strategy: Strategy) {
+        let is_from_input = matches!(strategy, Strategy::Input | Strategy::Mutation);
         self.plans += 1;
-        self.input_plans += u64::from(strategy == Strategy::Input);
+        self.input_plans += u64::from(is_from_input);
+
+        // A surplus lasts for a few prefixes, and a debt is paid with the next one.
+        let share = (LEADING_PERCENT * self.maturity / 100) as i64;
+        self.owed = (self.owed + share - 100 * i64::from(is_from_input)).clamp(-1000, 1000);
     }
 
     /// Charges the selected strategy for some units of work.
@@ -162,8 +211,9 @@ impl Budget {
         };
         let work = relative_time * u64::from(count);
 
-        let account = &mut self.accounts[self.current];
-        account.spent += 100 * work / account.share;
+        if let Some(account) = self.current.map(|index| &mut self.accounts[index]) {
+            account.spent += 100 * work / account.share.max(1);
+        }
     }
 }
 
@@ -196,7 +246,7 @@ mod tests {
                 _ => 240,
             };
             budget.spend(Work::Model, count);
-            work[budget.current] += u64::from(count);
+            work[budget.current.unwrap()] += u64::from(count);
         }
 
         let total: u64 = work.iter().sum();

@@ -1,7 +1,5 @@
 //! Runs the schedules of the search, and records their features and their cost.
 
-use std::ops::Range;
-
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, Configuration, Rng};
 use modelfuzz_core::system::Applied;
@@ -11,25 +9,18 @@ use super::Recorder;
 use super::abstractions::{Abstractions, Half, VIEW};
 use super::archive::Archive;
 use super::budget::{Budget, Work};
+use super::corpus::Corpus;
 use super::releases::Releases;
 use super::views::Views;
 use crate::execution::Execution;
 use crate::failure::Failure;
-use crate::features::{Extractor, Feature, Reader};
+use crate::features::{Extractor, Family, Feature, Reader};
 use crate::observer::Observer;
 use crate::scheduler::{Effect, Scheduler, choose_effective};
 use crate::totals::Totals;
 
 /// The cost of starting a system, in choices and events.
 const START_COST: u32 = 10;
-
-/// The number of choices between two computations of costly features. Most relations hold for
-/// several choices, so the search finds nearly the same features in much less time.
-const FEATURE_INTERVAL: usize = 4;
-
-/// The number of choices after a prefix for which costly features are computed. The rest of the
-/// tail is only checked, giving a rare state time to produce a symptom.
-const TAIL_FEATURE_CHOICES: usize = 32;
 
 /// The ratio of schedule choices to stable-phase choices, when stable phases may be skipped. It grows
 /// during a run: the phases cost the same throughout, and short runs need enough of them.
@@ -43,9 +34,8 @@ const STABLE_RATIO_INTERVAL: u64 = 100;
 #[derive(Debug)]
 pub struct Feedback {
     pub archive: Archive,
+    pub corpus: Corpus,
     pub budget: Budget,
-    /// Whether schedules from a corpus report all their features.
-    pub reports_all: bool,
     /// Whether views and magnitudes count as features in addition to the extractor's.
     pub counts_states: bool,
     /// Whether the current execution has passed the checks of its last choice.
@@ -59,12 +49,12 @@ pub struct Feedback {
     abstractions: Abstractions,
     /// The number of the current execution.
     execution: u64,
-    /// Whether computing a state's features takes longer than applying and checking a choice.
-    has_costly_features: bool,
     /// The number of choices and events in the prefix of the checkpoint.
     prefix_cost: u32,
     /// Whether the current schedule comes from a corpus.
     is_from_corpus: bool,
+    /// The [work](Execution::work) of the current execution, without its stable phase.
+    pub work: u64,
 }
 
 /// A schedule with the execution that runs it.
@@ -89,16 +79,11 @@ pub struct Tail<'a> {
 }
 
 impl Feedback {
-    pub fn new(
-        extractor: Extractor,
-        views: Views,
-        budget: Budget,
-        has_costly_features: bool,
-    ) -> Feedback {
+    pub fn new(extractor: Extractor, views: Views, budget: Budget) -> Feedback {
         Feedback {
             archive: Archive::default(),
+            corpus: Corpus::default(),
             budget,
-            reports_all: false,
             counts_states: false,
             has_run_all_choices: false,
             needs_stable_phase: false,
@@ -107,15 +92,16 @@ impl Feedback {
             views,
             abstractions: Abstractions::default(),
             execution: 0,
-            has_costly_features,
             prefix_cost: 0,
             is_from_corpus: false,
+            work: 0,
         }
     }
 
     /// Prepares the execution with this number.
     pub fn begin(&mut self, number: u64, is_from_corpus: bool) {
-        self.archive.begin(is_from_corpus && self.reports_all);
+        self.archive.begin();
+        self.corpus.begin();
         self.extractor.begin();
         self.views.begin(is_from_corpus);
         self.abstractions
@@ -124,15 +110,13 @@ impl Feedback {
         self.execution = number;
         self.is_from_corpus = is_from_corpus;
         self.has_run_all_choices = false;
-        self.needs_stable_phase = is_from_corpus;
         self.spend(Work::Model, START_COST);
     }
 
-    /// Runs a schedule and adds the features of its states to the archive.
+    /// Runs a schedule and records its features.
     pub fn run(&mut self, run: &mut Run<'_>) -> Result<(), Failure> {
         run.begin(&mut self.extractor)?;
-        self.run_with_features(run, 0..run.choices.len(), 0)?;
-        self.finish(run, run.choices.len())
+        self.run_with_features(run, 0, 0)
     }
 
     /// Runs a schedule whose first `length` choices have no new features.
@@ -142,7 +126,7 @@ impl Feedback {
             .execution
             .resume(&run.choices[..length], watches_messages)?
         {
-            self.extractor.restore();
+            self.extractor.restore(run.execution.model_state());
             if !run.execution.has_snapshot() {
                 self.spend(Work::System, self.prefix_cost);
             }
@@ -151,53 +135,40 @@ impl Feedback {
         }
 
         // The features at the end of the prefix become less rare with each tail.
-        if length > 0 {
-            self.add_features(run, length, self.prefix_cost)?;
-        }
-
-        let mut end = run.choices.len();
-        if self.has_costly_features {
-            end = end.min(length + TAIL_FEATURE_CHOICES);
-        }
-        self.run_with_features(run, length..end, self.prefix_cost)?;
-
-        // Describing messages takes time, and the rest of the tail has no features.
-        if end < run.choices.len() && !run.watches_messages() {
-            run.execution.system_mut().watch_messages(false);
-        }
-        self.finish(run, end)
+        self.add_features(run, length, self.prefix_cost)?;
+        self.run_with_features(run, length, self.prefix_cost)
     }
 
     /// Runs and checks a schedule, but computes no features.
     pub fn run_without_features(&mut self, run: &mut Run<'_>) -> Result<(), Failure> {
         self.extractor.is_paused = true;
         run.begin(&mut self.extractor)?;
-        self.finish(run, 0)
-    }
-
-    /// Runs the choices from `start` on without features, and ends the execution.
-    fn finish(&mut self, run: &mut Run<'_>, start: usize) -> Result<(), Failure> {
-        self.extractor.is_paused = true;
-        for index in start..run.choices.len() {
+        for index in 0..run.choices.len() {
             let steps = run.step(index, &mut self.extractor)?;
             self.spend(Work::Model, steps);
         }
+        self.finish(run)
+    }
 
+    /// Ends an execution after its last choice.
+    fn finish(&mut self, run: &mut Run<'_>) -> Result<(), Failure> {
         self.has_run_all_choices = true;
+        self.work = run.execution.work();
+
         self.run_stable_phase(run)?;
-        self.archive.mark_stored(run.choices);
+        self.corpus.store(run.choices, self.archive.new_prefixes());
         Ok(())
     }
 
     /// Runs the stable phase, unless the earlier phases have used up their share of the choices.
     fn run_stable_phase(&mut self, run: &mut Run<'_>) -> Result<(), Failure> {
         let count = run.choices.len();
-        if self.is_from_corpus {
-            let observer = &mut (&mut *run.totals, &mut *run.observer);
-            return run.execution.finish(count, observer).map(drop);
-        }
         if self.needs_stable_phase || !run.execution.may_skip_stable_phase() {
-            return run.execution.finish(count, run.totals).map(drop);
+            let observer: &mut dyn Observer = match self.is_from_corpus {
+                true => &mut (&mut *run.totals, &mut *run.observer),
+                false => run.totals,
+            };
+            return run.execution.finish(count, observer).map(drop);
         }
 
         let new_choices = count - run.repeated;
@@ -216,51 +187,38 @@ impl Feedback {
         let configuration = Configuration::of(run.choices);
         run.execution
             .begin_prefix(configuration, &mut self.extractor)?;
+        self.extractor.end_choice(run.execution.model_state());
 
         self.prefix_cost = 0;
         for index in 0..length {
+            self.extractor.discard();
             self.prefix_cost += run.step(index, &mut self.extractor)?;
         }
-        self.spend(Work::Model, self.prefix_cost);
+        self.spend(Work::Features, self.prefix_cost);
 
         run.execution.end_prefix(&run.choices[..length]);
         self.extractor.save();
         Ok(())
     }
 
-    /// Runs the choices with these indices. The earlier choices had this `cost`.
+    /// Runs the choices from `start` on, and ends the execution. The earlier choices had this `cost`.
     fn run_with_features(
         &mut self,
         run: &mut Run<'_>,
-        indices: Range<usize>,
+        start: usize,
         mut cost: u32,
     ) -> Result<(), Failure> {
-        let Range { start, end } = indices;
-        for index in start..end {
+        for index in start..run.choices.len() {
             let steps = run.step(index, &mut self.extractor)?;
             self.spend(Work::Features, steps);
 
             cost += steps;
-            let is_redelivery = matches!(run.choices[index], Choice::Redeliver { .. });
-            if index + 1 == end || is_redelivery || self.needs_features(index + 1 - start) {
-                self.add_features(run, index + 1, cost)?;
-            }
+            self.add_features(run, index + 1, cost)?;
         }
-        Ok(())
+        self.finish(run)
     }
 
-    /// Returns whether to compute features this many choices into a tail or schedule.
-    ///
-    /// The first few choices are all sampled, so that the search can advance one choice at a time.
-    /// Corpus inputs are sampled throughout, since any of their states may be why they were kept.
-    fn needs_features(&self, choices: usize) -> bool {
-        !self.has_costly_features
-            || self.is_from_corpus
-            || choices < FEATURE_INTERVAL
-            || choices.is_multiple_of(FEATURE_INTERVAL)
-    }
-
-    /// Adds the features of the state after `length` choices.
+    /// Adds the features of the last of `length` choices, and of the state after it.
     fn add_features(&mut self, run: &mut Run<'_>, length: usize, cost: u32) -> Result<(), Failure> {
         let view = self
             .current_view(run.execution)
@@ -269,24 +227,31 @@ impl Feedback {
                 ..failure
             })?;
 
-        let state = run.execution.model_state();
+        let corpus = &mut self.corpus;
         self.archive
             .add_prefix(&run.choices[..length], cost, |archive| {
-                self.extractor.report(state, |feature, node| {
-                    archive.add(feature, node, None);
-                });
+                let mut add = |feature: Feature, node, abstraction| {
+                    corpus.add(feature, length);
+                    if matches!(feature.family(), Family::Basic | Family::View) {
+                        archive.add(feature, node, abstraction);
+                    }
+                };
 
-                for view in self.extractor.views.drain(..).map(Feature::from_hash) {
+                self.extractor
+                    .report(|feature, node| add(feature, node, None));
+
+                for view in self.extractor.views.drain(..).map(view_feature) {
                     if self.views.admits(view, self.execution) {
-                        archive.add(view, None, None);
+                        add(view, None, None);
                     }
                 }
 
                 if let Some(view) = view {
-                    archive.add(view, None, Some(VIEW));
+                    add(view, None, Some(VIEW));
                 }
                 if self.counts_states {
                     for magnitude in self.extractor.reader.take_magnitudes() {
+                        corpus.add(Feature::from_hash(magnitude.hash()), length);
                         self.abstractions
                             .add_magnitude(magnitude, run.half(length), archive);
                     }
@@ -309,7 +274,7 @@ impl Feedback {
             return Ok(None);
         }
 
-        let view = execution.current_view()?.map(Feature::from_hash);
+        let view = execution.current_view()?.map(view_feature);
         Ok(view.filter(|view| self.views.admits(*view, self.execution)))
     }
 
@@ -320,12 +285,18 @@ impl Feedback {
     }
 }
 
+fn view_feature(hash: u64) -> Feature {
+    Feature::new(Family::View, hash)
+}
+
 impl Run<'_> {
-    fn begin(&mut self, observer: &mut dyn Observer) -> Result<(), Failure> {
+    fn begin(&mut self, extractor: &mut Extractor) -> Result<(), Failure> {
         let configuration = Configuration::of(self.choices);
-        self.observed(observer, |execution, observer| {
+        self.observed(extractor, |execution, observer| {
             execution.begin(configuration, observer)
-        })
+        })?;
+        extractor.end_choice(self.execution.model_state());
+        Ok(())
     }
 
     /// Returns the half that contains choice number `length`, if the whole schedule is random.
@@ -339,12 +310,6 @@ impl Run<'_> {
         }
     }
 
-    /// Returns whether the releases or the scheduler need the system to describe its messages.
-    fn watches_messages(&self) -> bool {
-        let tail = self.tail.as_ref();
-        self.releases.watches_messages() || tail.is_some_and(|tail| tail.scheduler.watches_lines())
-    }
-
     /// Applies and checks one choice. Returns its cost, which is 1 plus the number of its events.
     fn step(&mut self, index: usize, extractor: &mut Extractor) -> Result<u32, Failure> {
         let (choice, applied) = self.choose_and_apply(index, &mut extractor.reader);
@@ -353,6 +318,7 @@ impl Run<'_> {
         self.observed(extractor, |execution, observer| {
             execution.check(index, choice, &applied, observer)
         })?;
+        extractor.end_choice(self.execution.model_state());
         Ok(cost)
     }
 

@@ -25,12 +25,13 @@
 //! ```
 //!
 //! Each plan has a strategy, which selects the first choices, and a scheduler, which makes the
-//! other choices while the system runs. Many plans continue the cheapest known prefix of a rare
-//! [feature](crate::features). Others continue the input that libFuzzer has selected.
+//! other choices while the system runs. Some plans continue the cheapest known prefix of a rare
+//! [feature](crate::features). Others continue or mutate the input that libFuzzer has selected.
 
 mod abstractions;
 mod archive;
 mod budget;
+mod corpus;
 mod feedback;
 mod releases;
 #[cfg(test)]
@@ -41,10 +42,12 @@ mod views;
 use std::ops::Range;
 
 use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::schedule::{Choice, Configuration, Rng, Schedule};
 use modelfuzz_core::search::Mix;
 use modelfuzz_core::{Options, Target, TargetOption};
 
+use crate::edits::Editor;
 use crate::execution::{Execution, Observer, ShortPhase};
 use crate::failure::Failure;
 use crate::features::{CoverageSource, Extractor, Feature};
@@ -129,6 +132,15 @@ impl Plan {
         }
     }
 
+    /// Creates a plan that checks a schedule without features. Unless it needs a stable phase, it gets one only as
+    /// often as other plans.
+    pub fn replay(schedule: Schedule, needs_stable_phase: bool) -> Plan {
+        Plan {
+            needs_stable_phase,
+            ..Plan::fixed(0, schedule.0, Strategy::CheckOnly, Rng::new(0))
+        }
+    }
+
     /// Returns the schedule. Choices that the execution has not made are `heal`.
     pub fn schedule(&self) -> &Schedule {
         &self.schedule
@@ -147,6 +159,8 @@ pub struct Search {
     /// The options that a schedule can choose.
     varying: Vec<TargetOption>,
     factory: Factory,
+    nodes: u8,
+    faults: FaultTable,
     dictionary: Vec<Schedule>,
     /// The prefix that the next `tails_left` plans continue.
     prefix: Vec<Choice>,
@@ -205,10 +219,9 @@ impl Search {
         let extractor = Extractor::new(coverage, execution.model(), nodes, faults)
             .with_extra(factory.features());
         let budget = Budget::new(coverage != CoverageSource::None, runtime.is_slow());
-        let has_costly_features = extractor.uses_relations() && !runtime.is_slow();
 
         let views = Views::new(coverage);
-        let mut feedback = Feedback::new(extractor, views, budget, has_costly_features);
+        let mut feedback = Feedback::new(extractor, views, budget);
 
         // A generic spec only follows the faults.
         feedback.counts_states =
@@ -224,6 +237,8 @@ impl Search {
             options: options.clone(),
             varying: execution.text_format().varying.clone(),
             factory,
+            nodes,
+            faults,
             dictionary: Vec::new(),
             prefix: Vec::new(),
             strategy: Strategy::New,
@@ -278,7 +293,11 @@ impl Search {
                 .shortener
                 .decidable_length()
                 .filter(|_| rng.percent(SHORT_PERCENT));
-            self.continue_prefix(short.map_or(limit, |short| short.min(limit)), rng)
+            let limit = short.map_or(limit, |short| short.min(limit));
+            match self.strategy {
+                Strategy::Mutation => self.mutate(&input[..input.len().min(limit)], rng),
+                _ => self.continue_prefix(limit, rng),
+            }
         };
 
         self.feedback.budget.count(plan.strategy);
@@ -291,19 +310,21 @@ impl Search {
         budget.adapt(archive.prefixes());
         self.strategy = budget.select(!input.is_empty());
 
-        let archived = match self.strategy {
-            Strategy::Archive => archive.pick(),
-            Strategy::Input => archive.pick_within(input),
-            Strategy::New | Strategy::CheckOnly => None,
+        let is_input = self.strategy == Strategy::Input;
+        let discovery = is_input.then(|| self.feedback.corpus.discovery(input));
+        let archived = match &discovery {
+            Some(Some(discovery)) => archive.pick_within(discovery.prefixes.clone()),
+            None if self.strategy == Strategy::Archive => archive.pick(),
+            _ => None,
         };
+
         self.is_archived = archived.is_some();
-        self.prefix = match archived {
-            Some(prefix) => prefix.to_vec(),
-            // The first choice may configure the nodes.
-            None if self.strategy == Strategy::Input => {
-                input[..rng.within(1, input.len())].to_vec()
-            }
-            None => Vec::new(),
+        self.prefix = match (archived, discovery) {
+            (Some(prefix), _) => prefix.to_vec(),
+            (None, Some(Some(discovery))) => input[..discovery.length].to_vec(),
+            // The input only had new code coverage. Its first choice may configure the nodes.
+            (None, Some(None)) => input[..rng.within(1, input.len())].to_vec(),
+            (None, None) => Vec::new(),
         };
 
         self.focus = self.is_archived.then(|| archive.picked_node()).flatten();
@@ -315,12 +336,21 @@ impl Search {
         };
     }
 
+    fn mutate(&self, input: &[Choice], mut rng: Rng) -> Plan {
+        let mut editor = Editor {
+            nodes: self.nodes,
+            faults: self.faults,
+            rng: &mut rng,
+        };
+        Plan::fixed(0, editor.mutate(input), Strategy::Mutation, rng)
+    }
+
     /// Plans the choices after the current prefix.
     fn continue_prefix(&mut self, limit: usize, mut rng: Rng) -> Plan {
         let tail = match self.strategy {
             Strategy::Archive | Strategy::Input => one_of(self.mix.tail_lengths, &mut rng),
-            Strategy::New | Strategy::CheckOnly if limit <= MIN_LENGTH => limit,
-            Strategy::New | Strategy::CheckOnly => {
+            _ if limit <= MIN_LENGTH => limit,
+            _ => {
                 let percent = rng
                     .pick(self.mix.length_percents)
                     .expect("a mix has lengths");
@@ -525,6 +555,22 @@ impl Search {
         self.add_observed(execution, schedule, record, &mut ())
     }
 
+    /// Runs a schedule like [`Search::add`], but with a stable phase only as often as for a plan. This is for the
+    /// inputs that passed in an earlier search.
+    ///
+    /// # Errors
+    ///
+    /// Returns the schedule's failure.
+    pub fn load(
+        &mut self,
+        execution: &mut Execution,
+        schedule: &Schedule,
+        record: &mut Recorder<'_>,
+    ) -> Result<(), Failure> {
+        self.feedback.needs_stable_phase = false;
+        self.run_stored(execution, schedule, record, &mut ())
+    }
+
     /// Runs a schedule like [`Search::add`]. The observer also sees the stable phase.
     ///
     /// # Errors
@@ -537,8 +583,20 @@ impl Search {
         record: &mut Recorder<'_>,
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
+        self.feedback.needs_stable_phase = true;
+        self.run_stored(execution, schedule, record, observer)
+    }
+
+    fn run_stored(
+        &mut self,
+        execution: &mut Execution,
+        schedule: &Schedule,
+        record: &mut Recorder<'_>,
+        observer: &mut dyn Observer,
+    ) -> Result<(), Failure> {
         self.begin(execution, true);
         self.releases.begin(None);
+        self.feedback.budget.has_loaded |= !schedule.0.is_empty();
 
         let mut choices = schedule.0.clone();
         choices.truncate(self.options.max_choices);
@@ -639,16 +697,20 @@ impl Search {
         self.feedback.begin(self.executions, is_from_corpus);
     }
 
-    /// Makes [`Search::features`] return every feature after [`Search::add`]. This is slower, but
-    /// needed for merging corpora.
-    pub fn report_all_features(&mut self) {
-        self.feedback.reports_all = true;
+    /// Returns the last schedule's new features. The corpus should keep any schedule that has some. To save
+    /// time, a young search skips the features of some plans.
+    pub fn features(&self) -> &[Feature] {
+        &self.feedback.corpus.new
     }
 
-    /// Returns the last schedule's new features. The corpus should keep any schedule that has some. To save
-    /// time, the search skips features for some plans and samples only some states in the others.
-    pub fn features(&self) -> &[Feature] {
-        self.feedback.archive.reported()
+    /// Returns all features of the last schedule, except those of a prefix that it has repeated.
+    pub fn all_features(&self) -> &[Feature] {
+        &self.feedback.corpus.reached
+    }
+
+    /// Returns the [work](crate::runner::Runner::work) of the last schedule that passed, without its stable phase.
+    pub fn work(&self) -> u64 {
+        self.feedback.work
     }
 
     /// Returns the progress since the search was created.
@@ -658,9 +720,9 @@ impl Search {
             checked: self.checked,
             planned: self.feedback.budget.plans,
             selected: self.feedback.budget.input_plans,
-            features: self.feedback.archive.features(),
+            features: self.feedback.corpus.features(),
             views: self.feedback.views.count(),
-            counters: self.feedback.archive.used_counters(),
+            counters: self.feedback.corpus.used_counters(),
         }
     }
 }

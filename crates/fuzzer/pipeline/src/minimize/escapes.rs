@@ -4,12 +4,12 @@
 
 use modelfuzz_core::Runtime;
 use modelfuzz_core::schedule::{Choice, Rng, Schedule};
+use modelfuzz_engine::edits::Editor;
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::regression::{Recorder, Script};
 use modelfuzz_tla::hash::stable128;
 
 use super::candidates::Stop;
-use super::edits::Editor;
 use super::shrinker::{Shrinker, size};
 use crate::{Spent, default_work};
 

@@ -6,7 +6,6 @@
 
 mod candidates;
 mod causality;
-mod edits;
 mod escapes;
 mod normal_form;
 mod passes;

@@ -112,7 +112,7 @@ pub enum ReplayFormat {
 /// Arguments of `replay`.
 #[derive(Args, Clone, Debug)]
 pub struct ReplayArgs {
-    /// Schedule file, in binary or text form
+    /// Schedule file, in binary or text form, or a corpus to check until a schedule fails
     pub file: String,
     /// Output format
     #[arg(long, value_enum, default_value_t)]
@@ -266,10 +266,10 @@ fn source(text: &str) -> Result<(String, PathBuf), &'static str> {
 pub struct MergeArgs {
     /// Destination corpus; created if it does not exist
     pub into: String,
-    /// Source corpora; only schedules that reach new features are copied
+    /// Source corpora; their text schedules are copied, and the best of the others
     #[arg(required = true)]
     pub from: Vec<String>,
-    /// Copy at most this many schedules, preferring those with the most new features
+    /// Select at most this many schedules [default: as many as replay in a few seconds]
     #[arg(long, value_name = "N", value_parser = positive)]
     pub max_schedules: Option<u64>,
     #[command(flatten)]

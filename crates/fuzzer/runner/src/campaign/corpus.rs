@@ -1,12 +1,11 @@
-//! Merges the workers' journals into the campaign's corpus, without running any schedule.
-//!
-//! A journal lists only the features that were new to its worker. That is enough, because the
-//! worker met every other feature in an earlier schedule of the same journal.
+//! Prunes the campaign's corpus together with the workers' new schedules. Their journals have the features, so no
+//! schedule runs.
 
-use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::io::ErrorKind;
 
+use modelfuzz_engine::features::Feature;
+use modelfuzz_engine::prune::Pruner;
 use modelfuzz_report::file_name;
 use modelfuzz_tla::hash::{Map, Set};
 
@@ -15,7 +14,7 @@ use super::worker_directory::WorkerDirectory;
 use crate::CommandError;
 use crate::fuzz::journal::{self, Record, decode_features, encode_features};
 
-/// The file with all features that the corpus reaches.
+/// The file with all features that the workers have reached.
 const FEATURES: &str = "features";
 
 /// The number of samples of coverage growth in a round.
@@ -25,12 +24,17 @@ const SAMPLES: u64 = 20;
 pub(super) struct CorpusMerge {
     /// The names of the files in the corpus.
     present: BTreeSet<String>,
-    /// The features of the corpus before the round.
-    known: Set<u64>,
-    /// The schedules that the corpus may keep, by name.
-    candidates: BTreeMap<String, Record>,
+    /// The names of those that pruning may remove.
+    pub removable: BTreeSet<String>,
+    /// The features before the round.
+    known: Set<Feature>,
+    pruner: Pruner,
+    /// The names and the schedules of its candidates.
+    candidates: Vec<(String, Vec<u8>)>,
+    /// The names of the schedules in the journals so far.
+    seen: Set<String>,
     /// When a worker first reached each new feature, in milliseconds.
-    discoveries: Map<u64, u32>,
+    discoveries: Map<Feature, u32>,
     /// The time that workers spent between loading two schedules, and the number of these intervals.
     load_millis: u64,
     loads: u64,
@@ -58,7 +62,10 @@ impl CorpusMerge {
             known: decode_features(&known.unwrap_or_default())
                 .into_iter()
                 .collect(),
-            candidates: BTreeMap::new(),
+            removable: BTreeSet::new(),
+            pruner: Pruner::default(),
+            candidates: Vec::new(),
+            seen: Set::default(),
             discoveries: Map::default(),
             load_millis: 0,
             loads: 0,
@@ -79,7 +86,7 @@ impl CorpusMerge {
 
     fn add_journal(&mut self, records: Vec<Record>) {
         let mut last_millis = None;
-        for mut record in records {
+        for record in records {
             let name = file_name(&record.schedule);
             let is_loaded = self.present.contains(&name);
 
@@ -89,21 +96,22 @@ impl CorpusMerge {
             }
             last_millis = is_loaded.then_some(record.millis);
 
-            // A new schedule must add something, whereas an old one must not lose anything.
-            if !is_loaded {
-                record.features.retain(|it| !self.known.contains(it));
-            }
-            for feature in record.features.iter().filter(|it| !self.known.contains(it)) {
-                let first = self.discoveries.entry(*feature).or_insert(record.millis);
-                *first = record.millis.min(*first);
+            for feature in &record.features[..record.new] {
+                if !self.known.contains(feature) {
+                    let first = self.discoveries.entry(*feature).or_insert(record.millis);
+                    *first = record.millis.min(*first);
+                }
             }
 
-            if let Some(candidate) = self.candidates.get_mut(&name) {
-                candidate.features.extend(record.features);
-                candidate.features.sort_unstable();
-                candidate.features.dedup();
-            } else if is_loaded || !record.features.is_empty() {
-                self.candidates.insert(name, record);
+            // One worker's record is enough: it omits only features that many of its other records have.
+            if !self.seen.insert(name.clone()) {
+                continue;
+            }
+            if is_loaded && !self.removable.contains(&name) {
+                self.pruner.keep(&record.features);
+            } else {
+                self.pruner.add(&record.features, record.work.into());
+                self.candidates.push((name, record.schedule));
             }
         }
     }
@@ -127,31 +135,25 @@ impl CorpusMerge {
         samples
     }
 
-    /// Adds the selected schedules to the corpus.
-    pub(super) fn write(self, directory: &Directory) -> Result<Merged, CommandError> {
-        let mut candidates = Vec::from_iter(&self.candidates);
-        candidates.sort_by_key(|(_, it)| (Reverse(it.features.len()), it.schedule.len()));
+    /// Selects schedules for a `budget` of work, and adds the new ones to the corpus.
+    pub(super) fn write(self, directory: &Directory, budget: u64) -> Result<Merged, CommandError> {
+        let selected = BTreeSet::from_iter(self.pruner.select(usize::MAX, budget).candidates);
 
-        let mut features = Set::default();
         let (mut added, mut redundant) = (Vec::new(), Vec::new());
-        for (name, record) in candidates {
-            let before = features.len();
-            features.extend(record.features.iter().copied());
-
-            match (features.len() > before, self.present.contains(name)) {
+        for (index, (name, schedule)) in self.candidates.into_iter().enumerate() {
+            match (selected.contains(&index), self.present.contains(&name)) {
                 (true, false) => {
-                    directory.write(&format!("{CORPUS}/{name}"), &record.schedule)?;
-                    added.push(name.clone());
+                    directory.write(&format!("{CORPUS}/{name}"), &schedule)?;
+                    added.push(name);
                 }
-                (false, true) => redundant.push(name.clone()),
+                (false, true) => redundant.push(name),
                 _ => {}
             }
         }
-
-        features.extend(self.known);
-
-        // No feature may be on record before a schedule that reaches it.
         directory.sync()?;
+
+        let mut features = self.known;
+        features.extend(self.discoveries.into_keys());
         let features = Vec::from_iter(features);
         directory.write_durably(FEATURES, &encode_features(&features))?;
 
@@ -177,15 +179,18 @@ mod tests {
     /// Merges journals of schedules with their features. Returns the schedules in the corpus.
     fn merge(directory: &Directory, journals: &[&[(&str, &[u64])]]) -> Vec<String> {
         let mut merge = CorpusMerge::new(directory).unwrap();
+        merge.removable = merge.present.clone();
         for journal in journals {
             let records = journal.iter().map(|(schedule, features)| Record {
                 millis: 0,
                 schedule: schedule.as_bytes().to_vec(),
-                features: features.to_vec(),
+                work: 1,
+                features: features.iter().copied().map(Feature::from_hash).collect(),
+                new: 0,
             });
             merge.add_journal(records.collect());
         }
-        for name in merge.write(directory).unwrap().redundant {
+        for name in merge.write(directory, 3).unwrap().redundant {
             directory.remove(&format!("{CORPUS}/{name}")).unwrap();
         }
 
@@ -199,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn the_corpus_keeps_every_feature_and_no_redundant_schedule() {
+    fn the_corpus_keeps_the_best_schedules_and_those_that_no_worker_has_loaded() {
         let temporary = tempfile::tempdir().unwrap();
         let directory = &Directory::open(temporary.path()).unwrap();
 
@@ -207,14 +212,16 @@ mod tests {
         let second: &[(&str, &[u64])] = &[("c", &[1]), ("d", &[4])];
         assert_eq!(merge(directory, &[first, second]), ["a", "b", "d"]);
 
-        // Only the worker's sample lacks the feature of `e`.
-        assert_eq!(merge(directory, &[&[("e", &[4])]]), ["a", "b", "d"]);
-
         // Each worker found one of two equivalent schedules redundant. No worker loaded `d`.
         let first: &[(&str, &[u64])] = &[("a", &[1, 2, 3]), ("b", &[])];
         let second: &[(&str, &[u64])] = &[("b", &[1, 2, 3]), ("a", &[])];
         let kept = merge(directory, &[first, second]);
-        assert!(kept == ["a", "d"] || kept == ["b", "d"], "{kept:?}");
+        assert_eq!(kept, ["a", "d"]);
+
+        // The budget has room for three.
+        let many: &[(&str, &[u64])] =
+            &[("a", &[1]), ("d", &[4, 5]), ("e", &[6, 7]), ("f", &[8, 9])];
+        assert_eq!(merge(directory, &[many]), ["d", "e", "f"]);
 
         directory.write("corpus/mine", b"user").unwrap();
         assert!(merge(directory, &[&[("user", &[])]]).contains(&"user".to_owned()));

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use modelfuzz_core::Runtime;
+use modelfuzz_engine::prune::default_budget;
 use modelfuzz_report::{counted, join_options};
 
 use super::corpus::CorpusMerge;
@@ -165,14 +166,18 @@ fn add_round(
         corpus.forget_features();
     }
 
+    let is_uniform = results
+        .iter()
+        .all(|it| it.setup.as_ref() == Some(&state.setup));
+    if is_uniform {
+        corpus.removable.clone_from(&state.own_schedules);
+    }
+
     for worker in workers {
         corpus.add_worker(worker)?;
         round.errors += usize::from(worker.has_error());
     }
 
-    let is_uniform = results
-        .iter()
-        .all(|it| it.setup.as_ref() == Some(&state.setup));
     round.has_evidence = add_evidence(state, &results);
     failures::add(campaign, state, results)?;
 
@@ -181,18 +186,19 @@ fn add_round(
         state.growth.push([start + millis, features]);
     }
 
-    // Until a worker has loaded the corpus, assume that this is three times as slow as searching.
+    // Until a worker has loaded the corpus, assume that this is twice as slow as searching.
     let average = (1000 * round.millis * workers.len() as u64).checked_div(round.executions);
     state.load_micros = match (corpus.load_micros(), state.load_micros) {
         (Some(measured), _) => measured,
-        (None, 0) => 3 * average.unwrap_or(0),
+        (None, 0) => 2 * average.unwrap_or(0),
         (None, earlier) => earlier,
     };
 
-    let mut merged = corpus.write(directory)?;
-    merged
-        .redundant
-        .retain(|name| is_uniform && state.own_schedules.remove(name));
+    let budget = default_budget(campaign.target.description().runtime);
+    let merged = corpus.write(directory, budget)?;
+    for name in &merged.redundant {
+        state.own_schedules.remove(name);
+    }
     state.own_schedules.extend(merged.added);
 
     round.features = merged.features;

@@ -58,7 +58,7 @@ pub(super) struct Round {
     pub executions: u64,
     /// The executions that did not just load the corpus.
     pub new_executions: u64,
-    /// The number of features that the corpus reaches.
+    /// The number of features that the workers have reached with this version.
     pub features: usize,
     /// The number of schedules in the corpus.
     pub corpus: usize,

@@ -4,6 +4,7 @@ use std::ffi::OsString;
 use std::fs;
 
 use modelfuzz_core::schedule::Rng;
+use modelfuzz_pipeline::corpus::Rank;
 use modelfuzz_tla::hash::stable64;
 
 use super::Campaign;
@@ -69,11 +70,10 @@ fn select_seeds(
         )));
     }
 
-    // Searches name their schedules by their SHA-1 hashes. The user's own schedules always run.
-    let is_hash = |name: String| name.len() == 40 && name.bytes().all(|it| it.is_ascii_hexdigit());
+    // The user's own schedules always run.
     let (mut seeds, own): (Vec<_>, Vec<_>) = seeds
         .into_iter()
-        .partition(|path| is_hash(crate::name(path.as_ref())));
+        .partition(|path| Rank::of(path) != Rank::Own);
 
     let micros = f64::from(campaign.args.seconds) * 1e6 * LOAD_SHARE;
     let limit = (micros / state.load_micros as f64).max(1.0) as usize;

@@ -4,6 +4,7 @@
 pub mod artifacts;
 pub mod flags;
 mod follow_up;
+pub mod fork;
 pub mod jobs;
 pub mod journal;
 pub mod keep_going;
@@ -13,6 +14,7 @@ pub mod overview;
 pub mod recorded_input;
 pub mod shutdown;
 pub mod signals;
+pub mod standard_error;
 mod status;
 pub mod supervised;
 pub mod text_seeds;

@@ -2,7 +2,10 @@
 
 use std::io;
 use std::mem::MaybeUninit;
+use std::os::fd::AsRawFd;
 use std::ptr;
+
+use super::standard_error;
 
 /// Returns the current action of a signal.
 ///
@@ -32,6 +35,8 @@ pub fn check(result: libc::c_int) -> io::Result<()> {
 
 /// Writes to standard error. Safe to call from a signal handler.
 pub fn write(text: &[u8]) {
+    let descriptor = standard_error::kept().map_or(libc::STDERR_FILENO, AsRawFd::as_raw_fd);
+
     // SAFETY: the pointer and the length belong to one slice, and signal handlers may call `write`.
-    unsafe { libc::write(libc::STDERR_FILENO, text.as_ptr().cast(), text.len()) };
+    unsafe { libc::write(descriptor, text.as_ptr().cast(), text.len()) };
 }

@@ -1,4 +1,5 @@
-//! Converts the text schedules in a corpus, which libFuzzer would decode as unrelated choices.
+//! Converts the text schedules in a corpus, which libFuzzer would decode as unrelated choices, and tells the user's
+//! own files from those of earlier searches.
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -9,15 +10,17 @@ use std::path::{Path, PathBuf};
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_pipeline::corpus::Rank;
 use modelfuzz_report::join_options;
+use modelfuzz_tla::hash::{Set, stable128};
 use tempfile::TempDir;
 
 use super::artifacts::inputs;
-use super::flags::{CommandLine, flag_value};
+use super::flags::{CommandLine, flag_value, is_flag_on};
 use crate::CommandError;
 use crate::error::sanitize;
-use crate::files::no_temporary;
-use crate::schedule_files::{has_text_name, parse_text, read_bytes, seeds_in};
+use crate::files::{create_directory, directory, no_temporary};
+use crate::schedule_files::{has_text_name, parse_text, read_bytes, seeds_in, write_new};
 
 /// Binary copies of a run's text schedules. Dropping this value removes them.
 #[derive(Debug, Default)]
@@ -26,8 +29,10 @@ pub struct TextSeeds {
     pub copies: Option<TempDir>,
     /// A warning for each file that does not run as it would in `replay`.
     pub warnings: BTreeSet<String>,
-    /// The contents of the text files.
-    originals: Vec<Vec<u8>>,
+    /// The paths and the contents of the text files.
+    originals: Vec<(PathBuf, Vec<u8>)>,
+    /// The hashes of the binary files that a search has named, if another search follows.
+    generated: Set<u128>,
 }
 
 /// Returns [`CommandLine::seeds`].
@@ -69,16 +74,46 @@ impl TextSeeds {
             }
         }
 
-        if !schedules.is_empty() {
-            line.arguments
-                .push(seeds.write(&schedules, listed).map_err(no_temporary)?);
+        if is_flag_on(&line.arguments, "merge") || is_flag_on(&line.arguments, "set_cover_merge") {
+            seeds.keep_originals(line)?;
+        }
+
+        // The children of a merge get their files from their parent.
+        if !schedules.is_empty() && !is_flag_on(&line.arguments, "merge_inner") {
+            let written = seeds.write(&schedules, listed, line);
+            line.arguments.push(written.map_err(no_temporary)?);
         }
         Ok(seeds)
     }
 
     /// Returns whether libFuzzer has read this input from a text file, which it may have truncated.
     pub fn is_text(&self, input: &[u8]) -> bool {
-        !input.is_empty() && self.originals.iter().any(|text| text.starts_with(input))
+        !input.is_empty() && self.originals.iter().any(|it| it.1.starts_with(input))
+    }
+
+    /// Returns whether an input that libFuzzer has read must run its stable phase. A search need not spend that time on
+    /// each input that passed in an earlier one.
+    pub fn needs_every_check(&self, input: &[u8]) -> bool {
+        !self.generated.contains(&stable128(input))
+    }
+
+    /// Copies the text files into the destination of a merge. `cargo fuzz cmin` replaces the corpus with it.
+    fn keep_originals(&self, line: &CommandLine) -> Result<(), CommandError> {
+        let mut corpora = line.seeds.iter().filter(|path| path.is_dir());
+        let Some(destination) = corpora.next() else {
+            return Ok(());
+        };
+
+        for corpus in corpora {
+            for (path, bytes) in &self.originals {
+                if let Ok(relative) = path.strip_prefix(corpus) {
+                    let copy = destination.join(relative);
+                    create_directory(directory(&copy))?;
+                    write_new(&copy, bytes)?;
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Returns a file's schedule if it is valid text.
@@ -94,8 +129,10 @@ impl TextSeeds {
         let mut warn = |text: String| self.warnings.insert(sanitize(&text).replace('\n', " "));
 
         let parsed = parse_text(path, &bytes, format);
-        if !matches!(parsed, Ok(None)) {
-            self.originals.push(bytes);
+        if !matches!(parsed, Ok(None)) || has_text_name(path) {
+            self.originals.push((path.into(), bytes));
+        } else if line.directories.is_some() && Rank::of(path) != Rank::Own {
+            self.generated.insert(stable128(&bytes));
         }
 
         let file = match parsed {
@@ -129,13 +166,23 @@ impl TextSeeds {
         Some(file.schedule)
     }
 
-    /// Writes the copies, and returns the flag that adds them to the `listed` seeds.
-    fn write(&mut self, schedules: &[Schedule], mut listed: Vec<String>) -> io::Result<OsString> {
+    /// Writes the copies, and returns the argument that adds them to the `listed` seeds.
+    fn write(
+        &mut self,
+        schedules: &[Schedule],
+        mut listed: Vec<String>,
+        line: &CommandLine,
+    ) -> io::Result<OsString> {
         let directory = self.copies.insert(tempfile::tempdir()?).path();
         for (number, schedule) in schedules.iter().enumerate() {
             let path = directory.join(number.to_string());
             fs::write(&path, schedule.to_bytes())?;
             listed.push(path.display().to_string());
+        }
+
+        // `-fork` and `-merge` read only directories. Elsewhere, the first directory would receive the new inputs.
+        if line.has_children && inputs(&line.arguments[1..]).next().is_some() {
+            return Ok(directory.into());
         }
 
         let list = directory.join("list");

@@ -1,4 +1,4 @@
-//! The archive keeps the cheapest prefix that reaches each feature.
+//! The archive keeps the cheapest prefix that reaches each basic feature.
 //!
 //! The search returns to the prefixes of rare features and continues from there. See Ecoffet,
 //! Huizinga, Lehman, Stanley and Clune: "First return, then explore" (Nature, 2021).
@@ -10,17 +10,12 @@ use std::rc::Rc;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Choice;
-use modelfuzz_core::schedule::codec::encode;
-use modelfuzz_tla::hash::{Map, Set, stable64};
+use modelfuzz_tla::hash::Map;
 
-use crate::features::Feature;
+use crate::features::{Feature, MAX_FEATURES};
 
 /// The cost that a tail adds to each prefix, in choices and events.
 const TAIL_COST: f64 = 50.0;
-
-/// The cap on archived features, which bounds memory use. libFuzzer's counters saturate long before
-/// this.
-const MAX_FEATURES: usize = 1 << 22;
 
 /// The features of all executions, with their prefixes.
 #[derive(Debug, Default)]
@@ -31,14 +26,11 @@ pub struct Archive {
     prefixes: Vec<Prefix>,
     /// The number of prefixes that cheaper ones have replaced for all their features.
     replaced: usize,
-    /// The indices of the prefixes that each corpus input has added, by the input's hash.
-    inputs: Map<u64, Range<usize>>,
     /// The last known scores with the indices of their prefixes. Scores rarely fall, so they
     /// are updated on demand.
     queue: BinaryHeap<Reverse<(u64, u32)>>,
     /// The index of the prefix that was picked last.
     picked: usize,
-    used_counters: Set<usize>,
     current: Current,
 }
 
@@ -52,8 +44,6 @@ struct Record {
     prefix: u32,
     /// The node that the feature belongs to at the end of this prefix.
     node: Option<NodeId>,
-    /// Whether a passing execution has reported the feature, so that the corpus covers it.
-    is_stored: bool,
     /// The abstraction, if the feature is an abstract state.
     abstraction: Option<u16>,
 }
@@ -84,31 +74,18 @@ struct Current {
     cost: u32,
     /// The features for which its choices so far are the cheapest prefix.
     won: Vec<Feature>,
-    /// Whether `reported` collects all features, rather than only those new to the corpus.
-    is_complete: bool,
-    reported: Vec<Feature>,
 }
 
 impl Archive {
-    pub fn features(&self) -> usize {
-        self.records.len()
-    }
-
     /// Returns the number of prefixes that are the cheapest for some feature.
     pub fn prefixes(&self) -> usize {
         self.prefixes.len() - self.replaced
     }
 
-    pub fn used_counters(&self) -> usize {
-        self.used_counters.len()
-    }
-
-    /// Starts an execution. If `is_complete`, [`Archive::reported`] will have all its features.
-    pub fn begin(&mut self, is_complete: bool) {
+    /// Starts an execution.
+    pub fn begin(&mut self) {
         self.enqueue_new_prefixes();
         self.current.number += 1;
-        self.current.is_complete = is_complete;
-        self.current.reported.clear();
     }
 
     /// Adds the features that `report` finds after the first choices of the execution. Keeps the
@@ -152,13 +129,11 @@ impl Archive {
             cost: current.cost,
             prefix: next,
             node,
-            is_stored: false,
             abstraction,
         });
 
         if record.hits == 0 {
             current.won.push(feature);
-            self.used_counters.insert(feature.counter());
         } else if record.execution == current.number {
             return false;
         } else if current.cost < record.cost {
@@ -176,9 +151,6 @@ impl Archive {
 
         record.hits = record.hits.saturating_add(1);
         record.execution = current.number;
-        if current.is_complete || !record.is_stored {
-            current.reported.push(feature);
-        }
         true
     }
 
@@ -203,25 +175,6 @@ impl Archive {
         f64::from(record.hits) * penalty.copied().unwrap_or(1.0)
     }
 
-    /// Returns the execution's features that are new to the corpus.
-    pub fn reported(&self) -> &[Feature] {
-        &self.current.reported
-    }
-
-    /// Records that the execution had no failure, so that a corpus can keep its schedule.
-    pub fn mark_stored(&mut self, schedule: &[Choice]) {
-        for feature in &self.current.reported {
-            let record = self.records.get_mut(feature);
-            record.expect("the feature was added").is_stored = true;
-        }
-
-        // A search that reports all features never picks, and every schedule would be recorded.
-        if !self.current.reported.is_empty() && !self.current.is_complete {
-            let hash = stable64(&encode(schedule));
-            self.inputs.insert(hash, self.new_prefixes());
-        }
-    }
-
     /// Returns the prefix with the lowest score, unless the archive is empty.
     pub fn pick(&mut self) -> Option<&[Choice]> {
         self.enqueue_new_prefixes();
@@ -234,12 +187,11 @@ impl Archive {
         None
     }
 
-    /// Returns the prefix of a corpus input that has the lowest score. There is none if the input only had new code
-    /// coverage, or if cheaper prefixes have its features.
-    pub fn pick_within(&mut self, input: &[Choice]) -> Option<&[Choice]> {
+    /// Returns the prefix that has the lowest score among those with these indices, unless cheaper prefixes have their
+    /// features.
+    pub fn pick_within(&mut self, indices: Range<usize>) -> Option<&[Choice]> {
         self.enqueue_new_prefixes();
 
-        let indices = self.inputs.get(&stable64(&encode(input)))?.clone();
         let scores = indices.filter_map(|index| Some((self.score(index as u32)?, index)));
         let (_, index) = scores.min()?;
         Some(self.pick_at(index))

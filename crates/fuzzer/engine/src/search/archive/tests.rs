@@ -7,7 +7,7 @@ fn reach(archive: &mut Archive, feature: u64, length: u32) {
 }
 
 fn reach_state(archive: &mut Archive, feature: u64, length: u32, abstraction: Option<u16>) {
-    archive.begin(false);
+    archive.begin();
     archive.add_prefix(&vec![Choice::Heal; length as usize], length, |archive| {
         archive.add(Feature::from_hash(feature), None, abstraction);
     });
@@ -43,7 +43,6 @@ fn features_that_libfuzzer_cannot_tell_apart_have_prefixes_of_their_own() {
     reach(&mut archive, 1, 2);
     reach(&mut archive, other, 3);
 
-    assert_eq!((archive.features(), archive.used_counters()), (2, 1));
     assert_eq!(picks(&mut archive, 2), [2, 3]);
 }
 
@@ -64,7 +63,7 @@ fn a_prefix_belongs_to_the_node_with_its_rarest_feature() {
     // Only feature 2 occurs in a single execution, though several times.
     let mut archive = Archive::default();
     for features in [&[1, 2, 2, 2, 3][..], &[1, 3]] {
-        archive.begin(false);
+        archive.begin();
         archive.add_prefix(&[Choice::Heal], 1, |archive| {
             for feature in features {
                 let node = Some(NodeId(*feature));
@@ -75,17 +74,4 @@ fn a_prefix_belongs_to_the_node_with_its_rarest_feature() {
 
     archive.pick();
     assert_eq!(archive.picked_node(), Some(NodeId(2)));
-}
-
-#[test]
-fn a_feature_stays_new_until_an_execution_passes() {
-    let mut archive = Archive::default();
-    for _ in 0..3 {
-        reach(&mut archive, 1, 1);
-        assert_eq!(archive.reported().len(), 1);
-    }
-
-    archive.mark_stored(&[Choice::Heal]);
-    reach(&mut archive, 1, 1);
-    assert_eq!(archive.reported(), []);
 }

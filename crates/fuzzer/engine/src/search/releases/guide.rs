@@ -69,7 +69,7 @@ impl Guide {
         rng: &mut Rng,
     ) -> Option<Candidate> {
         let node = candidates.node;
-        reader.read(Some(state), Some(node));
+        reader.read(Some(state));
         reader.relations(node, Some(state), &mut self.contexts);
         self.keep_rare_contexts(rng);
 

@@ -1,7 +1,7 @@
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: modelfuzz-@name@
+  name: modelfuzz-@name@-@campaign@
 spec:
   completionMode: Indexed
   completions: @count@

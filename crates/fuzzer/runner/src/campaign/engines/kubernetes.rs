@@ -3,6 +3,7 @@
 
 use std::io::Write;
 
+use modelfuzz_report::file_name;
 use serde_json::json;
 
 use super::{MERGE_SCRIPT, Plan, WORKER_SCRIPT, absolute, current_directory, write_executable};
@@ -28,11 +29,15 @@ pub(super) fn write(campaign: &Campaign<'_>, plan: &Plan, console: &mut Console<
         ));
     }
 
+    // Several campaigns may share a namespace, where the script deletes Jobs by name.
+    let suffix = file_name(absolute(campaign, "")?.as_bytes());
+
     let worker = json!([absolute(campaign, WORKER_SCRIPT)?, "$(INDEX)"]);
     let merge = json!([absolute(campaign, MERGE_SCRIPT)?]);
     for (name, count, command) in [("workers", plan.workers, worker), ("merge", 1, merge)] {
         let text = include_str!("job.yaml")
             .replace("@name@", name)
+            .replace("@campaign@", &suffix[..8])
             .replace("@count@", &count.to_string())
             .replace("@claim@", CLAIM)
             .replace("@mount@", &json!(mount).to_string())

@@ -88,8 +88,8 @@ pub(super) fn has_jobs(plan: &Plan) -> Result<bool, CommandError> {
         return Ok(false);
     }
 
-    // Asking for the IDs themselves would fail once Slurm has forgotten them.
-    let queue = call(Command::new("squeue").args(["--me", "--noheader", "--format=%F"]))?;
+    // Asking for the IDs themselves would fail once Slurm has forgotten them. `--all` includes hidden partitions.
+    let queue = call(Command::new("squeue").args(["--me", "--all", "--noheader", "--format=%F"]))?;
     let mut ids = queue.split_whitespace();
     Ok(ids.any(|id| plan.slurm_jobs.iter().any(|own| own == id)))
 }

@@ -218,6 +218,11 @@ impl CommandLine {
         self.number("error_exitcode").unwrap_or(77)
     }
 
+    /// Returns whether a fuzzing service may be reading the output, rather than a person or a parent process.
+    pub fn has_service(&self) -> bool {
+        !self.is_quiet() && !cargo_fuzz::is_caller()
+    }
+
     /// Returns whether libFuzzer's per-input output is suppressed.
     pub fn is_quiet(&self) -> bool {
         self.number("verbosity") == Some(0)

@@ -1,12 +1,15 @@
-//! Random edits of a schedule.
+//! Random edits of a schedule, for the minimiser and for the search's mutations.
 
 use std::ops::Range;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::fault::FaultTable;
-use modelfuzz_core::schedule::{Choice, LinkRef, Rng};
+use modelfuzz_core::schedule::{Choice, Configuration, LinkRef, Rng};
 
-pub(super) struct Editor<'a> {
+/// Edits the schedules of a cluster with this many nodes and these faults.
+#[derive(Debug)]
+#[expect(missing_docs, reason = "the fields are described above")]
+pub struct Editor<'a> {
     pub nodes: u8,
     pub faults: FaultTable,
     pub rng: &'a mut Rng,
@@ -29,17 +32,31 @@ impl<'a> Editor<'a> {
         (2, Self::flood),
     ];
 
+    /// The edits that only reorder choices. Swapping two is the mutation in the ModelFuzz paper.
+    const MUTATIONS: [(u32, Edit<'a>); 2] = [(3, Self::swap), (1, Self::shift)];
+
     /// Applies a few edits. Later choices may lose their effect, so even a longer result is worth a try.
     pub fn edit(&mut self, choices: &[Choice]) -> Vec<Choice> {
-        // A configuration only has an effect as the first choice.
-        let (mut configuration, mut edited) = match choices {
-            [Choice::Configure(first), rest @ ..] => (Some(*first), rest.to_vec()),
-            _ => (None, choices.to_vec()),
-        };
+        let (mut configuration, rest) = split_configuration(choices);
         if self.rng.percent(10) {
             configuration = configuration.and_then(|it| self.rng.pick(&it.simpler()).copied());
         }
+        self.apply(&Self::EDITS, configuration, rest)
+    }
 
+    /// Reorders a few choices. The result has no choice that the search could not have drawn.
+    pub(crate) fn mutate(&mut self, choices: &[Choice]) -> Vec<Choice> {
+        let (configuration, rest) = split_configuration(choices);
+        self.apply(&Self::MUTATIONS, configuration, rest)
+    }
+
+    fn apply(
+        &mut self,
+        edits: &[(u32, Edit<'a>)],
+        configuration: Option<Configuration>,
+        choices: &[Choice],
+    ) -> Vec<Choice> {
+        let mut edited = choices.to_vec();
         for _ in 0..self.rng.within(1, 3) {
             if edited.is_empty() {
                 break;
@@ -47,8 +64,8 @@ impl<'a> Editor<'a> {
             let start = self.rng.below(edited.len());
             let length = 1 + self.rng.below(edited.len() - start) / (1 << self.rng.below(7));
 
-            let weights = Self::EDITS.iter().map(|(weight, _)| *weight);
-            let (_, edit) = Self::EDITS[self.rng.weighted(weights).expect("there are edits")];
+            let weights = edits.iter().map(|(weight, _)| *weight);
+            let (_, edit) = edits[self.rng.weighted(weights).expect("there are edits")];
             edit(self, &mut edited, start..start + length);
         }
 
@@ -66,6 +83,12 @@ impl<'a> Editor<'a> {
         choices
             .extract_if(part, |it| it.kind() == kind)
             .for_each(drop);
+    }
+
+    /// Swaps the part's first choice with the one after the part.
+    fn swap(&mut self, choices: &mut Vec<Choice>, part: Range<usize>) {
+        let other = part.end % choices.len();
+        choices.swap(part.start, other);
     }
 
     /// Moves the part, usually not far.
@@ -141,6 +164,14 @@ impl<'a> Editor<'a> {
         let from = self.rng.below(nodes);
         let to = (from + self.rng.within(1, (nodes - 1).max(1))) % nodes;
         LinkRef::between(NodeId(from as u8), NodeId(to as u8))
+    }
+}
+
+/// A configuration only has an effect as the first choice, so no edit moves it.
+fn split_configuration(choices: &[Choice]) -> (Option<Configuration>, &[Choice]) {
+    match choices {
+        [Choice::Configure(first), rest @ ..] => (Some(*first), rest),
+        _ => (None, choices),
     }
 }
 

@@ -1,19 +1,17 @@
-//! Hides modelfuzz's own edge coverage from libFuzzer.
-//!
-//! `modelfuzz_instrumentation` exempts our crates, but not the libraries that they use, nor generic
-//! code that the user's crates instantiate. Those hit counts would flood the corpus. After each
-//! execution, we therefore clear all counters except those of the system under test.
+//! Finds SanitizerCoverage's counters, and tells which belong to the system under test.
 //!
 //! The compiler's PC table gives each counter's function, and the symbol table gives its crate.
-//! Shared libraries and Go packages register their own counters, which stay untouched.
 
 use std::ffi::CString;
 use std::ops::Range;
+use std::ptr::NonNull;
 
 use modelfuzz_core::Runtime;
-use modelfuzz_runner::warn;
 use modelfuzz_tla::hash::{Map, Set};
 use object::{Object, ObjectSymbol, SymbolKind};
+
+use super::Edges;
+use crate::warn;
 
 /// The libraries that modelfuzz uses during an execution. A system may use them too, but their
 /// edges say little about it.
@@ -152,72 +150,36 @@ unsafe extern "C" {
     static __stop___sancov_pcs: Edge;
 }
 
-/// The counters that libFuzzer must not see.
-#[derive(Default)]
-pub(crate) struct HiddenEdges(Vec<Range<usize>>);
-
-impl HiddenEdges {
-    /// Finds the counters outside the system under test. This demangles the name of every
-    /// instrumented function, which is slow under AddressSanitizer.
-    pub(crate) fn find(runtime: Runtime) -> HiddenEdges {
-        let (start, stop) = (
-            &raw const __start___sancov_pcs,
-            &raw const __stop___sancov_pcs,
-        );
-        let length = (stop.addr() - start.addr()) / size_of::<Edge>();
-
-        // SAFETY: the section consists of the compiler's tables, which never change.
-        let edges = unsafe { std::slice::from_raw_parts(start, length) };
-
-        let counters =
-            (&raw const __stop___sancov_cntrs).addr() - (&raw const __start___sancov_cntrs).addr();
-        if counters != edges.len() {
-            // Without a PC table, the counters cannot be told apart.
-            return HiddenEdges(Vec::from_iter(std::iter::once(0..counters)));
-        }
-
-        // Servers and WebAssembly modules have no code in this executable.
-        let mut system = Map::default();
-        if runtime == Runtime::Native {
-            match read_functions(edges) {
-                Ok(functions) => system = functions,
-                Err(error) => warn(format_args!(
-                    "ignoring edge coverage, because the executable's \
-                         symbols are unreadable: {error}"
-                )),
-            }
-        }
-        HiddenEdges(ranges_outside(edges, &system))
+/// Returns the counters, if there are any.
+pub(super) fn find(runtime: Runtime) -> Option<Edges> {
+    let start = NonNull::new(&raw mut __start___sancov_cntrs)?;
+    let count = (&raw const __stop___sancov_cntrs).addr() - start.addr().get();
+    if count == 0 {
+        return None;
     }
 
-    /// Clears the counters. Call this last before returning to libFuzzer, so that the remaining
-    /// code takes the same edges every time.
-    pub(crate) fn clear(&self) {
-        let counters = &raw mut __start___sancov_cntrs;
-        for range in &self.0 {
-            // SAFETY: `find` has checked that the ranges lie within the counter section, to which
-            // nothing holds a reference.
-            unsafe { counters.add(range.start).write_bytes(0, range.len()) };
+    let table = &raw const __start___sancov_pcs;
+    let length = ((&raw const __stop___sancov_pcs).addr() - table.addr()) / size_of::<Edge>();
+
+    // SAFETY: the section consists of the compiler's tables, which never change.
+    let edges = unsafe { std::slice::from_raw_parts(table, length) };
+
+    // Without a PC table, the counters cannot be told apart. Servers and WebAssembly modules have no code in this
+    // executable.
+    let mut hidden = Vec::from_iter(std::iter::once(0..count));
+    if count == edges.len() && runtime == Runtime::Native {
+        match read_functions(edges) {
+            Ok(system) => hidden = ranges_outside(edges, &system),
+            Err(error) => warn(format_args!(
+                "ignoring edge coverage, because the executable's symbols are unreadable: {error}"
+            )),
         }
-
-        hide_stack_depth();
     }
-}
 
-/// libFuzzer treats the deepest stack as a feature, and that stack is usually the evaluator's.
-fn hide_stack_depth() {
-    // Stable Rust cannot refer to a C thread-local variable.
-    #[cfg(target_arch = "x86_64")]
-    // SAFETY: libFuzzer defines the variable as a pointer-sized integer, and resets it before
-    // each execution.
-    unsafe {
-        std::arch::asm!(
-            "mov {offset}, qword ptr [rip + __sancov_lowest_stack@GOTTPOFF]",
-            "mov qword ptr fs:[{offset}], 0",
-            offset = out(reg) _,
-            options(nostack, preserves_flags),
-        );
-    }
+    Some(Edges {
+        counters: NonNull::slice_from_raw_parts(start, count),
+        hidden,
+    })
 }
 
 #[cfg(test)]
