@@ -13,7 +13,7 @@ use crate::features::{Family, Feature};
 
 /// A feature is common once this many schedules have it. Any selection is likely to cover it, so further schedules
 /// need not remember it, which keeps the memory small.
-pub(crate) const COMMON: u32 = 32;
+const COMMON: u32 = 32;
 
 /// The weight of a common feature, relative to a rare one. It only breaks ties, and completes the cover.
 const COMMON_WEIGHT: f64 = 1e-6;
@@ -137,19 +137,19 @@ impl Pruner {
         }
     }
 
-    /// Gives the rare features of each family the same total weight. A hundred thousand sequels would otherwise drown a
-    /// few hundred edges.
+    /// Gives the rare features of each family the same total weight. Thousands of contexts would otherwise drown a few
+    /// hundred edges.
     fn weigh_families(&mut self) {
         let mut sizes = [0; Family::ALL.len()];
-        for feature in self.features.iter().filter(|it| it.schedules < COMMON) {
+        for feature in self.features.iter().filter(|it| it.is_rare()) {
             sizes[feature.family as usize] += 1;
         }
 
         let all = f64::from(sizes.iter().sum::<u32>());
         for feature in &mut self.features {
-            feature.weight *= match feature.schedules {
-                ..COMMON => all / f64::from(sizes[feature.family as usize]),
-                _ => COMMON_WEIGHT,
+            feature.weight *= match feature.is_rare() {
+                true => all / f64::from(sizes[feature.family as usize]),
+                false => COMMON_WEIGHT,
             };
         }
     }
@@ -188,6 +188,11 @@ impl Census {
 }
 
 impl Counted {
+    /// The values of a view that is too fine would all be rare, but say nothing.
+    fn is_rare(&self) -> bool {
+        self.schedules < COMMON && self.family != Family::View
+    }
+
     fn cover(&mut self) {
         self.is_covered = true;
         self.weight *= DECAY;

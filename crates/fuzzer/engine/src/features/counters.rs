@@ -24,17 +24,15 @@ const HASH_BITS: u32 = 61;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Feature(u64);
 
-/// Features that have the same weight when a corpus is pruned.
+/// A kind of feature. Pruning gives each the same total weight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Family {
-    /// All that the other families leave. Only these are few enough for the search to keep a prefix for each.
+    /// An effect, a magnitude, or anything else that has no family of its own.
     Basic,
     /// A step, with a comparison of one of its arguments.
     Comparison,
     /// A step, with a relation that held before it.
     Context,
-    /// An uncommon transition, with a later action of its node.
-    Sequel,
     /// An edge in the system's code.
     Edge,
     /// A value of the `VIEW`.
@@ -42,11 +40,10 @@ pub enum Family {
 }
 
 impl Family {
-    pub(crate) const ALL: [Family; 6] = [
+    pub(crate) const ALL: [Family; 5] = [
         Self::Basic,
         Self::Comparison,
         Self::Context,
-        Self::Sequel,
         Self::Edge,
         Self::View,
     ];
@@ -76,6 +73,11 @@ impl Feature {
     /// Reverses [`Feature::to_bytes`].
     pub fn from_bytes(bytes: [u8; 8]) -> Feature {
         Feature(u64::from_le_bytes(bytes))
+    }
+
+    /// Returns whether the archive keeps a prefix for the feature. Contexts and comparisons are too many.
+    pub(crate) fn has_prefix(self) -> bool {
+        matches!(self.family(), Family::Basic | Family::View)
     }
 
     pub(crate) fn family(self) -> Family {

@@ -14,7 +14,7 @@ use modelfuzz_tla::hash::stable64;
 use super::api::ApiFeatures;
 use super::scalar::{Groups, Place, Scalar};
 use super::traffic::{self, Traffic};
-use super::transitions::{Step, Trail, Transitions};
+use super::transitions::{Step, Transitions};
 use super::{CoverageSource, Feature, Reader, mix};
 use crate::observer::{ApiVisit, ModelState, Observer, Visit};
 
@@ -31,8 +31,8 @@ pub(crate) struct Extractor {
     transitions: Transitions,
     /// The node whose step the next visit ends.
     actor: Option<NodeId>,
-    /// The traffic and the trail at the end of the current prefix.
-    saved: (Traffic, Trail),
+    /// The traffic and the transitions at the end of the current prefix.
+    saved: (Traffic, Transitions),
     /// The receiver of the messages that the current choice delivers.
     receiver: Option<NodeId>,
     /// The features of replies, assertions and the API spec since the last report.
@@ -62,7 +62,7 @@ impl Extractor {
             execution: 0,
             transitions: Transitions::new(nodes),
             actor: None,
-            saved: (Traffic::new(nodes), Trail::default()),
+            saved: (Traffic::new(nodes), Transitions::new(nodes)),
             receiver: None,
             hashes: Vec::new(),
             views: Vec::new(),
@@ -91,7 +91,7 @@ impl Extractor {
 
     /// Forgets the features since the last report.
     pub fn discard(&mut self) {
-        self.transitions.trail.found.clear();
+        self.transitions.found.clear();
         self.hashes.clear();
         self.views.clear();
         self.lines.clear();
@@ -100,15 +100,15 @@ impl Extractor {
     /// Saves the end of a prefix. Each of its tails reports the transitions since the last report again.
     pub fn save(&mut self) {
         self.saved.0.clone_from(&self.reader.traffic);
-        self.saved.1.clone_from(&self.transitions.trail);
-        self.transitions.begin_tail();
+        self.transitions.situations.clear();
+        self.saved.1.clone_from(&self.transitions);
     }
 
     /// Continues at the end of the saved prefix, which has led to this state.
     pub fn restore(&mut self, state: Option<ModelState<'_>>) {
         self.reader.traffic.clone_from(&self.saved.0);
         self.reader.traffic.changed = Groups::ALL;
-        self.transitions.trail.clone_from(&self.saved.1);
+        self.transitions.clone_from(&self.saved.1);
         self.end_choice(state);
     }
 
@@ -131,7 +131,7 @@ impl Extractor {
         for (node, hash) in self.lines.drain(..) {
             add(Feature::from_hash(hash), Some(node));
         }
-        for (feature, node) in self.transitions.trail.found.drain(..) {
+        for (feature, node) in self.transitions.found.drain(..) {
             add(feature, Some(node));
         }
     }

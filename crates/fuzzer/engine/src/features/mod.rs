@@ -17,8 +17,8 @@
 //! the spec's `VIEW`. Further features come from the API spec's state (`api`), and from the target's
 //! own [source](modelfuzz_core::search::FeatureSource), if it has one. `extractor` collects them all.
 //!
-//! A feature is the same in every process, so corpora can be merged. Earlier executions decide only which
-//! transitions are uncommon enough for sequels, and which sources `vocabulary` mutes.
+//! A schedule's features are the same in every process, so corpora can be merged. The exception is a
+//! source that finds something new in most executions, which `vocabulary` mutes.
 
 mod api;
 mod counters;

@@ -35,16 +35,13 @@ const PLANS_PER_PREFIX: u64 = 8;
 /// The shares for a slow system, where features are cheap enough to compute for every schedule.
 const SLOW_SHARES: [u64; 3] = [44, 0, 56];
 
-/// One in this many prefixes comes from libFuzzer's input, and the others from the archive.
-const INPUT_INTERVAL: u64 = 3;
-
-/// The percentage of a mature search's plans that start from libFuzzer's input.
-const LEADING_PERCENT: u64 = 55;
+/// The percentage of the plans that start from libFuzzer's input, in a new search and in a mature one.
+const INPUT_PERCENTS: [u64; 2] = [10, 55];
 
 /// The number of plans after which a search is mature.
 const MATURE_PLANS: u64 = 20_000;
 
-/// One in this many of the inputs that libFuzzer leads with is mutated.
+/// One in this many of libFuzzer's inputs is mutated, and the others are continued.
 const MUTATION_INTERVAL: u64 = 3;
 
 /// A unit of work.
@@ -64,10 +61,8 @@ pub enum Work {
 #[derive(Debug)]
 pub struct Budget {
     accounts: Vec<Account>,
-    /// The index of the account that pays for the current execution. None does when libFuzzer leads.
+    /// The index of the account that pays for the current execution. libFuzzer's share counts plans instead.
     current: Option<usize>,
-    /// The number of prefixes that were continued.
-    prefixes: u64,
     has_archive: bool,
     /// The total number of plans.
     pub plans: u64,
@@ -75,8 +70,8 @@ pub struct Budget {
     pub input_plans: u64,
     /// A hundred times the number of plans by which libFuzzer is behind its share.
     owed: i64,
-    /// The number of inputs that libFuzzer has led with.
-    leads: u64,
+    /// The number of its inputs that were used.
+    inputs: u64,
     /// Whether the search has loaded a corpus.
     pub has_loaded: bool,
     /// How mature the search is, in percent. It stays young without libFuzzer.
@@ -95,7 +90,6 @@ struct Account {
 }
 
 /// Returns the percentages for [`Strategy::New`], [`Strategy::CheckOnly`] and [`Strategy::Archive`].
-/// [`Strategy::Input`] is part of the archive's share.
 fn shares(archive: u64, maturity: u64) -> [u64; 3] {
     // The features of new schedules are needed in proportion, but the corpus must always keep growing.
     let new = (archive / 8).max(3);
@@ -123,12 +117,11 @@ impl Budget {
         Budget {
             accounts: accounts.collect(),
             current: None,
-            prefixes: 0,
             has_archive,
             plans: 0,
             input_plans: 0,
             owed: 0,
-            leads: 0,
+            inputs: 0,
             has_loaded: false,
             maturity: 0,
             is_slow,
@@ -148,10 +141,11 @@ impl Budget {
         }
     }
 
-    /// Selects the strategy that is furthest behind its share.
+    /// Selects libFuzzer's input if that is due, and otherwise the strategy that is furthest behind its share.
     pub fn select(&mut self, has_input: bool) -> Strategy {
         if has_input {
-            let plans = if self.has_loaded {
+            // Without an archive, libFuzzer is the only guide.
+            let plans = if self.has_loaded || !self.has_archive {
                 MATURE_PLANS
             } else {
                 self.plans
@@ -159,35 +153,24 @@ impl Budget {
             self.maturity = 100 * plans.min(MATURE_PLANS) / MATURE_PLANS;
         }
         if has_input && self.owed > 0 {
-            (self.current, self.leads) = (None, self.leads + 1);
-            return match self.leads % MUTATION_INTERVAL {
+            (self.current, self.inputs) = (None, self.inputs + 1);
+            return match self.inputs % MUTATION_INTERVAL {
                 0 => Strategy::Mutation,
                 _ => Strategy::Input,
             };
         }
 
-        let is_guided = self.has_archive || has_input;
         let (index, account) = self
             .accounts
             .iter()
             .enumerate()
             .filter(|(_, account)| account.share > 0)
-            .filter(|(_, account)| is_guided || account.strategy != Strategy::Archive)
+            .filter(|(_, account)| self.has_archive || account.strategy != Strategy::Archive)
             .min_by_key(|(_, account)| account.spent)
             .expect("new schedules are always possible");
 
         self.current = Some(index);
-        if account.strategy != Strategy::Archive {
-            return account.strategy;
-        }
-
-        self.prefixes += 1;
-        let is_input_due = !self.has_archive || self.prefixes.is_multiple_of(INPUT_INTERVAL);
-        if has_input && is_input_due {
-            Strategy::Input
-        } else {
-            Strategy::Archive
-        }
+        account.strategy
     }
 
     /// Counts a plan.
@@ -197,7 +180,8 @@ impl Budget {
         self.input_plans += u64::from(is_from_input);
 
         // A surplus lasts for a few prefixes, and a debt is paid with the next one.
-        let share = (LEADING_PERCENT * self.maturity / 100) as i64;
+        let [new, mature] = INPUT_PERCENTS;
+        let share = (new + (mature - new) * self.maturity / 100) as i64;
         self.owed = (self.owed + share - 100 * i64::from(is_from_input)).clamp(-1000, 1000);
     }
 
@@ -234,6 +218,37 @@ mod tests {
         assert!(archive_share(10_000, 5_000, false) < 10);
         assert!(archive_share(30_000, 150_000, false) > 50);
         assert_eq!(archive_share(10_000, 5_000, true), SLOW_SHARES[2]);
+    }
+
+    /// Returns how many of 1,000 plans start from libFuzzer's input, are mutations, and have no features.
+    fn count_plans(budget: &mut Budget, has_input: bool) -> [usize; 3] {
+        let mut counts = [0; 3];
+        for _ in 0..1000 {
+            budget.adapt(50_000);
+            let strategy = budget.select(has_input);
+            budget.count(strategy);
+            budget.spend(Work::Model, 100);
+
+            counts[0] += usize::from(matches!(strategy, Strategy::Input | Strategy::Mutation));
+            counts[1] += usize::from(strategy == Strategy::Mutation);
+            counts[2] += usize::from(strategy == Strategy::CheckOnly);
+        }
+        counts
+    }
+
+    #[test]
+    fn libfuzzer_leads_after_a_restart_and_in_a_long_run() {
+        let young = count_plans(&mut Budget::new(true, false), true);
+        assert!(young[0] < 150 && young[2] > 700, "{young:?}");
+
+        for (has_loaded, plans) in [(true, 0), (false, MATURE_PLANS)] {
+            let mut budget = Budget::new(true, false);
+            (budget.has_loaded, budget.plans) = (has_loaded, plans);
+            assert_eq!(count_plans(&mut budget, false)[..2], [0, 0]);
+
+            let [selected, mutated, unseen] = count_plans(&mut budget, true);
+            assert!(selected > 500 && mutated > 100 && unseen < 2, "{budget:?}");
+        }
     }
 
     #[test]

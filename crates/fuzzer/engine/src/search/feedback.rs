@@ -82,7 +82,7 @@ impl Feedback {
     pub fn new(extractor: Extractor, views: Views, budget: Budget) -> Feedback {
         Feedback {
             archive: Archive::default(),
-            corpus: Corpus::default(),
+            corpus: Corpus::new(),
             budget,
             counts_states: false,
             has_run_all_choices: false,
@@ -231,8 +231,7 @@ impl Feedback {
         self.archive
             .add_prefix(&run.choices[..length], cost, |archive| {
                 let mut add = |feature: Feature, node, abstraction| {
-                    corpus.add(feature, length);
-                    if matches!(feature.family(), Family::Basic | Family::View) {
+                    if corpus.add(feature, length) && feature.has_prefix() {
                         archive.add(feature, node, abstraction);
                     }
                 };

@@ -703,7 +703,8 @@ impl Search {
         &self.feedback.corpus.new
     }
 
-    /// Returns all features of the last schedule, except those of a prefix that it has repeated.
+    /// Returns all features of the last schedule that may matter for pruning. This leaves out a repeated prefix, and
+    /// most features that hundreds of earlier schedules had.
     pub fn all_features(&self) -> &[Feature] {
         &self.feedback.corpus.reached
     }
