@@ -274,7 +274,11 @@ def test_a_corpus_exposes_a_bug_only_by_failing_in_time(tmp_path, monkeypatch):
         write_script(tmp_path / "target", script)
         return corpus.exposes(Program(tmp_path / "target", []), "corpus")
 
-    assert [exposes(it) for it in ("exit 1", "exit 0", "while :; do :; done")] == [True, False, False]
+    assert [exposes(it) for it in ("exit 1", "exit 0", "while :; do :; done")] == [
+        True,
+        False,
+        False,
+    ]
     with pytest.raises(Error, match="exit code 2"):
         exposes("exit 2")
 

@@ -166,7 +166,9 @@ def print_results(finds: Finds) -> None:
     print()
     for column in columns:
         if column not in (RANDOM_EARLY, RANDOM):
-            gains = [ours - theirs for ours, theirs in zip(rates[column], rates[RANDOM], strict=True)]
+            gains = [
+                ours - theirs for ours, theirs in zip(rates[column], rates[RANDOM], strict=True)
+            ]
             low, high = interval(gains)
             print(
                 f"{column}, minus {RANDOM_SECONDS} s of random schedules: {sum(gains):+.1f} bugs "

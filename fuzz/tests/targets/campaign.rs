@@ -94,9 +94,9 @@ fn second_schedule(journal: &Path) -> Vec<u8> {
     let bytes = fs::read(journal).unwrap();
     let number = |at: usize| u32::from_le_bytes(bytes[at..at + 4].try_into().unwrap()) as usize;
 
-    // A record starts with its time, the length of its schedule and the number of its features.
-    let second = 12 + number(4) + 8 * number(8);
-    bytes[second + 12..][..number(second + 4)].to_vec()
+    // A record starts with its time, its work, the length of its schedule and two numbers of features.
+    let second = 20 + number(8) + 8 * (number(12) + number(16));
+    bytes[second + 20..][..number(second + 8)].to_vec()
 }
 
 #[test]
@@ -554,4 +554,30 @@ fn a_stopped_minimiser_keeps_its_progress() {
         directory.text("small.txt").lines().count() < 200,
         "{output:?}"
     );
+}
+
+#[test]
+fn kubernetes_jobs_have_the_campaigns_own_names_and_the_script_returns_the_verdict() {
+    use std::os::unix::fs::PermissionsExt;
+
+    let directories = [Directory::new(), Directory::new()];
+    let names = directories.each_ref().map(|directory| {
+        campaign(directory, "--engine=kubernetes", SUCCESS);
+        let manifest = directory.text("night/kubernetes/merge.yaml");
+        manifest.lines().nth(3).unwrap().to_owned()
+    });
+    assert_ne!(names[0], names[1]);
+
+    let directory = &directories[0];
+    directory.write("kubectl", "#!/bin/sh\n[ \"$2\" != pods ] || echo 5\n");
+    let executable = fs::Permissions::from_mode(0o755);
+    fs::set_permissions(directory.path().join("kubectl"), executable).unwrap();
+
+    let mut script = Command::new("sh");
+    script.arg(directory.path().join("night/kubernetes/run"));
+    script.env(
+        "PATH",
+        format!("{}:/usr/bin:/bin", directory.path().display()),
+    );
+    Output::of(&mut script).with_code(UNKNOWN);
 }

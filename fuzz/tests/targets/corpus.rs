@@ -21,7 +21,7 @@ fn a_new_process_has_the_features_of_the_last_run() {
 
     let first = features(&directory, "-runs=100 -seed=1 corpus");
 
-    // A run skips the features of some states, but a corpus has the features of all its states.
+    // A run skips the features of some schedules and prefixes, but a corpus has them all.
     let loaded = features(&directory, "-runs=0 corpus");
     assert!(loaded >= first, "{loaded} of {first}");
 
@@ -74,6 +74,9 @@ fn merge_keeps_all_features_in_fewer_schedules() {
     directory.micro_raft("merge --max-choices=20 pruned corpus", SUCCESS);
     assert_eq!(features(&directory, "-runs=0 pruned"), all);
     assert!(directory.files("pruned").len() < directory.files("corpus").len());
+    for (position, name) in (1..).zip(directory.files("pruned")) {
+        assert!(name.contains(&format!("{position:04}-")), "{name}");
+    }
 
     directory
         .micro_raft("merge --max-choices=20 pruned corpus", SUCCESS)
@@ -81,6 +84,53 @@ fn merge_keeps_all_features_in_fewer_schedules() {
     directory
         .micro_raft("merge corpus ./corpus", USAGE)
         .reports("into itself");
+}
+
+#[test]
+fn merge_copies_text_schedules_even_if_they_add_nothing() {
+    let directory = Directory::new();
+    directory.create("corpus");
+    for name in ["one", "two"] {
+        directory.write(&format!("corpus/{name}.txt"), format!("# {name}\nheal"));
+    }
+
+    // cargo-fuzz puts this flag first.
+    let output = directory.canary("-artifact_prefix=found/ merge pruned corpus", SUCCESS);
+    output.prints("added 2 of 2");
+    assert_eq!(directory.text("pruned/two.txt"), "# two\nheal");
+
+    directory.write("corpus/two.txt", "# edited\nheal");
+    directory.canary("merge pruned corpus", SUCCESS);
+    assert_eq!(directory.files("pruned").len(), 3);
+}
+
+#[test]
+fn replay_checks_a_corpus_best_first() {
+    let directory = Directory::new();
+    directory.create("corpus");
+    directory.canary("replay corpus", USAGE);
+
+    let names = [format!("{:040}", 0), format!("0002-{:032}", 0)];
+    for name in &names {
+        directory.write(&format!("corpus/{name}"), bytes(FAILING_SCHEDULE));
+    }
+
+    let output = directory.canary("replay corpus", SUCCESS);
+    output.prints("no failure in 2 schedules");
+    let output = directory.canary("replay corpus --inject=panic", FAILURE);
+    output.prints(&format!("replay canary corpus/{}", names[1]));
+    directory.canary("replay corpus --format=html", USAGE);
+}
+
+#[test]
+fn libfuzzer_selects_most_schedules_after_a_restart() {
+    let directory = Directory::new();
+    directory.create_corpus("corpus", 5, 20);
+
+    let output = directory.micro_raft("--max-choices=20 -runs=200 -seed=1 corpus", SUCCESS);
+    let statistics = output.stderr.split_once(" % of the schedules").unwrap().0;
+    let percent: u32 = statistics.rsplit(' ').next().unwrap().parse().unwrap();
+    assert!(percent >= 50, "{output:#?}");
 }
 
 #[test]

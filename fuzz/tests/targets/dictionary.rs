@@ -29,12 +29,16 @@ fn an_entry_leads_to_a_bug_that_the_same_run_misses() {
 }
 
 #[test]
-fn an_invalid_entry_is_an_error() {
+fn a_foreign_entry_is_skipped_but_an_invalid_line_is_an_error() {
     let directory = Directory::new();
     directory.write("words", "# Words\n\"timeout\"\n");
 
-    let output = directory.canary("-dict=words -runs=10", USAGE);
-    output.reports("words:2: the entry has 7 bytes, but each choice needs 16 bytes");
+    let output = directory.canary("-dict=words -runs=4", SUCCESS);
+    output.reports("words:2: the entry has 7 bytes, but each choice needs 16");
+
+    directory.write("words", "timeout");
+    let output = directory.canary("-dict=words -runs=4", USAGE);
+    output.reports("words:1: expected a quoted string");
 }
 
 #[cfg(feature = "raft_rs")]

@@ -151,6 +151,16 @@ const HIDES_A_FATAL_BUG: &str = "timeout n1\n\
                                  deliver n3->n2 1\n";
 
 #[test]
+fn a_system_that_reads_standard_input_does_not_wait_for_the_minimiser() {
+    let directory = Directory::new();
+    directory.write("file", bytes(FAILING_SCHEDULE));
+
+    let command = "minimize file --inject=input-exit --timeout=20 --runs=3";
+    let output = directory.canary(command, SUCCESS);
+    assert!(output.failure().contains("exit"), "{output:#?}");
+}
+
+#[test]
 fn minimize_survives_a_smaller_schedule_that_crashes() {
     check_hidden_bug("minimize", "hidden-segfault", 30);
     check_hidden_bug("minimise", "hidden-exit", 30);

@@ -257,7 +257,7 @@ fn the_last_line_shows_the_share_of_libfuzzer() {
         let last = output.stderr.lines().last().unwrap();
         let (_, share) = last.split_once("; ").expect(last);
         let (percent, _) = share.split_once(" % of the schedules").expect(last);
-        assert!((15..=60).contains(&percent.parse().unwrap()), "{last}");
+        assert!((5..=15).contains(&percent.parse().unwrap()), "{last}");
     }
 }
 

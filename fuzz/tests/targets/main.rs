@@ -25,6 +25,7 @@ mod minimize_directory;
 mod operations;
 mod runner;
 mod security;
+mod services;
 #[cfg(feature = "shared_library")]
 mod shared_library;
 mod systems;

@@ -512,5 +512,5 @@ Next == \E i \in Server : Add(i) \/ Wrap(i)
     }
 
     let merge = "merge merged seeds/mine --max-matching-states=2";
-    project.expect(merge, UNKNOWN, "added 0 of 1 schedules");
+    project.expect(merge, UNKNOWN, "seed.txt, which is undecided");
 }

@@ -8,8 +8,9 @@ use modelfuzz::{
     TestError, assert_always, assert_sometimes, assert_unreachable,
 };
 use modelfuzz_core::Target;
-use modelfuzz_engine::features::CoverageSource;
+use modelfuzz_engine::features::{CoverageSource, Feature};
 use modelfuzz_engine::runner::Runner;
+use modelfuzz_tla::hash::{mix, stable64};
 use tempfile::tempdir;
 
 const SPEC: &str = r"---- MODULE Count ----
@@ -270,16 +271,17 @@ fn each_outcome_of_an_assertion_is_a_feature() {
     let mut runner = Runner::new(&simulation, &simulation.defaults()).unwrap();
     let mut search = runner.new_search(CoverageSource::Events);
 
-    // Every timeout emits the same event, but only the second satisfies a `sometimes` assertion.
-    let mut features = Vec::new();
+    // Only the second timeout satisfies the assertion.
+    let holds = Feature::from_hash(mix(stable64(b"the count is two"), 1));
+    let mut is_new = Vec::new();
     for timeouts in 1..=3 {
         let schedule = "timeout n1\n".repeat(timeouts).parse().unwrap();
         let failure = runner.run_with(|execution| search.add(execution, &schedule, &mut |_, _| {}));
         assert_eq!(failure.unwrap(), None);
-        features.push(search.statistics().features);
+        is_new.push(search.features().contains(&holds));
     }
 
-    assert_eq!(features, [features[0], features[0] + 1, features[0] + 1]);
+    assert_eq!(is_new, [false, true, false]);
 }
 
 #[test]

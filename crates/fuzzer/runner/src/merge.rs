@@ -15,7 +15,7 @@ use modelfuzz_tla::hash::{Set, stable128};
 use crate::edges::Edges;
 use crate::input::read_schedule;
 use crate::output::prepare_directory;
-use crate::schedule_files::{files_in, parse_text, read_bytes, write_new};
+use crate::schedule_files::{files_in, parse_text, read_bytes, write_copy, write_new};
 use crate::{Activity, CommandError, Console, Exit, MergeArgs, Outcome, files};
 
 /// Runs the command. Failing schedules are reported and skipped.
@@ -54,7 +54,7 @@ pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'
     drop(activity);
 
     for (name, bytes) in &merge.texts {
-        write_new(&directory.join(name), bytes)?;
+        write_copy(&directory.join(name), bytes)?;
     }
 
     // An explicit limit replaces the budget.

@@ -261,6 +261,15 @@ pub(crate) fn write_schedule(path: &Path, schedule: &Schedule) -> Result<(), Com
     write_new(path, &schedule.to_bytes())
 }
 
+/// Writes the copy of a text schedule into a corpus, which may have a different one with this name.
+pub(crate) fn write_copy(path: &Path, bytes: &[u8]) -> Result<(), CommandError> {
+    if fs::read(path).is_ok_and(|other| other != bytes) {
+        let name = format!("{:.8}-{}", file_name(bytes), files::name(path));
+        return write_new(&path.with_file_name(name), bytes);
+    }
+    write_new(path, bytes)
+}
+
 /// Writes a new file. An existing identical file is not an error.
 pub(crate) fn write_new(path: &Path, bytes: &[u8]) -> Result<(), CommandError> {
     match modelfuzz_report::create(path, bytes) {

@@ -48,6 +48,10 @@ pub const NAMES: &[(&str, &str)] = &[
         "the system reads past an allocation, which only a sanitizer detects",
     ),
     ("exit", "the system terminates the process"),
+    (
+        "input-exit",
+        "the system reads standard input, and then terminates the process",
+    ),
     ("mute", "the system reports no events except faults"),
     ("nondeterminism", "every second execution is different"),
     (
@@ -100,6 +104,10 @@ impl Bug {
             "leak" => Bug::Fatal(leak),
             "heap-overflow" => Bug::Fatal(heap_overflow),
             "exit" => Bug::Fatal(exit),
+            "input-exit" => Bug::Fatal(|| {
+                drop(std::io::read_to_string(std::io::stdin()));
+                exit();
+            }),
             "mute" => Bug::Mute,
             "nondeterminism" => Bug::Nondeterminism,
             "random-map" => Bug::Picked(by_map),

@@ -1,4 +1,4 @@
-//! Tests which states and messages have the same features.
+//! Tests which states, messages and steps have the same features.
 
 use std::collections::BTreeSet;
 
@@ -44,7 +44,7 @@ const DEFAULTS: [(&str, &str); 6] = [
     ("OTHER", "0"),
 ];
 
-/// Returns the features of the initial state with these values, after `observe` has run.
+/// Returns the features of `observe` in the initial state with these values, and of a step of each node after it.
 fn features(
     source: CoverageSource,
     values: &[(&str, &str)],
@@ -80,8 +80,15 @@ fn report(
 
     let mut extractor = Extractor::new(source, Some(&model), 2, FAULTS);
     extractor.begin();
+    extractor.end_choice(model.initial_state());
     observe(&mut extractor);
-    extractor.report(model.initial_state(), add);
+
+    // All relations are effects of a node's first step.
+    for node in [0, 1] {
+        extractor.inferred("Look", Some(NodeId(node)));
+    }
+    extractor.end_choice(model.initial_state());
+    extractor.report(add);
 }
 
 fn of_state(values: &[(&str, &str)]) -> BTreeSet<Feature> {
@@ -107,6 +114,10 @@ fn of_messages(movements: Vec<(u64, Moved)>) -> BTreeSet<Feature> {
     })
 }
 
+fn arrival(term: i64) -> Vec<(u64, Moved)> {
+    vec![(1, sent(term)), (1, Moved::Delivered)]
+}
+
 fn sent(term: i64) -> Moved {
     let content = Value::record([("mterm", Value::Int(term))]);
     Moved::Sent {
@@ -118,7 +129,7 @@ fn sent(term: i64) -> Moved {
 
 #[test]
 fn the_feature_of_a_message_belongs_to_its_receiver() {
-    let send = |extractor: &mut Extractor| move_messages(extractor, vec![(1, sent(5))]);
+    let send = |extractor: &mut Extractor| move_messages(extractor, arrival(5));
 
     let of_state = of_state(&[]);
     let mut nodes = Vec::new();
@@ -141,7 +152,7 @@ fn relations_and_messages_are_combined_with_the_role_of_their_node() {
 
     let with_message = |roles| {
         features(CoverageSource::Model, &[("OTHER", roles)], |extractor| {
-            move_messages(extractor, vec![(1, sent(5))]);
+            move_messages(extractor, arrival(5));
         })
     };
     assert_eq!(
@@ -192,54 +203,59 @@ fn a_change_inside_each_kind_of_value_has_features() {
 
 #[test]
 fn a_message_is_compared_with_its_receiver() {
-    let with_term = |term| of_messages(vec![(1, sent(term))]);
+    let with_term = |term| of_messages(arrival(term));
     assert_eq!(with_term(3), with_term(4));
     assert_ne!(with_term(4), with_term(5));
 }
 
 #[test]
-fn only_messages_in_flight_have_features() {
-    for end in [Moved::Delivered, Moved::Lost, Moved::Unsent] {
-        assert_eq!(
-            of_messages(vec![(1, sent(4)), (1, end.clone())]),
-            of_state(&[])
-        );
-
-        let copy_is_left = vec![(1, sent(4)), (2, Moved::Copied { of: 1 }), (1, end)];
-        assert_eq!(of_messages(copy_is_left), of_messages(vec![(1, sent(4))]));
+fn only_a_message_that_arrives_has_features_and_so_has_its_copy() {
+    for end in [Moved::Lost, Moved::Unsent] {
+        assert_eq!(of_messages(vec![(1, sent(4)), (1, end)]), of_state(&[]));
     }
+
+    let copy = [
+        (1, Moved::Lost),
+        (2, Moved::Copied { of: 1 }),
+        (2, Moved::Delivered),
+    ];
+    let movements = [&[(1, sent(4))], &copy[..]].concat();
+    assert_eq!(of_messages(movements), of_messages(arrival(4)));
 }
 
 #[test]
-fn a_redelivered_message_is_a_feature_until_the_next_choice() {
-    let after = |term, choices: &[&str]| {
-        features(CoverageSource::Model, &[], |extractor| {
-            let mut movements = vec![
-                vec![(1, sent(term)), (1, Moved::Delivered)],
-                vec![(2, Moved::Copied { of: 1 }), (2, Moved::Delivered)],
-            ]
-            .into_iter();
-
-            for text in choices {
-                let choice = TextFormat::from(FAULTS).parse(text).unwrap().0[0];
-                extractor.choice(0, choice, &Applied::Done(choice));
-                move_messages(extractor, movements.next().unwrap_or_default());
-            }
+fn the_arguments_of_an_event_are_compared_with_its_node_and_with_each_other() {
+    let with = |node: u8, term: i64, more: [i64; 2]| {
+        let message = |term| Value::record([("mterm", Value::Int(term))]);
+        let event = Event::new("Step").with("i", NodeId(node));
+        let event = event.with("m", message(term + more[0]));
+        let event = event.with("reply", message(term + more[1]));
+        features(CoverageSource::Model, &[("TERM2", "9")], |it| {
+            it.event(&event)
         })
     };
 
-    let choices = ["deliver n1->n2 1", "redeliver n1->n2 1", "heal"];
-    assert_eq!(after(3, &choices[..2]), after(4, &choices[..2]));
-    assert_ne!(after(4, &choices[..2]), after(5, &choices[..2]));
-    assert_eq!(after(4, &choices), of_state(&[]));
+    assert_eq!(with(0, 1, [0, 1]), with(0, 2, [0, 2]));
+    assert_ne!(with(0, 1, [0, 1]), with(0, 1, [1, 0]));
+    assert_ne!(with(0, 7, [0, 0]), with(1, 7, [0, 0]));
 }
 
 #[test]
-fn an_action_is_a_feature_even_if_the_state_stays_the_same() {
-    let after_action = features(CoverageSource::Model, &[], |extractor| {
-        extractor.event(&Event::new("Ping"));
+fn an_action_has_the_context_of_its_node_even_if_it_changes_nothing() {
+    let contexts = |events: &[Event]| {
+        let mut all = features(CoverageSource::Events, &[], |extractor| {
+            events.iter().for_each(|event| extractor.event(event));
+        });
+        all.retain(|feature| feature.family() == Family::Context);
+        all
+    };
+
+    let vote = |is_granted| Event::new("Vote").with("granted", Value::Bool(is_granted));
+    let [granted, refused] = [true, false].map(|it| {
+        let own = contexts(&[vote(it)]);
+        &contexts(&[vote(it), Event::new("Ping")]) - &own
     });
-    assert_eq!(after_action.len(), of_state(&[]).len() + 1);
+    assert!(!granted.is_empty() && granted != refused);
 }
 
 #[test]
@@ -284,7 +300,8 @@ fn late_features(observe: impl Fn(&mut Extractor, String)) -> usize {
         }
         extractor.begin();
         observe(&mut extractor, random_word(number));
-        extractor.report(None, |feature, _| {
+        extractor.end_choice(None);
+        extractor.report(|feature, _| {
             features.insert(feature);
         });
     }
@@ -301,7 +318,7 @@ fn random_words_in_messages_and_events_stop_counting() {
             label: None,
             waits: false,
         };
-        move_messages(extractor, vec![(1, what)]);
+        move_messages(extractor, vec![(1, what), (1, Moved::Delivered)]);
     };
     let emit = |extractor: &mut Extractor, word: String| {
         extractor.event(&Event::new("Ping").with("id", word));

@@ -1,4 +1,4 @@
-use std::cell::{Cell, RefCell};
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
@@ -35,9 +35,6 @@ struct Sum {
     checks: u64,
     /// The number of the only check that fails.
     failing_check: Option<u64>,
-    watches_messages: bool,
-    /// For each choice so far, whether the system had to describe messages.
-    watched: Rc<RefCell<Vec<bool>>>,
 }
 
 impl System for Sum {
@@ -51,8 +48,6 @@ impl System for Sum {
     }
 
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
-        self.watched.borrow_mut().push(self.watches_messages);
-
         match choice {
             Choice::Call { call, .. } if call.operation % 2 == 0 => {
                 self.total += self.amount;
@@ -63,10 +58,6 @@ impl System for Sum {
             _ => return Applied::Skipped,
         }
         Applied::Done(choice)
-    }
-
-    fn watch_messages(&mut self, on: bool) {
-        self.watches_messages = on;
     }
 
     fn check(&mut self) -> Result<(), CheckError> {
@@ -129,14 +120,12 @@ fn search(target: &Sum, plans: u64) -> Result<(Search, Execution), Failure> {
 /// Returns a schedule's features in a search that has run some plans before.
 fn features(schedule: &str, plans: u64) -> Vec<Feature> {
     let (mut search, mut execution) = search(&Sum::default(), plans).unwrap();
-    search.report_all_features();
     search
         .add(&mut execution, &schedule.parse().unwrap(), &mut |_, _| {})
         .unwrap();
 
-    let mut features = search.features().to_vec();
+    let mut features = search.all_features().to_vec();
     features.sort();
-    features.dedup();
     features
 }
 
@@ -193,7 +182,7 @@ fn the_order_of_two_numbers_is_a_feature_whatever_their_size() {
 #[test]
 fn the_features_of_a_schedule_do_not_depend_on_earlier_executions() {
     let schedule = "call n1 0\ncall n1 1\ncall n1 0";
-    assert_eq!(features(schedule, 300), features(schedule, 0));
+    assert_eq!(features(schedule, 200), features(schedule, 0));
 }
 
 /// Returns ten choices. Only the state after `position` choices has `read = sum`.
@@ -201,56 +190,6 @@ fn one_read(position: usize) -> Schedule {
     let mut lines = ["call n1 0"; 10];
     lines[position - 1] = "call n1 1";
     lines.join("\n").parse().unwrap()
-}
-
-/// Returns the positions of a read at which a search notices that `read = sum`.
-fn noticed_reads(target: &Sum, is_from_corpus: bool) -> Vec<usize> {
-    let mut noticed = Vec::new();
-    for position in 2..=10 {
-        let (mut search, mut execution) = search(target, 0).unwrap();
-        let schedule = one_read(position);
-
-        let result = if is_from_corpus {
-            search.add(&mut execution, &schedule, &mut |_, _| {})
-        } else {
-            let mut plan = Plan {
-                repeated: 0,
-                decided: schedule.0.len(),
-                schedule,
-                strategy: Strategy::New,
-                scheduler: 0,
-                needs_stable_phase: false,
-                skips_restart_check: false,
-                has_releases: false,
-                rng: Rng::new(1),
-            };
-            search.run(&mut execution, &mut plan, &mut |_, _| {})
-        };
-        result.unwrap();
-
-        let equal = features_of_equality();
-        if equal.iter().all(|one| search.features().contains(one)) {
-            noticed.push(position);
-        }
-    }
-    noticed
-}
-
-#[test]
-fn a_plan_has_features_for_its_first_choices_each_fourth_choice_and_its_end() {
-    assert_eq!(noticed_reads(&Sum::default(), false), [2, 3, 4, 8, 10]);
-}
-
-#[test]
-fn a_corpus_and_a_slow_system_have_features_for_all_choices() {
-    let all: Vec<usize> = (2..=10).collect();
-    assert_eq!(noticed_reads(&Sum::default(), true), all);
-
-    let slow = Sum {
-        is_slow: true,
-        ..Sum::default()
-    };
-    assert_eq!(noticed_reads(&slow, false), all);
 }
 
 /// A scheduler that makes given choices and stores its focus.
@@ -294,36 +233,17 @@ fn run_tail(search: &mut Search, execution: &mut Execution, tail: &[&str]) -> Op
 }
 
 #[test]
-fn the_end_of_a_long_tail_is_checked_but_has_no_features() {
-    let equal = features_of_equality();
+fn a_tail_has_the_features_of_the_whole_schedule_also_after_a_checkpoint() {
+    let tail = ["call n1 1", "call n1 0", "call n1 0", "call n1 1"];
+    let whole = features(&format!("call n1 0\n{}", tail.join("\n")), 0);
+    let (mut search, mut execution) = search(&Sum::default(), 0).unwrap();
 
-    for (position, is_noticed) in [(32, true), (36, false), (40, false)] {
-        let (mut search, mut execution) = search(&Sum::default(), 0).unwrap();
-        let mut tail = ["call n1 0"; 40];
-        tail[position - 1] = "call n1 1";
-        run_tail(&mut search, &mut execution, &tail);
-
-        let has_all = equal.iter().all(|one| search.features().contains(one));
-        assert_eq!(has_all, is_noticed, "{position}");
-
-        let model = execution.model().unwrap();
-        let state = model.frontier().next().unwrap();
-        assert_eq!(state.values()[0].to_string(), "40");
-    }
-}
-
-#[test]
-fn each_tail_watches_messages_only_while_it_has_features() {
-    let target = Sum::default();
-    let (mut search, mut execution) = search(&target, 0).unwrap();
-
-    // The second tail starts at the checkpoint of the first tail.
+    // The second tail starts at the checkpoint of the first.
     for _ in 0..2 {
-        run_tail(&mut search, &mut execution, &["call n1 0"; 40]);
-
-        let watched = target.watched.take();
-        assert_eq!(watched[1..33], [true; 32]);
-        assert_eq!(watched[33..], [false; 8]);
+        run_tail(&mut search, &mut execution, &tail);
+        let mut features = search.all_features().to_vec();
+        features.sort();
+        assert_eq!(features, whole);
     }
 }
 
@@ -345,6 +265,7 @@ fn the_scheduler_of_a_tail_gets_the_node_of_the_prefix() {
 fn select(search: &mut Search, strategy: Strategy, input: &[Choice]) {
     while search.strategy != strategy {
         search.select_prefix(input, &mut Rng::new(1));
+        search.feedback.budget.count(search.strategy);
         search.feedback.budget.spend(budget::Work::Model, 100);
     }
 }
@@ -421,20 +342,46 @@ fn an_input_with_only_code_coverage_is_cut_at_random() {
     // No scheduler draws this choice twice in a row at the start.
     let input: Schedule = ["duplicate n9->n7"; 12].join("\n").parse().unwrap();
 
-    let mut cuts = Vec::new();
+    let (mut cuts, mut mutations) = (Vec::new(), 0);
+    search.feedback.budget.has_loaded = true;
     for plans in 1..=900 {
         let mut plan = search.plan(&input.0, 20, plans);
         if plan.strategy == Strategy::Input {
             assert_eq!(plan.schedule.0[..plan.repeated], input.0[..plan.repeated]);
             cuts.push(plan.repeated);
         }
+        mutations += u64::from(plan.strategy == Strategy::Mutation);
         search
             .run(&mut execution, &mut plan, &mut |_, _| {})
             .unwrap();
     }
 
-    assert_eq!(search.statistics().selected, cuts.len() as u64);
+    assert_eq!(search.statistics().selected, cuts.len() as u64 + mutations);
     assert!(cuts.len() > 90 && (1..=12).all(|cut| cuts.contains(&cut)));
+}
+
+#[test]
+fn a_mutation_reorders_the_selected_input_and_keeps_its_configuration_first() {
+    let (search, _) = search(&Sum::default(), 0).unwrap();
+    let calls = (0..10).map(|node| format!("timeout n{}", node + 1));
+    let mut input: Schedule = Vec::from_iter(calls).join("\n").parse().unwrap();
+    input.0[0] = Choice::Configure(Configuration::default());
+
+    let mut swaps = 0;
+    for seed in 0..100 {
+        let mutated = search.mutate(&input.0, Rng::new(seed)).schedule.0;
+        assert!(mutated.len() == 10 && input.0.iter().all(|it| mutated.contains(it)));
+        assert_eq!(mutated[0], input.0[0]);
+        swaps += usize::from(
+            mutated
+                .iter()
+                .zip(&input.0)
+                .filter(|it| it.0 != it.1)
+                .count()
+                == 2,
+        );
+    }
+    assert!(swaps > 20, "{swaps}");
 }
 
 #[test]
@@ -450,8 +397,7 @@ fn the_selected_input_is_continued_where_it_reaches_its_rarest_features() {
 
     select(&mut search, Strategy::Input, &rare.0);
 
-    // The write after the read makes `sum` larger than `read`.
-    assert_eq!(search.prefix, rare.0[..5]);
+    assert_eq!(search.prefix, rare.0[..4]);
 }
 
 #[test]

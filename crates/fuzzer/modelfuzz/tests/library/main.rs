@@ -5,6 +5,7 @@
 
 mod aborts;
 mod connections;
+mod corpus;
 mod determinism;
 mod events;
 mod late_messages;

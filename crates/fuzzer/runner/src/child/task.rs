@@ -5,8 +5,9 @@
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom, Write};
 use std::iter;
+use std::os::fd::{AsFd, AsRawFd};
 use std::process::{ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
@@ -60,6 +61,10 @@ pub(crate) fn run_task(target: &dyn Target, args: &TaskArgs, console: &mut Conso
     let settings = args.execution.to_search_args().settings(target)?;
     let decode = |bytes: Vec<u8>| Schedule::from_bytes(&bytes, usize::MAX);
 
+    let failed = |error| CommandError::Internal(format!("could not read the task: {error}"));
+    let mut lines = take_input().map_err(failed)?.lines();
+    let mut receive = || serde_json::from_str::<Task>(&lines.next()?.ok()?).ok();
+
     match receive().expect("the parent has written a task") {
         Task::Execute(first) => {
             let further = iter::from_fn(|| match receive()? {
@@ -90,15 +95,20 @@ pub(crate) fn run_task(target: &dyn Target, args: &TaskArgs, console: &mut Conso
     Ok(Exit::Success)
 }
 
-/// Reads the next task, unless the parent has no more.
-fn receive() -> Option<Task> {
-    let mut line = String::new();
-    io::stdin().read_line(&mut line).ok()?;
-    serde_json::from_str(&line).ok()
+/// Takes standard input for the tasks. A system that read it would wait for the parent, and be blamed for a hang.
+fn take_input() -> io::Result<impl BufRead> {
+    let input = File::from(io::stdin().as_fd().try_clone_to_owned()?);
+    let empty = File::open("/dev/null")?;
+
+    // SAFETY: the file is open, and no Rust value owns standard input.
+    if unsafe { libc::dup2(empty.as_raw_fd(), libc::STDIN_FILENO) } < 0 {
+        return Err(io::Error::last_os_error());
+    }
+    Ok(BufReader::new(input))
 }
 
 impl Task {
-    /// Writes the task for [`receive`].
+    /// Writes the task for [`run_task`].
     pub(super) fn write(&self, mut input: impl Write) -> io::Result<()> {
         let json = serde_json::to_string(self).expect("a task has no maps");
         input.write_all((json + "\n").as_bytes())

@@ -20,7 +20,7 @@ use super::flags::{CommandLine, flag_value, is_flag_on};
 use crate::CommandError;
 use crate::error::sanitize;
 use crate::files::{create_directory, directory, no_temporary};
-use crate::schedule_files::{has_text_name, parse_text, read_bytes, seeds_in, write_new};
+use crate::schedule_files::{has_text_name, parse_text, read_bytes, seeds_in, write_copy};
 
 /// Binary copies of a run's text schedules. Dropping this value removes them.
 #[derive(Debug, Default)]
@@ -109,7 +109,7 @@ impl TextSeeds {
                 if let Ok(relative) = path.strip_prefix(corpus) {
                     let copy = destination.join(relative);
                     create_directory(directory(&copy))?;
-                    write_new(&copy, bytes)?;
+                    write_copy(&copy, bytes)?;
                 }
             }
         }

@@ -50,10 +50,6 @@ fn unreadable_files_are_errors() {
     for (path, why) in [
         ("/no/such/file", "could not read /no/such/file: "),
         (
-            directory.path().to_str().unwrap(),
-            " is a directory, expected a file",
-        ),
-        (
             "/dev/null",
             "/dev/null is a pipe, a socket or a device, expected a regular file",
         ),

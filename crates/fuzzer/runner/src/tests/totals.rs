@@ -399,6 +399,9 @@ fn merge_does_not_fail_for_an_ignored_failure() {
     directory.file("schedule", b"crash n1 lose");
     let (directory, merged) = (directory.path().display(), merged.path().display());
 
-    let (out, _, exit) = run_line_on(&store, &format!("merge {merged} {directory}"));
-    assert!(exit == Exit::Success && out.contains("added 0"), "{out}");
+    let (_, err, exit) = run_line_on(&store, &format!("merge {merged} {directory}"));
+    assert!(
+        exit == Exit::Success && err.contains("known failure"),
+        "{err}"
+    );
 }

@@ -1,0 +1,61 @@
+//! The libFuzzer modes that cargo-fuzz and fuzzing services use. `.ci/crash-states` adds ClusterFuzz's own parsers.
+
+use crate::runner::{CRASH, Directory, FAILING_SCHEDULE, SUCCESS, UNKNOWN, bytes};
+
+fn with_seed(name: &str, contents: impl AsRef<[u8]>) -> Directory {
+    let directory = Directory::new();
+    for name in ["corpus/mine", "pruned", "found"] {
+        std::fs::create_dir_all(directory.path().join(name)).unwrap();
+    }
+    directory.write(&format!("corpus/{name}"), contents);
+    directory
+}
+
+#[test]
+fn a_failing_seed_ends_a_forked_run() {
+    for contents in [FAILING_SCHEDULE.into(), bytes(FAILING_SCHEDULE)] {
+        let directory = with_seed("seed", contents);
+        let output = directory.canary("--inject=panic -fork=1 -runs=1 corpus", CRASH);
+        assert!(output.failure().starts_with("crash: panic"), "{output:#?}");
+    }
+}
+
+#[test]
+fn a_forked_run_starts_from_a_text_seed() {
+    let directory = with_seed("seed.txt", FAILING_SCHEDULE);
+    let output = directory.canary("-fork=1 -runs=1 corpus", SUCCESS);
+    output.reports("-fork=1: 1 seed inputs");
+}
+
+#[test]
+fn a_merge_runs_text_schedules_and_keeps_them_as_they_are() {
+    for mode in ["merge", "set_cover_merge"] {
+        let text = format!("# My notes.\n{FAILING_SCHEDULE}");
+        let directory = with_seed("mine/seed.txt", &text);
+        directory.write("corpus/typo.txt", "timeout nobody");
+
+        let command = format!("--inject=panic -{mode}=1 -artifact_prefix=found/ pruned corpus");
+        let output = directory.canary(&command, SUCCESS);
+        output.reports("ERROR: libFuzzer: failure of crash panic");
+
+        assert_eq!(directory.text("pruned/mine/seed.txt"), text);
+        assert_eq!(directory.text("pruned/typo.txt"), "timeout nobody");
+        assert_eq!(directory.files("found").len(), 1, "only inputs belong here");
+    }
+}
+
+#[test]
+fn a_failure_is_shown_although_libfuzzer_closes_the_output() {
+    let directory = with_seed("seed", bytes(FAILING_SCHEDULE));
+    let output = directory.canary("--inject=panic -close_fd_mask=3 corpus", CRASH);
+
+    for text in ["failure: crash: panic", "written to", "FuzzerHash="] {
+        output.reports(text);
+    }
+}
+
+#[test]
+fn an_unknown_verdict_has_a_crash_state() {
+    let output = Directory::new().canary("--inject=mute -seed=1 -runs=200", UNKNOWN);
+    output.reports("modelfuzz unknown the run checked too little");
+}
