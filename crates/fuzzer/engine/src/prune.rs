@@ -147,9 +147,10 @@ impl Pruner {
 
         let all = f64::from(sizes.iter().sum::<u32>());
         for feature in &mut self.features {
-            feature.weight *= match feature.is_rare() {
-                true => all / f64::from(sizes[feature.family as usize]),
-                false => COMMON_WEIGHT,
+            feature.weight *= if feature.is_rare() {
+                all / f64::from(sizes[feature.family as usize])
+            } else {
+                COMMON_WEIGHT
             };
         }
     }

@@ -86,9 +86,10 @@ impl Driver {
             session.run(pipeline::Input::Planned(plan), before_choice, job)?
         } else if let Some(schedule) = self.filter.load(input.bytes(), session, job) {
             let before_choice = &mut |index, _| count(index);
-            let stored = match job.seeds.needs_every_check(input.bytes()) {
-                true => pipeline::Input::Stored(&schedule),
-                false => pipeline::Input::Loaded(&schedule),
+            let stored = if job.seeds.needs_every_check(input.bytes()) {
+                pipeline::Input::Stored(&schedule)
+            } else {
+                pipeline::Input::Loaded(&schedule)
             };
             session.run(stored, before_choice, job)?
         } else {
@@ -108,9 +109,10 @@ impl Driver {
         self.leak_check.add(&mut session.runner, input.bytes())?;
 
         // libFuzzer keeps an input for its new features. Only the child of `-set_cover_merge` needs the others.
-        let features = match self.is_set_cover {
-            true => session.search.all_features(),
-            false => session.search.features(),
+        let features = if self.is_set_cover {
+            session.search.all_features()
+        } else {
+            session.search.features()
         };
 
         if !features.is_empty() {

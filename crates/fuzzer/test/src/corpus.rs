@@ -72,9 +72,10 @@ impl Corpus {
         for (index, path) in paths.iter().enumerate() {
             let rank = Rank::of(path);
             if rank != Rank::Own && (work >= budget || time.is_late()) {
-                left_out = match work >= budget {
-                    true => "; to select the best, prune it with `merge`".to_owned(),
-                    false => ", in half of the time limit".to_owned(),
+                left_out = if work >= budget {
+                    "; to select the best, prune it with `merge`".to_owned()
+                } else {
+                    ", in half of the time limit".to_owned()
                 };
                 break;
             }

@@ -244,7 +244,9 @@ fn the_arguments_of_an_event_are_compared_with_its_node_and_with_each_other() {
 fn an_action_has_the_context_of_its_node_even_if_it_changes_nothing() {
     let contexts = |events: &[Event]| {
         let mut all = features(CoverageSource::Events, &[], |extractor| {
-            events.iter().for_each(|event| extractor.event(event));
+            for event in events {
+                extractor.event(event);
+            }
         });
         all.retain(|feature| feature.family() == Family::Context);
         all

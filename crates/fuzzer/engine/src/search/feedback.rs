@@ -164,9 +164,10 @@ impl Feedback {
     fn run_stable_phase(&mut self, run: &mut Run<'_>) -> Result<(), Failure> {
         let count = run.choices.len();
         if self.needs_stable_phase || !run.execution.may_skip_stable_phase() {
-            let observer: &mut dyn Observer = match self.is_from_corpus {
-                true => &mut (&mut *run.totals, &mut *run.observer),
-                false => run.totals,
+            let observer: &mut dyn Observer = if self.is_from_corpus {
+                &mut (&mut *run.totals, &mut *run.observer)
+            } else {
+                run.totals
             };
             return run.execution.finish(count, observer).map(drop);
         }
