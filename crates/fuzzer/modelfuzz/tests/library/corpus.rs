@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use modelfuzz::{Context, Node, NodeId, Schedule, Simulation, Summary, TestError};
+use modelfuzz::{Context, Node, NodeId, Operation, Schedule, Simulation, Summary, TestError};
 use tempfile::tempdir;
 
 use crate::files;
@@ -108,11 +108,11 @@ fn the_best_failing_schedule_is_named_minimised_and_stored() {
 #[test]
 fn what_is_left_out_is_mentioned_and_an_invalid_schedule_is_an_error() {
     in_project(|| {
-        write("../corpus/patient/disk.txt", "slow-disk n1 1");
+        write("../corpus/patient/call.txt", "call n1 read");
         write("../corpus/patient/timeout.txt", "timeout n1");
         write(&format!("../fuzz/corpus/patient/{:040}", 0), binary("heal"));
 
-        let simulation = simulation();
+        let simulation = simulation().operation(Operation::read().with_weight(0));
         let test = modelfuzz::test(&simulation).time(Duration::from_nanos(1));
         let text = test
             .try_run()
