@@ -15,6 +15,7 @@ use toml_edit::{Array, DocumentMut, InlineTable, Item, TableLike, Value};
 use super::changes::{Changes, exists};
 use super::destination::{Destination, manifest_in};
 use super::paths::{real, relative};
+use super::source::Source;
 use super::template::fill;
 use super::{lock_file, package};
 
@@ -58,6 +59,50 @@ pub fn update(destination: &Destination, changes: &mut Changes) -> Result<(), Co
     let top = [("top", relative(&destination.fuzz(), destination.top()))];
     let script = fill(include_str!("templates/version_check.rs.txt"), &top);
     changes.create_if_missing(destination.fuzz().join("build.rs"), &script);
+    Ok(())
+}
+
+/// Replaces a path to the library that no longer exists, in the project's manifests.
+///
+/// # Errors
+///
+/// Returns an error if a manifest cannot be read or is invalid.
+pub fn move_library(
+    destination: &Destination,
+    old: &Path,
+    new: &Source,
+    changes: &mut Changes,
+) -> Result<(), CommandError> {
+    for directory in [&destination.root, &destination.fuzz(), destination.top()] {
+        let path = directory.join("Cargo.toml");
+        if !exists(&path) {
+            continue;
+        }
+
+        changes.edit_manifest(path, "", |manifest| {
+            for table in ["dependencies", "dev-dependencies", "workspace.dependencies"] {
+                let mut keys = table.split('.').chain(["modelfuzz"]);
+                let item = keys.try_fold(manifest.as_item_mut(), |item, key| {
+                    item.as_table_like_mut()?.get_mut(key)
+                });
+
+                if let Some(item) = item
+                    && matches!(Source::read(item, directory), Some(Source::Path(path)) if path == old)
+                    && let Some(entry) = item.as_table_like_mut()
+                {
+                    let source = new.entry(directory, None);
+                    if !source.contains_key("path") {
+                        entry.remove("path");
+                    }
+                    for (key, value) in source {
+                        entry.insert(&key, Item::Value(value));
+                    }
+                    entry.fmt();
+                }
+            }
+            Ok(())
+        })?;
+    }
     Ok(())
 }
 

@@ -282,6 +282,14 @@ pub fn provide_library(
     let text = |source: &Source| source.entry(&destination.root, None).to_string();
 
     let source = match (given, destination.known_source()) {
+        // The library has another place in this version of the sources.
+        (given, Some(Source::Path(old)))
+            if !exists(&old) && (given.is_some() || old.starts_with(&directory)) =>
+        {
+            let source = given.unwrap_or_else(|| archived.clone());
+            dependencies::move_library(destination, &old, &source, changes)?;
+            source
+        }
         (Some(given), Some(known)) if text(&given) != text(&known) => {
             return Err(CommandError::usage(format!(
                 "the project already depends on `modelfuzz = {}`\n\

@@ -13,6 +13,7 @@ mod false_blame;
 mod libraries;
 mod mistakes;
 mod obligations;
+mod promises;
 mod stored_failures;
 mod table;
 

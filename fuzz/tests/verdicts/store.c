@@ -151,6 +151,10 @@ int main(int argc, char **argv) {
     signal(SIGPIPE, SIG_IGN);
 
     has_restarted = !access("log", F_OK);
+    if (has("fragile") && has_restarted)
+        return 1; /* bug */
+    while (has("locked") && has_restarted)
+        sleep(1); /* bug */
     log_file = open("log", O_RDWR | O_CREAT | O_APPEND, 0600);
     fsync(log_file);
     for (struct entry old; read(log_file, &old, sizeof old) == sizeof old;) {

@@ -28,7 +28,7 @@ const TYPES: [(&str, &[&str]); 6] = [
 
 /// The values of the arguments whose types say too little. The most likely value of a range's end
 /// selects everything, so that comparisons read all of the data.
-const SPECIAL: [(&str, &[&str]); 14] = [
+const SPECIAL: [(&str, &[&str]); 15] = [
     ("start_integer", &["0", "0", "{integer}"]),
     ("stop_integer end_integer", &["-1", "-1", "{integer}"]),
     ("min_double", &["-inf", "-inf", "{double}"]),
@@ -45,6 +45,7 @@ const SPECIAL: [(&str, &[&str]); 14] = [
     ),
     ("group_string groupname_string", &["g"]),
     ("min_idle_time_string", &["0", "0", "1000"]),
+    ("operation_string", &["AND", "OR", "XOR", "NOT"]),
     ("encoding_string", &["u8", "i5", "i64"]),
 ];
 

@@ -132,6 +132,17 @@ fn a_deleted_archive_of_the_library_is_written_again() {
     fs::remove_dir_all(project.path("third_party")).unwrap();
     project.new_in("", "lock").unwrap();
     assert!(project.files() == before);
+
+    // Another version may have kept the library elsewhere.
+    fs::remove_dir_all(project.path("third_party")).unwrap();
+    for manifest in ["Cargo.toml", "fuzz/Cargo.toml"] {
+        project.write(
+            manifest,
+            &project.read(manifest).replace("crates/fuzzer/", "crates/"),
+        );
+    }
+    project.new_in("", "lock").unwrap();
+    assert!(project.files() == before);
 }
 
 #[test]

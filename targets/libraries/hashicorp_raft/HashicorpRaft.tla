@@ -436,10 +436,11 @@ CommittedIsStored ==
 \* A transfer succeeds or is aborted (Ongaro's thesis, 3.10).
 TransfersEnd == \A i \in Server : []<>(Transfer(i) \notin messages)
 
-\* The known bugs with snapshots can keep a server from catching up before the next term.
+\* The known bugs with snapshots can keep a server from catching up before the next term, or from voting.
 IsStuck(i) ==
-  /\ KnownBugs \cap {"SnapshotConflict", "OlderSnapshot", "SnapshotMembers"} # {}
-  /\ Refusal(i, currentTerm[i]) \in messages
+  \/ /\ KnownBugs \cap {"SnapshotConflict", "OlderSnapshot", "SnapshotMembers"} # {}
+     /\ Refusal(i, currentTerm[i]) \in messages
+  \/ "CandidateSnapshot" \in KnownBugs /\ state[i] = "Candidate" /\ leader[i] # Nil
 
 \* Replaces CanElect. A server refuses a candidate if it has missed the change that made this one a voter.
 HasElectableServer ==

@@ -5,6 +5,7 @@ use std::time::Duration;
 use std::mem::ManuallyDrop;
 
 use crate::node::NodeId;
+use crate::obligation::Obligation;
 use crate::schedule::{Choice, Configuration};
 use crate::search::SearchPolicy;
 use crate::system::{Applied, Movement, PendingLinks, Processes, Status, System};
@@ -124,6 +125,10 @@ impl System for ScopedSystem {
 
     fn setup_error(&self) -> Option<String> {
         self.owner.run(|| self.system.setup_error())
+    }
+
+    fn obligations(&self) -> Vec<(Obligation, bool)> {
+        self.owner.run(|| self.system.obligations())
     }
 
     fn digest(&mut self) -> Option<u64> {

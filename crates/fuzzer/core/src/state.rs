@@ -6,6 +6,12 @@ use std::sync::Arc;
 use crate::node::NodeId;
 use crate::trace::{Event, Text, Value};
 
+/// The longest `Debug` output of a message that the default `Node::describe` reads.
+pub const MAX_DEBUG_BYTES: usize = 64 << 10;
+
+/// The field that stands for the rest of a longer message.
+pub const OMITTED: &str = "...";
+
 /// The name of the events that carry a node's state. No action can have this name.
 pub const STATE_EVENT: &str = "observe State";
 

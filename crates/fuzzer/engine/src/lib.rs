@@ -17,6 +17,7 @@ pub mod edits;
 pub mod execution;
 pub mod failure;
 pub mod features;
+pub mod missing_faults;
 pub mod observer;
 pub mod oracle;
 mod own_thread;

@@ -87,6 +87,7 @@ impl GoNode {
     pub(crate) fn hooks() -> Hooks<Self> {
         Hooks {
             owner: Owner::Modelfuzz,
+            has_own_handlers: false,
             waits_for_disk: |node| node.blocked_writes > 0,
             state: |node| node.state.clone(),
             ..Hooks::default()

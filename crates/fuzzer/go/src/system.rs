@@ -3,6 +3,7 @@
 use std::rc::Rc;
 
 use modelfuzz_core::node::NodeId;
+use modelfuzz_core::obligation::Obligation;
 use modelfuzz_core::operation::Operations;
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::system::{Applied, Movement, PendingLinks, Status, System};
@@ -99,6 +100,10 @@ impl System for GoSystem {
         self.cluster.restore(&saved.cluster);
         self.machines.set_crashes(&saved.crashes);
         self.choices = saved.choices;
+    }
+
+    fn obligations(&self) -> Vec<(Obligation, bool)> {
+        self.cluster.obligations()
     }
 
     fn setup_error(&self) -> Option<String> {

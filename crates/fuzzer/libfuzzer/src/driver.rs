@@ -144,7 +144,7 @@ pub(crate) fn plan(input: &Schedule, limit: usize, seed: u64) -> Plan {
 
     // This work must not count towards libFuzzer's timeout.
     driver.check_batch_for_leaks(false);
-    driver.job.run_controls(&mut driver.session, false);
+    driver.job.gather_evidence(&mut driver.session, false);
 
     let input = Some(&input.0[..]).filter(|_| driver.has_feedback);
     let search = &mut driver.session.search;

@@ -4,9 +4,10 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use modelfuzz_core::Runtime;
+use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::search::{Search, Statistics};
-use modelfuzz_pipeline::{Found, Outcome, Reporter, Session};
+use modelfuzz_pipeline::{Found, Input, Outcome, Reporter, Session};
 use modelfuzz_runner::child::{self, Message, has_parent, send_error};
 use modelfuzz_runner::edges::Edges;
 use modelfuzz_runner::fuzz::flags::{CommandLine, timeout_seconds};
@@ -20,7 +21,7 @@ use modelfuzz_runner::log::{Log, Sample};
 use modelfuzz_runner::{CommandError, Exit, print_message, warn};
 
 use crate::panic_handlers::exit_without_failure;
-use crate::report;
+use crate::{input_recorder, report};
 
 /// The shortest times between two messages. They grow with the run, because all messages stay on disk.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(250);
@@ -109,7 +110,7 @@ impl Job {
         if self.limits.0.is_some_and(|it| inputs >= it)
             || self.limits.1.is_some_and(|it| time >= it)
         {
-            self.run_controls(session, true);
+            self.gather_evidence(session, true);
         }
 
         let work = session.runner.work();
@@ -131,8 +132,8 @@ impl Job {
         }
     }
 
-    /// Runs the negative controls if they are due. At the end, their time counts towards an input's timeout.
-    pub fn run_controls(&mut self, session: &mut Session<'_>, has_ended: bool) {
+    /// Runs the schedules that only the verdict needs, if they are due. At the end, their time counts towards an input's timeout.
+    pub fn gather_evidence(&mut self, session: &mut Session<'_>, has_ended: bool) {
         let (line, start, before) = (self.line, self.start, self.start.elapsed());
         let target = session.runner.target();
         let must_stop = || {
@@ -141,7 +142,24 @@ impl Job {
             shutdown::is_requested() || has_ended && start.elapsed() - before > limit
         };
 
-        let result = match session.run_controls(has_ended, &must_stop, self) {
+        while has_ended
+            && !must_stop()
+            && let Some(mut plan) = session.plan_missing_fault()
+        {
+            input_recorder::begin(&plan.schedule().to_bytes());
+            let count = &mut |index, _| input_recorder::CHOICE.store(index, Ordering::Relaxed);
+            let outcome = session.run(Input::Planned(&mut plan), count, self);
+            self.handle(session, outcome);
+            input_recorder::end();
+        }
+
+        let outcome = session.run_controls(has_ended, &must_stop, self);
+        self.handle(session, outcome);
+    }
+
+    /// Acts on the outcome of a schedule that libFuzzer knows nothing about.
+    fn handle(&mut self, session: &mut Session<'_>, outcome: Result<Outcome, SetUpError>) {
+        let result = match outcome {
             Ok(Outcome::Failed(found)) => {
                 self.fail(session, &found, &found.file.schedule.to_bytes())
             }

@@ -318,8 +318,14 @@ fn start(
     let _activity = (line.follows_up).then(|| Activity::start("starting the system"));
     let mut session = Session::new(target, line.settings.clone())?;
 
-    if matches!(line.scope, Some(Scope::Sample | Scope::Search)) {
+    let has_verdict = matches!(line.scope, Some(Scope::Sample | Scope::Search));
+    if has_verdict {
         session.require_controls();
+    }
+
+    // A campaign judges even the shortest job.
+    if has_verdict || line.keep_going && line.directories.is_some() {
+        session.require_faults();
     }
     Ok(session)
 }

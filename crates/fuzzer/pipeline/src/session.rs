@@ -7,6 +7,7 @@ use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::controls::Controls;
 use modelfuzz_engine::execution::{SetUpError, ShortPhase};
 use modelfuzz_engine::failure::{CRASH, Failure};
+use modelfuzz_engine::missing_faults::MissingFaults;
 use modelfuzz_engine::panics;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::search::{Plan, Recorder, Search};
@@ -33,6 +34,7 @@ pub struct Session<'t> {
     pub template: ReproFile,
     /// The negative controls, and the number of executions at which they are due.
     controls: Option<(Controls, u64)>,
+    missing_faults: Option<MissingFaults>,
 }
 
 /// What a session runs.
@@ -69,6 +71,7 @@ impl<'t> Session<'t> {
             search: runner.new_search(settings.coverage),
             template: settings.repro_file(&mut runner, &Schedule::default()),
             controls: None,
+            missing_faults: None,
             runner,
             settings,
         })
@@ -78,6 +81,11 @@ impl<'t> Session<'t> {
     pub fn require_controls(&mut self) {
         let controls = Controls::new(&mut self.runner, self.search.totals_mut());
         self.controls = (!controls.is_empty()).then_some((controls, FIRST_CONTROLS));
+    }
+
+    /// Lets [`Session::plan_missing_fault`] cause the enabled faults that the search has not come across.
+    pub fn require_faults(&mut self) {
+        self.missing_faults = Some(MissingFaults::new(self.runner.execution()));
     }
 
     /// Runs an input. `before_choice` sees each choice before the system does.
@@ -136,6 +144,9 @@ impl<'t> Session<'t> {
         if let Some((controls, _)) = &mut self.controls {
             controls.offer(&schedule, self.search.totals());
         }
+        if let Some(faults) = &mut self.missing_faults {
+            faults.offer(schedule);
+        }
         Ok(Outcome::Passed)
     }
 
@@ -186,6 +197,17 @@ impl<'t> Session<'t> {
                 file: self.template.clone().with_schedule(undecided.schedule),
             });
         }
+    }
+
+    /// Plans a schedule with an enabled fault that lacks evidence. A search that has reached its limit goes on until
+    /// there is none.
+    pub fn plan_missing_fault(&mut self) -> Option<Plan> {
+        let ledger = self.search.totals().ledger();
+        let schedule = self
+            .missing_faults
+            .as_mut()?
+            .next(self.runner.execution(), ledger)?;
+        Some(Plan::replay(schedule, true))
     }
 
     /// Runs the negative controls that lack evidence, if they are due or the search `has_ended`. They may

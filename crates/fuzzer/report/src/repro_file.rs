@@ -48,11 +48,12 @@ use modelfuzz_engine::regression::{
 use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
 
 use super::execution_log::{ExecutionLog, LoggedStep};
-use super::quote::{join_options, split_options};
+use super::quote::{join_options, printable, split_options};
+use super::schedule_text::is_setting;
 use super::{script_text, settings_text};
 
 /// The start of the first line, followed by the format version.
-const MAGIC: &str = "# modelfuzz schedule, format ";
+pub(crate) const MAGIC: &str = "# modelfuzz schedule, format ";
 
 /// The only format so far.
 const FORMAT: u32 = 1;
@@ -119,8 +120,14 @@ pub struct RecordedStep {
 pub enum ReproFileError {
     /// The first line names a format that this version cannot read.
     Format(String),
-    /// The file starts like a text schedule, but is not valid UTF-8.
+    /// The file is text, but not UTF-8.
     Encoding(Utf8Error),
+    /// This line belongs in a header, which the file lacks.
+    NoHeader(String),
+    /// This line is misspelt, or comes after the header.
+    IgnoredLine(String),
+    /// The file has neither a header nor a choice.
+    NoChoices,
     /// A quote in the `# options` line is not closed.
     OpenQuote,
     /// A line is not a choice.
@@ -137,7 +144,22 @@ impl fmt::Display for ReproFileError {
                 "unsupported format '{format}': this version reads format {FORMAT}; use the \
                  version of modelfuzz that wrote the file, or a newer one"
             ),
-            ReproFileError::Encoding(error) => error.fmt(f),
+            ReproFileError::Encoding(error) => write!(f, "{error}\nhelp: save the file as UTF-8"),
+            ReproFileError::NoHeader(line) => write!(
+                f,
+                "the line `{}` would be ignored, because the file does not start with a header\n\
+                 help: make this the first line of the file: {MAGIC}{FORMAT}",
+                printable(line)
+            ),
+            ReproFileError::IgnoredLine(line) => write!(
+                f,
+                "the line `{}` would be ignored\n\
+                 help: write `# nodes N` or `# options ...` directly below the file's first line",
+                printable(line)
+            ),
+            ReproFileError::NoChoices => {
+                f.write_str("the file contains no choices\nhelp: restore it, or delete it")
+            }
             ReproFileError::OpenQuote => f.write_str("unterminated quote in the '# options' line"),
             ReproFileError::Schedule(error) => error.fmt(f),
             ReproFileError::Setting(setting) => write!(
@@ -313,11 +335,6 @@ impl ReproFile {
             && self.failure.as_deref().map(str::trim) == other.failure.as_deref().map(str::trim)
     }
 
-    /// Returns whether the bytes of a file have this format.
-    pub fn is_text(bytes: &[u8]) -> bool {
-        bytes.starts_with(MAGIC.as_bytes())
-    }
-
     /// Returns the line that starts a file in this format.
     pub fn first_line() -> String {
         format!("{MAGIC}{FORMAT}")
@@ -341,31 +358,6 @@ impl ReproFile {
             file.configure(choice.map_err(ReproFileError::Setting)?);
         }
         Ok(file)
-    }
-
-    /// Parses a text schedule, which may be bare choices. Returns `None` for a binary one, in which no line starts with
-    /// the name of a choice.
-    ///
-    /// # Errors
-    ///
-    /// Fails like [`ReproFile::parse`].
-    pub fn from_bytes(
-        bytes: &[u8],
-        format: &TextFormat,
-    ) -> Result<Option<ReproFile>, ReproFileError> {
-        let text = str::from_utf8(bytes);
-        if ReproFile::is_text(bytes) {
-            return ReproFile::parse(text.map_err(ReproFileError::Encoding)?, format).map(Some);
-        }
-
-        let text = text.unwrap_or_default();
-        let mut first_words = text.lines().filter_map(|it| it.split_whitespace().next());
-        if !first_words.any(|word| format.faults.kind(word).is_some()) {
-            return Ok(None);
-        }
-
-        let schedule = format.parse(text).map_err(ReproFileError::Schedule)?;
-        Ok(Some(ReproFile::default().with_schedule(schedule)))
     }
 
     /// Starts the schedule with a `configure` choice, in place of any other.
@@ -418,15 +410,21 @@ impl ReproFile {
             } else if is_head
                 && let Some(comment) = line.strip_prefix("# ")
                 && let Some((key, value)) = comment.split_once(' ')
+                && file.set(key, value.trim())?
             {
-                file.set(key, value.trim())?;
+                continue;
+            }
+
+            if is_setting(line) {
+                return Err(ReproFileError::IgnoredLine(line.to_owned()));
             }
         }
 
         Ok(file)
     }
 
-    fn set(&mut self, key: &str, value: &str) -> Result<(), ReproFileError> {
+    /// Applies a header line, and returns whether its key is known.
+    fn set(&mut self, key: &str, value: &str) -> Result<bool, ReproFileError> {
         let text = Some(value.to_owned());
         let words = || split_options(value).ok_or(ReproFileError::OpenQuote);
         match key {
@@ -449,9 +447,22 @@ impl ReproFile {
                         .push((name.to_owned(), version.to_owned()));
                 }
             }
-            _ => {}
+            _ => return Ok(false),
         }
-        Ok(())
+        Ok(true)
+    }
+
+    /// Returns the number in the `# nodes` line.
+    ///
+    /// # Errors
+    ///
+    /// Fails if it is no cluster size.
+    pub fn node_count(&self) -> Result<Option<u8>, String> {
+        let parse = |text: &String| {
+            let count = text.parse().ok().filter(|count| *count > 0);
+            count.ok_or_else(|| format!("invalid value {text:?} for `# nodes`: expected a number"))
+        };
+        self.nodes.as_ref().map(parse).transpose()
     }
 
     /// Describes each recorded dependency whose version has changed or that is no longer used. The
@@ -784,7 +795,8 @@ mod tests {
         ));
         assert_eq!(parse(&text).unwrap(), file, "{text}");
         assert!(
-            ReproFile::is_text(text.as_bytes()) && !ReproFile::is_text(&file.schedule.to_bytes())
+            ReproFile::has_header(text.as_bytes())
+                && !ReproFile::has_header(&file.schedule.to_bytes())
         );
     }
 

@@ -13,7 +13,7 @@ use modelfuzz_tla::shorten;
 
 use crate::options::add_recorded_options;
 use crate::schedule_files::{
-    head_beside, not_a_schedule, parse_text, read_bytes, read_repro_file, text_path,
+    head_beside, is_named_text, not_a_schedule, parse_text, read_bytes, read_repro_file, text_path,
 };
 use crate::{CommandError, Console, ExecutionArgs, KnownBugs, Needs, ReproFile, Runner, Settings};
 
@@ -52,7 +52,8 @@ impl Input {
         let mut settings = args.to_search_args().settings(target)?;
 
         let bytes = read_bytes(path)?;
-        if let Some(head) = parse_head(target, path, &bytes)?.or_else(|| view_beside(path)) {
+        let own_head = parse_head(target, path, &bytes)?;
+        if let Some(head) = own_head.clone().or_else(|| view_beside(path)) {
             let merged = add_recorded_options(target, args, &head.options)
                 .and_then(|args| args.settings(target));
             settings = merged.map_err(|error| {
@@ -60,9 +61,16 @@ impl Input {
             })?;
         }
 
+        if let Some(head) = own_head.filter(|_| args.nodes.is_none()) {
+            apply_nodes_line(target, path, &head, &mut settings.options)?;
+        }
+
         let profile = target.profile(&settings.options)?;
         let text_format = TextFormat::new(target, &profile);
-        let recorded = parse_text(path, &bytes, &text_format)?;
+        let recorded = is_named_text(path.as_ref(), &bytes, text_format.faults)
+            .then(|| ReproFile::from_text(&bytes, &text_format))
+            .transpose()
+            .map_err(|error| not_a_schedule(path, error))?;
         let schedule = to_schedule(
             path,
             &bytes,
@@ -201,9 +209,9 @@ fn parse_head(
     bytes: &[u8],
 ) -> Result<Option<ReproFile>, CommandError> {
     let mut head = None;
-    if ReproFile::is_text(bytes) {
-        let text = std::str::from_utf8(bytes).map_err(|error| not_a_schedule(path, error))?;
-        head = Some(ReproFile::parse_comments(text).map_err(|error| not_a_schedule(path, error))?);
+    if ReproFile::has_header(bytes) {
+        let parsed = ReproFile::decode(bytes).and_then(|text| ReproFile::parse_comments(&text));
+        head = Some(parsed.map_err(|error| not_a_schedule(path, error))?);
     }
 
     let recorded_target = match &head {
@@ -224,6 +232,35 @@ fn parse_head(
     }
 
     Ok(head)
+}
+
+/// Gives the cluster the size in a file's `# nodes` line, unless a cluster file fixes it.
+fn apply_nodes_line(
+    target: &dyn Target,
+    path: &str,
+    head: &ReproFile,
+    options: &mut Options,
+) -> Result<(), CommandError> {
+    let nodes = head
+        .node_count()
+        .map_err(|error| not_a_schedule(path, error))?;
+    let has_option = head.options.iter().any(|it| it.starts_with("--nodes"));
+    let Some(nodes) = nodes.filter(|_| !has_option) else {
+        return Ok(());
+    };
+
+    match target.profile(options)?.fixed_nodes {
+        None => options.nodes = nodes,
+        // A recorded failure gets a verdict of its own.
+        Some(fixed) if fixed != nodes && head.is_hand_written() => {
+            return Err(CommandError::usage(format!(
+                "{path} asks for {nodes} nodes, but the cluster file sets `nodes = {fixed}`; change or \
+                 remove one of them"
+            )));
+        }
+        Some(_) => {}
+    }
+    Ok(())
 }
 
 /// Returns the text file beside a libFuzzer input, if both have the same schedule.

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_report::file_name;
 
@@ -17,19 +18,25 @@ use crate::{CommandError, ReproFile, cargo_fuzz, files, warn};
 const MAX_BYTES: u64 = 16 << 20;
 
 /// The length of the hash in an artifact's name.
-const SHA1_DIGITS: usize = 40;
+pub(crate) const SHA1_DIGITS: usize = 40;
 
 pub(crate) fn not_a_schedule(path: &str, error: impl Display) -> CommandError {
     CommandError::usage(format!("{path} is not a schedule: {error}"))
 }
 
-/// Parses a text schedule. Returns `None` for a binary one.
+/// Parses a text schedule in a corpus. Returns `None` for a binary one.
 pub(crate) fn parse_text(
     path: &str,
     bytes: &[u8],
     format: &TextFormat,
 ) -> Result<Option<ReproFile>, CommandError> {
-    ReproFile::from_bytes(bytes, format).map_err(|error| not_a_schedule(path, error))
+    ReproFile::from_bytes(path.as_ref(), bytes, format).map_err(|error| not_a_schedule(path, error))
+}
+
+/// Returns whether a file that the user has named must be a text schedule. Unlike a corpus, it holds no other text.
+pub(crate) fn is_named_text(path: &Path, bytes: &[u8], faults: FaultTable) -> bool {
+    ReproFile::is_any_text(path, bytes)
+        || !bytes.is_empty() && ReproFile::is_text(path, bytes, faults)
 }
 
 pub(crate) fn head_beside(path: &str) -> Option<ReproFile> {
@@ -39,7 +46,7 @@ pub(crate) fn head_beside(path: &str) -> Option<ReproFile> {
 /// Like [`read_repro_file`], but reads only the header.
 fn read_head(path: &Path) -> Option<ReproFile> {
     let bytes = read_bytes(path.to_str()?).ok()?;
-    ReproFile::parse_comments(&String::from_utf8_lossy(&bytes)).ok()
+    ReproFile::parse_comments(&ReproFile::decode(&bytes).ok()?).ok()
 }
 
 /// Returns whether a file is named like those in which libFuzzer saves failing inputs.
@@ -80,7 +87,7 @@ pub(crate) fn has_failed_before(path: &Path) -> bool {
 /// Reads a file that was found implicitly. Returns `None` if it is missing or in another format.
 pub(crate) fn read_repro_file(path: &Path, format: &TextFormat) -> Option<ReproFile> {
     let bytes = read_bytes(path.to_str()?).ok()?;
-    ReproFile::parse(std::str::from_utf8(&bytes).ok()?, format).ok()
+    ReproFile::parse(&ReproFile::decode(&bytes).ok()?, format).ok()
 }
 
 pub(crate) fn read_bytes(path: &str) -> Result<Vec<u8>, CommandError> {

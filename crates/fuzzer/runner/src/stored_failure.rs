@@ -115,6 +115,18 @@ pub(crate) fn conclude(
             write!(console.err, "{text}")?;
             return Ok(Exit::Unknown);
         }
+        if exit == Exit::Success
+            && input
+                .recorded
+                .as_ref()
+                .is_some_and(ReproFile::is_hand_written)
+            && let Some(problem) = runner.impossible_choice(&input.schedule)?
+        {
+            let path = &input.path;
+            return Err(CommandError::usage(format!(
+                "there is no verdict for {path}: {problem}"
+            )));
+        }
         return Ok(exit);
     };
 

@@ -10,12 +10,14 @@ use super::checks::Checks;
 use super::clock::Clock;
 use super::disk::{DiskSlot, Persistent};
 use super::faults::{Faults, LastingFaults};
+use super::gaps::Gaps;
 use super::hooks::Hooks;
 use super::network::{Network, Route};
 use super::node::{Context, Links, Node, SendWhen};
 use super::state::{Reported, has_hints};
 use modelfuzz_core::environment;
 use modelfuzz_core::node::{NodeId, NodeSet};
+use modelfuzz_core::obligation::Obligation;
 use modelfuzz_core::operation::Workload;
 use modelfuzz_core::schedule::{Choice, NodeRef, Unsynced};
 use modelfuzz_core::state::Trigger;
@@ -93,6 +95,7 @@ pub struct Cluster<N: Node> {
     pub(crate) workload: Workload,
     /// The first adapter error in this execution.
     pub(crate) mistake: Option<String>,
+    pub(crate) gaps: Gaps,
     /// The message movements, if recording is enabled.
     pub(crate) movements: Option<Vec<Movement>>,
 }
@@ -119,6 +122,7 @@ impl<N: Node> Cluster<N> {
             sent: Vec::new(),
             workload: Workload::default(),
             mistake: None,
+            gaps: Gaps::default(),
             movements: None,
         })
     }
@@ -174,6 +178,7 @@ impl<N: Node> Cluster<N> {
         self.stop();
         self.workload.reset();
         self.mistake = None;
+        self.gaps.begin_execution();
         if let Some(movements) = &mut self.movements {
             movements.clear();
         }
@@ -192,7 +197,7 @@ impl<N: Node> Cluster<N> {
     }
 
     /// Runs a machine's code with its context.
-    fn with_context(
+    pub(crate) fn with_context(
         &mut self,
         id: NodeId,
         trace: &mut Trace,
@@ -370,10 +375,15 @@ impl<N: Node> Cluster<N> {
 
     /// Puts the messages that a node sent into the network.
     fn send_messages(&mut self, from: NodeId) {
+        let nodes = self.size();
         for (to, message, when) in self.sent.drain(..) {
+            let route = Route { from, to };
+            if to == from || to.0 >= nodes {
+                self.gaps.add_dead_end(route);
+            }
+
             // On a connection, nothing may overtake a message that is waiting for the disk, or a
             // crash would leave a gap.
-            let route = Route { from, to };
             let waits = when == SendWhen::AfterSync
                 || N::LINKS == Links::Connections && self.network.has_waiting(route);
             let awaited_writes = waits.then(|| self.hosts[from.index()].disk.writes());
@@ -425,6 +435,9 @@ impl<N: Node> System for Cluster<N> {
 
     fn stop(&mut self) {
         let _environment = self.enter_environment();
+        if self.hooks.has_own_handlers {
+            self.probe_handlers();
+        }
 
         // Dropping a message or timer can also run the system's code.
         self.hooks.owner.run(|| {
@@ -454,6 +467,10 @@ impl<N: Node> System for Cluster<N> {
             record_outcomes(&mut self.workload, &trace[first_event..], &mut self.mistake);
         }
         Applied::Done(resolved)
+    }
+
+    fn obligations(&self) -> Vec<(Obligation, bool)> {
+        self.gaps.obligations()
     }
 
     fn setup_error(&self) -> Option<String> {
@@ -493,8 +510,18 @@ impl<N: Node> System for Cluster<N> {
         let time = if N::TICKS_FIRE_TIMERS && accepts_ticks {
             Time::Ticks
         } else {
-            // A sync is due at once, so nodes with unsynced writes come first.
             let mut waiting = self.clock.waiting_nodes();
+
+            // Only a user's handler can make a `timeout` do more than sync.
+            if self.hooks.skips_silent_timers {
+                let syncing = ids
+                    .clone()
+                    .filter(|id| self.is_up(*id) && !waiting.contains(id));
+                let syncing = syncing.filter(|id| self.hosts[id.index()].disk.is_dirty());
+                waiting.extend(Vec::from_iter(syncing));
+            }
+
+            // A sync is due at once, so nodes with unsynced writes come first.
             waiting.sort_by_key(|id| !self.hosts[id.index()].disk.is_dirty());
             let now = self.clock.elapsed();
             Time::Timers { now, waiting }

@@ -1,23 +1,45 @@
 //! Converts a message's `Debug` output to a value, so that messages need no other trait.
 
-use std::fmt::Debug;
+use std::fmt::{self, Debug, Write};
 use std::str::Chars;
 
 use modelfuzz_core::node::NodeId;
+use modelfuzz_core::state::{MAX_DEBUG_BYTES, OMITTED};
 use modelfuzz_core::trace::Value;
 
 /// The maximum nesting depth.
 const MAX_DEPTH: usize = 32;
 
-/// Parses the output of `#[derive(Debug)]`. Any other output becomes a string. Nothing is shortened,
-/// because the value may be compared with a spec.
+/// Parses the output of `#[derive(Debug)]`. Any other output becomes a string.
+///
+/// A payload would take a hundred times its size as a value. If the output is too long, the result is therefore a record
+/// of the fields that fit, with an [`OMITTED`] field for the rest.
 pub fn from_debug(message: &dyn Debug) -> Value {
-    let text = format!("{message:?}");
+    let mut output = Limited(String::new());
+    let is_complete = write!(output, "{message:?}").is_ok();
+
+    let text = output.0;
     let mut parser = Parser { rest: &text };
+    if !is_complete {
+        return parser.first_fields();
+    }
 
     match parser.value(MAX_DEPTH) {
         Some(value) if parser.rest.is_empty() => value,
         _ => text.into(),
+    }
+}
+
+/// A string that refuses to grow beyond [`MAX_DEBUG_BYTES`].
+struct Limited(String);
+
+impl Write for Limited {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        if self.0.len() + text.len() > MAX_DEBUG_BYTES {
+            return Err(fmt::Error);
+        }
+        self.0.push_str(text);
+        Ok(())
     }
 }
 
@@ -86,6 +108,29 @@ impl<'a> Parser<'a> {
             self.skip(",");
         }
         Some(Value::Record(fields))
+    }
+
+    /// Parses the name and the complete fields at the start of a struct whose end is missing.
+    fn first_fields(&mut self) -> Value {
+        let mut fields = Vec::from_iter(self.word().map(|name| ("type".into(), Value::str(name))));
+
+        let mut has_field = self.skip("{");
+        while has_field
+            && !self.skip("}")
+            && let Some(name) = self.word()
+        {
+            self.skip(":");
+            let value = self.value(MAX_DEPTH);
+            has_field = value.is_some() && self.skip(",");
+            fields.extend(
+                value
+                    .filter(|_| has_field)
+                    .map(|it| (name.to_owned().into(), it)),
+            );
+        }
+
+        fields.push((OMITTED.into(), Value::str("too long to show")));
+        Value::Record(fields)
     }
 
     /// Parses the rest of a string.
@@ -176,6 +221,15 @@ mod tests {
         fn strings_are_unchanged(text in "(?s).{0,300}") {
             assert_eq!(from_debug(&text), Value::from(text));
         }
+    }
+
+    #[test]
+    fn a_large_payload_is_left_out() {
+        let message = format_args!("Store {{ version: 2, bytes: {:?}, last: 1 }}", [7; 100_000]);
+        assert_eq!(
+            from_debug(&message).to_string(),
+            r#"[type |-> "Store", version |-> 2, ... |-> "too long to show"]"#
+        );
     }
 
     #[test]

@@ -10,6 +10,8 @@ use super::{Context, Node};
 pub struct Hooks<N: Node> {
     /// Who is blamed for a panic in the node.
     pub owner: Owner,
+    /// Whether the user has implemented [`Node`], so that each of its handlers must run.
+    pub has_own_handlers: bool,
     /// Whether a `timeout` choice keeps firing timers until one has a visible effect.
     pub skips_silent_timers: bool,
     /// Whether the node simulates TCP. If so, it is told about network changes, and can close its
@@ -34,6 +36,7 @@ impl<N: Node> Default for Hooks<N> {
     fn default() -> Hooks<N> {
         Hooks {
             owner: Owner::System,
+            has_own_handlers: true,
             skips_silent_timers: false,
             has_kernel: false,
             waits_for_disk: |_| false,

@@ -34,6 +34,7 @@ mod delivery;
 mod disk;
 mod faults;
 pub mod foreign;
+mod gaps;
 mod hooks;
 mod network;
 mod node;

@@ -26,7 +26,7 @@ pub struct Context<'a, N: Node> {
     pub(crate) id: NodeId,
     pub(crate) nodes: u8,
     pub(crate) clock: &'a mut Clock<N>,
-    /// Whether the default implementation of [`Node::timeout`] ran.
+    /// Whether the default implementation of a handler ran.
     pub(crate) lacks_method: bool,
     pub(crate) sent: &'a mut Vec<(NodeId, N::Message, SendWhen)>,
     pub(crate) trace: &'a mut Vec<Event>,
@@ -120,8 +120,8 @@ impl<N: Node> Context<'_, N> {
         self.clock.cancel(timer);
     }
 
-    /// Sends a message without waiting for the disk. Messages to the sender itself or to a
-    /// nonexistent node are dropped.
+    /// Sends a message without waiting for the disk. A message to the sender itself or to a
+    /// nonexistent node is dropped, and makes the verdict "unknown".
     pub fn send(&mut self, to: NodeId, message: N::Message) {
         self.sent.push((to, message, SendWhen::Now));
     }
@@ -185,6 +185,9 @@ pub enum Links {
 /// with a synced disk, unless you enable `Simulation::slow_disks`. If [`Node::synced`] writes
 /// again, the cluster syncs again, up to 16 times in a row.
 ///
+/// A handler that you implement must be able to run, or the verdict is "unknown". To find out whether you have
+/// implemented one that the setup rules out, the cluster calls it once after an execution, and ignores its effects.
+///
 /// A node that stores anything on disk also implements [`Persistent`].
 ///
 /// See the `modelfuzz` crate documentation for a complete example.
@@ -209,7 +212,8 @@ pub trait Node: Sized {
     /// after a `drop` choice breaks their connection. No message from an earlier connection arrives
     /// afterwards.
     fn connected(&mut self, peer: NodeId, cx: &mut Context<'_, Self>) {
-        let _ = (peer, cx);
+        let _ = peer;
+        cx.lacks_method = true;
     }
 
     /// Handles a message from another node.
@@ -229,7 +233,7 @@ pub trait Node: Sized {
 
     /// Advances the node's clock by one tick.
     fn tick(&mut self, cx: &mut Context<'_, Self>) {
-        let _ = cx;
+        cx.lacks_method = true;
     }
 
     /// Returns whether the node currently accepts calls to this operation. If not, the client tries
@@ -251,7 +255,7 @@ pub trait Node: Sized {
     /// Return an error only for a bug in the adapter, such as a failed [`Request::argument`]
     /// lookup. It stops the run without a verdict.
     fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
-        let _ = cx;
+        cx.lacks_method = true;
         Err(AdapterError(format!(
             "{}\nhelp: implement `Node::call`",
             request.unhandled()
@@ -316,10 +320,12 @@ pub trait Node: Sized {
     /// execution if there are none. On node `n2`, `log` is compared with `log[n2]` if the variable is
     /// indexed by node. Variables and record fields that you omit may have any value.
     ///
-    /// The default, `()`, reports no state, and so does `None`. If some nodes report their state, all
+    /// The default, `None`, reports no state. If some nodes report their state, all
     /// must, and none may stop. A node that owns no variables returns a struct without fields, such as
     /// `struct Client {}`.
-    fn state(&self) -> impl Serialize {}
+    fn state(&self) -> impl Serialize {
+        None::<()>
+    }
 
     /// Translates a message to the spec's messages, for `Simulation::message_variable`. The default
     /// is the single value from [`Node::describe`].

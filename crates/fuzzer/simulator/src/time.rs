@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::cluster::Cluster;
 use super::faults::LastingFaults;
+use super::gaps::Handler;
 use super::node::Node;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, NodeRef};
@@ -31,13 +32,24 @@ impl<N: Node> Cluster<N> {
         } else {
             // A timeout without any other effect still counts as an input for a slow disk.
             has_effect |= self.hosts[id.index()].faults != LastingFaults::default();
+
+            let (mut has_timer, mut has_handler) = (false, false);
             self.handle(id, trace, |node, cx| {
-                match cx.clock.take_next(id) {
+                let timer = cx.clock.take_next(id);
+                has_timer = timer.is_some();
+                match timer {
                     Some(handler) => handler(node, cx),
                     None => node.timeout(cx),
                 }
-                has_effect |= !cx.lacks_method;
+                has_handler = !cx.lacks_method;
             });
+
+            has_effect |= has_handler;
+            if has_timer {
+                self.gaps.add_displaced_timeout();
+            } else if has_handler && self.hooks.has_own_handlers {
+                self.gaps.add_call(Handler::Timeout);
+            }
         }
 
         has_effect.then_some(Choice::Timeout {
@@ -78,6 +90,9 @@ impl<N: Node> Cluster<N> {
         }
 
         if self.fulfils(id, N::accepts_tick) {
+            if self.hooks.has_own_handlers {
+                self.gaps.add_call(Handler::Tick);
+            }
             for _ in 0..count {
                 self.handle(id, trace, N::tick);
             }

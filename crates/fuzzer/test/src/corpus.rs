@@ -112,7 +112,7 @@ impl Corpus {
         let bytes = fs::read(path).map_err(|error| unusable(error.to_string()))?;
 
         let limit = session.settings.options.max_choices;
-        let text = ReproFile::from_bytes(&bytes, &session.template.text_format);
+        let text = ReproFile::from_bytes(path, &bytes, &session.template.text_format);
         let Some(file) = text.map_err(|error| unusable(error.to_string()))? else {
             return Ok(Schedule::from_bytes(&bytes, limit));
         };
@@ -120,6 +120,12 @@ impl Corpus {
         if !file.options.is_empty() {
             let options = printable(&join_options(&file.options));
             (self.warnings).push(format!("{name} ran without its options: {options}"));
+        }
+        if file
+            .node_count()
+            .is_ok_and(|it| it.is_some_and(|it| it != session.settings.options.nodes))
+        {
+            (self.warnings).push(format!("{name} ran without its `# nodes` line"));
         }
         if file.schedule.0.len() > limit {
             (self.warnings).push(format!("only the first {limit} choices of {name} ran"));

@@ -254,6 +254,7 @@ impl<'a> Test<'a> {
         session: &mut Session<'_>,
     ) -> Result<Option<Box<Found>>, TestError> {
         let budget = self.limit.for_search(test.start);
+        session.require_faults();
 
         // Without this factor, seed 1 would repeat most schedules of seed 0.
         let first_seed = self.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
@@ -287,6 +288,13 @@ impl<'a> Test<'a> {
                 outcome = session.classify(failure, plan.schedule().clone(), test);
             }
 
+            if let Outcome::Failed(found) = outcome {
+                return Ok(Some(found));
+            }
+        }
+
+        while let Some(mut plan) = session.plan_missing_fault() {
+            let outcome = session.run(Input::Planned(&mut plan), &mut |_, _| {}, test)?;
             if let Outcome::Failed(found) = outcome {
                 return Ok(Some(found));
             }

@@ -16,15 +16,6 @@ use modelfuzz_report::{ReproFile, file_name, printable};
 use super::determinism::DETERMINISM_HELP;
 use super::{RunningTest, TestError, failure, reports};
 
-/// The starts of header lines that change what a schedule tests, or what it takes to pass.
-const HEADER_LINES: [&str; 5] = [
-    "# modelfuzz schedule",
-    "# nodes ",
-    "# options ",
-    "# defaults ",
-    "# finding ",
-];
-
 /// Writes a schedule to a new file in a directory, and returns its path.
 pub fn store(directory: &Path, file: &ReproFile) -> io::Result<PathBuf> {
     let text = file.text();
@@ -142,6 +133,13 @@ fn replay(test: &RunningTest, target: &dyn Target, path: &Path) -> Result<Status
     }
 
     let passes = explanation.failure.is_none();
+    if passes
+        && file.is_hand_written()
+        && let Some(problem) = runner.impossible_choice(&schedule)?
+    {
+        return Err(unusable(problem));
+    }
+
     Ok(match verdict {
         Some(Verdict::StillFails | Verdict::FailsDifferently) if passes => {
             return Err(unusable(format!(
@@ -194,69 +192,49 @@ fn read(target: &dyn Target, path: &Path) -> Result<(ReproFile, Options), String
     }
     let bytes = fs::read(path).map_err(|error| error.to_string())?;
 
-    if !ReproFile::is_text(&bytes) {
-        return read_choices(target, &bytes);
-    }
-    let text = String::from_utf8_lossy(&bytes);
-    let file = ReproFile::parse_comments(&text).map_err(|error| error.to_string())?;
-
-    // Files from fuzz runs record their options. These three do not affect the system.
-    for option in &file.options {
-        let name = option.split('=').next().expect("`split` is never empty");
-        if !["--nodes", "--max-choices", "--coverage"].contains(&name) {
-            return Err(format!(
-                "a test cannot apply the `{}` option\n\
-                 help: make this value the target's default, and remove the option from the file",
-                printable(option)
-            ));
-        }
+    // Any byte string is a valid libFuzzer input, so a corrupt file would silently decode as a
+    // different schedule.
+    let is_binary = !bytes.trim_ascii().is_empty() && !ReproFile::is_any_text("".as_ref(), &bytes);
+    if is_binary && !ReproFile::has_header(&bytes) {
+        return Err("expected a text schedule, found a binary file\n\
+                    help: if the failure came from a fuzz run, use its `.txt` file"
+            .to_owned());
     }
 
     let mut options = target.defaults();
-    if let Some(nodes) = &file.nodes {
-        let invalid = |_| format!("invalid value {nodes:?} for `# nodes`: expected a number");
-        options.nodes = nodes.parse().map_err(invalid)?;
+    if ReproFile::has_header(&bytes) {
+        let head = ReproFile::decode(&bytes).and_then(|text| ReproFile::parse_comments(&text));
+        apply_header(&head.map_err(|error| error.to_string())?, &mut options)?;
     }
 
     let format = TextFormat::of(target, &options).map_err(|error| error.to_string())?;
-    let file = ReproFile::parse(&text, &format).map_err(|error| error.to_string())?;
+    let file = ReproFile::from_text(&bytes, &format).map_err(|error| error.to_string())?;
     options.max_choices = options.max_choices.max(file.schedule.0.len());
     Ok((file, options))
 }
 
-/// Reads a hand-written schedule that has no header.
-fn read_choices(target: &dyn Target, bytes: &[u8]) -> Result<(ReproFile, Options), String> {
-    // Any byte string is a valid libFuzzer input, so a corrupt file would silently decode as a
-    // different schedule.
-    let is_binary = |text: &str| text.contains(|c: char| c.is_control() && !c.is_whitespace());
-    let Some(text) = str::from_utf8(bytes).ok().filter(|text| !is_binary(text)) else {
-        return Err("expected a text schedule, found a binary file\n\
-                    help: if the failure came from a fuzz run, use its `.txt` file"
-            .to_owned());
-    };
+fn apply_header(head: &ReproFile, options: &mut Options) -> Result<(), String> {
+    options.nodes = head.node_count()?.unwrap_or(options.nodes);
 
-    // As a mere comment, `# nodes 5` would let the schedule pass on a smaller cluster.
-    let lines = text.lines().map(str::trim);
-    let mut head = lines.take_while(|line| line.is_empty() || line.starts_with('#'));
-    let is_header = |line: &&str| HEADER_LINES.iter().any(|start| line.starts_with(start));
-    if let Some(line) = head.find(is_header) {
-        return Err(format!(
-            "the line `{}` would be ignored, because the file does not start with a header\n\
-             help: make this the first line of the file: {}",
-            printable(line),
-            ReproFile::first_line()
-        ));
+    // Files from fuzz runs record their options.
+    for option in &head.options {
+        match option.split_once('=') {
+            Some(("--max-choices" | "--coverage", _)) => {}
+            Some(("--nodes", count)) => {
+                let invalid =
+                    |_| format!("invalid value {count:?} for `--nodes`: expected a number");
+                options.nodes = head
+                    .node_count()?
+                    .map_or_else(|| count.parse().map_err(invalid), Ok)?;
+            }
+            _ => {
+                return Err(format!(
+                    "a test cannot apply the `{}` option\n\
+                     help: make this value the target's default, and remove the option from the file",
+                    printable(option)
+                ));
+            }
+        }
     }
-
-    let mut options = target.defaults();
-    let format = TextFormat::of(target, &options).map_err(|error| error.to_string())?;
-    let schedule = format.parse(text).map_err(|error| error.to_string())?;
-
-    // This may be all that is left of a stored failure.
-    if schedule.0.is_empty() {
-        return Err("the file contains no choices\nhelp: restore it, or delete it".to_owned());
-    }
-
-    options.max_choices = options.max_choices.max(schedule.0.len());
-    Ok((ReproFile::default().with_schedule(schedule), options))
+    Ok(())
 }

@@ -18,6 +18,7 @@ use super::invariants::InvariantChecker;
 use super::search::StoredRegisters;
 use super::successors::{Generator, Successor};
 use super::sync::OnPanic;
+use super::workers::STACK_SIZE;
 use super::{
     CheckLimits, CheckResult, Limit, Progress, Stage, Verdict, Watch, Workers, check_assumptions,
 };
@@ -119,9 +120,11 @@ pub fn simulate(
     thread::scope(|scope| {
         let _guard = OnPanic(|| shared.halt(Limit::InternalError));
         for _ in 1..workers.count {
-            scope.spawn(|| {
+            // If a thread cannot start, the other workers create all behaviours.
+            let builder = thread::Builder::new().stack_size(STACK_SIZE);
+            let _ = builder.spawn_scoped(scope, || {
                 let _guard = OnPanic(|| shared.halt(Limit::InternalError));
-                // If the spec cannot be loaded again, the other workers create all behaviours.
+                // They do so too if the spec cannot be loaded again.
                 if let Some(spec) = (workers.load)() {
                     Walker::new(&spec, limits, workers, stats).run(&shared);
                 }

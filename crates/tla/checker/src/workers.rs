@@ -18,7 +18,7 @@ use super::sync::{Batch, OnPanic, Work};
 use super::{Limit, Workers};
 
 /// A worker's stack size in bytes. The evaluation limits keep usage within half of this.
-const STACK_SIZE: usize = 4 << 20;
+pub(super) const STACK_SIZE: usize = 12 << 20;
 
 /// The maximum number of states in one batch for another worker.
 const MAX_BATCH: usize = 256;

@@ -14,9 +14,6 @@ const MAX_DEPTH: u32 = 60;
 /// omitted.
 const MAX_VALUES: usize = 2_000_000;
 
-/// The largest integer that every JSON parser reads exactly.
-const MAX_EXACT: i64 = (1 << 53) - 1;
-
 /// Returns a trace of states. `variables` names the variables in the same order as their values.
 /// `actions` holds the action that led to each state, and may be empty. If the trace is too large,
 /// [`cut`] returns a message.
@@ -97,7 +94,6 @@ impl Writer {
 
         match value {
             Value::Bool(value) => json!(value),
-            Value::Int(value) if (-MAX_EXACT..=MAX_EXACT).contains(value) => json!(value),
             Value::Int(value) => json!({"#bigint": value.to_string()}),
             Value::Str(symbol) | Value::Model(symbol) => json!(symbol.as_str()),
             Value::Seq(seq) => Json::Array(self.all(seq.as_slice())),
@@ -136,6 +132,10 @@ mod tests {
     use super::*;
     use crate::value::Set;
 
+    fn int(number: i64) -> Json {
+        json!({"#bigint": number.to_string()})
+    }
+
     #[test]
     fn values_are_converted_to_json() {
         let json = |value: &Value| {
@@ -150,7 +150,7 @@ mod tests {
 
         for (value, expected) in [
             (Value::Bool(true), json!(true)),
-            (Value::Int(-5), json!(-5)),
+            (Value::Int(-5), int(-5)),
             (
                 Value::Int(i64::MAX),
                 json!({"#bigint": "9223372036854775807"}),
@@ -159,18 +159,18 @@ mod tests {
             (Value::model("n1"), json!("n1")),
             (
                 Value::seq(vec![Value::Int(1), Value::string("b")]),
-                json!([1, "b"]),
+                json!([int(1), "b"]),
             ),
             (
                 Value::set(vec![Value::Int(2), Value::Int(1)]),
-                json!({"#set": [1, 2]}),
+                json!({"#set": [int(1), int(2)]}),
             ),
             (
                 Value::record(vec![("f".into(), Value::Int(1))]),
-                json!({"f": 1}),
+                json!({"f": int(1)}),
             ),
-            (function, json!({"#map": [["a", 1]]})),
-            (Value::interval(1, 2), json!({"#set": [1, 2]})),
+            (function, json!({"#map": [["a", int(1)]]})),
+            (Value::interval(1, 2), json!({"#set": [int(1), int(2)]})),
             (Value::naturals(), json!({"#unserializable": "Nat"})),
         ] {
             assert_eq!(json(&value), expected);
@@ -205,7 +205,7 @@ mod tests {
         assert_eq!((&trace["vars"], cut(&trace)), (&json!(["n"]), None));
         assert_eq!(
             trace["states"][1],
-            json!({"#meta": {"index": 1, "action": "Next"}, "n": 1})
+            json!({"#meta": {"index": 1, "action": "Next"}, "n": int(1)})
         );
         assert_eq!(trace["#meta"]["format"], json!("ITF"));
     }

@@ -14,6 +14,7 @@ use crate::fields::Fields;
 use crate::format::LogFormat;
 use crate::lines::{Line, LineError};
 use crate::names::{identifier, prefixed_operator};
+use crate::near_misses::{check_event_field, check_spelling};
 use crate::tracing;
 use crate::values::Values;
 
@@ -36,6 +37,7 @@ pub(crate) struct Interpreter {
 #[derive(Debug)]
 struct Observable {
     name: Text,
+    is_variable: bool,
     /// The fields that can contain the value, the most specific one first.
     fields: Vec<String>,
 }
@@ -127,10 +129,13 @@ impl Interpreter {
                 ));
             }
             None => {
-                return match self.report(fields, self.node(fields, node)) {
-                    Some(report) => Ok(Some(report.into_event())),
-                    None => Err(self.without_event(fields)),
-                };
+                let report = self.report(fields, self.node(fields, node));
+                self.check_unused_fields(fields, report.as_ref(), &[])?;
+                let report = report.ok_or_else(|| self.without_event(fields))?;
+
+                let is_action = |name: &String| self.action(name).is_some();
+                check_event_field(self.unused(fields, &[]), fields, format, is_action)?;
+                return Ok(Some(report.into_event()));
             }
         };
         if format.is_ignored(name) {
@@ -160,7 +165,43 @@ impl Interpreter {
         }
 
         event.report = self.report(fields, node).map(Arc::new);
+        self.check_unused_fields(fields, event.report.as_deref(), parameters)?;
         Ok(Some(event))
+    }
+
+    /// Lists the fields that mean nothing to the spec or the log format.
+    fn unused<'a>(
+        &'a self,
+        fields: &'a Fields,
+        parameters: &'a [Parameter],
+    ) -> impl Iterator<Item = &'a String> {
+        let format = &self.format;
+        fields.keys().filter(move |field| {
+            ![&format.event, &format.node, &format.time].contains(field)
+                && !format.fields.contains_key(*field)
+                && !parameters.iter().any(|it| it.name == **field)
+                && !self.observables.iter().any(|it| it.name == **field)
+        })
+    }
+
+    /// Fails if a variable that the line does not report seems to be there under another spelling.
+    fn check_unused_fields(
+        &self,
+        fields: &Fields,
+        report: Option<&StateReport>,
+        parameters: &[Parameter],
+    ) -> Result<(), LineError> {
+        let nested = find(fields, &self.format.state).and_then(Json::as_object);
+        let nested = nested.into_iter().flat_map(|state| self.unused(state, &[]));
+        let mut unused = self.unused(fields, parameters).chain(nested).peekable();
+        if unused.peek().is_none() {
+            return Ok(());
+        }
+
+        let reported = report.map_or(&[][..], |report| &report.nodes[0].fields);
+        let variables = self.observables.iter().filter(|it| it.is_variable);
+        let missing = variables.filter(|it| !reported.iter().any(|(name, _)| *name == it.name));
+        check_spelling(unused, &Vec::from_iter(missing.map(|it| &*it.name)))
     }
 
     /// Returns the line's node, or else the node of the whole log.
@@ -269,6 +310,7 @@ fn find_observables(spec: &Spec, format: &LogFormat) -> Vec<Observable> {
         let name = variable.as_str();
         observables.push(Observable {
             name: name.to_owned().into(),
+            is_variable: true,
             fields: [format.state_fields_for(name), format.fields_for(name)].concat(),
         });
     }
@@ -284,6 +326,7 @@ fn find_observables(spec: &Spec, format: &LogFormat) -> Vec<Observable> {
         let fields = [format.state_fields_for(&name), format.aliases(&name)].concat();
         observables.push(Observable {
             name: name.to_string().into(),
+            is_variable: false,
             fields,
         });
     }

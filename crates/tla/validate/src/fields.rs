@@ -223,9 +223,13 @@ fn parse_scalar(text: &str) -> Json {
         _ if text.starts_with(['[', '{']) => {
             serde_json::from_str(text).unwrap_or_else(|_| Json::String(text.to_owned()))
         }
-        _ => match text.parse::<i64>() {
+        _ => match text.parse::<serde_json::Number>() {
             // A string such as 007 is probably a name.
-            Ok(number) if number.to_string() == text => Json::from(number),
+            Ok(number)
+                if (number.is_i64() || text.ends_with(".0")) && number.to_string() == text =>
+            {
+                Json::Number(number)
+            }
             _ => Json::String(text.to_owned()),
         },
     }

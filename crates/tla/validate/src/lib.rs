@@ -46,6 +46,7 @@ mod itf;
 mod json;
 mod lines;
 mod names;
+mod near_misses;
 mod report;
 mod source;
 #[cfg(test)]

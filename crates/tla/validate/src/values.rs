@@ -18,6 +18,9 @@ use crate::fields::Fields;
 use crate::format::{FieldType, LogFormat};
 use crate::lines::LineError;
 
+/// From here on, a float may have been rounded to another integer.
+const MAX_EXACT_FLOAT: f64 = (1_u64 << f64::MANTISSA_DIGITS) as f64;
+
 /// Converts values of a log.
 #[derive(Debug)]
 pub(crate) struct Values {
@@ -74,7 +77,7 @@ impl Values {
         }
 
         // A number stays a number, unless the log format renames it.
-        match logged.and_then(Json::as_i64) {
+        match logged.and_then(Json::as_number).and_then(integer) {
             Some(number) if number.to_string() == name => Value::Int(number),
             _ => Value::Str(name.to_owned().into()),
         }
@@ -125,7 +128,7 @@ impl Values {
             return self.convert_text(&number.to_string(), wanted);
         }
 
-        match number.as_i64() {
+        match integer(number) {
             Some(number) => Ok(Value::Int(number)),
             None => Err(LineError::new(
                 format!("the field `{field}` is {number}, expected an integer"),
@@ -185,7 +188,7 @@ impl Values {
         match value {
             Json::Null => self.name(self.null.as_deref().unwrap_or("null")),
             Json::Bool(bool) => Value::Bool(*bool),
-            Json::Number(number) => match number.as_i64() {
+            Json::Number(number) => match integer(number) {
                 Some(number) => Value::Int(number),
                 None => number.to_string().into(),
             },
@@ -214,11 +217,20 @@ impl Values {
     }
 }
 
+/// Returns the value of `1` or of `1.0`, which is how some languages print it.
+fn integer(number: &serde_json::Number) -> Option<i64> {
+    let exact = |float: &f64| float.fract() == 0.0 && float.abs() < MAX_EXACT_FLOAT;
+    (number.as_i64()).or_else(|| number.as_f64().filter(exact).map(|float| float as i64))
+}
+
 /// Returns the text of a string or number.
 fn scalar_text(value: &Json) -> Option<Cow<'_, str>> {
     match value {
         Json::String(text) => Some(Cow::Borrowed(text)),
-        Json::Number(number) => Some(Cow::Owned(number.to_string())),
+        Json::Number(number) => {
+            let text = integer(number).map_or_else(|| number.to_string(), |it| it.to_string());
+            Some(Cow::Owned(text))
+        }
         _ => None,
     }
 }

@@ -20,7 +20,7 @@ const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 pub const IS_BUILT: bool = cfg!(go);
 
 /// The known bugs that `--allow-bug` may name, and their names in the spec.
-const KNOWN_BUGS: [(&str, &str); 10] = [
+const KNOWN_BUGS: [(&str, &str); 11] = [
     ("torn_vote", "TornVote"),
     ("snapshot_conflict", "SnapshotConflict"),
     ("older_snapshot", "OlderSnapshot"),
@@ -31,6 +31,7 @@ const KNOWN_BUGS: [(&str, &str); 10] = [
     ("heartbeat_race", "HeartbeatRace"),
     ("stuck_pipeline", "StuckPipeline"),
     ("unknown_candidate", "UnknownCandidate"),
+    ("candidate_snapshot", "CandidateSnapshot"),
 ];
 
 /// The option that replaces the included node program.

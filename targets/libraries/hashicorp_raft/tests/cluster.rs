@@ -124,6 +124,7 @@ fn known_stalls_are_found() {
     );
     let pipeline = recorded_schedule(&simulation(), "stuck_pipeline.txt");
     let election = recorded_schedule(&simulation(), "unknown_candidate.txt");
+    let snapshot = recorded_schedule(&simulation(), "candidate_snapshot.txt");
     let all_parts = [&ALL_PARTS[1..], &NEWER_PARTS, &["allow-bug=stuck_pipeline"]].concat();
 
     for (bug, schedule, parts, property) in [
@@ -143,6 +144,12 @@ fn known_stalls_are_found() {
             "unknown_candidate",
             election,
             &["membership=on"],
+            "MembersCatchUp",
+        ),
+        (
+            "candidate_snapshot",
+            snapshot,
+            &all_parts[..],
             "MembersCatchUp",
         ),
     ] {

@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use modelfuzz_core::state::{FaultAction, StateReport, Trigger};
-use modelfuzz_core::trace::Event;
+use modelfuzz_core::state::{FaultAction, MAX_DEBUG_BYTES, Message, OMITTED, StateReport, Trigger};
+use modelfuzz_core::trace::{Event, Value};
 use modelfuzz_tla::EvalError;
 
 use super::Matcher;
@@ -81,6 +81,10 @@ impl Search<'_, '_> {
     }
 }
 
+fn is_shortened(message: &Message) -> bool {
+    matches!(&message.content, Value::Record(fields) if fields.last().is_some_and(|it| it.0 == OMITTED))
+}
+
 /// Extends a [`History`].
 pub(crate) struct StateFollower<'m> {
     pub stepper: &'m mut Stepper,
@@ -117,6 +121,14 @@ impl StateFollower<'_> {
                 "a node sent {} spec messages in one step, but at most {MAX_SENT} can be matched\n\
                  help: limit the size of its batches",
                 report.sent.len()
+            )));
+        }
+
+        if self.matcher.network.is_some() && report.sent.iter().any(is_shortened) {
+            return Err(Failure::from_setup_error(format!(
+                "a message's `Debug` output is longer than {} KiB, so it cannot be matched\n\
+                 help: implement `Node::describe`, and leave out the payload",
+                MAX_DEBUG_BYTES >> 10
             )));
         }
 
@@ -475,12 +487,24 @@ impl StateFollower<'_> {
     }
 
     /// Records what the verdict must say about an explanation.
-    fn take_note(&self, history: &mut History, report: &StateReport, path: &Path) {
+    fn take_note(&mut self, history: &mut History, report: &StateReport, path: &Path) {
         history
             .tolerated
             .extend(path.omitted.iter().filter_map(|it| it.accepted));
 
-        history.handled.extend(path.handled.clone());
+        for (kind, handled) in &path.handled {
+            history
+                .handled
+                .entry(kind.clone())
+                .or_default()
+                .add(*handled);
+        }
+
+        let source = history.belief.states[path.source].checked.state;
+        let state = path.steps.last().map_or(source, |(_, state)| *state);
+        let mut context = self.matcher.context(self.stepper);
+        let vanished = context.vanished_fields(history, report, state);
+        history.vanished.extend(vanished);
 
         // Nothing tells such a report's faults from its other steps.
         if report.trigger == Trigger::Unknown {

@@ -1,16 +1,49 @@
 //! Collects the evidence that each kind of message is handled.
 //!
 //! Any one message may be lost, so code that ignores a whole kind of message conforms. A pass therefore
-//! needs a step that has used that kind with an effect.
+//! needs a step that has used that kind with an effect, on each node where the spec could have.
 
 use std::collections::BTreeMap;
+
+use modelfuzz_core::node::NodeId;
 
 use super::goal::{Candidate, Sequel};
 use super::network::{Network, Packet};
 use super::search::{Effort, Search};
+use super::stages::Stage;
 
-/// The kinds of message that were left unhandled (`false`), or handled with an effect (`true`).
-pub(super) type HandledKinds = BTreeMap<String, bool>;
+/// How many lost messages of one kind are examined for each node. Many nodes rightly have no use for some kind.
+const MAX_PROBES: u32 = 64;
+
+/// What has become of each kind of message that was left unhandled, or handled with an effect.
+pub(super) type HandledKinds = BTreeMap<String, Handled>;
+
+/// What has become of one kind of message.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Handled {
+    /// Whether one was handled with an effect.
+    pub has_effect: bool,
+    /// A bit for each node that has done so.
+    pub by: u64,
+    /// A bit for each node that has lost one, although the spec could have handled it there.
+    pub ignored_by: u64,
+}
+
+impl Handled {
+    pub(super) fn add(&mut self, other: Handled) {
+        self.has_effect |= other.has_effect;
+        self.by |= other.by;
+        self.ignored_by |= other.ignored_by;
+    }
+
+    fn on(node: Option<NodeId>) -> Handled {
+        Handled {
+            has_effect: true,
+            by: node.map_or(0, |node| 1 << node.0),
+            ignored_by: 0,
+        }
+    }
+}
 
 impl Search<'_, '_> {
     /// Returns what the path to a match adds to the `known` kinds. A step without an effect proves nothing,
@@ -21,26 +54,77 @@ impl Search<'_, '_> {
             return news;
         };
 
-        let best = &self.candidates[index];
+        let (best, on_actor) = (&self.candidates[index], Handled::on(self.goal.actor));
+        let is_known = |kind: &str| {
+            known
+                .get(kind)
+                .is_some_and(|it| it.has_effect && it.by & on_actor.by == on_actor.by)
+        };
+
+        let mut lost = Vec::new();
         for (position, (_, matching)) in best.inputs.iter().enumerate() {
             let has_effect = best.effective & 1 << position != 0;
             if has_effect || best.handled & 1 << position == 0 {
                 let kind = matching[0].kind(self.context.evaluator);
-                if known.get(&*kind).is_none_or(|was| has_effect && !was) {
-                    *news.entry(kind.into_owned()).or_default() |= has_effect;
+                if is_known(&kind) {
+                    continue;
+                }
+
+                let handled = news.entry(kind.to_string()).or_default();
+                if has_effect {
+                    handled.add(on_actor);
+                } else if best.perishable & 1 << position != 0 {
+                    lost.push((position, kind.into_owned()));
                 }
             }
         }
 
         // A buffered message counts as unhandled from its delivery on.
         if best.uses_earlier {
-            for (kind, _) in known.iter().filter(|(_, is_handled)| !**is_handled) {
-                if news.get(kind) != Some(&true) && self.uses_buffered(network, index, kind) {
-                    news.insert(kind.clone(), true);
+            for (kind, _) in known.iter().filter(|(_, handled)| !handled.has_effect) {
+                let is_news = news.get(kind).is_some_and(|it| it.has_effect);
+                if !is_news && self.uses_buffered(network, index, kind) {
+                    news.entry(kind.clone()).or_default().add(on_actor);
                 }
             }
         }
+
+        for (position, kind) in lost {
+            if self.has_probe_left(&kind) && self.could_handle(self.path(index)[0], position) {
+                news.entry(kind).or_default().ignored_by |= on_actor.by;
+            }
+        }
         news
+    }
+
+    fn has_probe_left(&self, kind: &str) -> bool {
+        let mut probes = self.context.matcher.loss_probes.borrow_mut();
+        self.goal.actor.is_some_and(|node| {
+            let left = probes.entry((kind.to_owned(), node)).or_insert(MAX_PROBES);
+            std::mem::replace(left, left.saturating_sub(1)) > 0
+        })
+    }
+
+    /// Returns whether a step from `start` would use an input to change a field that the node has left alone.
+    fn could_handle(&mut self, start: usize, input: usize) -> bool {
+        let start = Candidate {
+            sequel: Sequel::Input,
+            ..self.candidates[start].clone()
+        };
+
+        let (matcher, size) = (self.context.matcher, self.context.evaluator.size());
+        let mut trial = Search::new(self.context, self.goal, self.history, Effort::Greedy);
+        trial.candidates.push(start);
+
+        let result = matcher
+            .budget
+            .attempt(|| trial.run_stage(0, Stage::Detours));
+        let (start, steps) = trial.candidates.split_first().expect("the start was added");
+        let is_possible = result.is_ok()
+            && (steps.iter()).any(|it| it.effective & 1 << input != 0 && it.strays_from(start));
+
+        self.context.evaluator.truncate(size);
+        is_possible
     }
 
     /// Returns whether the path to a match uses a message of this kind that an earlier report has delivered.

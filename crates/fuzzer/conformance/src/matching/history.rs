@@ -99,6 +99,8 @@ pub struct History {
     /// The names of the messages that the code could have left unsent, and whether it has sent one.
     pub unsent: BTreeMap<String, bool>,
     pub handled: HandledKinds,
+    /// The fields that a node has stopped reporting, in a way that could hide a bug.
+    pub vanished: BTreeSet<String>,
     /// The steps that look like crashes or restarts, although they are not fault actions.
     pub undeclared_faults: BTreeSet<Rc<str>>,
 }

@@ -79,6 +79,7 @@ mod search;
 mod stages;
 mod suspects;
 mod unsent;
+mod vanished;
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -225,6 +226,8 @@ pub struct Matcher {
     compared: Cell<u64>,
     /// A bit for each node that has an entry in a variable that some node has reported by entry.
     owners: Cell<u64>,
+    /// How many more lost messages of a kind are examined for each node, to see whether it ignores them.
+    loss_probes: RefCell<Map<(String, NodeId), u32>>,
     /// Whether a step for the current report has put a large number into the message variable.
     has_opaque_messages: Cell<bool>,
 }
@@ -274,6 +277,7 @@ impl Matcher {
             budget: Budget::default(),
             compared: Cell::new(program_counter),
             owners: Cell::new(0),
+            loss_probes: RefCell::default(),
             has_opaque_messages: Cell::new(false),
         };
 

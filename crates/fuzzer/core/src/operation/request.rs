@@ -32,6 +32,16 @@ pub struct Request {
 }
 
 impl Request {
+    /// Creates a request that no client has made, to see whether a node handles any.
+    #[doc(hidden)]
+    pub fn without_operation() -> Request {
+        Request {
+            number: 0,
+            operation: "".into(),
+            arguments: Vec::new(),
+        }
+    }
+
     /// Returns the call number, which you need to report the outcome. Numbers are unique within an
     /// execution, but do not necessarily increase.
     pub fn number(&self) -> u64 {

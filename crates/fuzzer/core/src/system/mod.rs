@@ -16,7 +16,7 @@ pub use pending::{Pending, PendingLinks};
 pub use stable_check::{CHECKED, HealthyErrors, Patience, Progress, StableCheck};
 
 use crate::node::{NodeId, NodeSet};
-use crate::obligation::Checked;
+use crate::obligation::{Checked, Obligation};
 use crate::schedule::{Call, Choice, Configuration};
 use crate::trace::{Trace, Value};
 use crate::{CheckError, TargetError};
@@ -82,6 +82,8 @@ pub struct Status {
     pub damaged: Vec<NodeId>,
     /// The nodes in `damaged` that refuse to run. A restart may not help.
     pub refusing: Vec<NodeId>,
+    /// The running servers that listened for clients at first, and have no waiver for not doing so now.
+    pub closed: Vec<NodeId>,
     /// The nodes that were not initial members, and may still not have joined.
     pub new_nodes: Vec<NodeId>,
     /// One side of the current partition, as in [`Choice::Partition`].
@@ -99,7 +101,7 @@ pub enum Time {
     Timers {
         /// The time since the start of the execution.
         now: Duration,
-        /// The nodes with pending timers, earliest deadline first.
+        /// The nodes that wait for their disks, and then those with timers, earliest deadline first.
         waiting: Vec<NodeId>,
     },
     /// Each tick runs all nodes for this long.
@@ -192,6 +194,11 @@ pub trait System {
     /// meaningless from that point on, so the command stops without a verdict.
     fn setup_error(&self) -> Option<String> {
         None
+    }
+
+    /// Lists the obligations that only running the system reveals, and whether each has held since the last reset.
+    fn obligations(&self) -> Vec<(Obligation, bool)> {
+        Vec::new()
     }
 
     /// Hashes the complete system state, including disks, if the system supports it.
@@ -362,6 +369,11 @@ pub trait Processes {
     /// Returns whether a node may have a reason to refuse calls that it served at first, such as its removal.
     fn may_have_new_roles(&self) -> bool {
         true
+    }
+
+    /// Lists the operations that were called although nothing checks them. Each may have removed a node.
+    fn unchecked_calls(&self) -> Vec<String> {
+        Vec::new()
     }
 
     /// Explains how the type of a result differs from that of the operation's

@@ -146,7 +146,7 @@ pub struct Execution {
     /// The positions of the operations that must succeed in the stable phase.
     pub(crate) stable_operations: Vec<usize>,
     /// Whether the target uses a spec by default, even if the options turn the spec off.
-    has_spec: bool,
+    pub(crate) has_spec: bool,
     /// Checks calls against the API spec.
     pub(crate) calls: Option<CallCheck>,
     /// Whether any check needs observations, which take time to compute.

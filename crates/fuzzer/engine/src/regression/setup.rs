@@ -160,6 +160,15 @@ impl RecordedSetup {
             return Some("the clients' files have changed as well as the system".to_owned());
         }
         let key = changed.keys().next()?;
+        if now.contains_key(Profile::CLUSTER_FILE)
+            && !self.checks.contains_key(Profile::CLUSTER_FILE)
+        {
+            return Some(
+                "an earlier version of modelfuzz recorded too little of the cluster file to tell whether a change \
+                 to it hides the failure"
+                    .to_owned(),
+            );
+        }
         Some(format!("the check `{key}` was changed or removed"))
     }
 }

@@ -1,6 +1,7 @@
 //! Runs a failing schedule again, to see which of its choices have an effect.
 
 mod checkpoints;
+mod impossible;
 
 use modelfuzz_core::schedule::{Choice, Schedule};
 use modelfuzz_core::system::Applied;

@@ -51,6 +51,8 @@ struct Counts {
     is_drawn: bool,
     /// The checks that have covered the operation.
     checks: Vec<String>,
+    /// Whether a call has returned more than an acknowledgement.
+    has_result: bool,
     called: u64,
     succeeded: u64,
     failed: u64,
@@ -141,6 +143,19 @@ impl CallCounts {
         self.open.insert(call_number(event), position);
     }
 
+    /// Notes that an open call is about to return a result that could be wrong.
+    pub fn add_result(&mut self, event: &Event) {
+        if let Some(position) = self.open.get(&call_number(event)) {
+            self.operations[*position].has_result = true;
+        }
+    }
+
+    /// Lists the operations that have returned such a result.
+    pub fn with_results(&self) -> impl Iterator<Item = &str> {
+        let found = self.operations.iter().filter(|counts| counts.has_result);
+        found.map(|counts| &*counts.name)
+    }
+
     /// Counts a call's first outcome. `name` is the observation's name.
     pub fn add_outcome(&mut self, name: &str, event: &Event) {
         if !matches!(name, "Returned" | "Failed" | "Unknown") {
@@ -229,11 +244,13 @@ impl CallCounts {
     fn check_column(&self, ledger: &Ledger) -> Vec<String> {
         let mut cells = vec!["checked by".to_owned()];
         for counts in &self.operations {
-            // A comparison that never saw a write has covered nothing.
+            // A comparison has covered nothing unless it has seen a write, and has depended on this operation.
+            let lacks = |name: String| ledger.tallies.get(&name).is_some_and(|it| it.held == 0);
             let mut checks = counts.checks.clone();
             checks.retain(|check| {
-                let tally = ledger.tallies.get(&format!("{check}/read-after-write"));
-                tally.is_none_or(|tally| tally.held > 0)
+                let is_comparison = self.checks.contains(check);
+                !(lacks(format!("{check}/read-after-write"))
+                    || is_comparison && lacks(format!("effect/{}", counts.name)))
             });
 
             cells.push(match &checks[..] {

@@ -1,6 +1,7 @@
 //! Records what each execution has shown about the engine's obligations.
 
 use modelfuzz_conformance::{Model, PropertyKind, PropertyStatus};
+use modelfuzz_core::Runtime;
 use modelfuzz_core::assertion::{Assertion, Claim};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::obligation::Checked;
@@ -10,6 +11,7 @@ use modelfuzz_core::trace::Value;
 use modelfuzz_history::Outcome;
 
 use super::Totals;
+use super::faults::Happened;
 use crate::execution::{CallCheck, Execution};
 use crate::observer::Observer;
 use crate::verdict::obligations::{
@@ -33,6 +35,7 @@ pub(super) struct Current {
     /// has reported one later.
     recovering_nodes: u64,
     recovered_nodes: u64,
+    pub faults: Happened,
     pub has_call: bool,
     pub has_success: bool,
     /// Whether a call has returned more than an acknowledgement.
@@ -85,10 +88,35 @@ impl Totals {
             self.record_state_reports(model, execution.nodes());
         }
 
+        for kind in std::mem::take(&mut self.current.faults.kinds) {
+            self.checked(&obligations::fault(self.faults.word(kind)), &Checked::Held);
+        }
+        for (obligation, has_held) in execution.system().obligations() {
+            let name = self.ledger.declare(obligation).obligation.name.clone();
+            self.record_if(&name, has_held);
+        }
+        self.record_unread_reports(execution);
+
         for name in &execution.profile().required {
             let is_taken = |name: &str| self.last_taken.get(name) == Some(&self.ledger.executions);
             let has_occurred = self.reached.has_occurred(name, is_taken);
             self.record_if(&obligations::requirement(name), has_occurred);
+        }
+    }
+
+    /// Records the states and results that a simulation has no spec for. A cluster file shows this in advance.
+    fn record_unread_reports(&mut self, execution: &Execution) {
+        if execution.has_spec || execution.runtime == Runtime::Processes {
+            return;
+        }
+
+        if self.current.reporting_nodes != 0 {
+            self.ledger.declare(obligations::of_unread_state());
+        }
+        if self.current.has_result && execution.profile().api.is_none() {
+            for operation in self.calls.with_results() {
+                self.ledger.declare(obligations::of_results(operation));
+            }
         }
     }
 
@@ -121,6 +149,9 @@ impl Totals {
     /// Records the checks that watch a whole execution, after it has passed.
     pub(super) fn record_pass(&mut self, execution: &Execution, choices: &[Choice]) {
         self.checked(EXECUTIONS, &Checked::Held);
+        for node in self.current.faults.recovered_nodes(execution) {
+            self.checked(&obligations::crash(node), &Checked::Held);
+        }
 
         let configuration = Configuration::of(choices);
         for (index, option) in execution.text_format().varying.iter().enumerate() {

@@ -1,8 +1,7 @@
 //! Records what state matching has left unchecked.
 
-use std::collections::BTreeMap;
-
 use modelfuzz_conformance::Matcher;
+use modelfuzz_core::node::NodeId;
 use modelfuzz_core::obligation::{Checked, Need, Obligation};
 use modelfuzz_core::trace::Value;
 
@@ -32,13 +31,26 @@ impl Totals {
 
         self.record_messages(
             "unsent",
-            &history.unsent,
+            history
+                .unsent
+                .iter()
+                .map(|(kind, was_sent)| (kind.clone(), *was_sent)),
             "the code sends such a message, which the spec sends or is about to send",
             "check whether the code omits this message",
         );
+
+        let mut handled = Vec::new();
+        for (kind, fate) in &history.handled {
+            handled.push((kind.clone(), fate.has_effect));
+            for node in (0..execution.nodes()).map(NodeId) {
+                if (fate.by | fate.ignored_by) & 1 << node.0 != 0 {
+                    handled.push((format!("{kind}/{node}"), fate.by & 1 << node.0 != 0));
+                }
+            }
+        }
         self.record_messages(
             "handled",
-            &history.handled,
+            handled,
             "such a message has an effect in the spec, and is not always lost",
             "check whether the code ignores this message",
         );
@@ -53,13 +65,16 @@ impl Totals {
         {
             self.ledger.declare(undeclared_fault(action));
         }
+        for field in history.vanished.iter().filter(|_| self.checks_spec) {
+            self.ledger.declare(vanished_field(field));
+        }
     }
 
     /// Declares an obligation in `group` for each kind of message, and records those that have held.
     fn record_messages(
         &mut self,
         group: &str,
-        kinds: &BTreeMap<String, bool>,
+        kinds: impl IntoIterator<Item = (String, bool)>,
         claim: &str,
         help: &str,
     ) {
@@ -71,7 +86,7 @@ impl Totals {
             let name = format!("{CONFORMANCE}/{group}/{kind}");
             self.ledger
                 .declare(Obligation::new(&name, Need::Eventually, claim, help));
-            if *has_held {
+            if has_held {
                 self.ledger.record(&name, &Checked::Held);
             }
         }
@@ -121,6 +136,21 @@ fn undeclared_fault(action: &str) -> Obligation {
     let name = format!("{CONFORMANCE}/fault-action/{action}");
     let claim = "the spec takes faults only when they happen";
     Obligation::new(name, Need::Eventually, claim, &help).blocked_if(true, &obstacle)
+}
+
+fn vanished_field(field: &str) -> Obligation {
+    let help = "report `None` or the empty value instead, without `skip_serializing_if`; if a map has lost \
+                this key, check whether that is a bug";
+    let obstacle = format!("a node stopped reporting `{field}`, which may then have any value");
+
+    let name = format!("{CONFORMANCE}/field/{field}");
+    Obligation::new(
+        name,
+        Need::Eventually,
+        "the field stays in the reports",
+        help,
+    )
+    .blocked_if(true, &obstacle)
 }
 
 /// Returns whether a call's result could be wrong, unlike `()`.

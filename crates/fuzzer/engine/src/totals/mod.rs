@@ -5,6 +5,7 @@
 
 mod calls;
 mod evidence;
+mod faults;
 mod matching;
 mod reached;
 mod settings;
@@ -34,6 +35,7 @@ use evidence::Current;
 use settings::Settings;
 
 pub use calls::OperationTotals;
+pub(crate) use faults::Cause;
 pub use reached::Reached;
 
 /// An observer that collects the evidence for the verdict. It also counts calls, known failures and
@@ -308,13 +310,9 @@ impl Observer for Totals {
             self.disabled_choices += 1;
         }
 
-        match applied {
-            Applied::Done(Choice::Deliver { .. }) => self.current.has_activity = true,
-            Applied::Done(Choice::Fault(_)) => {
-                let name = format!("fault/{}", self.faults.word(choice.kind()));
-                self.checked(&name, &Checked::Held);
-            }
-            _ => {}
+        if let Applied::Done(choice) = applied {
+            self.current.has_activity |= matches!(choice, Choice::Deliver { .. });
+            self.current.faults.add(*choice, self.faults);
         }
     }
 
@@ -354,8 +352,10 @@ impl Observer for Totals {
             Some(name) => {
                 if name == "Returned" {
                     self.current.has_success = true;
-                    self.current.has_result |=
-                        event.field("result").is_some_and(matching::is_informative);
+                    if event.field("result").is_some_and(matching::is_informative) {
+                        self.current.has_result = true;
+                        self.calls.add_result(event);
+                    }
                 }
                 self.calls.add_outcome(name, event);
                 match Assertion::from_event(event) {

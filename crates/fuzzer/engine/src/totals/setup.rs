@@ -7,6 +7,7 @@ use modelfuzz_core::obligation::Obligation;
 use modelfuzz_core::oracle::{OracleKind, Selection};
 use modelfuzz_core::{Options, Runtime};
 
+use super::Cause;
 use crate::execution::Execution;
 use crate::failure::LIVENESS;
 use crate::verdict::obligations::{
@@ -22,6 +23,11 @@ pub(super) fn obligations(options: &Options, execution: &Execution) -> Vec<Oblig
         of_api(execution),
         of_oracles(options, execution),
         execution.profile().obligations.clone(),
+        Vec::from_iter(
+            Cause::all(execution)
+                .iter()
+                .map(|it| it.obligation(execution)),
+        ),
     ]
     .concat()
 }

@@ -1,6 +1,7 @@
 //! The names of obligations, and the obligations that can arise during a run.
 
 use modelfuzz_conformance::{Property, PropertyKind, failures};
+use modelfuzz_core::node::NodeId;
 use modelfuzz_core::obligation::Need::{Always, Eventually, Optional, Soon};
 use modelfuzz_core::obligation::Obligation;
 use modelfuzz_core::oracle::OracleKind;
@@ -15,10 +16,19 @@ pub(crate) const STEP: &str = "conformance/step";
 pub(crate) const STATE_PREFIX: &str = "conformance/state/";
 pub(crate) const API: &str = "api";
 pub(crate) const READ_AFTER_WRITE: &str = "api/read-after-write";
+pub(crate) const MINORITY: &str = "minority";
 const LEAKS: &str = "leaks";
 pub(crate) const CONTROL: &str = "control";
 pub(crate) const ASSERTION_PREFIX: &str = "assertion/";
 pub(crate) const EXPECTED_ERROR_PREFIX: &str = "expected-error/";
+
+pub(crate) fn fault(word: &str) -> String {
+    format!("fault/{word}")
+}
+
+pub(crate) fn crash(node: NodeId) -> String {
+    format!("fault/crash/{node}")
+}
 
 pub(crate) fn stable_call(operation: &str) -> String {
     format!("stable-call/{operation}")
@@ -83,6 +93,23 @@ pub(super) fn check_of(signature: &Signature) -> String {
 pub(crate) fn of_calls() -> Obligation {
     let help = "check the errors in the operations table, and that successes are reported";
     Obligation::new(CALLS, Soon, "a call succeeds", help)
+}
+
+/// Returns the obligation of an operation that returns results, in a simulation without any spec.
+pub(crate) fn of_results(operation: &str) -> Obligation {
+    let help = "add an API spec with `.api(...)`, or return `()`";
+    let name = format!("results/{operation}");
+    Obligation::new(name, Eventually, "a result is checked", help).blocked_if(
+        true,
+        &format!("nothing checks the results of `{operation}`"),
+    )
+}
+
+/// Returns the obligation of nodes that report their state, in a simulation without a spec.
+pub(crate) fn of_unread_state() -> Obligation {
+    let help = "add the spec with `.spec(...)`, or report no state";
+    Obligation::new("state", Eventually, "the state is checked", help)
+        .blocked_if(true, "the nodes report their state, but there is no spec")
 }
 
 /// Returns a node's obligation in a system whose nodes report their state.

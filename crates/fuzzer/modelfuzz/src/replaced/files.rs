@@ -2,7 +2,7 @@
 //!
 //! Every function returns `None`, so the original still runs.
 
-use std::ffi::{CStr, c_char, c_int};
+use std::ffi::{CStr, c_char, c_int, c_void};
 
 use libc::mode_t;
 use modelfuzz_core::environment;
@@ -51,6 +51,14 @@ replace! {
         unsafe { record_path(path) }
     }
 
+    fn write(descriptor: c_int, bytes: *const c_void, length: usize) -> isize {
+        record_write(descriptor)
+    }
+
+    fn pwrite64(descriptor: c_int, bytes: *const c_void, length: usize, offset: i64) -> isize {
+        record_write(descriptor)
+    }
+
     // Syncs reveal files that were opened in some other way, or before the node started.
     fn fsync(descriptor: c_int) -> c_int {
         record_descriptor(descriptor)
@@ -79,6 +87,23 @@ unsafe fn record_open(path: *const c_char, flags: c_int) -> Option<c_int> {
 unsafe fn record_path(path: *const c_char) -> Option<c_int> {
     // SAFETY: guaranteed by the caller.
     record(&unsafe { CStr::from_ptr(path) }.to_string_lossy())
+}
+
+/// Records a write to a regular file that the node can read back. A log is only open for writing, or is standard output.
+fn record_write(descriptor: c_int) -> Option<isize> {
+    callback::running_node().filter(|_| descriptor > libc::STDERR_FILENO)?;
+
+    // SAFETY: all bits zero is a valid `stat`, and both calls only inspect the descriptor.
+    let is_data = unsafe {
+        let mut status: libc::stat = std::mem::zeroed();
+        libc::fstat(descriptor, &raw mut status) == 0
+            && status.st_mode & libc::S_IFMT == libc::S_IFREG
+            && libc::fcntl(descriptor, libc::F_GETFL) & libc::O_ACCMODE == libc::O_RDWR
+    };
+    if is_data {
+        record_descriptor(descriptor);
+    }
+    None
 }
 
 fn record_descriptor(descriptor: c_int) -> Option<c_int> {

@@ -197,9 +197,10 @@ impl<N> Simulation<N> {
     ///
     /// Panics if the simulation already has an API spec.
     pub fn api(mut self, api: impl Into<Api>) -> Self {
-        assert!(
-            self.api.is_none(),
-            "`api` was called twice: use one simulation for each API spec"
+        only_once(
+            "api",
+            self.api.is_some(),
+            "use one simulation for each API spec",
         );
         self.api = Some(api.into());
         self
@@ -217,6 +218,10 @@ impl<N> Simulation<N> {
     /// `Crash(i, kept)` when a node crashes. If the nodes report only events and your spec has no
     /// such action, either turn crashes off with [`Simulation::disable`] or skip the event with
     /// [`Simulation::ignore_events`].
+    ///
+    /// # Panics
+    ///
+    /// Panics if the simulation already has a spec.
     pub fn spec(self, files: SpecFiles) -> Self {
         self.spec_from_options(move |_| Ok(files.clone()))
     }
@@ -232,6 +237,11 @@ impl<N> Simulation<N> {
         mut self,
         files: impl Fn(&Options) -> Result<SpecFiles, TargetError> + 'static,
     ) -> Self {
+        only_once(
+            "spec",
+            self.spec.is_some(),
+            "use one simulation for each spec",
+        );
         self.spec = Some(Box::new(files));
         self.description.defaults.model = true;
         self
@@ -246,7 +256,17 @@ impl<N> Simulation<N> {
     /// The variable may be a set, a bag or a queue, or hold one of these per node or per link. The
     /// nodes must [report their state](crate::Node::state), and
     /// [`Node::spec_messages`](crate::Node::spec_messages) translates their messages.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the simulation already has another message variable.
     pub fn message_variable(mut self, name: &'static str) -> Self {
+        let has_other = self.matching.message_variable.is_some_and(|it| it != name);
+        only_once(
+            "message_variable",
+            has_other,
+            "only one variable can be matched",
+        );
         self.matching.message_variable = Some(name);
         self
     }
@@ -318,8 +338,18 @@ impl<N> Simulation<N> {
     /// [`Context`](crate::Context), during which other subscribers see nothing from this thread.
     /// The simulation refuses to start if a `tracing` feature such as `max_level_info` compiles
     /// events out.
+    ///
+    /// # Panics
+    ///
+    /// Panics if it is called twice.
     #[cfg(feature = "tracing")]
     pub fn events_from_tracing(mut self, target: &str) -> Self {
+        let has_target = self.tracing_target.is_some();
+        only_once(
+            "events_from_tracing",
+            has_target,
+            "give all events the same target",
+        );
         self.tracing_target = Some(target.to_owned());
         self
     }
@@ -370,10 +400,16 @@ impl<N> Simulation<N> {
     ///
     /// # Panics
     ///
-    /// Panics on any other name.
+    /// Panics on any other name, or if it is called twice.
     pub fn observe(mut self, oracles: &[&str], observe: Observe) -> Self {
         use OracleKind::{Agreement, Commit, Durability, Leader, Quorum};
         const KINDS: [OracleKind; 5] = [Agreement, Quorum, Commit, Leader, Durability];
+
+        only_once(
+            "observe",
+            self.observe.is_some(),
+            "translate all events in one function",
+        );
 
         // `all` is rejected, because it excuses oracles that get nothing to check.
         let enabled = &mut self.description.defaults.oracles;
@@ -474,6 +510,12 @@ impl<N> Simulation<N> {
         self.unused.extend(kinds);
         self
     }
+}
+
+/// Refuses a second call of a builder method, which would silently replace a check.
+#[track_caller]
+fn only_once(method: &str, was_called: bool, help: &str) {
+    assert!(!was_called, "`{method}` was called twice: {help}");
 }
 
 #[doc(hidden)]

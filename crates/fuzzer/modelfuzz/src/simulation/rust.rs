@@ -11,7 +11,7 @@ use modelfuzz_simulator::{
     Checks, Cluster, ConditionResult, Context, Faults, Hooks, Links, Node, Start,
 };
 
-use super::{FromOptions, Nodes, Simulation};
+use super::{FromOptions, Nodes, Simulation, only_once};
 
 /// Nodes of type `N`, with their operations and checks.
 pub(crate) struct RustNodes<N: Node> {
@@ -129,7 +129,13 @@ impl<N: Node + 'static> Simulation<N> {
     ///
     /// Use single words such as `slow-read`, or text schedules will show numbers instead. Add new
     /// names at the end, so that an existing corpus keeps its meaning.
+    ///
+    /// # Panics
+    ///
+    /// Panics if it is called twice.
     pub fn decisions(mut self, names: &'static [&'static str]) -> Self {
+        let has_names = !self.rust_nodes().faults.decisions.is_empty();
+        only_once("decisions", has_names, "list all names in one call");
         self.rust_nodes().faults.decisions = names;
         let faults = self.rust_nodes().faults.table();
         self.with_faults(faults)

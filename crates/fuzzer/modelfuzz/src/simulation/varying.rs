@@ -4,6 +4,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use modelfuzz_core::node::NodeId;
+use modelfuzz_core::obligation::Obligation;
 use modelfuzz_core::schedule::{Choice, Configuration};
 use modelfuzz_core::system::{Applied, Movement, PendingLinks, Processes, Status, System};
 use modelfuzz_core::trace::Trace;
@@ -132,6 +133,12 @@ impl System for Varying {
 
     fn setup_error(&self) -> Option<String> {
         self.error.clone().or_else(|| self.get().setup_error())
+    }
+
+    fn obligations(&self) -> Vec<(Obligation, bool)> {
+        self.system
+            .as_ref()
+            .map_or_else(Vec::new, |it| it.obligations())
     }
 
     fn keep_past_messages(&mut self, on: bool) {

@@ -275,6 +275,7 @@ impl AsyncNode {
 
     pub(super) fn hooks() -> Hooks<Self> {
         Hooks {
+            has_own_handlers: false,
             // tokio has many internal timers.
             skips_silent_timers: true,
             has_kernel: true,

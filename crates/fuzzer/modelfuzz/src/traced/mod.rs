@@ -6,6 +6,7 @@ mod vocabulary;
 use std::time::Duration;
 
 use modelfuzz_core::node::NodeId;
+use modelfuzz_core::obligation::Obligation;
 use modelfuzz_core::schedule::{Choice, Configuration};
 use modelfuzz_core::system::{Applied, Movement, PendingLinks, Processes, Status, System};
 use modelfuzz_core::trace::Trace;
@@ -94,6 +95,10 @@ impl System for Traced {
 
     fn setup_error(&self) -> Option<String> {
         self.system.setup_error()
+    }
+
+    fn obligations(&self) -> Vec<(Obligation, bool)> {
+        self.system.obligations()
     }
 
     fn keep_past_messages(&mut self, on: bool) {

@@ -20,9 +20,13 @@ impl Node for Patient {
     type Message = ();
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
-        cx.send(NodeId(0), ());
+        cx.send(cx.peers().next().unwrap(), ());
         self.0 += 1;
         assert!(self.0 < 40, "out of patience");
+    }
+
+    fn accepts_call(&self, _: &str) -> bool {
+        false
     }
 
     fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
@@ -112,7 +116,9 @@ fn what_is_left_out_is_mentioned_and_an_invalid_schedule_is_an_error() {
         write("../corpus/patient/timeout.txt", "timeout n1");
         write(&format!("../fuzz/corpus/patient/{:040}", 0), binary("heal"));
 
-        let simulation = simulation().operation(Operation::read().with_weight(0));
+        let simulation = simulation()
+            .operation(Operation::new("poke"))
+            .operation(Operation::read().with_weight(0));
         let test = modelfuzz::test(&simulation).time(Duration::from_nanos(1));
         let text = test
             .try_run()

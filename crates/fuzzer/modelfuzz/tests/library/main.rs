@@ -12,6 +12,7 @@ mod late_messages;
 mod liveness;
 mod local_minima;
 mod lock;
+mod mistakes;
 mod observations;
 mod operations;
 mod options;

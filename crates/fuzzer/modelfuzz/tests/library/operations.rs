@@ -274,7 +274,8 @@ fn check_mistake<N>(simulation: &Simulation<N>, expected: &str) {
 #[test]
 fn the_summary_says_which_operation_never_succeeds() {
     let push = Operation::new("push").with("value", Domain::Fresh);
-    let simulation = simulation([push, Operation::new("refuse")]);
+    let simulation =
+        simulation([push, Operation::new("refuse")]).waive("results", "Only the counts matter.");
 
     let directory = tempdir().unwrap();
     let test = modelfuzz::test(&simulation).failures(directory.path());
@@ -291,7 +292,8 @@ fn the_summary_says_which_operation_never_succeeds() {
 #[test]
 fn calls_without_a_reply_are_not_taken_for_refused_ones() {
     let push = Operation::new("push").with("value", Domain::Fresh);
-    let simulation = simulation([push, Operation::new("watch")]);
+    let simulation =
+        simulation([push, Operation::new("watch")]).waive("results", "Only the counts matter.");
 
     let directory = tempdir().unwrap();
     let test = modelfuzz::test(&simulation).failures(directory.path());

@@ -6,6 +6,7 @@ mod blocking;
 mod channels;
 mod operations;
 mod service;
+mod slow_sync;
 mod sockets;
 mod state;
 mod tasks;

@@ -361,9 +361,10 @@ fn the_last_state_of_a_trace_violates_the_invariant() {
         "Init, two calls, and n2 hears both: {states:#?}"
     );
     assert_eq!(states[4]["#meta"]["action"], "Hear");
+    let int = |number: u8| serde_json::json!({"#bigint": number.to_string()});
     assert_eq!(
         states[4]["heard"],
-        serde_json::json!({"#map": [["n1", 0], ["n2", 2], ["n3", 0]]})
+        serde_json::json!({"#map": [["n1", int(0)], ["n2", int(2)], ["n3", int(0)]]})
     );
 
     // Without a violation, the trace ends with the last step.

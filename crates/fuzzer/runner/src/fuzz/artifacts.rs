@@ -3,12 +3,19 @@
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
+use modelfuzz_report::replace;
+
 use crate::bugs::{Storage, StoredFailure};
 use crate::fuzz::flags::{flag_value, is_flag_on};
 use crate::fuzz::recorded_input::input_name;
 use crate::output::unused_path;
-use crate::schedule_files::{has_other_recording, text_path, write_schedule, write_text_beside};
-use crate::{CommandError, ReproFile, output, warn, writable};
+use crate::schedule_files::{
+    SHA1_DIGITS, has_other_recording, text_path, write_schedule, write_text_beside,
+};
+use crate::{CommandError, ReproFile, files, output, warn, writable};
+
+/// The smallest block of a file system.
+const BLOCK_BYTES: usize = 512;
 
 /// The location of artifacts: the files to which libFuzzer writes failing inputs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -83,7 +90,7 @@ impl Artifacts {
         // identical.
         let is_input = self.files.iter().any(|file| file == Path::new(&path));
         if self.exact.is_some() || !is_input {
-            std::fs::write(&path, input)
+            replace(Path::new(&path), input)
                 .map_err(|error| CommandError::unwritable(Path::new(&path), error))?;
         }
         Ok(path)
@@ -108,7 +115,7 @@ impl Artifacts {
         };
 
         // cargo-fuzz names the file that has changed last, so rewrite it even if it is identical.
-        std::fs::write(&path, result)
+        replace(Path::new(&path), result)
             .map_err(|error| CommandError::unwritable(Path::new(&path), error))?;
         Ok(path)
     }
@@ -276,6 +283,25 @@ impl Directories {
         })
     }
 
+    /// Removes the inputs that libFuzzer has written only in part. It ignores errors, such as a full disk, and names
+    /// each input by its hash.
+    pub fn remove_partial_inputs(&self) {
+        let entries = self.corpus.iter().flat_map(std::fs::read_dir).flatten();
+        for path in entries.flatten().map(|entry| entry.path()) {
+            let name = files::name(&path);
+            let is_hash =
+                name.len() == SHA1_DIGITS && name.bytes().all(|it| it.is_ascii_hexdigit());
+
+            // A disk fills up at the end of a block. Any other mismatch is an edit, and must be kept.
+            let is_cut = |bytes: Vec<u8>| {
+                bytes.len().is_multiple_of(BLOCK_BYTES) && input_name(&bytes) != name
+            };
+            if is_hash && std::fs::read(&path).is_ok_and(is_cut) {
+                let _ = std::fs::remove_file(path);
+            }
+        }
+    }
+
     /// Checks that the directories are writable.
     ///
     /// # Errors
@@ -315,6 +341,29 @@ mod tests {
 
     fn path(line: &str) -> String {
         Artifacts::from_arguments(&arguments(line)).path("crash", b"abc", &ReproFile::default())
+    }
+
+    #[test]
+    fn only_inputs_that_a_full_disk_has_cut_short_are_removed() {
+        let corpus = tempfile::tempdir().unwrap();
+        let [whole, cut, empty, edited] = [1, 2, 3, 4].map(|byte| input_name(&[byte; 1024]));
+        for (name, length) in [
+            (&*whole, 1024),
+            (&cut, 512),
+            (&empty, 0),
+            (&edited, 16),
+            ("mine", 0),
+        ] {
+            std::fs::write(corpus.path().join(name), vec![1; length]).unwrap();
+        }
+
+        let arguments = [corpus.path().into()];
+        let directories = Directories::from_arguments(&arguments, &Artifacts::default());
+        directories.unwrap().remove_partial_inputs();
+
+        let exists = |name: &str| corpus.path().join(name).exists();
+        assert!(exists(&whole) && exists(&edited) && exists("mine"));
+        assert!(!exists(&cut) && !exists(&empty));
     }
 
     const NAME: &str = "crash-a9993e364706816aba3e25717850c26c9cd0d89d";

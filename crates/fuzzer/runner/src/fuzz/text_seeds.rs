@@ -136,12 +136,6 @@ impl TextSeeds {
         }
 
         let file = match parsed {
-            Ok(None) if has_text_name(path) => {
-                warn(format!(
-                    "skipping a seed: {path} has no choices, or is not valid UTF-8"
-                ));
-                return None;
-            }
             Err(error) => {
                 warn(format!("skipping a seed: {error}"));
                 return None;

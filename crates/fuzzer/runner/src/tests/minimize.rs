@@ -59,7 +59,7 @@ fn an_output_file_named_txt_contains_text() {
     run_line(&format!("minimize {file}.txt"));
 
     for suffix in ["txt", "min.txt"] {
-        assert!(ReproFile::is_text(
+        assert!(ReproFile::has_header(
             &fs::read(format!("{file}.{suffix}")).unwrap()
         ));
     }

@@ -354,3 +354,41 @@ fn replay_has_formats_for_other_tools() {
     assert_eq!(exit, Exit::Usage);
     assert!(err.contains("cannot be used with '--no-model'"), "{err}");
 }
+
+#[test]
+fn the_nodes_line_sets_the_size_of_the_cluster() {
+    let directory = Directory::new();
+    let text = "\u{feff}# modelfuzz schedule, format 1\r\n# nodes 4\r\ncall n4 0\r\n";
+    let file = directory.file("four.txt", text.as_bytes());
+
+    let (out, err, exit) = run_line(&format!("replay {file}"));
+    assert!(out.contains("Add(node = n4)"), "{out}");
+    assert_eq!((err.as_str(), exit), ("", Exit::Success));
+}
+
+#[test]
+fn a_hand_written_schedule_passes_only_if_each_choice_happens() {
+    let directory = Directory::new();
+    let file = directory.file("typo.txt", b"call n1 0\nheal\ndeliver n1->n2");
+
+    let (_, err, exit) = run_line(&format!("replay {file}"));
+    assert!(
+        err.contains("choice 3 (`deliver n1->n2 1`) is impossible"),
+        "{err}"
+    );
+    assert_eq!(exit, Exit::Usage);
+}
+
+#[test]
+fn text_that_is_no_schedule_is_refused() {
+    let directory = Directory::new();
+    for bytes in [
+        &b"{\"states\": []}\n"[..],
+        b"\xff\xfeh\0e\0a\0l\0",
+        b"# caf\xe9\ncall n1 0",
+    ] {
+        let (_, err, exit) = run_line(&format!("replay {}", directory.file("trace", bytes)));
+        assert!(err.contains("is not a schedule"), "{err}");
+        assert_eq!(exit, Exit::Usage);
+    }
+}

@@ -29,6 +29,7 @@ use super::{Cluster, Faults, NODES, Start, check_nodes};
 use instance::{Instance, Plan};
 use modelfuzz_assert::recording::{self, Claim, Recorder};
 use modelfuzz_core::node::NodeId;
+use modelfuzz_core::obligation::Obligation;
 use modelfuzz_core::operation::Declaration;
 use modelfuzz_core::schedule::{Choice, ChoiceKind};
 use modelfuzz_core::system::{Applied, Movement, PendingLinks, Status, System};
@@ -143,6 +144,10 @@ impl System for Foreign {
 
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
         self.cluster.apply(choice, trace)
+    }
+
+    fn obligations(&self) -> Vec<(Obligation, bool)> {
+        self.cluster.obligations()
     }
 
     fn setup_error(&self) -> Option<String> {

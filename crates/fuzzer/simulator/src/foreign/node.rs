@@ -47,6 +47,7 @@ impl LibraryNode {
     pub(crate) fn hooks() -> Hooks<Self> {
         Hooks {
             owner: Owner::Modelfuzz,
+            has_own_handlers: false,
             state: |node| Some(node.state.clone()),
             ..Hooks::default()
         }

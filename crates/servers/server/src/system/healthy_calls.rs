@@ -34,13 +34,6 @@ impl Servers {
         Ok(errors)
     }
 
-    /// An operation that the API spec does not check may be a failover or a membership change.
-    pub(super) fn is_administered(&self) -> bool {
-        let plans = &self.file.plans.calls;
-        let mut called = self.cluster.clients.called_operations();
-        called.any(|name| plans.iter().any(|it| it.name == name && it.check.is_off))
-    }
-
     /// Returns whether a node is damaged, or may stay silent.
     pub(super) fn has_exempt_node(&self) -> bool {
         let mut nodes = self.cluster.ids();

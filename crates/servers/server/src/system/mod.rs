@@ -209,6 +209,7 @@ impl System for Servers {
             down: cluster.ids().filter(|id| cluster.is_down(*id)).collect(),
             damaged: cluster.damaged_nodes(),
             refusing: cluster.refusing_nodes(),
+            closed: self.closed_nodes(),
             new_nodes: cluster.new_nodes.clone(),
             partition: cluster.network.partition,
             time: Time::ClusterTicks(Duration::from_millis(self.file.time.per_tick.0.into())),
@@ -380,7 +381,14 @@ impl Processes for Servers {
     }
 
     fn may_have_new_roles(&self) -> bool {
-        self.is_administered() || self.has_exempt_node()
+        !self.unchecked_calls().is_empty() || self.has_exempt_node()
+    }
+
+    fn unchecked_calls(&self) -> Vec<String> {
+        let plans = &self.file.plans.calls;
+        let is_off = |name: &&str| plans.iter().any(|it| it.name == *name && it.check.is_off);
+        let called = self.cluster.clients.called_operations();
+        called.filter(is_off).map(str::to_owned).collect()
     }
 
     fn type_mismatch(&self, operation: &str, result: &Value) -> Option<String> {

@@ -7,7 +7,6 @@ mod output;
 mod tests;
 mod watchdog;
 
-use std::fs::File;
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -18,11 +17,12 @@ use modelfuzz_checker::{
     CheckLimits, CheckResult, Limit, Progress, Simulation, Verdict, Workers, check_with,
     liveness_error, simulate, visit_steps,
 };
+use modelfuzz_report::create_with;
 use modelfuzz_runner::{
     Activity, CommandError, Console, Exit, Stream, creatable, positive, print_message,
 };
 use modelfuzz_tla::diagnostic::Diagnostic;
-use modelfuzz_tla::{LoadError, Spec, itf};
+use modelfuzz_tla::{Limits, LoadError, Spec, itf};
 
 use crate::Ended;
 use crate::spec_source::{SpecSource, inputs};
@@ -238,7 +238,10 @@ fn limits(args: &CheckArgs, spec: &Spec) -> CheckLimits {
         deadlock: !args.skip_check.contains(&Skipped::Deadlock) && configured.unwrap_or(true),
         liveness: !args.skip_check.contains(&Skipped::Liveness),
         all_violations: args.keep_going,
-        ..defaults
+        evaluation: Limits {
+            depth: Limits::MAIN_THREAD_DEPTH,
+            ..defaults.evaluation
+        },
     }
 }
 
@@ -340,20 +343,20 @@ fn write_dot(
     workers: &Workers<'_>,
 ) -> Result<(), CommandError> {
     let _activity = Activity::start("writing the state graph");
-    let write_error = |error| unwritable(file, &error);
-    let mut out = io::BufWriter::new(File::create_new(file).map_err(write_error)?);
-
-    // The visitor cannot return an error, so it keeps the first error and writes nothing more.
-    let mut written = dot::start(&mut out);
-    let visited = visit_steps(spec, limits, workers, &mut |step| {
-        if written.is_ok() {
-            written = dot::step(spec, step, &mut out);
-        }
-    });
-    written.map_err(write_error)?;
-
-    dot::end(&mut out).map_err(write_error)?;
-    out.flush().map_err(write_error)?;
+    let mut visited = Ok(());
+    write_file(file, |out| {
+        // The visitor cannot return an error, so it keeps the first error and writes nothing more.
+        let mut out = io::BufWriter::new(out);
+        let mut written = dot::start(&mut out);
+        visited = visit_steps(spec, limits, workers, &mut |step| {
+            if written.is_ok() {
+                written = dot::step(spec, step, &mut out);
+            }
+        });
+        written
+            .and_then(|()| dot::end(&mut out))
+            .and_then(|()| out.flush())
+    })?;
     visited.map_err(|error| spec_error(spec, error.to_diagnostic()))
 }
 
@@ -390,6 +393,6 @@ fn write_file(
     write: impl FnOnce(&mut dyn Write) -> io::Result<()>,
 ) -> Result<(), CommandError> {
     // Another process may have created the file during the search.
-    let written = File::create_new(file).and_then(|mut created| write(&mut created));
+    let written = create_with(file, |created| write(created));
     written.map_err(|error| unwritable(file, &error))
 }

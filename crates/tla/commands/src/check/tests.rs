@@ -499,9 +499,9 @@ fn results_can_be_json_and_trace_files_are_not_overwritten() {
     assert_eq!(
         (
             &json["generated"],
-            &json["counterexample"]["states"][3]["n"]
+            &json["counterexample"]["states"][3]["n"]["#bigint"]
         ),
-        (&4.into(), &3.into())
+        (&4.into(), &"3".into())
     );
     assert_eq!(code, Exit::Failure.into());
 
@@ -593,4 +593,28 @@ fn modules_are_found_on_the_module_path() {
         err.contains("no such directory: nowhere") && code == Exit::Usage.into(),
         "{err}"
     );
+}
+
+#[test]
+fn a_recursion_may_be_a_thousand_calls_deep_and_a_file_may_have_a_byte_order_mark() {
+    let directory = tempdir().unwrap();
+    let module = "\u{feff}---- MODULE Sum ----
+        EXTENDS Naturals
+        VARIABLE x
+        Init == x = 0
+        Next == x' = 1 - x
+        RECURSIVE Sum(_)
+        Sum(n) == IF n = 0 THEN 0 ELSE 1 + Sum(n - 1)
+        Inv == Sum(1000 + x) = 1000 + x
+        ====";
+    let path = directory.path().join("Sum.tla");
+    std::fs::write(&path, module).unwrap();
+    std::fs::write(
+        path.with_extension("cfg"),
+        "\u{feff}INIT Init NEXT Next INVARIANT Inv",
+    )
+    .unwrap();
+
+    let (_, err, code) = run_line(&path.to_string_lossy());
+    assert_eq!(code, ExitCode::SUCCESS, "{err}");
 }

@@ -175,7 +175,8 @@ impl<'t> Lexer<'t> {
     fn skip_blanks(&mut self) -> LexResult<()> {
         loop {
             let rest = self.rest();
-            let trimmed = rest.trim_start_matches([' ', '\t', '\n', '\r', '\u{c}']);
+            // The last one is a byte order mark.
+            let trimmed = rest.trim_start_matches([' ', '\t', '\n', '\r', '\u{c}', '\u{feff}']);
             self.at += rest.len() - trimmed.len();
 
             if trimmed.starts_with("\\*") {

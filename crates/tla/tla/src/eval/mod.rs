@@ -49,6 +49,11 @@ pub struct Limits {
     pub depth: u32,
 }
 
+impl Limits {
+    /// A depth that fits in the 8 MiB stack of a main thread.
+    pub const MAIN_THREAD_DEPTH: u32 = 10_000;
+}
+
 impl Default for Limits {
     /// Allows 100 million steps, and a depth that fits in a 2 MiB stack.
     fn default() -> Limits {
@@ -289,8 +294,9 @@ impl<'r> Machine<'r> {
     #[cold]
     fn too_deep(&self, site: Site) -> Box<EvalError> {
         let limit = self.limits.depth;
-        let message =
-            format!("evaluation nests deeper than {limit} levels: the recursion may be infinite");
+        let message = format!(
+            "evaluation nests deeper than the limit of {limit} levels: the recursion may be infinite"
+        );
         self.error(site, message)
     }
 

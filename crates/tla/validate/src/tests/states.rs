@@ -172,3 +172,25 @@ fn old_states_are_discarded() {
     assert_eq!(rejection(report).line, 401);
     assert!(validator.model.memory() < 8 << 20);
 }
+
+#[test]
+fn a_field_that_only_its_name_keeps_from_being_checked_is_an_error() {
+    for (line, cause) in [
+        ("node=n1 Has=true uses=1", "the spec calls it `has`"),
+        ("node=n1 event=Enter USES=2", "the spec calls it `uses`"),
+        ("node=n1 action=Leave has=false", "`action` names an action"),
+    ] {
+        let summary = check(MUTEX, &[line]).summary();
+        assert!(summary.contains(cause), "{summary}");
+    }
+
+    let report = check(MUTEX, &["node=n1 has=true Has=other level=info"]);
+    assert_eq!(report.verdict, Verdict::Accepted);
+}
+
+#[test]
+fn a_whole_number_may_have_a_decimal_point() {
+    let summary = |uses: &str| check(MUTEX, &[&format!("node=n1 uses={uses}")]).summary();
+    assert_eq!(summary("2.0"), summary("2"));
+    assert!(!summary("2.5").starts_with("accepted"));
+}

@@ -397,7 +397,14 @@ impl StablePhase<'_> {
             }
         };
 
-        match attempts.last().map(|last| (last.node, &last.outcome)) {
+        // A backup's refusal says less than what has become of the primary's call.
+        let accepted = attempts
+            .iter()
+            .rfind(|it| !matches!(it.outcome, Outcome::Refused(_)));
+        let last = accepted
+            .filter(|_| matches!(missing, Missing::Success))
+            .or(attempts.last());
+        match last.map(|last| (last.node, &last.outcome)) {
             Some((node, Outcome::Refused(error) | Outcome::Unknown(error))) => {
                 let error = one_line(error);
                 reason += &format!(

@@ -4,8 +4,8 @@
 //! tolerates, the first stage keeps it in place. The final stage runs with all nodes. Each stage
 //! waits for three things in turn:
 //!
-//! 1. The after-healing conditions and the spec's properties hold. These come first because a new
-//!    write could repair a lost update.
+//! 1. The after-healing conditions and the spec's properties hold. These come before each operation, because a new
+//!    call could repair a lost update.
 //! 2. Client [calls](calls) succeed.
 //! 3. The conditions hold again, no fair action stays enabled, and streams have all their items.
 //!
@@ -33,7 +33,7 @@ use modelfuzz_core::{Disabled, Runtime};
 
 use super::{Execution, Observer};
 use crate::failure::{Failure, LIVENESS};
-use crate::verdict::obligations::stable_call;
+use crate::verdict::obligations::{MINORITY, stable_call};
 use attempts::Attempts;
 use goals::{Goals, Moment};
 use livelock::Exchange;
@@ -101,6 +101,17 @@ impl Execution {
                 .as_ref()
                 .is_some_and(|calls| calls.awaits_streams)
             || self.checked_model().is_some_and(Model::has_liveness)
+    }
+
+    /// Returns whether the options turn off the stable phase, or the spec's part in it.
+    pub(crate) fn lacks_liveness_oracle(&self) -> bool {
+        !self.selection.has(OracleKind::Liveness) || self.has_spec && self.checked_model().is_none()
+    }
+
+    /// Returns whether the stable phase waits for anything during an outage.
+    pub(crate) fn has_goal_in_outage(&self) -> bool {
+        let has_property = self.checked_model().is_some_and(Model::has_liveness);
+        self.has_stable_phase() && (has_property || !self.stable_operations.is_empty())
     }
 
     /// Returns whether some operation must succeed after healing.
@@ -199,12 +210,18 @@ impl StablePhase<'_> {
     fn run(&mut self) -> Result<(), Failure> {
         let outage = self.select_outage()?;
         if !outage.is_empty() {
-            self.run_stage(outage)?;
+            let checked = self.run_stage(outage)?;
+            if self.execution.has_goal_in_outage() {
+                self.observer.checked(MINORITY, &checked);
+            }
         }
         let checked = self.run_stage(Outage::default())?;
         self.observer.checked(LIVENESS, &checked);
 
         self.wait_for_check(StableCheck::Availability)?;
+        if checked == Checked::Held {
+            self.wait_for_listeners()?;
+        }
         self.wait_for_check(StableCheck::Test)?;
         if self
             .execution
@@ -230,7 +247,11 @@ impl StablePhase<'_> {
             self.wait_for_check(StableCheck::Replicas)?;
         }
 
-        for operation in operations {
+        for (position, operation) in operations.into_iter().enumerate() {
+            if position > 0 && self.wait_for_goals(Moment::BeforeCalls)? == EXCUSED {
+                return Ok(EXCUSED);
+            }
+
             let checked = self.wait_for_calls(operation)?;
             if checked != Checked::Held {
                 return Ok(checked);

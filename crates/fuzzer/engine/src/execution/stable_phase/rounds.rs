@@ -23,6 +23,9 @@ const EPOCH: usize = 32;
 /// The number of ticks in a round for the node whose clock is fast.
 const FAST_TICKS: u8 = 3;
 
+/// The number of rounds in which a clock that only drifts gains a tick.
+const DRIFT_ROUNDS: usize = 4;
+
 /// The progress of the scheduler in one stage.
 #[derive(Debug, Default)]
 pub(super) struct Rounds {
@@ -32,6 +35,8 @@ pub(super) struct Rounds {
     is_idle: bool,
     /// The number of rounds up to the last one with a pending timer, a delivery or a step of the spec.
     busy: usize,
+    /// The hash of the spec's state, and the number of rounds after which it last changed.
+    state: (u64, usize),
 }
 
 impl Rounds {
@@ -93,23 +98,46 @@ impl StablePhase<'_> {
 
     /// Ticks every reachable node.
     ///
-    /// Real systems break ties with random timeouts, but adapters often use fixed ones, so a node
-    /// that cannot win might always start the election first. To prevent this, one node's clock
-    /// runs fast in every other epoch.
+    /// Real systems break ties with random timeouts, but adapters often use fixed ones. In every other epoch, one node's
+    /// clock therefore gains on the others.
     fn tick_each_node(&mut self) -> Result<(), Failure> {
         let nodes = self.reachable_nodes();
         let epoch = self.rounds.count / EPOCH;
         let may_drift = epoch % 2 == 1 && !self.disabled.kinds.contains(&ChoiceKind::Tick);
 
+        let ticks = if self.is_contested() {
+            FAST_TICKS
+        } else {
+            1 + u8::from(self.rounds.count.is_multiple_of(DRIFT_ROUNDS))
+        };
         for (position, node) in nodes.iter().enumerate() {
             let is_fast = may_drift && position == epoch / 2 % nodes.len();
             self.apply(Choice::Tick {
                 node: NodeRef::to(*node),
-                count: if is_fast { FAST_TICKS } else { 1 },
+                count: if is_fast { ticks } else { 1 },
             })?;
             self.deliver_messages()?;
         }
         Ok(())
+    }
+
+    /// Returns whether the nodes may be in each other's way, as when one that cannot win always starts the election
+    /// first. Only that needs a much faster clock. In a quiet cluster, such a clock would cause an election, which can
+    /// cure a stall. Without a spec, the two cannot be told apart.
+    fn is_contested(&mut self) -> bool {
+        let state = self
+            .execution
+            .checked_model()
+            .and_then(Model::current_state);
+        let Some(state) = state.map(|state| state.fingerprint()) else {
+            return true;
+        };
+
+        let rounds = &mut self.rounds;
+        if state != rounds.state.0 {
+            rounds.state = (state, rounds.count);
+        }
+        rounds.count >= 2 * EPOCH && rounds.count < rounds.state.1 + EPOCH
     }
 
     /// Fires the earliest timer, which belongs to `first`. If the node whose turn it is has not set

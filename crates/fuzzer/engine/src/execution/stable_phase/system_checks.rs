@@ -54,6 +54,50 @@ impl StablePhase<'_> {
         unreachable!("a check ends when its patience does");
     }
 
+    /// Runs the cluster until every server listens for clients again. The stable calls cannot reach one that does not.
+    pub(super) fn wait_for_listeners(&mut self) -> Result<(), Failure> {
+        let start = self.now();
+        for round in 0.. {
+            let Some(node) = self.closed_server()? else {
+                break;
+            };
+
+            if round >= self.limit {
+                let reason = format!(
+                    "{}, but {node} has not opened its port again\n\
+                     help: if it needs more time, increase `check.stable_rounds`\n\
+                     help: if it may stay away, add \"availability/{node}\" to `waivers`",
+                    self.describe_wait(start)
+                );
+                return Err(Failure::of_liveness("a node does not listen", reason));
+            }
+            self.pass_round()?;
+        }
+        Ok(())
+    }
+
+    fn closed_server(&mut self) -> Result<Option<NodeId>, Failure> {
+        let execution = &mut *self.execution;
+        let closed = execution.system.status().closed;
+        if closed.is_empty() || execution.stable_operations.is_empty() {
+            return Ok(None);
+        }
+
+        // The stable calls are ordinary reads and writes, whereas another one may have removed the node.
+        let processes = execution.system.processes().expect("the nodes are servers");
+        let unchecked = processes.unchecked_calls();
+        let is_stable = |name: &String| {
+            let position = execution.operations().position(name);
+            position.is_some_and(|it| execution.stable_operations.contains(&it))
+        };
+        if !unchecked.iter().all(is_stable) {
+            return Ok(None);
+        }
+
+        let serving = self.nodes_that_must_serve()?;
+        Ok(closed.into_iter().find(|node| serving.contains(node)))
+    }
+
     fn nodes_that_must_serve(&mut self) -> Result<Vec<NodeId>, Failure> {
         // Only the user's spec knows which members were removed.
         let lacks_spec =

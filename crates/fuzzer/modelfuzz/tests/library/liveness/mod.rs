@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 
 mod calls;
+mod clocks;
 mod formulas;
 mod livelocks;
 mod streams;

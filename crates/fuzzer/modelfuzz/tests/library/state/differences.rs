@@ -23,7 +23,7 @@ enum Quirk {
     },
 }
 
-/// Counts its timeouts and calls, broadcasts the count, and adopts higher ones.
+/// Counts its timeouts, broadcasts the count, and adopts higher ones.
 struct Peer {
     count: u64,
     quirk: Quirk,
@@ -92,12 +92,6 @@ impl Node for Peer {
         self.count = self.count.max(count + excess);
     }
 
-    fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
-        self.count += 1;
-        cx.succeed(request.number(), 777_u64);
-        Ok(())
-    }
-
     fn state(&self) -> impl serde::Serialize {
         Value::record([("count", self.count.into())])
     }
@@ -108,6 +102,25 @@ impl Node for Peer {
             ("to", to.into()),
             ("n", (*count).into()),
         ])]
+    }
+}
+
+/// Counts its calls.
+struct Clerk(u64);
+
+impl Node for Clerk {
+    type Message = ();
+
+    fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
+
+    fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
+        self.0 += 1;
+        cx.succeed(request.number(), 777_u64);
+        Ok(())
+    }
+
+    fn state(&self) -> impl serde::Serialize {
+        Value::record([("count", self.0.into())])
     }
 }
 
@@ -334,11 +347,12 @@ fn a_spec_that_reads_remote_state_is_not_blamed_on_the_code() {
 
 #[test]
 fn the_summary_says_what_is_not_compared() {
-    let tickets = simulation(
-        Quirk::None,
-        include_str!("specs/Tickets.tla"),
-        "Node = {n1}",
-    );
+    let module = ("Tickets.tla", include_str!("specs/Tickets.tla"));
+    let config = ("Tickets.cfg", "INIT Init NEXT Next CONSTANTS Node = {n1}");
+    let tickets = Simulation::new("clerk", |_| Clerk(0))
+        .spec(SpecFiles::new([module], module.0, config))
+        .max_choices(30)
+        .disable(&[ChoiceKind::Crash]);
     let summary = search(&tickets.nodes(1).operation(Operation::write())).unwrap();
 
     assert_has(

@@ -18,7 +18,7 @@ use crate::fuzz::artifacts::{Artifacts, Directories, missing_path};
 use crate::fuzz::options_file::{OptionsFile, add_options_of_input};
 use crate::fuzz::text_seeds;
 use crate::options::add_own_options;
-use crate::schedule_files::{has_failed_before, has_text_name, parse_text, read_bytes};
+use crate::schedule_files::{has_failed_before, has_text_name, is_named_text, read_bytes};
 use crate::{CommandError, FuzzArgs, SearchArgs, Settings, cargo_fuzz, files, help, parse_options};
 
 /// The environment variable that passes options to child processes. libFuzzer forwards only its own
@@ -208,7 +208,10 @@ impl CommandLine {
 
     /// Prints a warning if an output directory has become read-only or its disk is full.
     pub fn warn_about_directories(&self) {
-        if let Some(Err(error)) = self.directories.as_ref().map(Directories::check) {
+        if let Some(directories) = &self.directories
+            && let Err(error) = directories.check()
+        {
+            directories.remove_partial_inputs();
             crate::warn(error);
         }
     }
@@ -273,14 +276,12 @@ fn check_binary_files(target: &dyn Target, artifacts: &Artifacts) -> Result<(), 
         )));
     }
 
-    let format = target.description().faults.into();
+    let faults = target.description().faults;
     for file in artifacts.files() {
         let path = file.to_string_lossy();
-        if read_bytes(&path)
-            .is_ok_and(|bytes| !matches!(parse_text(&path, &bytes, &format), Ok(None)))
-        {
+        if read_bytes(&path).is_ok_and(|bytes| is_named_text(file, &bytes, faults)) {
             return Err(CommandError::usage(format!(
-                "{path} is a text schedule, but libFuzzer only reads binary ones\n\
+                "{path} is text, but libFuzzer only reads binary schedules\n\
                  help: use `modelfuzz replay`"
             )));
         }

@@ -52,6 +52,21 @@ impl Servers {
         }
     }
 
+    /// Lists the nodes for [`Status::closed`](modelfuzz_core::system::Status::closed).
+    pub(in crate::system) fn closed_nodes(&self) -> Vec<NodeId> {
+        let mut nodes = self.called_nodes.clone();
+        nodes.retain(|id| {
+            self.cluster.is_up(*id)
+                && !self.cluster.accepts_clients(*id)
+                && self.start.formed.clients.can_reach(*id)
+        });
+
+        if nodes.is_empty() {
+            return nodes;
+        }
+        self.without_waived(&nodes)
+    }
+
     fn without_waived(&self, nodes: &[NodeId]) -> Vec<NodeId> {
         let mut called = self.cluster.clients.called_operations();
         if called.any(|name| {
