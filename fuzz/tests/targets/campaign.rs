@@ -123,13 +123,12 @@ fn a_worker_loads_text_seeds_with_any_name_and_with_or_without_a_header() {
     directory.write("night/corpus/bare", FAILING_SCHEDULE);
     directory.write("night/corpus/header", &with_header);
     directory.write("night/corpus/header-too.txt", &with_header);
-    directory.write("night/corpus/typo.txt", "timeout nobody");
-    directory.write("night/corpus/latin.txt", b"# caf\xe9\nheal");
 
-    let output = campaign(&directory, "--jobs=1 --runs=1 --inject=panic", FAILURE);
-    output.prints("skipping a seed: night/corpus/typo.txt");
-    output.prints("skipping a seed: night/corpus/latin.txt");
+    campaign(&directory, "--jobs=1 --runs=1 --inject=panic", FAILURE);
     assert!(report(&directory)["bugs"][0]["count"].as_u64() >= Some(4));
+
+    directory.write("night/corpus/typo.txt", "timeout nobody");
+    campaign(&directory, "--jobs=1 --runs=1", USAGE).reports("typo.txt is not a schedule");
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! The libFuzzer modes that cargo-fuzz and fuzzing services use. `.ci/crash-states` adds ClusterFuzz's own parsers.
 
-use crate::runner::{CRASH, Directory, FAILING_SCHEDULE, SUCCESS, UNKNOWN, bytes};
+use crate::runner::{CRASH, Directory, FAILING_SCHEDULE, SUCCESS, UNKNOWN, USAGE, bytes};
 
 fn with_seed(name: &str, contents: impl AsRef<[u8]>) -> Directory {
     let directory = Directory::new();
@@ -32,15 +32,24 @@ fn a_merge_runs_text_schedules_and_keeps_them_as_they_are() {
     for mode in ["merge", "set_cover_merge"] {
         let text = format!("# My notes.\n{FAILING_SCHEDULE}");
         let directory = with_seed("mine/seed.txt", &text);
-        directory.write("corpus/typo.txt", "timeout nobody");
 
         let command = format!("--inject=panic -{mode}=1 -artifact_prefix=found/ pruned corpus");
         let output = directory.canary(&command, SUCCESS);
         output.reports("ERROR: libFuzzer: failure of crash panic");
 
         assert_eq!(directory.text("pruned/mine/seed.txt"), text);
-        assert_eq!(directory.text("pruned/typo.txt"), "timeout nobody");
         assert_eq!(directory.files("found").len(), 1, "only inputs belong here");
+    }
+}
+
+#[test]
+fn an_invalid_text_schedule_stops_a_search_and_a_merge() {
+    for text in [&b"timeout nobody"[..], b"# caf\xe9\nheal"] {
+        for flags in ["-runs=1", "-fork=1 -runs=1", "-merge=1 pruned"] {
+            let directory = with_seed("typo.txt", text);
+            let output = directory.canary(&format!("{flags} corpus"), USAGE);
+            output.reports("corpus/typo.txt is not a schedule");
+        }
     }
 }
 

@@ -81,7 +81,11 @@ fn check_rows(report: &str, verdict: Verdict) {
     };
 
     let agrees = match verdict {
-        Passed => rows[0]["verdict"] == "passed" || rows[0]["verdict"] == "waived",
+        // Two schedules do not have every fault.
+        Passed => rows.as_array().unwrap().iter().all(|row| {
+            !matches!(row["verdict"].as_str(), Some("violated" | "unknown"))
+                || row["name"].as_str().unwrap().starts_with("fault/")
+        }),
         Violated(name) => has_row(name, "violated"),
         Unknown(name) => has_row(name, "unknown"),
     };

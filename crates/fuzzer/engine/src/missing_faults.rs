@@ -9,10 +9,10 @@ use modelfuzz_core::schedule::fault::Role;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, NodeRef, Rng, Schedule};
 
 use crate::execution::Execution;
-use crate::totals::Cause;
-use crate::verdict::{Ledger, Verdict};
+use crate::totals::{Cause, Totals};
+use crate::verdict::Verdict;
 
-/// The number of schedules for a fault that the verdict needs, and for one that may be impossible.
+/// The number of schedules for a fault that the verdict needs, and for a message fault, which may be impossible.
 const ATTEMPTS: usize = 8;
 const OPTIONAL_ATTEMPTS: usize = 2;
 
@@ -49,16 +49,16 @@ impl MissingFaults {
     }
 
     /// Returns a schedule with a fault that lacks evidence, or `None` once all have had their attempts.
-    pub fn next(&mut self, execution: &Execution, ledger: &Ledger) -> Option<Schedule> {
+    pub fn next(&mut self, execution: &Execution, totals: &Totals) -> Option<Schedule> {
         let passed = self.passed.as_ref()?;
 
         while let Some(&cause) = self.causes.last() {
-            let tally = &ledger.tallies[&cause.obligation(execution).name];
+            let tally = &totals.ledger().tallies[&cause.obligation(execution).name];
             let limit = match tally.verdict() {
                 _ if tally.obligation.obstacle.is_some() => 0,
                 Verdict::Unknown => ATTEMPTS,
-                Verdict::NeverHeld => OPTIONAL_ATTEMPTS,
-                Verdict::Violated | Verdict::Waived | Verdict::Passed => 0,
+                Verdict::NeverHeld if totals.has_delivered => OPTIONAL_ATTEMPTS,
+                _ => 0,
             };
 
             if self.attempts < limit {

@@ -202,11 +202,8 @@ impl<'t> Session<'t> {
     /// Plans a schedule with an enabled fault that lacks evidence. A search that has reached its limit goes on until
     /// there is none.
     pub fn plan_missing_fault(&mut self) -> Option<Plan> {
-        let ledger = self.search.totals().ledger();
-        let schedule = self
-            .missing_faults
-            .as_mut()?
-            .next(self.runner.execution(), ledger)?;
+        let faults = self.missing_faults.as_mut()?;
+        let schedule = faults.next(self.runner.execution(), self.search.totals())?;
         Some(Plan::replay(schedule, true))
     }
 

@@ -107,7 +107,7 @@ impl<'a> Test<'a> {
     /// Sets how many new schedules to try. The default is 1,000. Pass 0 to replay the stored schedules
     /// and the corpus without searching.
     ///
-    /// The work for minimising a failure grows with this number, too.
+    /// A few more follow if these have missed an enabled fault. The work for minimising a failure grows with this number, too.
     pub fn runs(mut self, runs: u64) -> Self {
         self.limit = Limit::Runs(runs);
         self

@@ -11,6 +11,7 @@ use super::archive::Archive;
 use super::budget::{Budget, Work};
 use super::corpus::Corpus;
 use super::releases::Releases;
+use super::stable_share::StableShare;
 use super::views::Views;
 use crate::execution::Execution;
 use crate::failure::Failure;
@@ -21,14 +22,6 @@ use crate::totals::Totals;
 
 /// The cost of starting a system, in choices and events.
 const START_COST: u32 = 10;
-
-/// The ratio of schedule choices to stable-phase choices, when stable phases may be skipped. It grows
-/// during a run: the phases cost the same throughout, and short runs need enough of them.
-const MIN_STABLE_RATIO: u64 = 4;
-const MAX_STABLE_RATIO: u64 = 16;
-
-/// The number of executions after which that ratio grows by one.
-const STABLE_RATIO_INTERVAL: u64 = 100;
 
 /// Everything that the search learns from executions.
 #[derive(Debug)]
@@ -42,8 +35,7 @@ pub struct Feedback {
     pub has_run_all_choices: bool,
     /// Whether the current execution must run its stable phase.
     pub needs_stable_phase: bool,
-    /// The number of choices that schedules must make before the next stable phase.
-    choices_until_stable_phase: usize,
+    stable_share: StableShare,
     extractor: Extractor,
     pub views: Views,
     abstractions: Abstractions,
@@ -87,7 +79,7 @@ impl Feedback {
             counts_states: false,
             has_run_all_choices: false,
             needs_stable_phase: false,
-            choices_until_stable_phase: 0,
+            stable_share: StableShare::default(),
             extractor,
             views,
             abstractions: Abstractions::default(),
@@ -172,14 +164,11 @@ impl Feedback {
             return run.execution.finish(count, observer).map(drop);
         }
 
-        let new_choices = count - run.repeated;
-        let remaining = &mut self.choices_until_stable_phase;
-        *remaining = remaining.saturating_sub(new_choices);
-
-        if *remaining == 0 {
-            let choices = run.execution.finish(count, run.totals)?;
-            let ratio = MIN_STABLE_RATIO + self.execution / STABLE_RATIO_INTERVAL;
-            *remaining = ratio.min(MAX_STABLE_RATIO) as usize * choices;
+        let share = &mut self.stable_share;
+        if share.is_due_after(count - run.repeated) {
+            let observer = &mut (&mut *run.totals, &mut *share);
+            let choices = run.execution.finish(count, observer)?;
+            share.end_phase(choices);
         }
         Ok(())
     }

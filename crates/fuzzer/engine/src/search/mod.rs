@@ -34,6 +34,7 @@ mod budget;
 mod corpus;
 mod feedback;
 mod releases;
+mod stable_share;
 #[cfg(test)]
 mod tests;
 mod undecided;

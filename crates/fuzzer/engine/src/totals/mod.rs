@@ -54,6 +54,8 @@ pub struct Totals {
     checks_spec: bool,
     matching: Matching,
     has_model: bool,
+    /// Whether any execution has delivered a message.
+    pub(crate) has_delivered: bool,
     calls: CallCounts,
     /// The argument by which some histories were partitioned.
     separating_argument: Option<String>,
@@ -92,6 +94,7 @@ impl Totals {
             checks_spec: options.oracles.has(OracleKind::Conformance),
             matching: profile.matching.clone(),
             has_model: execution.model().is_some(),
+            has_delivered: false,
             calls: CallCounts::new(execution, options),
             separating_argument: None,
             matches: vec![0; known.entries().len()],
@@ -311,7 +314,9 @@ impl Observer for Totals {
         }
 
         if let Applied::Done(choice) = applied {
-            self.current.has_activity |= matches!(choice, Choice::Deliver { .. });
+            if let Choice::Deliver { .. } = choice {
+                (self.current.has_activity, self.has_delivered) = (true, true);
+            }
             self.current.faults.add(*choice, self.faults);
         }
     }

@@ -122,7 +122,9 @@ fn a_time_limit_skips_neither_stored_schedules_nor_the_whole_search() {
     let test = modelfuzz::test(&simulation).failures(directory.path());
     let summary = test.time(Duration::from_nanos(1)).try_run().unwrap();
 
-    assert_eq!((summary.replayed, summary.executions), (2, 1));
+    // The search still causes the faults that its only schedule lacks.
+    assert_eq!(summary.replayed, 2);
+    assert!((1..=5).contains(&summary.executions), "{summary}");
     assert!(
         summary.warnings[0].contains("raise the time limit"),
         "{summary}"

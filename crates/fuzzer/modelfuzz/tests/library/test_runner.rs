@@ -300,10 +300,10 @@ fn a_failure_with_another_cause_is_not_expected() {
 }
 
 #[test]
-#[should_panic = "but 5 schedules passed"]
+#[should_panic = "but 50 schedules passed"]
 fn an_expected_failure_must_happen() {
     let simulation = simulation(Bug::None);
-    modelfuzz::test(&simulation).runs(5).expect_failure("");
+    modelfuzz::test(&simulation).runs(50).expect_failure("");
 }
 
 #[test]
@@ -416,7 +416,7 @@ fn environment_variables_override_the_settings() {
         String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
     };
 
-    assert!(output("MODELFUZZ_RUNS", "7").contains("passed 0 stored and 7 new schedules"));
+    assert!(output("MODELFUZZ_RUNS", "57").contains("passed 0 stored and 57 new schedules"));
     assert!(output("MODELFUZZ_SECONDS", "0").contains("the test ran no schedule"));
     assert!(
         output("MODELFUZZ_SEED", "x")

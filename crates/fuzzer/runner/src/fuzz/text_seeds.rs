@@ -55,7 +55,7 @@ impl TextSeeds {
     ///
     /// # Errors
     ///
-    /// Fails if a directory cannot be read or a copy cannot be written.
+    /// Fails if a directory cannot be read, a text schedule is invalid, or a copy cannot be written.
     pub fn convert(target: &dyn Target, line: &mut CommandLine) -> Result<TextSeeds, CommandError> {
         let format = TextFormat::new(target, &target.profile(&line.settings.options)?);
         let mut seeds = TextSeeds::default();
@@ -65,9 +65,9 @@ impl TextSeeds {
             let path = source.to_string_lossy().into_owned();
             if source.is_dir() {
                 for path in seeds_in(&path)? {
-                    schedules.extend(seeds.read(target, &path, &format, line));
+                    schedules.extend(seeds.read(target, &path, &format, line)?);
                 }
-            } else if let Some(schedule) = seeds.read(target, &path, &format, line) {
+            } else if let Some(schedule) = seeds.read(target, &path, &format, line)? {
                 schedules.push(schedule);
             } else {
                 listed.push(path);
@@ -116,31 +116,29 @@ impl TextSeeds {
         Ok(())
     }
 
-    /// Returns a file's schedule if it is valid text.
+    /// Returns a file's schedule if it is text.
     fn read(
         &mut self,
         target: &dyn Target,
         path: &str,
         format: &TextFormat,
         line: &CommandLine,
-    ) -> Option<Schedule> {
+    ) -> Result<Option<Schedule>, CommandError> {
         // Another job may have replaced the file with a smaller one.
-        let bytes = read_bytes(path).ok()?;
+        let Ok(bytes) = read_bytes(path) else {
+            return Ok(None);
+        };
         let mut warn = |text: String| self.warnings.insert(sanitize(&text).replace('\n', " "));
 
-        let parsed = parse_text(path, &bytes, format);
-        if !matches!(parsed, Ok(None)) || has_text_name(path) {
+        let parsed = parse_text(path, &bytes, format)?;
+        if parsed.is_some() || has_text_name(path) {
             self.originals.push((path.into(), bytes));
         } else if line.directories.is_some() && Rank::of(path) != Rank::Own {
             self.generated.insert(stable128(&bytes));
         }
 
-        let file = match parsed {
-            Err(error) => {
-                warn(format!("skipping a seed: {error}"));
-                return None;
-            }
-            Ok(file) => file?,
+        let Some(file) = parsed else {
+            return Ok(None);
         };
 
         let current = line.settings.file_args(target);
@@ -157,7 +155,7 @@ impl TextSeeds {
                 "skipping all but {limit} choices of {path}; raise --max-choices"
             ));
         }
-        Some(file.schedule)
+        Ok(Some(file.schedule))
     }
 
     /// Writes the copies, and returns the argument that adds them to the `listed` seeds.
