@@ -21,6 +21,10 @@ from .trial import signature_in
 # pass that cannot show a fix. After any other code, the schedule may not have run at all.
 COMPLETE = (0, 1, 3, 5)
 
+# Without its bug, a schedule may have an impossible choice. It then passes, but exits with
+# the code of a setup error.
+IMPOSSIBLE = "is impossible in this cluster"
+
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     bugs.add_arguments(parser)
@@ -52,5 +56,11 @@ def run(args: argparse.Namespace) -> bool:
 def replay(program: Program, schedule: str) -> str | None:
     """Returns the signature of the schedule's failure, if it has one."""
     # A system that crashes reports this only on standard error.
-    output = project.run(program.repeat("replay", schedule), COMPLETE, stderr=subprocess.STDOUT)
+    command = program.repeat("replay", schedule)
+    try:
+        output = project.run(command, COMPLETE, stderr=subprocess.STDOUT)
+    except Error as error:
+        if IMPOSSIBLE in str(error):
+            return None
+        raise
     return next(filter(None, map(signature_in, output.splitlines())), None)

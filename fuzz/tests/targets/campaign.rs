@@ -126,9 +126,6 @@ fn a_worker_loads_text_seeds_with_any_name_and_with_or_without_a_header() {
 
     campaign(&directory, "--jobs=1 --runs=1 --inject=panic", FAILURE);
     assert!(report(&directory)["bugs"][0]["count"].as_u64() >= Some(4));
-
-    directory.write("night/corpus/typo.txt", "timeout nobody");
-    campaign(&directory, "--jobs=1 --runs=1", USAGE).reports("typo.txt is not a schedule");
 }
 
 #[test]

@@ -324,7 +324,7 @@ fn corrupt_schedules_and_corpora_cause_no_panic() {
     }
     assert!(codes.contains(&SUCCESS) && codes.contains(&USAGE));
 
-    directory.canary("corpus -runs=0", SUCCESS);
+    directory.canary("corpus -runs=0", USAGE);
     directory.canary("minimize corpus", USAGE);
 }
 

@@ -105,9 +105,10 @@ fn each_of_the_users_seeds_runs_or_is_reported() {
     project.start_campaign(WRITE);
     project.write("night/corpus/disabled.txt", "call n1 compact");
     project.write("night/corpus/invalid.txt", "call n1 typo");
+    project.expect(ROUND, UNKNOWN, "invalid.txt is not a schedule");
 
-    let output = project.expect(ROUND, PASSED, "such as `call n1 compact`");
-    assert!(output.contains("invalid.txt is not a schedule"), "{output}");
+    fs::remove_file(project.path("night/corpus/invalid.txt")).unwrap();
+    project.expect(ROUND, PASSED, "such as `call n1 compact`");
 
     // This server is so slow that a worker samples a single schedule.
     let text = fs::read_to_string(project.path("night/state.json")).unwrap();

@@ -10,8 +10,9 @@
 EXTENDS CRaftDisks
 
 \* The index of the latest membership change in a log's first n entries, or 0.
-RECURSIVE LastChange(_, _)
-LastChange(l, n) == IF n = 0 THEN 0 ELSE IF "roles" \in DOMAIN l[n] THEN n ELSE LastChange(l, n - 1)
+LastChange(l, n) ==
+  LET changes == {k \in 1..n : "roles" \in DOMAIN l[k]} IN
+  IF changes = {} THEN 0 ELSE CHOOSE k \in changes : \A other \in changes : other <= k
 
 \* The configuration after the first n entries of a log.
 RolesAt(l, n) ==

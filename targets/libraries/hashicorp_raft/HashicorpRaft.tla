@@ -89,13 +89,22 @@ StoreVote(i, m) ==
 \* A server's answer contains its own term.
 HashicorpVoteResponse(m, granted) == [PaperVoteResponse(m, granted) EXCEPT !.mterm = currentTerm[m.mdest]]
 
-\* A server may refuse any request. It grants its vote only after it has stored it. It must adopt a later term (Figure 2),
-\* unless it knows a leader or the sender is not a member.
+\* Whether the receiver of m has a reason to refuse a vote or a pre-vote, apart from a vote that it has cast.
+MayRefuse(m) ==
+  LET i == m.mdest IN
+  \/ m.mterm < currentTerm[i]
+  \/ leader[i] # Nil
+  \/ ~HasVote(i, m.msource)
+  \/ ~IsUpToDate(m.mlastLogTerm, m.mlastLogIndex, log[i])
+
+\* A server grants its vote only after it has stored it. It must adopt a later term (Figure 2), unless it knows a leader
+\* or the sender is not a member.
 HashicorpHandleVoteRequest(m, reply, held) ==
   /\ ~held
   /\ Arrives(m, "VoteRequest")
   /\ m.mterm > currentTerm[m.mdest] => leader[m.mdest] # Nil \/ ~IsKnown(m.mdest, m.msource)
-  /\ \/ reply = HashicorpVoteResponse(m, FALSE)
+  /\ \/ /\ reply = HashicorpVoteResponse(m, FALSE)
+        /\ MayRefuse(m) \/ votedFor[m.mdest] \notin {Nil, m.msource}
      \/ /\ reply = HashicorpVoteResponse(m, TRUE)
         /\ m.mterm = currentTerm[m.mdest]
         /\ votedFor[m.mdest] = m.msource
@@ -126,6 +135,7 @@ HandlePreVoteRequest(m, reply, resetsTimer) ==
   /\ state[m.mdest] # "Down"
   /\ ~resetsTimer
   /\ reply.mgranted => m.mterm >= currentTerm[m.mdest] /\ IsUpToDate(m.mlastLogTerm, m.mlastLogIndex, log[m.mdest])
+  /\ ~reply.mgranted => MayRefuse(m)
   /\ UNCHANGED vars
 
 HandlePreVoteResponse(m) ==
@@ -266,6 +276,7 @@ HashicorpHandleAppendRequest(m, reply, held) ==
          success == reply.msuccess
      IN /\ m.mterm <= currentTerm[i]
         /\ success => current /\ HasEntriesOf(m)
+        /\ ~success /\ Fits(i, m) => m.mprevLogIndex <= Len(committed)
         /\ reply = HashicorpAppendResponse(m, success)
         /\ leader' = IF current THEN Set(leader, i, m.msource) ELSE leader
   /\ messages' = WithRefusals(m, reply.msuccess) \cup {reply}

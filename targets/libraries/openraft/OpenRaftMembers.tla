@@ -16,8 +16,9 @@ Voters(members) == UNION Halves(members)
 Nodes(members) == Voters(members) \cup members.learners
 
 \* The index of the latest membership change in a log's first n entries, or 0.
-RECURSIVE LastChange(_, _)
-LastChange(l, n) == IF n = 0 \/ "members" \in DOMAIN l[n] THEN n ELSE LastChange(l, n - 1)
+LastChange(l, n) ==
+  LET changes == {k \in 1..n : "members" \in DOMAIN l[k]} IN
+  IF changes = {} THEN 0 ELSE CHOOSE k \in changes : \A other \in changes : other <= k
 
 \* Replaces MembersAfter.
 MembersAt(l, n) == LET k == LastChange(l, n) IN IF k = 0 THEN InitialMembers ELSE l[k].members

@@ -83,8 +83,7 @@ impl ReproFile {
         bytes: &[u8],
         format: &TextFormat,
     ) -> Result<Option<ReproFile>, ReproFileError> {
-        let is_text = !bytes.is_empty() && ReproFile::is_text(path, bytes, format.faults);
-        is_text
+        ReproFile::is_text(path, bytes, format.faults)
             .then(|| ReproFile::from_text(bytes, format))
             .transpose()
     }

@@ -35,8 +35,7 @@ pub(crate) fn parse_text(
 
 /// Returns whether a file that the user has named must be a text schedule. Unlike a corpus, it holds no other text.
 pub(crate) fn is_named_text(path: &Path, bytes: &[u8], faults: FaultTable) -> bool {
-    ReproFile::is_any_text(path, bytes)
-        || !bytes.is_empty() && ReproFile::is_text(path, bytes, faults)
+    ReproFile::is_any_text(path, bytes) || ReproFile::is_text(path, bytes, faults)
 }
 
 pub(crate) fn head_beside(path: &str) -> Option<ReproFile> {

@@ -126,6 +126,11 @@ fn known_stalls_are_found() {
     let election = recorded_schedule(&simulation(), "unknown_candidate.txt");
     let snapshot = recorded_schedule(&simulation(), "candidate_snapshot.txt");
     let all_parts = [&ALL_PARTS[1..], &NEWER_PARTS, &["allow-bug=stuck_pipeline"]].concat();
+    let other_bugs = format!(
+        "{},heartbeat_race,stuck_pipeline,unknown_candidate",
+        ALL_PARTS[0]
+    );
+    let with_other_bugs = [&ALL_PARTS[1..], &NEWER_PARTS, &[&other_bugs]].concat();
 
     for (bug, schedule, parts, property) in [
         (
@@ -149,13 +154,14 @@ fn known_stalls_are_found() {
         (
             "candidate_snapshot",
             snapshot,
-            &all_parts[..],
+            &with_other_bugs[..],
             "MembersCatchUp",
         ),
     ] {
         let mut options = options(&simulation(), parts);
         let expected = format!("liveness: {property} is not fulfilled");
-        assert_eq!(failure(&simulation(), &schedule, &options), Some(expected));
+        let found = failure(&simulation(), &schedule, &options);
+        assert_eq!(found, Some(expected), "{bug}");
 
         let allowed = format!("{},{bug}", options.extra_or("allow-bug", "nothing"));
         options.extra.insert("allow-bug".to_owned(), allowed);

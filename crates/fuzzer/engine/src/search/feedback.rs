@@ -11,7 +11,7 @@ use super::archive::Archive;
 use super::budget::{Budget, Work};
 use super::corpus::Corpus;
 use super::releases::Releases;
-use super::stable_share::StableShare;
+use super::stable_share::{Due, StableShare};
 use super::views::Views;
 use crate::execution::Execution;
 use crate::failure::Failure;
@@ -165,10 +165,14 @@ impl Feedback {
         }
 
         let share = &mut self.stable_share;
-        if share.is_due_after(count - run.repeated) {
-            let observer = &mut (&mut *run.totals, &mut *share);
-            let choices = run.execution.finish(count, observer)?;
-            share.end_phase(choices);
+        match share.after_schedule(count - run.repeated) {
+            Due::Phase => {
+                let observer = &mut (&mut *run.totals, &mut *share);
+                let choices = run.execution.finish(count, observer)?;
+                share.end_phase(choices);
+            }
+            Due::FirstWait => share.end_wait(run.execution.run_first_wait(count, run.totals)?),
+            Due::Nothing => {}
         }
         Ok(())
     }

@@ -5,10 +5,21 @@ use modelfuzz_tla::hash::{Set, stable64};
 use crate::observer::{Observer, Visit};
 
 /// The number of choices that schedules make for each choice of a stable phase, after a phase that did something new.
-const MIN_RATIO: usize = 3;
+const MIN_RATIO: usize = 4;
 
 /// That ratio grows by one with each phase that repeats an earlier one, up to this.
 const MAX_RATIO: usize = 16;
+
+/// The same ratio for the first wait of a phase, which is much shorter than the rest.
+const WAIT_RATIO: usize = 8;
+
+/// What follows a schedule.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Due {
+    Phase,
+    FirstWait,
+    Nothing,
+}
 
 /// Spends more on stable phases while they do something new. Terms and indexes differ in almost every phase, so a phase
 /// is new if no earlier one took the same set of actions.
@@ -16,6 +27,8 @@ const MAX_RATIO: usize = 16;
 pub struct StableShare {
     /// The number of choices that schedules must make before the next phase.
     debt: usize,
+    /// The same for the next wait.
+    wait_debt: usize,
     /// The number of phases since the last new one.
     repeats: usize,
     /// The hashes of the current phase's actions.
@@ -25,10 +38,21 @@ pub struct StableShare {
 }
 
 impl StableShare {
-    /// Counts the choices of a schedule, and returns whether it gets a stable phase.
-    pub fn is_due_after(&mut self, choices: usize) -> bool {
+    /// Counts the choices of a schedule.
+    pub fn after_schedule(&mut self, choices: usize) -> Due {
         self.debt = self.debt.saturating_sub(choices);
-        self.debt == 0
+        self.wait_debt = self.wait_debt.saturating_sub(choices);
+
+        match (self.debt, self.wait_debt) {
+            (0, _) => Due::Phase,
+            (_, 0) => Due::FirstWait,
+            _ => Due::Nothing,
+        }
+    }
+
+    /// Counts the choices of a first wait.
+    pub fn end_wait(&mut self, choices: usize) {
+        self.wait_debt = choices * WAIT_RATIO;
     }
 
     /// Counts the choices of the phase that was observed.
@@ -57,14 +81,16 @@ mod tests {
     fn wait_after(share: &mut StableShare, actions: &[u64]) -> usize {
         share.actions.extend(actions);
         share.end_phase(1);
-        (1..100).find(|_| share.is_due_after(1)).unwrap()
+        (1..100)
+            .find(|_| share.after_schedule(1) == Due::Phase)
+            .unwrap()
     }
 
     #[test]
     fn phases_become_rarer_until_one_takes_new_actions() {
         let share = &mut StableShare::default();
         let waits = Vec::from_iter((0..20).map(|_| wait_after(share, &[1, 2])));
-        assert_eq!((&waits[..3], waits[19]), (&[3, 4, 5][..], MAX_RATIO));
+        assert_eq!((&waits[..3], waits[19]), (&[4, 5, 6][..], MAX_RATIO));
 
         assert_eq!(wait_after(share, &[2, 1, 2]), MAX_RATIO);
         assert_eq!(wait_after(share, &[1, 4]), MIN_RATIO);

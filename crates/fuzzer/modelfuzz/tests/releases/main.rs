@@ -42,7 +42,7 @@ fn the_stored_failure_fails_until_its_bug_is_fixed() {
     );
 
     let summary = test_with_stored_failure(false, 100).unwrap();
-    assert!(summary.to_string().contains("fixed"), "{summary}");
+    assert_eq!(summary.fixed.len(), 1, "{summary}");
 }
 
 #[test]

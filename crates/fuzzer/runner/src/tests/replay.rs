@@ -391,4 +391,7 @@ fn text_that_is_no_schedule_is_refused() {
         assert!(err.contains("is not a schedule"), "{err}");
         assert_eq!(exit, Exit::Usage);
     }
+
+    let unsaved = directory.file("unsaved.txt", b"");
+    assert_eq!(run_line(&format!("replay {unsaved}")).2, Exit::Usage);
 }

@@ -134,6 +134,32 @@ impl Execution {
         count: usize,
         observer: &mut dyn Observer,
     ) -> Result<usize, Failure> {
+        self.run_part(count, observer, |phase| phase.run())
+    }
+
+    /// Like [`Execution::run_stable_phase`], but stops before the first call, and does nothing if the schedule has left an
+    /// outage. Most stalls show here, because a call or an election would end them. The whole phase begins with the same
+    /// choices, so it has the same failure.
+    pub(crate) fn run_first_wait(
+        &mut self,
+        count: usize,
+        observer: &mut dyn Observer,
+    ) -> Result<usize, Failure> {
+        self.run_part(count, observer, |phase| {
+            if phase.execution.has_stable_calls() && phase.select_outage()?.is_empty() {
+                phase.repair()?;
+                phase.wait_for_goals(Moment::BeforeCalls)?;
+            }
+            Ok(())
+        })
+    }
+
+    fn run_part(
+        &mut self,
+        count: usize,
+        observer: &mut dyn Observer,
+        part: fn(&mut StablePhase<'_>) -> Result<(), Failure>,
+    ) -> Result<usize, Failure> {
         if !self.has_stable_phase() {
             return Ok(0);
         }
@@ -158,7 +184,7 @@ impl Execution {
             links: PendingLinks::default(),
         };
 
-        let result = phase.run();
+        let result = part(&mut phase);
         if let Some(processes) = phase.execution.system.processes() {
             processes.report_spinning_thread(result.is_err());
         }

@@ -35,6 +35,8 @@ pub(super) struct Rounds {
     is_idle: bool,
     /// The number of rounds up to the last one with a pending timer, a delivery or a step of the spec.
     busy: usize,
+    /// The number of rounds up to the last one with a delivery.
+    heard: usize,
     /// The hash of the spec's state, and the number of rounds after which it last changed.
     state: (u64, usize),
 }
@@ -108,7 +110,9 @@ impl StablePhase<'_> {
         let ticks = if self.is_contested() {
             FAST_TICKS
         } else {
-            1 + u8::from(self.rounds.count.is_multiple_of(DRIFT_ROUNDS))
+            // If every round has a heartbeat, one tick may be a whole timeout, and a second would cause an election.
+            let rounds = &self.rounds;
+            1 + u8::from(rounds.heard < rounds.count && rounds.count.is_multiple_of(DRIFT_ROUNDS))
         };
         for (position, node) in nodes.iter().enumerate() {
             let is_fast = may_drift && position == epoch / 2 % nodes.len();
@@ -229,7 +233,8 @@ impl StablePhase<'_> {
             if !self.apply(delivery)? {
                 break;
             }
-            self.rounds.busy = self.rounds.count + 1;
+            self.rounds.heard = self.rounds.count + 1;
+            self.rounds.busy = self.rounds.heard;
         }
         Ok(false)
     }

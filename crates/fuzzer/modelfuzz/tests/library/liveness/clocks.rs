@@ -14,9 +14,11 @@ Next == Campaign \/ Cure
 AfterHealing == isCured
 ====";
 
-/// n1 sends a message every four ticks. Only a node that hears nothing for ten ticks can end the stall.
+/// n1 sends heartbeats. Only a node that hears none until its timeout can end the stall.
 struct Follower {
     ticks: u32,
+    heartbeat: u32,
+    timeout: u32,
     is_contested: bool,
 }
 
@@ -31,21 +33,23 @@ impl Node for Follower {
 
     fn tick(&mut self, cx: &mut Context<'_, Self>) {
         self.ticks += 1;
-        if cx.id() == NodeId(0) && self.ticks == 4 {
+        if cx.id() == NodeId(0) && self.ticks == self.heartbeat {
             self.ticks = 0;
             cx.send(NodeId(1), ());
             if self.is_contested {
                 cx.emit(Event::new("Campaign"));
             }
-        } else if self.ticks == 10 {
+        } else if self.ticks == self.timeout {
             cx.emit(Event::new("Cure"));
         }
     }
 }
 
-fn outcome(is_contested: bool) -> String {
+fn outcome(heartbeat: u32, timeout: u32, is_contested: bool) -> String {
     let start = move |_: &mut Context<'_, Follower>| Follower {
         ticks: 0,
+        heartbeat,
+        timeout,
         is_contested,
     };
     let spec = SpecFiles::new(
@@ -58,10 +62,13 @@ fn outcome(is_contested: bool) -> String {
 
 #[test]
 fn a_stall_under_a_working_leader_is_not_cured_by_an_election() {
-    assert_eq!(outcome(false), "liveness: AfterHealing needs isCured");
+    for (heartbeat, timeout) in [(3, 10), (4, 10), (1, 2)] {
+        let signature = outcome(heartbeat, timeout, false);
+        assert_eq!(signature, "liveness: AfterHealing needs isCured");
+    }
 }
 
 #[test]
 fn a_node_that_always_campaigns_first_is_overtaken() {
-    assert_eq!(outcome(true), "");
+    assert_eq!(outcome(4, 10, true), "");
 }

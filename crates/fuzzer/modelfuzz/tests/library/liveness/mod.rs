@@ -4,6 +4,7 @@
 
 mod calls;
 mod clocks;
+mod first_wait;
 mod formulas;
 mod livelocks;
 mod streams;
