@@ -127,8 +127,8 @@ impl System for ScopedSystem {
         self.owner.run(|| self.system.setup_error())
     }
 
-    fn obligations(&self) -> Vec<(Obligation, bool)> {
-        self.owner.run(|| self.system.obligations())
+    fn obligations(&self, profile: &Profile) -> Vec<(Obligation, bool)> {
+        self.owner.run(|| self.system.obligations(profile))
     }
 
     fn digest(&mut self) -> Option<u64> {

@@ -8,7 +8,7 @@ use modelfuzz_core::operation::Operations;
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::system::{Applied, Movement, PendingLinks, Status, System};
 use modelfuzz_core::trace::Trace;
-use modelfuzz_core::{CheckError, TargetError};
+use modelfuzz_core::{CheckError, Profile, TargetError};
 use modelfuzz_simulator::{Cluster, Faults, Snapshot};
 
 use crate::machines::{Crashes, Machines};
@@ -102,8 +102,8 @@ impl System for GoSystem {
         self.choices = saved.choices;
     }
 
-    fn obligations(&self) -> Vec<(Obligation, bool)> {
-        self.cluster.obligations()
+    fn obligations(&self, profile: &Profile) -> Vec<(Obligation, bool)> {
+        self.cluster.obligations(profile)
     }
 
     fn setup_error(&self) -> Option<String> {

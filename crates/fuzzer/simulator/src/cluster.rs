@@ -24,7 +24,7 @@ use modelfuzz_core::state::Trigger;
 use modelfuzz_core::system::PendingLinks;
 use modelfuzz_core::system::{Applied, Moved, Movement, Status, System, Time};
 use modelfuzz_core::trace::{Event, Trace, Value};
-use modelfuzz_core::{CheckError, Owner, TargetError};
+use modelfuzz_core::{CheckError, Owner, Profile, TargetError};
 
 /// The supported cluster sizes. The C interface promises libraries at most 16 nodes.
 pub const NODES: RangeInclusive<u8> = 1..=16;
@@ -149,6 +149,11 @@ impl<N: Node> Cluster<N> {
 
     /// Returns a node, or `None` if it is down or does not exist.
     pub fn node(&self, id: NodeId) -> Option<&N> {
+        self.gaps.add_lookup(id);
+        self.running_node(id)
+    }
+
+    fn running_node(&self, id: NodeId) -> Option<&N> {
         self.hosts
             .get(id.index())
             .and_then(|host| host.node.as_ref())
@@ -160,7 +165,7 @@ impl<N: Node> Cluster<N> {
     }
 
     pub(crate) fn is_up(&self, id: NodeId) -> bool {
-        self.node(id).is_some()
+        self.running_node(id).is_some()
     }
 
     /// Exposes the cluster's clock to Rust nodes. Other language runtimes need the real
@@ -217,6 +222,7 @@ impl<N: Node> Cluster<N> {
             trace,
             declared_faults: &self.faults,
             faults: &mut host.faults,
+            asked: &mut self.gaps.asked,
             mistake: &mut self.mistake,
         };
 
@@ -332,7 +338,13 @@ impl<N: Node> Cluster<N> {
             self.network.release(id, durable);
 
             let first_event = trace.len();
-            self.call(id, trace, N::synced);
+            let mut has_handler = false;
+            self.call(id, trace, |node, cx| {
+                node.synced(cx);
+                has_handler = !cx.lacks_method;
+            });
+            self.gaps
+                .add_sync(has_handler && self.hooks.has_own_handlers);
             for event in &mut trace[first_event..] {
                 event.after_sync = true;
             }
@@ -469,8 +481,14 @@ impl<N: Node> System for Cluster<N> {
         Applied::Done(resolved)
     }
 
-    fn obligations(&self) -> Vec<(Obligation, bool)> {
-        self.gaps.obligations()
+    fn obligations(&self, profile: &Profile) -> Vec<(Obligation, bool)> {
+        // Our own nodes declare the faults that any of their users might meet.
+        let faults = if self.hooks.has_own_handlers {
+            self.faults
+        } else {
+            Faults::default()
+        };
+        self.gaps.obligations(profile, faults, self.size())
     }
 
     fn setup_error(&self) -> Option<String> {
@@ -623,7 +641,7 @@ impl<N: Node> Cluster<N> {
         let _environment = self.enter_environment();
         self.hooks
             .owner
-            .run(|| self.node(id).is_some_and(condition))
+            .run(|| self.running_node(id).is_some_and(condition))
     }
 
     /// Resolves an operand to a running node that satisfies the condition.

@@ -131,7 +131,10 @@ impl<N: Node> Context<'_, N> {
     /// It is always `false` in the stable phase. Declare the name with `Simulation::decisions`, or
     /// the run will stop without a verdict.
     pub fn decide(&mut self, name: &str) -> bool {
-        if !self.declared_faults.decisions.contains(&name) {
+        let mut declared = self.declared_faults.decisions.iter();
+        if let Some(position) = declared.position(|known| *known == name) {
+            *self.asked |= 1_u64.unbounded_shl(position as u32);
+        } else {
             self.mistake.get_or_insert_with(|| {
                 format!(
                     "the adapter asks for the decision `{name}`, which is not declared\n\

@@ -1,25 +1,33 @@
-//! Notices the parts of an adapter that the simulation leaves out: handlers that it never calls, and messages that it
-//! cannot deliver. Each becomes an obligation.
+//! Notices the parts of an adapter that the simulation leaves out: handlers that it never calls, faults that no node
+//! meets, and nodes that do not exist. Each becomes an obligation.
 //!
-//! Rust cannot tell whether a type overrides a method. The cluster therefore calls each handler that the setup rules
-//! out once, on a node that it is about to drop, and sees whether the default implementation runs.
+//! Rust cannot tell whether a type overrides a method. The cluster therefore calls each handler that does not run
+//! once, on a node that it is about to drop, and sees whether the default implementation runs.
 
 use std::any::type_name_of_val;
+use std::cell::Cell;
 use std::collections::BTreeSet;
 
+use modelfuzz_core::Profile;
 use modelfuzz_core::assertion::recording;
 use modelfuzz_core::environment;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::obligation::{Need, Obligation};
 use modelfuzz_core::operation::Request;
+use modelfuzz_core::schedule::ChoiceKind;
 use modelfuzz_core::trace::Trace;
 
 use super::cluster::Cluster;
+use super::faults::Faults;
 use super::network::Route;
 use super::node::{Context, Links, Node};
 
 /// How often a timer fires in place of `Node::timeout`, which has never run, before that looks like a rule.
 const MAX_DISPLACED_TIMEOUTS: usize = 16;
+
+/// The number of executions after which something that has never happened looks like a rule. No schedule can force it, so
+/// a shorter search does not ask for it.
+const PATIENCE: usize = 200;
 
 /// A method of [`Node`] that a setup can keep from having an effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,6 +37,8 @@ pub(crate) enum Handler {
     Connected,
     Call,
     State,
+    Synced,
+    SpecMessages,
 }
 
 impl Handler {
@@ -42,8 +52,8 @@ impl Handler {
             ],
             Handler::Tick => [
                 "tick",
-                "`Node::tick` never ran, because `HAS_TICKS` is false",
-                "add `const HAS_TICKS: bool = true;`, or remove the method",
+                "`Node::tick` never ran, because `HAS_TICKS` or `accepts_tick` is false",
+                "add `const HAS_TICKS: bool = true;` and accept ticks, or remove the method",
             ],
             Handler::Connected => [
                 "connected",
@@ -60,9 +70,22 @@ impl Handler {
                 "`Node::state` returns `()`",
                 "remove the semicolon after its last expression, or remove the method",
             ],
+            Handler::Synced => [
+                "synced",
+                "`Node::synced` never ran, because no node left a write unsynced",
+                "write to `cx.disk()`, or remove the method",
+            ],
+            Handler::SpecMessages => [
+                "spec_messages",
+                "nothing compares the results of `Node::spec_messages` with the spec",
+                "call `.message_variable(...)`, or remove the method",
+            ],
         }
     }
 }
+
+/// Obligations, each with whether it has held.
+type Evidence = Vec<(Obligation, bool)>;
 
 /// What the cluster has left out. This is not generic, so cargo-fuzz does not instrument it.
 #[derive(Debug, Default)]
@@ -72,6 +95,13 @@ pub(crate) struct Gaps {
     /// Those that the node turned out to implement when it was probed.
     neglected: BTreeSet<Handler>,
     displaced_timeouts: usize,
+    executions: usize,
+    /// Whether a node has waited for its disk.
+    has_synced: bool,
+    /// A bit for each decision that a node has asked for.
+    pub asked: u64,
+    /// A bit for each node that a condition has looked up.
+    looked_up: Cell<u64>,
     /// The handlers that have run in this execution.
     called: BTreeSet<Handler>,
     /// The routes without a link on which a node has sent something in this execution.
@@ -80,6 +110,7 @@ pub(crate) struct Gaps {
 
 impl Gaps {
     pub fn begin_execution(&mut self) {
+        self.executions += 1;
         self.called.clear();
         self.dead_ends.clear();
     }
@@ -88,6 +119,24 @@ impl Gaps {
         if self.called.insert(handler) {
             self.known.insert(handler);
         }
+    }
+
+    pub fn add_sync(&mut self, has_handler: bool) {
+        self.has_synced = true;
+        if has_handler {
+            self.add_call(Handler::Synced);
+        }
+    }
+
+    /// Notes whether the adapter translates its messages. Only the first one is examined.
+    pub fn probe_translation(&mut self, is_translated: impl FnOnce() -> bool) {
+        if self.known.insert(Handler::SpecMessages) && is_translated() {
+            self.neglected.insert(Handler::SpecMessages);
+        }
+    }
+
+    pub fn add_lookup(&self, id: NodeId) {
+        self.looked_up.update(|known| known | 1 << id.0.min(63));
     }
 
     pub fn add_displaced_timeout(&mut self) {
@@ -99,9 +148,26 @@ impl Gaps {
     }
 
     /// Implements [`System::obligations`](modelfuzz_core::system::System::obligations).
-    pub fn obligations(&self) -> Vec<(Obligation, bool)> {
+    pub fn obligations(&self, profile: &Profile, faults: Faults, nodes: u8) -> Evidence {
+        let mut all = self.of_handlers(profile);
+        all.extend(self.of_faults(faults));
+        all.extend(self.of_lookups(nodes));
+        all.extend(self.of_dead_ends());
+        all
+    }
+
+    fn of_handlers(&self, profile: &Profile) -> Evidence {
         let mut all = Vec::new();
         for handler in self.neglected.union(&self.called) {
+            let is_intended = match handler {
+                Handler::Tick => profile.disabled.kinds.contains(&ChoiceKind::Tick),
+                Handler::SpecMessages => profile.matching.message_variable.is_some(),
+                _ => false,
+            };
+            if is_intended {
+                continue;
+            }
+
             let [name, obstacle, help] = handler.explanation();
             let name = format!("handler/{name}");
             let obligation = Obligation::new(name, Need::Eventually, "the handler runs", help);
@@ -109,7 +175,61 @@ impl Gaps {
             let has_run = self.called.contains(handler);
             all.push((obligation.blocked_if(!has_run, obstacle), has_run));
         }
+        all
+    }
 
+    fn of_faults(&self, faults: Faults) -> Evidence {
+        let mut all = Vec::new();
+        let mut add = |name: String, claim, help, has_held: bool| {
+            if has_held || self.executions >= PATIENCE {
+                all.push((
+                    Obligation::new(name, Need::Eventually, claim, help),
+                    has_held,
+                ));
+            }
+        };
+
+        if faults.has_slow_disks {
+            let help = "write to `cx.disk()`, or remove `.slow_disks()`";
+            add(
+                "disk".to_owned(),
+                "a node waits for its disk",
+                help,
+                self.has_synced,
+            );
+        }
+        for (position, name) in (0..u64::BITS).zip(faults.decisions) {
+            let help = "pass the name to `cx.decide`, or remove it from `.decisions(...)`";
+            let was_asked = self.asked & 1 << position != 0;
+            add(
+                format!("decision/{name}"),
+                "a node asks for the decision",
+                help,
+                was_asked,
+            );
+        }
+        all
+    }
+
+    /// A loop over all possible nodes is no mistake, and it starts with the first.
+    fn of_lookups(&self, nodes: u8) -> Option<(Obligation, bool)> {
+        let looked_up = self.looked_up.get();
+        let missing = (nodes..64)
+            .find(|id| looked_up & 1 << id != 0)
+            .map(NodeId)?;
+
+        let has_first = looked_up & 1 != 0;
+        let help = "check the number of nodes, and that n1 is `NodeId(0)`";
+        let obstacle =
+            format!("a condition looks up {missing}, which does not exist, but never n1");
+        let name = format!("node/{missing}");
+        let obligation =
+            Obligation::new(name, Need::Eventually, "conditions read real nodes", help);
+        Some((obligation.blocked_if(!has_first, &obstacle), has_first))
+    }
+
+    fn of_dead_ends(&self) -> Evidence {
+        let mut all = Vec::new();
         for (from, to) in &self.dead_ends {
             let (name, obstacle, help) = if from == to {
                 (
@@ -135,9 +255,11 @@ impl<N: Node> Cluster<N> {
     /// Finds out whether the nodes implement a handler that cannot run. If so, they are dropped.
     pub(crate) fn probe_handlers(&mut self) {
         let is_displaced = self.gaps.displaced_timeouts >= MAX_DISPLACED_TIMEOUTS;
+        let is_late = self.gaps.executions >= PATIENCE;
         for (handler, is_ruled_out) in [
             (Handler::State, true),
-            (Handler::Tick, !N::HAS_TICKS),
+            (Handler::Tick, !N::HAS_TICKS || is_late),
+            (Handler::Synced, is_late && !self.gaps.has_synced),
             (Handler::Connected, N::LINKS != Links::Connections),
             (Handler::Call, self.workload.operations().is_empty()),
             (Handler::Timeout, is_displaced),
@@ -163,6 +285,8 @@ impl<N: Node> Cluster<N> {
         let probe = |node: &mut N, cx: &mut Context<'_, N>| match handler {
             Handler::Timeout => node.timeout(cx),
             Handler::Tick => node.tick(cx),
+            Handler::Synced => node.synced(cx),
+            Handler::SpecMessages => unreachable!("this method has no node"),
             Handler::Connected => node.connected(peer, cx),
             Handler::Call => drop(node.call(Request::without_operation(), cx)),
             Handler::State => cx.lacks_method = type_name_of_val(&node.state()) != "()",

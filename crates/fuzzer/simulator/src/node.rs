@@ -32,6 +32,8 @@ pub struct Context<'a, N: Node> {
     pub(crate) trace: &'a mut Vec<Event>,
     pub(crate) declared_faults: &'a Faults,
     pub(crate) faults: &'a mut LastingFaults,
+    /// A bit for each decision that a node has asked for.
+    pub(crate) asked: &'a mut u64,
     /// The first adapter error in this execution.
     pub(crate) mistake: &'a mut Option<String>,
 }
@@ -186,7 +188,7 @@ pub enum Links {
 /// again, the cluster syncs again, up to 16 times in a row.
 ///
 /// A handler that you implement must be able to run, or the verdict is "unknown". To find out whether you have
-/// implemented one that the setup rules out, the cluster calls it once after an execution, and ignores its effects.
+/// implemented one that does not run, the cluster calls it once after an execution, and ignores its effects.
 ///
 /// A node that stores anything on disk also implements [`Persistent`].
 ///
@@ -270,7 +272,7 @@ pub trait Node: Sized {
     ///
     /// This method is not called when the node crashes, even if its unsynced writes reach the disk.
     fn synced(&mut self, cx: &mut Context<'_, Self>) {
-        let _ = cx;
+        cx.lacks_method = true;
     }
 
     /// Checks the node's own invariants after every choice.

@@ -179,6 +179,13 @@ impl<N: Node> Cluster<N> {
             is_visible |= *when == SendWhen::Now;
         }
 
+        if let (Some((_, message, _)), true) = (self.sent.first(), self.hooks.has_own_handlers) {
+            self.gaps.probe_translation(|| {
+                let plain = self.hooks.owner.run(|| N::describe(message));
+                sent.first().is_none_or(|first| first.content != plain)
+            });
+        }
+
         let awaited_writes = (!is_visible).then(|| disk.writes());
         reported.push(state, trigger, sent, awaited_writes, trace);
     }

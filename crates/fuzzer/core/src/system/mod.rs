@@ -19,7 +19,7 @@ use crate::node::{NodeId, NodeSet};
 use crate::obligation::{Checked, Obligation};
 use crate::schedule::{Call, Choice, Configuration};
 use crate::trace::{Trace, Value};
-use crate::{CheckError, TargetError};
+use crate::{CheckError, Profile, TargetError};
 
 /// The [dependency](Processes::dependencies) on the files that make requests and run tests. They are part of the
 /// checks, so a change to them is no fix.
@@ -197,7 +197,7 @@ pub trait System {
     }
 
     /// Lists the obligations that only running the system reveals, and whether each has held since the last reset.
-    fn obligations(&self) -> Vec<(Obligation, bool)> {
+    fn obligations(&self, _profile: &Profile) -> Vec<(Obligation, bool)> {
         Vec::new()
     }
 

@@ -91,7 +91,7 @@ impl Totals {
         for kind in std::mem::take(&mut self.current.faults.kinds) {
             self.checked(&obligations::fault(self.faults.word(kind)), &Checked::Held);
         }
-        for (obligation, has_held) in execution.system().obligations() {
+        for (obligation, has_held) in execution.system().obligations(execution.profile()) {
             let name = self.ledger.declare(obligation).obligation.name.clone();
             self.record_if(&name, has_held);
         }

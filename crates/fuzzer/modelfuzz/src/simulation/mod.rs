@@ -559,6 +559,7 @@ impl<N> Target for Simulation<N> {
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         let system = self.start(options)?;
+        self.check_injected_bug()?;
 
         #[cfg(feature = "tracing")]
         if let Some(target) = &self.tracing_target {
@@ -570,6 +571,18 @@ impl<N> Target for Simulation<N> {
 }
 
 impl<N> Simulation<N> {
+    fn check_injected_bug(&self) -> Result<(), TargetError> {
+        let names = Vec::from_iter(self.description.injected_bugs.iter().map(|(name, _)| *name));
+        match self.description.defaults.injected_bug.as_deref() {
+            Some(bug) if !names.contains(&bug) => Err(format!(
+                "`inject` names the bug `{bug}`, but `injected_bugs` declares [{}]",
+                names.join(", ")
+            )
+            .into()),
+            _ => Ok(()),
+        }
+    }
+
     fn start(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         check_nodes(options.nodes, self.node_range.clone())?;
 

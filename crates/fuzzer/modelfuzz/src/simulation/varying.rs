@@ -8,7 +8,7 @@ use modelfuzz_core::obligation::Obligation;
 use modelfuzz_core::schedule::{Choice, Configuration};
 use modelfuzz_core::system::{Applied, Movement, PendingLinks, Processes, Status, System};
 use modelfuzz_core::trace::Trace;
-use modelfuzz_core::{CheckError, Options, TargetError, TargetOption};
+use modelfuzz_core::{CheckError, Options, Profile, TargetError, TargetOption};
 
 /// Starts the nodes with fully resolved options.
 pub(super) type Start = Rc<dyn Fn(&Options) -> Result<Box<dyn System>, TargetError>>;
@@ -135,10 +135,10 @@ impl System for Varying {
         self.error.clone().or_else(|| self.get().setup_error())
     }
 
-    fn obligations(&self) -> Vec<(Obligation, bool)> {
+    fn obligations(&self, profile: &Profile) -> Vec<(Obligation, bool)> {
         self.system
             .as_ref()
-            .map_or_else(Vec::new, |it| it.obligations())
+            .map_or_else(Vec::new, |it| it.obligations(profile))
     }
 
     fn keep_past_messages(&mut self, on: bool) {

@@ -10,7 +10,7 @@ use modelfuzz_core::obligation::Obligation;
 use modelfuzz_core::schedule::{Choice, Configuration};
 use modelfuzz_core::system::{Applied, Movement, PendingLinks, Processes, Status, System};
 use modelfuzz_core::trace::Trace;
-use modelfuzz_core::{CheckError, SpecFiles, TargetError};
+use modelfuzz_core::{CheckError, Profile, SpecFiles, TargetError};
 use tracing::dispatcher::{Dispatch, with_default};
 use tracing::level_filters::{LevelFilter, STATIC_MAX_LEVEL};
 use tracing::subscriber::NoSubscriber;
@@ -97,8 +97,8 @@ impl System for Traced {
         self.system.setup_error()
     }
 
-    fn obligations(&self) -> Vec<(Obligation, bool)> {
-        self.system.obligations()
+    fn obligations(&self, profile: &Profile) -> Vec<(Obligation, bool)> {
+        self.system.obligations(profile)
     }
 
     fn keep_past_messages(&mut self, on: bool) {

@@ -90,6 +90,61 @@ fn a_handler_that_cannot_run_is_named_and_not_blamed() {
 }
 
 #[test]
+fn a_long_search_asks_for_what_no_schedule_can_force() {
+    let check = |simulation: Simulation<_>, expected| {
+        let verdict = verdict(&simulation.max_choices(10), 250);
+        assert!(verdict.contains(expected), "{verdict}");
+    };
+    let base = || {
+        pinger! {
+            const HAS_TICKS: bool = true;
+            fn accepts_tick(&self) -> bool { false }
+            fn tick(&mut self, _: &mut Context<'_, Self>) {}
+            fn synced(&mut self, _: &mut Context<'_, Self>) {}
+            fn timeout(&mut self, cx: &mut Context<'_, Self>) { cx.decide("asked"); }
+        }
+    };
+    let waived = || base().waive("handler", "Tested above.");
+
+    check(base().decisions(&["asked"]), "`handler/tick`");
+    check(base().decisions(&["asked"]), "`handler/synced`");
+    check(waived().decisions(&["asked"]), "pass");
+    check(waived().decisions(&["asked", "batch"]), "`decision/batch`");
+    check(waived().decisions(&["asked"]).slow_disks(), "`disk`");
+}
+
+#[test]
+fn a_condition_that_counts_nodes_from_one_checks_too_little() {
+    let from = |first| {
+        pinger! {}.invariant("any", move |cluster| {
+            (first..=3)
+                .filter_map(|id| cluster.node(NodeId(id)))
+                .count()
+                <= 3
+        })
+    };
+    check(from(0), "pass");
+    check(from(1), "looks up n4, which does not exist");
+}
+
+#[test]
+fn an_injected_bug_must_be_declared() {
+    let simulation = || pinger! {}.injected_bugs(&[("lose", "loses a write")]);
+    check(simulation().inject("lose"), "pass");
+    check(simulation().inject("loose"), "declares [lose]");
+}
+
+#[test]
+fn translated_messages_need_a_message_variable() {
+    let translator = pinger! {
+        fn state(&self) -> impl Serialize { BTreeMap::from([("x", 0)]) }
+        fn spec_messages(_: NodeId, to: NodeId, (): &()) -> Vec<modelfuzz::Value> { vec![to.into()] }
+    };
+    let idle = spec("VARIABLE x\nInit == x = 0\nNext == x' = x");
+    check(translator.spec(idle), "`handler/spec_messages`");
+}
+
+#[test]
 fn a_timer_that_is_always_set_hides_the_timeout() {
     struct Elector;
     impl Elector {

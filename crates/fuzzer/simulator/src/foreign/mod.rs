@@ -34,7 +34,7 @@ use modelfuzz_core::operation::Declaration;
 use modelfuzz_core::schedule::{Choice, ChoiceKind};
 use modelfuzz_core::system::{Applied, Movement, PendingLinks, Status, System};
 use modelfuzz_core::trace::Trace;
-use modelfuzz_core::{CheckError, Options, Runtime, TargetError};
+use modelfuzz_core::{CheckError, Options, Profile, Runtime, TargetError};
 use node::{LibraryNode, SharedInstance};
 
 /// Node code written in a language other than Rust: a [`Library`] or a Go program.
@@ -146,8 +146,8 @@ impl System for Foreign {
         self.cluster.apply(choice, trace)
     }
 
-    fn obligations(&self) -> Vec<(Obligation, bool)> {
-        self.cluster.obligations()
+    fn obligations(&self, profile: &Profile) -> Vec<(Obligation, bool)> {
+        self.cluster.obligations(profile)
     }
 
     fn setup_error(&self) -> Option<String> {
