@@ -110,7 +110,7 @@ impl StateOutline {
         mark_channels(&mut variables, &steps, nodes);
 
         let outboxes = network.as_ref().map_or(0, |it| {
-            outbox_variables(&protocol, &initial[0], it.variable)
+            outbox_variables(&protocol, &initial[0], bit(it.variable))
         });
         for (index, variable) in variables.iter_mut().enumerate() {
             if outboxes & bit(index) != 0 && has_one_reader(&protocol, bit(index)) {

@@ -112,6 +112,7 @@ impl Walker<'_> {
         let actor = pins.first().filter(|pin| self.nodes.contains(pin)).cloned();
 
         let mut arguments = vec![Disjunct::any(), Disjunct::any(), Value::seq(Vec::new())];
+        arguments.push(Value::Bool(false));
         arguments.extend(pins);
         for set in &action.footprint.open_sets {
             arguments.push(Value::set(some_elements(set)));

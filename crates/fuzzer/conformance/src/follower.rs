@@ -71,21 +71,15 @@ impl Model {
 
 /// State reports.
 impl Model {
-    /// Says how state reports relate to the spec. Call this before the first one. An omitted message
-    /// that is a known failure does not end the execution.
-    pub fn set_matching(&mut self, settings: Matching, known: KnownFailures) {
-        self.matcher.configure(settings, known);
-    }
-
     /// Names the spec's message variable, and declares the exceptions for kinds of message. Call this
     /// before the first state report.
     pub fn set_messages(&mut self, variable: &'static str, exceptions: &[(Exception, Text)]) {
         let settings = Matching {
-            message_variable: Some(variable),
+            message_variables: vec![variable],
             exceptions: exceptions.to_vec(),
             ..Matching::default()
         };
-        self.set_matching(settings, KnownFailures::default());
+        self.matcher.configure(settings, KnownFailures::default());
     }
 
     /// Returns what state matching knows about the spec, or `None` before the first report.
@@ -146,7 +140,7 @@ impl Model {
                 self.step(StateReport::default().into_event(), observer)
             }
             Follower::Events if self.matcher.needs_reports() => Err(Failure::from_setup_error(
-                "`message_variable` is set, but no node reports its state\n\
+                "`message_variable` or `urgent` is set, but no node reports its state\n\
                  help: implement `Node::state`, or call `Host::set_state`, `mf_state` or \
                  `modelfuzz.SetState` at startup"
                     .to_owned(),

@@ -61,13 +61,14 @@ mod view;
 
 use std::rc::Rc;
 
-use crate::failure::Failure;
+use crate::failure::{Failure, KnownFailures};
 use modelfuzz_bridge::ModelState;
 use modelfuzz_core::oracle::OracleKind;
+use modelfuzz_core::state::Matching;
 use modelfuzz_core::trace::Event;
 use modelfuzz_core::{Options, SpecFiles};
 use modelfuzz_tla::diagnostic::Diagnostic;
-use modelfuzz_tla::fast::{FastEvaluator, Word};
+use modelfuzz_tla::fast::{FastEvaluator, Word, bit};
 use modelfuzz_tla::loader::Memory as Files;
 use modelfuzz_tla::{EvalError, LoadError, Requirement, Spec, State};
 
@@ -119,8 +120,37 @@ impl Model {
         ignored: &[&'static str],
         options: &Options,
     ) -> Result<Model, LoadError> {
+        Model::load_with(
+            files,
+            ignored,
+            options,
+            &Matching::default(),
+            KnownFailures::default(),
+        )
+    }
+
+    /// Like [`Model::load`], and says how state reports relate to the spec. An omitted message that is a known failure
+    /// does not end the execution.
+    ///
+    /// # Errors
+    ///
+    /// See [`Model::load`].
+    pub fn load_with(
+        files: &SpecFiles,
+        ignored: &[&'static str],
+        options: &Options,
+        matching: &Matching,
+        known: KnownFailures,
+    ) -> Result<Model, LoadError> {
         let loader = Files::new(files.files.clone());
         let mut spec = Spec::load(&loader, &files.root, &files.config)?;
+
+        // Specs often start with any set of faulty messages, whereas we add those that are really sent.
+        if !matching.faulty.is_empty() {
+            let names = matching.message_variables.iter();
+            let variables = names.filter_map(|name| matching::find_variable(&spec, name));
+            spec.start_empty(variables.fold(0, |all, variable| all | bit(variable)));
+        }
 
         spec.check_behaviour()
             .map_err(|error| load_error(&spec, error))?;
@@ -143,6 +173,7 @@ impl Model {
 
         let mut model = Model::new(spec, requirements, ignored, options)?;
         model.stepper.converter.model_values = ModelValues::new(&model.stepper.spec);
+        model.matcher.configure(matching.clone(), known);
         Ok(model)
     }
 

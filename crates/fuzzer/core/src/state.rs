@@ -131,8 +131,12 @@ impl fmt::Display for StateReport {
 /// How a system's state reports relate to its spec.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Matching {
-    /// The spec variable that holds the messages.
-    pub message_variable: Option<&'static str>,
+    /// The spec variables that hold the messages.
+    pub message_variables: Vec<&'static str>,
+    /// The nodes that may be Byzantine.
+    pub faulty: Vec<NodeId>,
+    /// The actions that a node must take as soon as they are enabled.
+    pub urgent: Vec<&'static str>,
     /// The actions that model faults, in addition to those with a conventional name.
     pub fault_actions: Vec<(FaultAction, &'static str)>,
     /// The kinds of message to which the default rules do not apply.

@@ -111,6 +111,7 @@ pub mod tokio;
 #[cfg(feature = "tracing")]
 mod traced;
 
+pub use arbitrary;
 #[cfg(feature = "libfuzzer")]
 pub use macros::execute;
 pub use modelfuzz_assert::{assert_always, assert_sometimes, assert_unreachable};

@@ -53,7 +53,7 @@ const LIBRARY: TargetOption = TargetOption::new(
 const SPEC: TargetOption =
     TargetOption::new("spec", "", "root module of the spec, such as Protocol.tla").file();
 
-const OPTIONS: [TargetOption; 14] = [
+const OPTIONS: [TargetOption; 15] = [
     LIBRARY,
     SPEC,
     TargetOption::new(
@@ -65,8 +65,16 @@ const OPTIONS: [TargetOption; 14] = [
     TargetOption::new(
         "message-variable",
         "",
-        "spec variable that holds the messages, if the nodes report their state",
+        "spec variables that hold the messages, if the nodes report their state",
     )
+    .list()
+    .allow_in_schedules(),
+    TargetOption::new(
+        "urgent",
+        "",
+        "spec actions that a node must take as soon as they are enabled",
+    )
+    .list()
     .allow_in_schedules(),
     TargetOption::new(
         "buffered-messages",
@@ -166,11 +174,6 @@ impl Target for SharedLibrary {
             api.spec = modelfuzz_quint::read_api(&directory.join(name), None)?;
         }
 
-        let message_variable = match value(options, "message-variable") {
-            "" => None,
-            name => Some(permanent(name)),
-        };
-
         let path = required_file(options, LIBRARY)?;
         let mut code =
             std::fs::read(path).map_err(|error| format!("{}: {error}", path.display()))?;
@@ -182,7 +185,9 @@ impl Target for SharedLibrary {
         Ok(Profile {
             source: code,
             matching: Matching {
-                message_variable,
+                message_variables: items(options, "message-variable").map(permanent).collect(),
+                urgent: items(options, "urgent").map(permanent).collect(),
+                faulty: Vec::new(),
                 fault_actions: fault_actions(options)?,
                 exceptions: exceptions(options),
                 has_options: true,

@@ -27,11 +27,13 @@ pub struct Timer {
 /// A timer's callback, shared between the running cluster and its snapshots.
 pub(crate) type Handler<N> = Rc<dyn Fn(&mut N, &mut Context<'_, N>)>;
 
+pub(crate) type Timers<N> = BTreeMap<Timer, (NodeId, Handler<N>)>;
+
 pub(crate) struct Clock<N: Node> {
     now: Duration,
     /// Whether a node has read the clock or set a timer in this execution.
     is_used: Cell<bool>,
-    timers: BTreeMap<Timer, (NodeId, Handler<N>)>,
+    timers: Timers<N>,
     timers_set: u64,
 }
 
@@ -95,6 +97,15 @@ impl<N: Node> Clock<N> {
 
     pub(crate) fn cancel_all(&mut self, node: NodeId) {
         self.timers.retain(|_, (owner, _)| *owner != node);
+    }
+
+    /// Replaces a node's timers, and returns the old ones.
+    pub(crate) fn swap_timers(&mut self, node: NodeId, new: Timers<N>) -> Timers<N> {
+        let all = std::mem::take(&mut self.timers).into_iter();
+        let (old, others) = all.partition(|(_, (owner, _))| *owner == node);
+        self.timers = others;
+        self.timers.extend(new);
+        old
     }
 
     /// Removes a node's earliest timer and advances the clock to its deadline.

@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 use std::rc::Rc;
 use std::time::Duration;
 
+use super::byzantine::{Adversary, run_unchecked};
 use super::callback::Callback;
 use super::calls::record_outcomes;
 use super::checks::Checks;
@@ -62,6 +63,8 @@ pub(crate) struct Host<N: Node> {
     pub(crate) disk: DiskSlot,
     pub(crate) faults: LastingFaults,
     pub(crate) reported: Reported,
+    /// Whether this is the second instance of a faulty node.
+    pub(crate) is_twin: bool,
 }
 
 impl<N: Node> Default for Host<N> {
@@ -71,6 +74,7 @@ impl<N: Node> Default for Host<N> {
             disk: DiskSlot::default(),
             faults: LastingFaults::default(),
             reported: Reported::default(),
+            is_twin: false,
         }
     }
 }
@@ -89,6 +93,7 @@ pub struct Cluster<N: Node> {
     pub(crate) clock: Clock<N>,
     checks: Checks<N>,
     pub(crate) faults: Faults,
+    pub(crate) adversary: Adversary<N>,
     /// The messages that the node sent in the current call. The vector is reused to avoid
     /// allocations.
     pub(crate) sent: Vec<(NodeId, N::Message, SendWhen)>,
@@ -119,6 +124,7 @@ impl<N: Node> Cluster<N> {
             clock: Clock::new(),
             checks: Checks::default(),
             faults: Faults::default(),
+            adversary: Adversary::new(&[], None),
             sent: Vec::new(),
             workload: Workload::default(),
             mistake: None,
@@ -134,23 +140,29 @@ impl<N: Node> Cluster<N> {
         Cluster { checks, ..self }
     }
 
-    /// Iterates over the nodes that are currently running.
-    pub fn running(&self) -> impl Iterator<Item = &N> + Clone {
-        self.hosts.iter().filter_map(|host| host.node.as_ref())
+    fn correct_hosts(&self) -> impl Iterator<Item = &Host<N>> + Clone {
+        let all = (0..).map(NodeId).zip(&self.hosts);
+        all.filter(|(id, _)| !self.adversary.has(*id))
+            .map(|(_, host)| host)
     }
 
-    /// Iterates over the synced contents of all disks, including those of nodes that are down.
+    /// Iterates over the correct nodes that are currently running.
+    pub fn running(&self) -> impl Iterator<Item = &N> + Clone {
+        self.correct_hosts().filter_map(|host| host.node.as_ref())
+    }
+
+    /// Iterates over the synced contents of the correct nodes' disks, including those of nodes that are down.
     pub fn disks(&self) -> impl ExactSizeIterator<Item = &N::Durable> + Clone
     where
         N: Persistent,
     {
-        self.hosts.iter().map(|host| host.disk.get().contents())
+        Vec::from_iter(self.correct_hosts().map(|host| host.disk.get().contents())).into_iter()
     }
 
-    /// Returns a node, or `None` if it is down or does not exist.
+    /// Returns a node, or `None` if it is down, is faulty or does not exist.
     pub fn node(&self, id: NodeId) -> Option<&N> {
         self.gaps.add_lookup(id);
-        self.running_node(id)
+        self.running_node(id).filter(|_| !self.adversary.has(id))
     }
 
     fn running_node(&self, id: NodeId) -> Option<&N> {
@@ -208,12 +220,29 @@ impl<N: Node> Cluster<N> {
         trace: &mut Trace,
         act: impl FnOnce(&mut Option<N>, &mut Context<'_, N>),
     ) {
+        if !self.adversary.has(id) {
+            return self.run_node(id, trace, act);
+        }
+
+        if !run_unchecked(|| self.run_node(id, &mut Trace::new(), act)) {
+            run_unchecked(|| self.hooks.owner.run(|| self.hosts[id.index()].node = None));
+            self.discard_volatile(id);
+        }
+    }
+
+    fn run_node(
+        &mut self,
+        id: NodeId,
+        trace: &mut Trace,
+        act: impl FnOnce(&mut Option<N>, &mut Context<'_, N>),
+    ) {
         let nodes = self.size();
         let host = &mut self.hosts[id.index()];
         let mut cx = Context {
             disk: &mut host.disk,
             owner: self.hooks.owner,
             is_restarting: false,
+            is_twin: host.is_twin,
             id,
             nodes,
             clock: &mut self.clock,
@@ -239,6 +268,16 @@ impl<N: Node> Cluster<N> {
     pub(crate) fn start_again(&mut self, id: NodeId, trace: &mut Trace) {
         let unsynced = self.hosts[id.index()].reported.unsynced.len();
         self.start(id, Trigger::Restart { unsynced }, trace);
+    }
+
+    /// Starts the second instance of a faulty node.
+    pub(crate) fn start_twin(&mut self, id: NodeId, trace: &mut Trace) {
+        self.start(id, Trigger::Local, trace);
+        for peer in self.running_ids() {
+            if N::LINKS == Links::Connections && peer != id {
+                self.call(id, trace, |node, cx| node.connected(peer, cx));
+            }
+        }
     }
 
     fn start(&mut self, id: NodeId, trigger: Trigger, trace: &mut Trace) {
@@ -269,7 +308,18 @@ impl<N: Node> Cluster<N> {
             cx.owner.run(|| node.crash(unsynced, cx));
         });
         environment::record_crash(id);
+        self.discard_volatile(id);
 
+        if !self.adversary.has(id) {
+            let kept = Value::Bool(unsynced == Unsynced::Kept);
+            let event = Event::new("Crash")
+                .with("i", Value::Node(id))
+                .with("kept", kept);
+            trace.push(self.with_report(event, Trigger::Crash, Some(id)));
+        }
+    }
+
+    fn discard_volatile(&mut self, id: NodeId) {
         // A crashing node may still emit events, but it cannot write, and only its kernel can send.
         let host = &mut self.hosts[id.index()];
         host.disk.lose_unsynced();
@@ -286,12 +336,6 @@ impl<N: Node> Cluster<N> {
             }
         }
         self.network.discard_waiting(id);
-
-        let kept = Value::Bool(unsynced == Unsynced::Kept);
-        let event = Event::new("Crash")
-            .with("i", Value::Node(id))
-            .with("kept", kept);
-        trace.push(self.with_report(event, Trigger::Crash, Some(id)));
     }
 
     /// Passes an input to a node.
@@ -390,6 +434,7 @@ impl<N: Node> Cluster<N> {
         let nodes = self.size();
         for (to, message, when) in self.sent.drain(..) {
             let route = Route { from, to };
+            self.hooks.owner.run(|| self.adversary.see(from, &message));
             if to == from || to.0 >= nodes {
                 self.gaps.add_dead_end(route);
             }
@@ -455,12 +500,14 @@ impl<N: Node> System for Cluster<N> {
         self.hooks.owner.run(|| {
             self.network.reset();
             self.clock = Clock::new();
+            self.adversary.reset();
 
             for host in &mut self.hosts {
                 host.node = None;
                 host.disk = DiskSlot::default();
                 host.reported = Reported::default();
                 host.faults.end();
+                host.is_twin = false;
             }
         });
     }
@@ -503,8 +550,8 @@ impl<N: Node> System for Cluster<N> {
     fn check(&mut self) -> Result<(), CheckError> {
         let _environment = self.enter_environment();
 
-        for host in &mut self.hosts {
-            if let Some(node) = &mut host.node {
+        for (id, host) in (0..).map(NodeId).zip(&mut self.hosts) {
+            if let Some(node) = host.node.as_mut().filter(|_| !self.adversary.has(id)) {
                 self.hooks.owner.run(|| node.check())?;
             }
         }
@@ -591,7 +638,7 @@ impl<N: Node> Cluster<N> {
             Choice::Restart { node } => self.restart(node, trace),
             Choice::Partition { side } => self.partition(side),
             Choice::Heal => self.heal(),
-            Choice::Fault(fault) => self.cause(fault),
+            Choice::Fault(fault) => self.cause(fault, trace),
             Choice::Configure(_) => None,
         }
     }

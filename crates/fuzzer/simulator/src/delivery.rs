@@ -60,8 +60,17 @@ impl<N: Node> Cluster<N> {
         (number, message)
     }
 
-    fn receive(&mut self, route: Route, number: u64, message: N::Message, trace: &mut Trace) {
+    pub(crate) fn receive(
+        &mut self,
+        route: Route,
+        number: u64,
+        message: N::Message,
+        trace: &mut Trace,
+    ) {
         self.record(route, number, Moved::Delivered);
+        self.hooks
+            .owner
+            .run(|| self.adversary.see(route.to, &message));
 
         let trigger = Trigger::Received(self.spec_messages(route, &message));
         self.sync_before_input(route.to, trace);

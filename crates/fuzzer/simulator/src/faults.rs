@@ -9,14 +9,19 @@
 
 use std::sync::{LazyLock, Mutex};
 
+use super::byzantine::{self, Attack};
 use super::cluster::Cluster;
 use super::node::{Context, Node};
 use modelfuzz_core::schedule::fault::{Fault, FaultKind, FaultTable, Number};
 use modelfuzz_core::schedule::{Choice, ChoiceKind, NodeRef};
+use modelfuzz_core::trace::Trace;
 
 /// Indices into the fault table.
 const SLOW_DISK: u8 = 0;
 const DECIDE: u8 = 1;
+const TWIN: u8 = 2;
+const RELAY: u8 = 3;
+const FORGE: u8 = 4;
 
 /// The faults that an adapter has enabled.
 #[derive(Clone, Copy, Debug, Default)]
@@ -25,12 +30,16 @@ pub struct Faults {
     pub has_slow_disks: bool,
     /// The names that nodes may pass to [`Context::decide`].
     pub decisions: &'static [&'static str],
+    /// Whether some nodes may be Byzantine.
+    pub has_faulty_nodes: bool,
+    /// Whether the adapter makes messages for them.
+    pub can_forge: bool,
 }
 
 impl Faults {
     /// Returns whether schedules have any fault beyond those of the network and crashes.
     pub fn is_any_enabled(self) -> bool {
-        self.has_slow_disks || !self.decisions.is_empty()
+        self.has_slow_disks || !self.decisions.is_empty() || self.has_faulty_nodes
     }
 
     /// Builds the fault table, which is empty if no fault is enabled.
@@ -47,11 +56,14 @@ impl Faults {
             feature: |fault| fault.variant.into(),
             ..FaultKind::new(word)
         };
-        let rows = [
+        let mut rows = vec![
             with_count("slow-disk", &[]),
             with_count("decide", self.decisions),
         ];
-        let rows: &'static [FaultKind] = Box::leak(Box::new(rows));
+        if self.has_faulty_nodes {
+            rows.extend(&byzantine::ROWS[..2 + usize::from(self.can_forge)]);
+        }
+        let rows: &'static [FaultKind] = rows.leak();
 
         // Keep every table reachable, or LeakSanitizer would report the superseded ones.
         static TABLES: Mutex<Vec<&[FaultKind]>> = Mutex::new(Vec::new());
@@ -71,7 +83,7 @@ impl Faults {
     pub fn foreign(has_slow_disks: bool) -> Faults {
         Faults {
             has_slow_disks,
-            decisions: &[],
+            ..Faults::default()
         }
     }
 
@@ -160,7 +172,16 @@ impl<N: Node> Cluster<N> {
         self
     }
 
-    pub(crate) fn cause(&mut self, fault: Fault) -> Option<Choice> {
+    pub(crate) fn cause(&mut self, fault: Fault, trace: &mut Trace) -> Option<Choice> {
+        match (fault.kind, fault.variant) {
+            (TWIN, 0) => self.attack(Attack::Twin, fault, trace),
+            (RELAY, 0) => self.attack(Attack::Relay, fault, trace),
+            (FORGE, 0) => self.attack(Attack::Forge, fault, trace),
+            _ => self.begin_lasting_fault(fault),
+        }
+    }
+
+    fn begin_lasting_fault(&mut self, fault: Fault) -> Option<Choice> {
         let count = u8::try_from(fault.number).ok();
         let count = count.filter(|count| (1..=Choice::MAX_COUNT).contains(count))?;
         let id = self.pick_node(fault.node, |_| true)?;
@@ -177,7 +198,11 @@ impl<N: Node> Cluster<N> {
         }
 
         let node = NodeRef::to(id);
-        Some(Choice::Fault(Fault { node, ..fault }))
+        Some(Choice::Fault(Fault {
+            node,
+            bytes: Default::default(),
+            ..fault
+        }))
     }
 
     /// Heals the partition and clears all ongoing faults.

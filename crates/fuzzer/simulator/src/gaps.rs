@@ -161,7 +161,7 @@ impl Gaps {
         for handler in self.neglected.union(&self.called) {
             let is_intended = match handler {
                 Handler::Tick => profile.disabled.kinds.contains(&ChoiceKind::Tick),
-                Handler::SpecMessages => profile.matching.message_variable.is_some(),
+                Handler::SpecMessages => !profile.matching.message_variables.is_empty(),
                 _ => false,
             };
             if is_intended {
@@ -264,7 +264,10 @@ impl<N: Node> Cluster<N> {
             (Handler::Call, self.workload.operations().is_empty()),
             (Handler::Timeout, is_displaced),
         ] {
-            let Some(id) = (0..self.size()).map(NodeId).find(|id| self.is_up(*id)) else {
+            let Some(id) = (0..self.size())
+                .map(NodeId)
+                .find(|id| self.is_up(*id) && !self.adversary.has(*id))
+            else {
                 return;
             };
             if is_ruled_out && self.gaps.known.insert(handler) && self.implements(id, handler) {

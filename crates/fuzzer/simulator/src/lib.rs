@@ -23,6 +23,7 @@
 //! A message may wait until its sender's disk is synced ([`Context::send_after_sync`]). Before the
 //! network delivers, drops or copies such a message, it syncs the disk.
 
+mod byzantine;
 pub mod callback;
 mod calls;
 mod checks;
@@ -42,6 +43,7 @@ mod snapshot;
 mod state;
 mod time;
 
+pub use byzantine::Forge;
 pub use checks::{Checks, ConditionResult};
 pub use clock::Timer;
 pub use cluster::{Cluster, NODES, Start, check_nodes};

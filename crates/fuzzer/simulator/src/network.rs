@@ -136,6 +136,12 @@ impl<M> Network<M> {
         self.sent
     }
 
+    /// Returns a number for a message that passes no link.
+    pub(crate) fn take_number(&mut self) -> u64 {
+        self.sent += 1;
+        self.sent
+    }
+
     /// Returns the receivers and numbers of the messages waiting for `from`'s disk.
     pub(crate) fn waiting(&self, from: NodeId) -> Vec<(NodeId, u64)> {
         let mut waiting = Vec::new();

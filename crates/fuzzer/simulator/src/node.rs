@@ -23,6 +23,7 @@ pub struct Context<'a, N: Node> {
     pub(crate) disk: &'a mut DiskSlot,
     pub(crate) owner: Owner,
     pub(crate) is_restarting: bool,
+    pub(crate) is_twin: bool,
     pub(crate) id: NodeId,
     pub(crate) nodes: u8,
     pub(crate) clock: &'a mut Clock<N>,
@@ -60,6 +61,12 @@ impl<N: Node> Context<'_, N> {
     /// start. It is false in every method of [`Node`].
     pub fn is_restarting(&self) -> bool {
         self.is_restarting
+    }
+
+    /// Returns whether this is the second instance of a faulty node. It has the same identity as the first, so give it
+    /// other inputs, such as another value to propose.
+    pub fn is_twin(&self) -> bool {
+        self.is_twin
     }
 
     /// Returns the node's disk, which is empty at the start of an execution.

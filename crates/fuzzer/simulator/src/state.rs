@@ -156,6 +156,10 @@ impl<N: Node> Cluster<N> {
         has_hints: bool,
         trace: &mut Trace,
     ) {
+        if self.adversary.has(id) {
+            return;
+        }
+
         let node = self.hosts[id.index()].node.as_ref();
         let node = node.expect("only running nodes report their state");
         let state = self.hooks.owner.run(|| (self.hooks.state)(node));

@@ -38,6 +38,8 @@ impl std::fmt::Display for Level {
 pub struct Levels {
     defs: Vec<Level>,
     locals: Map<LocalId, Level>,
+    /// The highest level of anything that an instance substitutes.
+    pub substitutions: Level,
 }
 
 impl Levels {
@@ -120,13 +122,13 @@ impl<'t> Checker<'t> {
         }
 
         for instance in &tree.instances {
-            if is_constant[instance.module.0 as usize] && !self.has_variables(instance) {
-                continue;
-            }
-
+            let is_free = is_constant[instance.module.0 as usize] && !self.has_variables(instance);
             for (decl, arg) in &instance.with {
                 let level = self.arg(arg);
-                self.substitution(*decl, level, arg.span());
+                self.levels.substitutions = self.levels.substitutions.max(level);
+                if !is_free {
+                    self.substitution(*decl, level, arg.span());
+                }
             }
         }
     }

@@ -62,6 +62,7 @@ pub mod value;
 pub use compile::{
     Branch, BranchKind, Condition, Context, Disjunct, DisjunctOptions, Entries, Fairness,
     Footprint, Formula, NextAction, Occurrence, Output, OutputAction, RecordField, Requirement,
+    SentRecord,
 };
 pub use difference::{Comparison, changes, state_changes};
 pub use eval::{

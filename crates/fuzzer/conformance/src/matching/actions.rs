@@ -47,7 +47,7 @@ pub fn action_of(step: &str) -> &str {
 }
 
 /// The values with which an [`Action`] is evaluated: the inbox, the guards to skip, a message pattern,
-/// the parameters, and a subset of each open set.
+/// whether quorums are whole sets, the parameters, and a subset of each open set.
 #[derive(Clone)]
 pub(super) struct Arguments(pub SmallVec<[Word; 8]>);
 
@@ -55,7 +55,7 @@ impl Arguments {
     /// Leaves every parameter unconstrained. The subsets of the open sets must follow.
     pub fn new(Matcher { words, .. }: &Matcher, action: &Action, inbox: Word) -> Arguments {
         let mut all = SmallVec::new();
-        all.extend([inbox, words.empty_set, words.any_message]);
+        all.extend([inbox, words.empty_set, words.any_message, Word::bool(false)]);
         all.extend(action.disjunct.parameters.iter().map(|_| words.any));
         Arguments(all)
     }
@@ -73,8 +73,12 @@ impl Arguments {
         self.0[2] = pattern;
     }
 
+    pub fn take_whole_quorums(&mut self) {
+        self.0[3] = Word::bool(true);
+    }
+
     pub fn pin(&mut self, parameter: usize, value: Word) {
-        self.0[3 + parameter] = value;
+        self.0[4 + parameter] = value;
     }
 
     /// Binds the first parameter to the node that has acted, if the parameter ranges over nodes.
@@ -88,9 +92,9 @@ impl Arguments {
 impl Context<'_> {
     /// Compiles the actions. Those that receive a message come first, because they explain most steps.
     pub fn compile(&mut self, skips_guards: bool) -> Result<Vec<Action>, Failure> {
-        let flat_network = self.matcher.flat_network();
         let disjuncts = self.spec.disjuncts(DisjunctOptions {
-            messages: flat_network.map(|network| network.variable),
+            messages: self.matcher.message_bit(),
+            has_inbox: self.matcher.flat_network().is_some(),
             skips_guards,
             splits_branches: self.spec.is_pluscal(),
         });
@@ -100,6 +104,7 @@ impl Context<'_> {
             .prepare(self.spec, disjuncts.iter().map(|disjunct| disjunct.id), []);
 
         let mut actions = Vec::from_iter(disjuncts.into_iter().map(|it| self.action(it)));
+        actions.retain(|action| action.fault.is_some() || !self.is_faulty_action(action));
         cold_sort::sort_by_key(&mut actions, |action| {
             !action.disjunct.footprint.chooses_message
         });

@@ -20,6 +20,11 @@ impl Search<'_, '_> {
         let action = &matcher.actions[index];
 
         let mut arguments = Arguments::new(matcher, action, inbox);
+        let shows_evidence = action.disjunct.footprint.evidence & self.goal.reported.relevant != 0;
+        if !shows_evidence && self.goal.hints.is_empty() {
+            arguments.take_whole_quorums();
+        }
+
         if !action.disjunct.footprint.open_sets.is_empty() {
             if !self.subsets.contains_key(&index) {
                 let subsets = self.open_subsets(action)?;

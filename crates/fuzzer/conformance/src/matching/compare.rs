@@ -79,6 +79,10 @@ impl Names {
         Some(meanings)
     }
 
+    pub fn node_count(&self) -> usize {
+        self.nodes.len()
+    }
+
     pub fn has_null(&self) -> bool {
         !self.nulls.is_empty()
     }

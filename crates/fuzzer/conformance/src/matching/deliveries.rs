@@ -6,15 +6,14 @@
 //! more, in a state without the other messages, and must take the same step there.
 
 use modelfuzz_core::state::{Exception, Trigger};
-use modelfuzz_tla::fast::{Kind, StateRef, Word};
+use modelfuzz_tla::fast::{FastEvaluator, Kind, StateRef, Word};
 use modelfuzz_tla::value::Value as Tla;
 use modelfuzz_tla::{ActionId, EvalError};
-use smallvec::SmallVec;
 
 use super::actions::Arguments;
 use super::fate::Fate;
 use super::goal::{Candidate, Sequel};
-use super::network::{Network, Packet, Route};
+use super::network::{Network, Packet};
 use super::omissions::Addressee;
 use super::rating::StepKind;
 use super::search::Search;
@@ -48,7 +47,8 @@ impl Search<'_, '_> {
         };
 
         let candidate = &self.candidates[index];
-        let container = self.context.evaluator.values(candidate.state)[network.variable];
+        let container =
+            self.context.evaluator.values(candidate.state)[network.layouts()[0].variable()];
         if self.context.evaluator.kind(container) == Kind::Seq {
             // An action chooses from a queue by position.
             let len = self.context.evaluator.parts(container).len();
@@ -89,7 +89,7 @@ impl Search<'_, '_> {
             .collect()
     }
 
-    fn set_of(&mut self, contents: &[Word]) -> Word {
+    pub fn set_of(&mut self, contents: &[Word]) -> Word {
         if contents.is_empty() {
             return self.context.matcher.words.empty_set;
         }
@@ -226,37 +226,18 @@ impl Search<'_, '_> {
 
     /// Returns an action's successors if the message variable holds only these packets, and what the node
     /// has just sent to itself.
-    fn steps_with(
+    pub fn steps_with(
         &mut self,
         network: Network,
         evaluation: Evaluation<'_>,
         packets: &[Packet],
     ) -> Vec<StateRef> {
-        let (candidate, comparer) = (
-            &self.candidates[evaluation.candidate],
-            self.context.comparer(),
-        );
-        let before = candidate.state;
-        let keep = |content, route: Route| {
-            let is_same = |other: &Word| comparer.evaluator.same(*other, content);
-            candidate.loopback.iter().any(is_same)
-                || packets
-                    .iter()
-                    .any(|it| it.route == route && is_same(&it.content))
+        let candidate = &self.candidates[evaluation.candidate];
+        let keep = |evaluator: &FastEvaluator, packet: Packet| {
+            (candidate.loopback.iter()).any(|own| evaluator.same(*own, packet.content))
+                || packets.iter().any(|it| it.is_same(evaluator, &packet))
         };
-
-        let all = comparer.evaluator.values(before)[network.variable];
-        let messages = if comparer.evaluator.kind(all) == Kind::Set {
-            // This is the usual case, and needs no copy of each message.
-            let elements = comparer.evaluator.parts(all).iter().copied();
-            let kept = SmallVec::<[_; 8]>::from_iter(elements.filter(|it| keep(*it, [None; 2])));
-            self.set_of(&kept)
-        } else {
-            let kept = network.restrict(comparer, [before, self.context.initial], &keep);
-            self.context.evaluator.add(&kept)
-        };
-        let evaluator = &mut *self.context.evaluator;
-        let state = evaluator.with_value(before, network.variable, messages);
+        let state = network.restrict(self.context, candidate.state, &keep);
 
         // Without a message, an expression such as `Head(queue)` may fail to evaluate.
         let successors = self
@@ -267,7 +248,7 @@ impl Search<'_, '_> {
 
     /// Returns whether one of the `others` has the effect of the step from `before` to `after`: it has the
     /// same state, apart from the messages that were there before.
-    fn is_among(
+    pub fn is_among(
         &self,
         network: Network,
         before: StateRef,
@@ -279,18 +260,13 @@ impl Search<'_, '_> {
 
         others.iter().any(|other| {
             let changed = evaluator.changed_variables(after, *other) & self.goal.reported.relevant;
-            if changed != network.bit() {
+            if changed == 0 || changed & !network.bit() != 0 {
                 return changed == 0;
             }
 
             let present = network.packets(comparer, *other);
             let added = network.traffic(comparer, before, after).added;
-            added.iter().all(|sent| {
-                let is_same = |it: &Packet| {
-                    it.route == sent.route && evaluator.same(it.content, sent.content)
-                };
-                present.iter().any(is_same)
-            })
+            (added.iter()).all(|sent| present.iter().any(|it| it.is_same(evaluator, sent)))
         })
     }
 
@@ -311,7 +287,8 @@ impl Search<'_, '_> {
             {
                 Some(omission.sender) == goal.actor
             } else if !fate.was_sent() {
-                true
+                !context.names_faulty_node(&packet)
+                    || goal.addressee(context, &packet) == Addressee::Sender
             } else if network.counts_copies {
                 // A copy that is still in flight must stay in the spec for its real delivery.
                 let is_spare = same.len() as i64 > fate.in_flight + fate.vanished;

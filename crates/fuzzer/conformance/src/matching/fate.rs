@@ -17,6 +17,8 @@ pub(super) struct Fate {
     pub receivers: Nodes,
     /// Those of them that have been waiting for their disk ever since.
     pub waiting: Nodes,
+    /// The nodes that have sent one, or received one from a correct node, and have not crashed since.
+    pub holders: Nodes,
     pub in_flight: i64,
     /// The number of copies that the network has lost without the spec knowing.
     pub vanished: i64,
@@ -57,6 +59,7 @@ impl Fate {
 
         for message in report.sent.iter().filter(|_| !is_undone).filter(matches) {
             self.senders.set(message.from, true);
+            self.holders.set(message.from, true);
             if message.from != message.to {
                 self.remote_senders.set(message.from, true);
             }
@@ -79,6 +82,18 @@ impl Fate {
                     self.receivers.set(message.to, true);
                     self.waiting.set(message.to, true);
                     self.in_flight -= 1;
+
+                    // A faulty node has no reports.
+                    if context.matcher.is_faulty(message.from) {
+                        self.senders.set(message.from, true);
+                    } else {
+                        self.holders.set(message.to, true);
+                    }
+                }
+            }
+            Trigger::Crash => {
+                for node in report.nodes.iter().filter_map(|state| state.node.to_node()) {
+                    self.holders.set(node, false);
                 }
             }
             _ => {}

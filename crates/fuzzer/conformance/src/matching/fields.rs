@@ -158,7 +158,7 @@ impl Context<'_> {
         Ok(Rc::new(reported))
     }
 
-    /// Returns whether the parts show all of a variable, except for nodes that have yet to start.
+    /// Returns whether the parts show all of a variable, except for nodes that are faulty or have yet to start.
     fn is_covered(&self, observable: Observable, parts: &[Part], newest: Option<NodeId>) -> bool {
         let Observable::Variable(variable) = observable else {
             return false;
@@ -173,9 +173,12 @@ impl Context<'_> {
 
         let whole = self.evaluator.values(self.initial)[variable];
         let len = self.evaluator.parts(whole).len();
-        let is_awaited = |at: &usize| self.comparer().node(self.evaluator.key(whole, *at)) > newest;
+        let is_excused = |at: &usize| {
+            let node = self.comparer().node(self.evaluator.key(whole, *at));
+            node > newest || node.is_some_and(|node| self.matcher.is_faulty(node))
+        };
         let entries = complete.count();
-        entries > 0 && entries + (0..len).filter(is_awaited).count() >= len
+        entries > 0 && entries + (0..len).filter(is_excused).count() >= len
     }
 
     pub fn resolve_field(
@@ -358,7 +361,7 @@ impl Matcher {
     }
 }
 
-pub(super) fn find_variable(spec: &Spec, name: &str) -> Option<usize> {
+pub(crate) fn find_variable(spec: &Spec, name: &str) -> Option<usize> {
     spec.variables()
         .iter()
         .position(|variable| variable.as_str() == name)

@@ -141,6 +141,7 @@ impl StateFollower<'_> {
             Ok(Some(mismatch)) => self.judge(history, seen, mismatch, observer),
             other => other.map(drop),
         };
+        let result = result.and_then(|()| self.check_urgency(history, report));
         history.allowance = self.matcher.budget.close(&self.stepper.evaluator);
 
         let states = &history.belief.states;
@@ -149,15 +150,10 @@ impl StateFollower<'_> {
             .replace(states.iter().map(|state| &state.checked));
         self.stepper.path.follow(&states[0].checked);
 
-        // The search could not see the messages, so neither a match nor a mismatch means anything.
-        if self.matcher.has_opaque_messages.take() {
-            return Err(Failure::from_setup_error(
-                "the spec sends a message with a large number, but only numbers below 2^59 can be matched\n\
-                 help: use a smaller number or a string"
-                    .to_owned(),
-            ));
+        match self.matcher.flaw.take() {
+            Some(flaw) => Err(Failure::from_setup_error(flaw.explanation().to_owned())),
+            None => result,
         }
-        result
     }
 
     /// Turns a mismatch into a failure with the help that it calls for, unless a last attempt resolves it.
@@ -361,6 +357,8 @@ impl StateFollower<'_> {
         examine: impl FnOnce(&mut Search<'_, '_>, &Belief) -> Result<(), EvalError>,
     ) -> Result<bool, Failure> {
         let Observation { report, hints } = seen;
+        self.admit_forgeries(&mut history.belief, report)?;
+
         let mut after = Belief {
             states: Vec::new(),
             reported: self.resolve(history, report)?,
@@ -535,7 +533,7 @@ impl StateFollower<'_> {
         context.resolve(&history.belief.reported, report)
     }
 
-    fn faulty(&self, report: &StateReport, error: &EvalError) -> Failure {
+    pub(super) fn faulty(&self, report: &StateReport, error: &EvalError) -> Failure {
         failures::faulty(&report.to_string(), error, self.stepper.spec.sources())
     }
 }

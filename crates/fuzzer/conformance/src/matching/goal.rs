@@ -9,7 +9,6 @@ use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::{StateRef, Word};
 use smallvec::SmallVec;
 
-use super::Context;
 use super::fields::{Part, Reported};
 use super::hints::Hint;
 use super::history::Hypothesis;
@@ -18,6 +17,7 @@ use super::omissions::Omission;
 use super::outbox::Staged;
 use super::search::Effort;
 use super::suspects::Focus;
+use super::{Context, Flaw};
 
 /// The maximum number of spec messages in one report.
 pub(super) const MAX_SENT: usize = u128::BITS as usize;
@@ -306,7 +306,7 @@ impl<'a> Goal<'a> {
         // A route has no direction, so the packet that a node has received would otherwise
         // also pass for the one that it forwards.
         let mut received = Vec::new();
-        for input in self.inputs.iter().filter(|_| network.depth > 0) {
+        for input in self.inputs.iter().filter(|_| network.has_routes) {
             if let [only] = Vec::from_iter(find(input))[..]
                 && only.route[0].is_some()
                 && input.from != input.to
@@ -320,7 +320,7 @@ impl<'a> Goal<'a> {
             let is_received = |packet| message.from != message.to && received.contains(&packet);
             let is_new = network.counts_copies || find(message).all(is_received);
             start.unsent |= u128::from(is_new) << index;
-            start.maybe_unsent |= u128::from(!is_new && network.depth > 0) << index;
+            start.maybe_unsent |= u128::from(!is_new && network.has_routes) << index;
         }
 
         // A message that omits a field may fit hundreds in a bag, and the first one usually works.
@@ -331,6 +331,12 @@ impl<'a> Goal<'a> {
             let limit = if is_lazy { copies.count() } else { usize::MAX };
             let matching = Vec::from_iter(find(message).take(limit).copied());
             if let Some(first) = matching.first() {
+                let is_copy = |it: &Packet| {
+                    it.place != first.place && context.evaluator.same(it.content, first.content)
+                };
+                if !network.counts_copies && !network.has_slots && matching.iter().any(is_copy) {
+                    context.matcher.flaw.set(Some(Flaw::AmbiguousMessage));
+                }
                 start.perishable |= u128::from(self.must_handle(context, first)) << inputs.len();
                 inputs.push((message, matching));
             }

@@ -72,13 +72,15 @@ impl Context<'_> {
         let has_other_handlers = has_clients || (has_hidden_handlers && destination.is_none());
 
         // The spec may act at any time for a node that reports nothing.
-        let mut nodes = (0..self.matcher.words.nodes.len() as u8).map(NodeId);
-        let all_report = nodes.all(|node| {
-            reported
-                .parts
-                .iter()
-                .any(|it| it.node.to_node() == Some(node))
-        });
+        let nodes = (0..self.matcher.words.nodes.len() as u8).map(NodeId);
+        let all_report = nodes
+            .filter(|node| !self.matcher.is_faulty(*node))
+            .all(|node| {
+                reported
+                    .parts
+                    .iter()
+                    .any(|it| it.node.to_node() == Some(node))
+            });
         let hidden = reported.hidden & written & !reported.transport;
 
         Locality {

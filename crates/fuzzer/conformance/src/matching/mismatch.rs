@@ -19,7 +19,7 @@ use crate::failures;
 pub(super) const MAX_STEPS: usize = 20;
 
 /// The maximum number of messages that are listed for each side.
-const MAX_MESSAGES: usize = 4;
+pub(super) const MAX_MESSAGES: usize = 4;
 
 impl Search<'_, '_> {
     /// Returns the candidate that comes closest to the report.
@@ -345,7 +345,7 @@ impl Search<'_, '_> {
     }
 
     /// Lists the messages that are sent or staged in one state, but not sent in an earlier one.
-    fn sent_between(
+    pub fn sent_between(
         &mut self,
         before: StateRef,
         after: StateRef,
@@ -361,7 +361,7 @@ impl Search<'_, '_> {
         Ok(packets)
     }
 
-    fn show(&self, message: Word) -> String {
+    pub fn show(&self, message: Word) -> String {
         self.context
             .evaluator
             .value(message)
@@ -447,7 +447,7 @@ fn occasion(report: &StateReport) -> String {
     }
 }
 
-fn describe_trigger(report: &StateReport) -> String {
+pub(super) fn describe_trigger(report: &StateReport) -> String {
     let nodes = Vec::from_iter(report.nodes.iter().map(|state| state.node.to_string())).join(", ");
     match &report.trigger {
         Trigger::Received(messages) if !messages.is_empty() => {

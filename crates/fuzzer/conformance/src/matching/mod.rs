@@ -14,6 +14,7 @@
 //! | the rule for states | `fields`, `compare`, `large_numbers`, `locks` |
 //! | the rule for sends | `network`, `omissions`, `outbox`, `unsent` |
 //! | the rules for deliveries and losses | `deliveries`, `fate`, `at_once`, `handled`, `exceptions` |
+//! | the rules for faulty nodes and urgent actions | `faulty`, `urgent` |
 //! | choosing the steps to try | `actions`, `choices`, `locality`, `patterns`, `hints` |
 //! | going back after a mismatch | `suspects` |
 //! | describing a mismatch | `mismatch`, `diff`, `obstacle`, `bounds` |
@@ -56,6 +57,7 @@ mod deliveries;
 mod diff;
 mod exceptions;
 mod fate;
+mod faulty;
 mod fields;
 mod follower;
 mod goal;
@@ -79,6 +81,7 @@ mod search;
 mod stages;
 mod suspects;
 mod unsent;
+mod urgent;
 mod vanished;
 
 use std::cell::{Cell, RefCell};
@@ -98,13 +101,13 @@ use super::stepper::Stepper;
 use crate::failure::{Failure, KnownFailures};
 use actions::Action;
 use compare::{Comparer, Names};
-use fields::{find_variable, unknown_variable};
+use fields::unknown_variable;
 use limits::{Budget, MAX_STEP_MEMORY};
 use network::Network;
 
 pub use actions::action_of;
 pub use actions::relevant_variables;
-pub(super) use fields::variable_names;
+pub(super) use fields::{find_variable, variable_names};
 pub(super) use follower::StateFollower;
 pub(super) use history::History;
 pub(super) use limits::differing_variables;
@@ -141,7 +144,7 @@ impl LazyMatcher {
     }
 
     pub fn needs_reports(&self) -> bool {
-        self.settings.message_variable.is_some()
+        !self.settings.message_variables.is_empty() || !self.settings.urgent.is_empty()
     }
 
     pub fn get(&self) -> Option<&Matcher> {
@@ -228,8 +231,30 @@ pub struct Matcher {
     owners: Cell<u64>,
     /// How many more lost messages of a kind are examined for each node, to see whether it ignores them.
     loss_probes: RefCell<Map<(String, NodeId), u32>>,
-    /// Whether a step for the current report has put a large number into the message variable.
-    has_opaque_messages: Cell<bool>,
+    /// What has kept the search for the current report from reading the messages.
+    flaw: Cell<Option<Flaw>>,
+}
+
+/// A problem with the spec's messages, after which neither a match nor a mismatch means anything.
+#[derive(Clone, Copy)]
+enum Flaw {
+    LargeNumber,
+    AmbiguousMessage,
+}
+
+impl Flaw {
+    fn explanation(self) -> &'static str {
+        match self {
+            Flaw::LargeNumber => {
+                "the spec sends a message with a large number, but only numbers below 2^59 can be matched\n\
+                 help: use a smaller number or a string"
+            }
+            Flaw::AmbiguousMessage => {
+                "the spec has the same message in two variables or at two indices, so a delivery could stand for either\n\
+                 help: give its messages a field that tells them apart, such as `type` or `round`"
+            }
+        }
+    }
 }
 
 impl Matcher {
@@ -245,17 +270,27 @@ impl Matcher {
         let spec = &stepper.spec;
         let names = Names::new(spec, setup.nodes, origin == Origin::Log);
 
-        let mut network = None;
-        if let Some(name) = setup.settings.message_variable {
+        let mut variables = Vec::new();
+        for name in &setup.settings.message_variables {
             let subject = format!("the message variable is `{name}`");
             let variable = find_variable(spec, name);
-            let variable = variable.ok_or_else(|| unknown_variable(spec, &subject, name))?;
-            let comparer = Comparer {
-                names: &names,
-                spec,
-                evaluator: &stepper.evaluator,
-            };
-            network = Some(Network::new(comparer, initial, variable));
+            variables.push(variable.ok_or_else(|| unknown_variable(spec, &subject, name))?);
+        }
+
+        let comparer = Comparer {
+            names: &names,
+            spec,
+            evaluator: &stepper.evaluator,
+        };
+        let network = (!variables.is_empty()).then(|| Network::new(comparer, initial, &variables));
+        let network = network.transpose().map_err(Failure::from_setup_error)?;
+        if !setup.settings.faulty.is_empty()
+            && network.is_some_and(|it| it.counts_copies || it.has_slots)
+        {
+            return Err(Failure::from_setup_error(format!(
+                "`{}` does not keep its messages in sets, so it cannot take those of a faulty node",
+                setup.settings.message_variables[0]
+            )));
         }
 
         let program_counter = spec.program_counter().map_or(0, bit);
@@ -278,18 +313,19 @@ impl Matcher {
             compared: Cell::new(program_counter),
             owners: Cell::new(0),
             loss_probes: RefCell::default(),
-            has_opaque_messages: Cell::new(false),
+            flaw: Cell::new(None),
         };
 
         matcher.actions = matcher.context(stepper).compile(false)?;
         matcher.relaxed = matcher.context(stepper).compile(true)?;
         matcher.check_fault_actions()?;
+        matcher.check_urgent_actions()?;
         matcher.fault_like = matcher.fault_like_actions();
 
         if let Some(network) = network {
             let protocol = Vec::from_iter(matcher.protocol().map(|action| &action.disjunct));
             let initial = stepper.evaluator.export(initial);
-            matcher.outboxes = outbox_variables(&protocol, &initial, network.variable);
+            matcher.outboxes = outbox_variables(&protocol, &initial, network.bit());
         }
         Ok(matcher)
     }
@@ -332,9 +368,9 @@ impl Matcher {
         self.network.map_or(0, Network::bit)
     }
 
-    /// Returns the message variable if it is a single container, from which actions choose directly.
+    /// Returns the message variables if actions choose from them directly.
     fn flat_network(&self) -> Option<Network> {
-        self.network.filter(|network| network.depth == 0)
+        self.network.filter(|network| network.is_flat)
     }
 
     fn counts_copies(&self) -> bool {

@@ -1,7 +1,7 @@
-//! Reads the spec's message variable.
+//! Reads the spec's message variables.
 //!
 //! Messages live in containers: sets, bags, queues, or a slot for a single message such as a token.
-//! The variable is one container, or a function that holds one per node or per link.
+//! A variable is one container, or a function that holds one per node, per link or per number, such as a round.
 
 use std::borrow::Cow;
 use std::cmp::Ordering;
@@ -12,15 +12,34 @@ use modelfuzz_tla::cold_sort;
 use modelfuzz_tla::fast::{FastEvaluator, Kind, StateRef, Word, bit};
 use modelfuzz_tla::hash::mix;
 use modelfuzz_tla::value::{Set, Value};
+use smallvec::SmallVec;
 
+use super::Context;
 use super::compare::Comparer;
 
-/// The message variable and its layout.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Network {
-    pub variable: usize,
+/// The maximum number of message variables.
+const MAX_VARIABLES: usize = 8;
+
+/// Where one variable has its containers.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Layout {
+    variable: u8,
     /// The number of function applications that lead to a container.
-    pub depth: usize,
+    pub depth: u8,
+    /// A bit for each depth at which the keys are numbers other than nodes.
+    numbered: u8,
+}
+
+/// The message variables. Together they act as one.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Network {
+    layouts: [Layout; MAX_VARIABLES],
+    count: usize,
+    bits: u64,
+    /// Whether each variable is a single container, from which actions choose directly.
+    pub is_flat: bool,
+    /// Whether nodes select containers.
+    pub has_routes: bool,
     /// Whether the containers are bags or queues, which can hold a message twice.
     pub counts_copies: bool,
     /// Whether each container is a single message, which the next one replaces.
@@ -35,6 +54,8 @@ pub(super) type Route = [Option<NodeId>; 2];
 pub(super) struct Packet {
     pub content: Word,
     pub route: Route,
+    /// A hash of the variable and of the numbers that lead to the container.
+    pub place: u64,
     pub is_queued: bool,
 }
 
@@ -42,7 +63,13 @@ impl Packet {
     /// Hashes the content and the route. Unlike the packet itself, this stays valid when states are moved.
     pub fn key(&self, evaluator: &FastEvaluator) -> u64 {
         let ends = self.route.iter().flatten().map(|node| node.0.into());
-        ends.fold(evaluator.fingerprint(self.content), mix)
+        ends.fold(evaluator.fingerprint(self.content) ^ self.place, mix)
+    }
+
+    /// Returns whether both are copies of one message in one container.
+    pub fn is_same(&self, evaluator: &FastEvaluator, other: &Packet) -> bool {
+        (self.route, self.place) == (other.route, other.place)
+            && evaluator.same(self.content, other.content)
     }
 
     pub fn matches(&self, comparer: Comparer<'_>, message: &Message) -> bool {
@@ -60,21 +87,68 @@ impl Packet {
     }
 }
 
-/// What a step did to the message variable.
+/// What a step did to the message variables.
 #[derive(Debug, Default)]
 pub(super) struct Traffic {
     pub added: Vec<Packet>,
     pub removed: Vec<Packet>,
 }
 
-impl Network {
-    /// Derives the layout from an initial state, in which containers are usually empty.
-    pub fn new(comparer: Comparer<'_>, initial: StateRef, variable: usize) -> Network {
+/// Decides whether a message stays in a state.
+pub(super) type Keep<'k> = dyn Fn(&FastEvaluator, Packet) -> bool + 'k;
+
+/// The position of a value in a message variable.
+#[derive(Clone, Copy)]
+struct Cursor {
+    layout: Layout,
+    depth: u8,
+    route: Route,
+    place: u64,
+}
+
+impl Cursor {
+    fn new(position: usize, layout: Layout) -> Cursor {
+        Cursor {
+            layout,
+            depth: 0,
+            route: [None; 2],
+            place: position as u64,
+        }
+    }
+
+    fn is_container(self) -> bool {
+        self.depth == self.layout.depth
+    }
+
+    fn enter(mut self, comparer: Comparer<'_>, key: Word) -> Cursor {
+        match key.to_int() {
+            Some(number) if self.layout.numbered & 1 << self.depth != 0 => {
+                self.place = mix(self.place, number as u64);
+            }
+            _ => self.route = extend_route(comparer, self.route, key),
+        }
+        self.depth += 1;
+        self
+    }
+
+    fn packet(self, content: Word, is_queued: bool) -> Packet {
+        Packet {
+            content,
+            route: self.route,
+            place: self.place,
+            is_queued,
+        }
+    }
+}
+
+impl Layout {
+    /// Derives the layout from an initial state, in which containers are usually empty. Returns it with one of them.
+    fn new(comparer: Comparer<'_>, initial: StateRef, variable: u8) -> (Layout, Word) {
         let evaluator = comparer.evaluator;
-        let is_per_node = |value| {
-            let len = evaluator.parts(value).len();
-            len > 1 && (0..len).all(|at| comparer.node(evaluator.key(value, at)).is_some())
-        };
+        let keys =
+            |value| (0..evaluator.parts(value).len()).map(move |at| evaluator.key(value, at));
+        let is_per_node =
+            |value| keys(value).len() > 1 && keys(value).all(|key| comparer.node(key).is_some());
         let is_container = |part: &Word| {
             matches!(
                 evaluator.kind(*part),
@@ -85,111 +159,184 @@ impl Network {
                 .is_some_and(|first| matches!(evaluator.kind(*first), Kind::Set | Kind::Seq))
         };
 
-        let mut value = evaluator.values(initial)[variable];
-        let mut depth = 0;
+        let mut value = evaluator.values(initial)[usize::from(variable)];
+        let (mut depth, mut numbered) = (0, 0);
         while let parts @ [first, ..] = evaluator.parts(value)
             && evaluator.kind(value) != Kind::Set
             && (parts.iter().all(is_container) || is_per_node(value))
+            && depth < u8::BITS as u8
         {
+            // If nodes are numbers, a few other numbers beside all of them stand for clients.
+            let nodes = keys(value).filter_map(|key| comparer.node(key)).count();
+            let is_by_node = nodes == comparer.names.node_count() && 2 * nodes >= parts.len();
+            let is_number = |key: Word| key.to_int().is_some() && comparer.node(key).is_none();
+            numbered |= u8::from(!is_by_node && keys(value).any(is_number)) << depth;
             value = *first;
             depth += 1;
         }
 
-        Network {
+        let layout = Layout {
             variable,
             depth,
-            has_slots: matches!(
-                evaluator.kind(value),
-                Kind::Record | Kind::Model | Kind::Other
-            ),
-            counts_copies: matches!(evaluator.kind(value), Kind::Seq | Kind::Function),
+            numbered,
+        };
+        (layout, value)
+    }
+
+    pub fn variable(self) -> usize {
+        self.variable.into()
+    }
+}
+
+impl Network {
+    /// # Errors
+    ///
+    /// Fails if the variables cannot act as one.
+    pub fn new(
+        comparer: Comparer<'_>,
+        initial: StateRef,
+        variables: &[usize],
+    ) -> Result<Network, String> {
+        if variables.len() > MAX_VARIABLES {
+            let count = variables.len();
+            return Err(format!(
+                "there are {count} message variables, but at most {MAX_VARIABLES} can be matched"
+            ));
         }
+
+        let mut network = Network {
+            count: variables.len(),
+            is_flat: true,
+            ..Network::default()
+        };
+        for (position, variable) in variables.iter().enumerate() {
+            let name = &comparer.spec.variables()[*variable];
+            let index = u8::try_from(*variable).map_err(|_| {
+                format!("the message variable `{name}` must be among the spec's first 256")
+            })?;
+
+            let (layout, container) = Layout::new(comparer, initial, index);
+            let kind = comparer.evaluator.kind(container);
+            if variables.len() > 1 && kind != Kind::Set {
+                return Err(format!(
+                    "`{name}` does not keep its messages in sets, so it must be the only message variable"
+                ));
+            }
+
+            network.layouts[position] = layout;
+            network.bits |= bit(*variable);
+            network.is_flat &= layout.depth == 0;
+            network.has_routes |= u32::from(layout.depth) > layout.numbered.count_ones();
+            network.has_slots = matches!(kind, Kind::Record | Kind::Model | Kind::Other);
+            network.counts_copies = matches!(kind, Kind::Seq | Kind::Function);
+        }
+        Ok(network)
+    }
+
+    pub fn layouts(&self) -> &[Layout] {
+        &self.layouts[..self.count]
     }
 
     pub fn bit(self) -> u64 {
-        bit(self.variable)
+        self.bits
+    }
+
+    fn cursors(&self) -> impl Iterator<Item = Cursor> {
+        (self.layouts().iter().enumerate()).map(|(position, layout)| Cursor::new(position, *layout))
     }
 
     /// Lists every copy of every message in a state.
     pub fn packets(self, comparer: Comparer<'_>, state: StateRef) -> Vec<Packet> {
         let mut traffic = Traffic::default();
-        let value = comparer.evaluator.values(state)[self.variable];
-        self.descend(
-            comparer,
-            [None, Some(value)],
-            self.depth,
-            [None; 2],
-            &mut traffic,
-        );
+        for cursor in self.cursors() {
+            let value = comparer.evaluator.values(state)[cursor.layout.variable()];
+            self.descend(comparer, [None, Some(value)], cursor, &mut traffic);
+        }
         traffic.added
     }
 
-    /// Returns the message variable without the messages that `keep` rejects. A slot then has its `initial`
-    /// content.
+    /// Returns a state without the messages that `keep` rejects. A slot then has its initial content.
     pub fn restrict(
         self,
-        comparer: Comparer<'_>,
-        [state, initial]: [StateRef; 2],
-        keep: &dyn Fn(Word, Route) -> bool,
-    ) -> Value {
-        let values = [state, initial].map(|state| comparer.evaluator.values(state)[self.variable]);
-        self.restrict_part(comparer, values, self.depth, [None; 2], keep)
+        context: &mut Context<'_>,
+        mut state: StateRef,
+        keep: &Keep<'_>,
+    ) -> StateRef {
+        for cursor in self.cursors() {
+            let variable = cursor.layout.variable();
+            let values = [state, context.initial].map(|it| context.evaluator.values(it)[variable]);
+            let kept = self.restrict_part(context, values, cursor, keep);
+            if kept != values[0] {
+                state = context.evaluator.with_value(state, variable, kept);
+            }
+        }
+        state
     }
 
     fn restrict_part(
         self,
-        comparer: Comparer<'_>,
+        context: &mut Context<'_>,
+        [mut whole, initial]: [Word; 2],
+        cursor: Cursor,
+        keep: &Keep<'_>,
+    ) -> Word {
+        if cursor.is_container() {
+            return self.restrict_container(context.evaluator, [whole, initial], cursor, keep);
+        }
+
+        for at in 0..context.evaluator.parts(whole).len() {
+            let part = context.evaluator.parts(whole)[at];
+            if context.evaluator.parts(part).is_empty() && !self.has_slots {
+                continue;
+            }
+
+            let initial = *context.evaluator.parts(initial).get(at).unwrap_or(&part);
+            let inner = cursor.enter(context.comparer(), context.evaluator.key(whole, at));
+            let kept = self.restrict_part(context, [part, initial], inner, keep);
+            whole =
+                (context.evaluator.with_part(whole, at, kept)).expect("the value has not grown");
+        }
+        whole
+    }
+
+    fn restrict_container(
+        self,
+        evaluator: &mut FastEvaluator,
         [whole, initial]: [Word; 2],
-        depth: usize,
-        route: Route,
-        keep: &dyn Fn(Word, Route) -> bool,
-    ) -> Value {
-        let evaluator = comparer.evaluator;
-        if depth == 0 && self.has_slots {
-            return evaluator.value(if keep(whole, route) { whole } else { initial });
+        cursor: Cursor,
+        keep: &Keep<'_>,
+    ) -> Word {
+        let is_kept = |content: &Word| keep(evaluator, cursor.packet(*content, false));
+        if self.has_slots {
+            return if is_kept(&whole) { whole } else { initial };
         }
 
-        let kind = evaluator.kind(whole);
-        let is_bag = depth == 0 && matches!(kind, Kind::Function | Kind::Record);
-        let (mut keys, mut values) = (Vec::new(), Vec::new());
-        for (at, part) in evaluator.parts(whole).iter().enumerate() {
-            if depth > 0 {
-                let key = evaluator.key(whole, at);
-                let initial = evaluator.parts(initial).get(at).unwrap_or(part);
-                let route = extend_route(comparer, route, key);
-                keys.push(evaluator.value(key));
-                values.push(self.restrict_part(
-                    comparer,
-                    [*part, *initial],
-                    depth - 1,
-                    route,
-                    keep,
-                ));
-            } else if is_bag && keep(evaluator.key(whole, at), route) {
-                keys.push(evaluator.value(evaluator.key(whole, at)));
-                values.push(evaluator.value(*part));
-            } else if !is_bag && keep(*part, route) {
-                values.push(evaluator.value(*part));
-            }
+        let (kind, parts) = (evaluator.kind(whole), evaluator.parts(whole));
+        if let Kind::Set | Kind::Seq = kind {
+            let kept = SmallVec::<[Word; 8]>::from_iter(parts.iter().copied().filter(is_kept));
+            let smaller = match kind {
+                _ if kept.len() == parts.len() => Some(whole),
+                Kind::Set => evaluator.add_set(&kept),
+                _ => evaluator.add_seq(&kept),
+            };
+            return smaller.expect("the value has not grown");
         }
 
-        match kind {
-            Kind::Set => Value::set(values),
-            Kind::Seq => Value::seq(values),
-            _ => {
-                let mut entries = Vec::from_iter(keys.into_iter().zip(values));
-                cold_sort::sort(&mut entries);
-                let (keys, values): (Vec<_>, Vec<_>) = entries.into_iter().unzip();
-                Value::function(Set::new(keys), values)
-            }
-        }
+        let bag = (0..parts.len()).map(|at| (evaluator.key(whole, at), parts[at]));
+        let kept = bag.filter(|(message, _)| is_kept(message));
+        let mut entries =
+            Vec::from_iter(kept.map(|(key, count)| (evaluator.value(key), evaluator.value(count))));
+        cold_sort::sort(&mut entries);
+        let (keys, counts): (Vec<_>, Vec<_>) = entries.into_iter().unzip();
+        evaluator.add(&Value::function(Set::new(keys), counts))
     }
 
     pub fn traffic(self, comparer: Comparer<'_>, before: StateRef, after: StateRef) -> Traffic {
         let mut traffic = Traffic::default();
-        let values =
-            [before, after].map(|state| Some(comparer.evaluator.values(state)[self.variable]));
-        self.descend(comparer, values, self.depth, [None; 2], &mut traffic);
+        for cursor in self.cursors() {
+            let value = |state| Some(comparer.evaluator.values(state)[cursor.layout.variable()]);
+            self.descend(comparer, [before, after].map(value), cursor, &mut traffic);
+        }
         traffic
     }
 
@@ -197,22 +344,27 @@ impl Network {
         self,
         comparer: Comparer<'_>,
         [old, new]: [Option<Word>; 2],
-        depth: usize,
-        route: Route,
+        cursor: Cursor,
         traffic: &mut Traffic,
     ) {
         let evaluator = comparer.evaluator;
         let Some(new) = new.filter(|new| Some(*new) != old) else {
             return;
         };
-        if depth == 0 {
-            return self.compare_containers(evaluator, old, new, route, traffic);
+        if cursor.is_container() {
+            return self.compare_containers(evaluator, old, new, cursor, traffic);
         }
 
         for (at, part) in evaluator.parts(new).iter().enumerate() {
-            let route = extend_route(comparer, route, evaluator.key(new, at));
             let old = old.and_then(|old| evaluator.parts(old).get(at).copied());
-            self.descend(comparer, [old, Some(*part)], depth - 1, route, traffic);
+            let is_idle = old.map_or(
+                !self.has_slots && evaluator.parts(*part).is_empty(),
+                |old| old == *part,
+            );
+            if !is_idle {
+                let inner = cursor.enter(comparer, evaluator.key(new, at));
+                self.descend(comparer, [old, Some(*part)], inner, traffic);
+            }
         }
     }
 
@@ -221,7 +373,7 @@ impl Network {
         evaluator: &FastEvaluator,
         old: Option<Word>,
         new: Word,
-        route: Route,
+        cursor: Cursor,
         traffic: &mut Traffic,
     ) {
         let is_queue = |container| {
@@ -229,11 +381,7 @@ impl Network {
         };
         let is_queued = is_queue(new) || old.is_some_and(is_queue);
         let add = |packets: &mut Vec<Packet>, content, copies| {
-            packets.extend((0..copies).map(|_| Packet {
-                content,
-                route,
-                is_queued,
-            }));
+            packets.extend((0..copies).map(|_| cursor.packet(content, is_queued)));
         };
 
         let old = old.map_or_else(Contents::default, |old| self.contents(evaluator, old));

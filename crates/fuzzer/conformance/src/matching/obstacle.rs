@@ -282,6 +282,9 @@ impl<'a> Search<'a, '_> {
                         part.node
                     )
                 }
+                None if mismatches == 0 && self.kind(action).inspects_messages => {
+                    "only with messages that the node has not received".to_owned()
+                }
                 None if changes_the_gap && !is_unrelated && mismatches <= parent.mismatches() => {
                     "computes a different value".to_owned()
                 }

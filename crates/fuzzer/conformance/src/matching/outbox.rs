@@ -15,8 +15,8 @@ use super::omissions::Addressee;
 use super::{Context, Matcher};
 
 /// Returns the variables that start empty, that one action fills, and whose content another one moves to
-/// the variable with the index `messages`.
-pub fn outbox_variables(actions: &[&Disjunct], initial: &State, messages: usize) -> u64 {
+/// one of the message variables.
+pub fn outbox_variables(actions: &[&Disjunct], initial: &State, messages: u64) -> u64 {
     let mut outboxes = 0;
     for (index, value) in initial.values().iter().enumerate() {
         let own = bit(index);
@@ -25,9 +25,9 @@ pub fn outbox_variables(actions: &[&Disjunct], initial: &State, messages: usize)
             .map(|it| &it.footprint)
             .filter(|it| it.writes() & own != 0);
         let (releases, others): (Vec<_>, Vec<_>) =
-            writers.partition(|footprint| releases(footprint, own, bit(messages)));
+            writers.partition(|footprint| releases(footprint, own, messages));
 
-        if own != bit(messages) && is_empty(value) && !releases.is_empty() && !others.is_empty() {
+        if own & messages == 0 && is_empty(value) && !releases.is_empty() && !others.is_empty() {
             outboxes |= own;
         }
     }

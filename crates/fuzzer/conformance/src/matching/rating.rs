@@ -7,11 +7,11 @@ use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::{StateRef, Word};
 use modelfuzz_tla::hash::mix;
 
-use super::Context;
 use super::goal::{Candidate, Goal, Sequel, tick_off};
 use super::large_numbers::is_opaque;
 use super::network::{Network, Packet, Route, Traffic};
 use super::omissions::{Addressee, Omission};
+use super::{Context, Flaw};
 
 /// What is known about a step apart from its states.
 #[derive(Clone, Copy, Default)]
@@ -273,9 +273,10 @@ impl<'a> Goal<'a> {
         before: StateRef,
         next: &mut Candidate<'a>,
     ) -> Delivery {
-        let messages = context.evaluator.values(next.state)[network.variable];
-        if is_opaque(context.evaluator, messages) {
-            context.matcher.has_opaque_messages.set(true);
+        let values = context.evaluator.values(next.state);
+        if (network.layouts().iter()).any(|it| is_opaque(context.evaluator, values[it.variable()]))
+        {
+            context.matcher.flaw.set(Some(Flaw::LargeNumber));
         }
 
         let comparer = context.comparer();

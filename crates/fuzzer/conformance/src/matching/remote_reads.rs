@@ -41,7 +41,7 @@ impl Search<'_, '_> {
             let messages = footprint.sources(own) & matcher.message_bit();
             let is_queue = matcher
                 .network
-                .is_some_and(|it| it.depth > 0 || it.counts_copies || it.has_slots);
+                .is_some_and(|it| it.has_routes || it.counts_copies || it.has_slots);
 
             if action.fault.is_some()
                 || action.writes & causes.variables & (own | reported.transport) == 0

@@ -267,6 +267,7 @@ impl Choice {
                 node,
                 number: 0,
                 variant: 0,
+                bytes: [0; Fault::BYTES],
             }),
         }
     }

@@ -16,7 +16,7 @@
 //! | 10 | partition | | one side: a bit for each of n1 to n8 | the bits for n9 to n56 |
 //! | 11 | heal | | | |
 //! | 12 | call | count | node | the number and the operation as two big-endian bytes each, and ten bytes of arguments |
-//! | 13 | fault | | node | the kind, the variant, and the number as two big-endian bytes |
+//! | 13 | fault | | node | the kind, the variant, the number as two big-endian bytes, and ten bytes that only some kinds use |
 //! | 13 | redeliver | | link | 255 in place of a kind, the high nibbles of the link, and the age |
 //! | 14 | configure | | the values of two options | the values of twelve more options |
 //!
@@ -87,12 +87,13 @@ impl Choice {
                 age: rest[2],
             },
             13 => {
-                let [kind, variant, high, low, ..] = rest;
+                let [kind, variant, high, low, bytes @ ..] = rest;
                 Choice::Fault(Fault {
                     kind,
                     node,
                     number: i16::from_be_bytes([high, low]),
                     variant,
+                    bytes,
                 })
             }
             14 => Choice::Configure(Configuration(operands)),
@@ -139,6 +140,7 @@ impl Choice {
             Choice::Fault(fault) => {
                 bytes[1..4].copy_from_slice(&[fault.node.0, fault.kind, fault.variant]);
                 bytes[4..6].copy_from_slice(&fault.number.to_be_bytes());
+                bytes[6..].copy_from_slice(&fault.bytes);
             }
             Choice::Partition {
                 side: NodeSet(operands),

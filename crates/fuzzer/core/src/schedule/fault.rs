@@ -33,6 +33,24 @@ pub struct Fault {
     pub number: i16,
     /// The index into [`FaultKind::variants`], or 0 if the kind has no variants.
     pub variant: u8,
+    /// The data for a kind that [has some](FaultKind::has_bytes). Other kinds ignore it.
+    pub bytes: [u8; 10],
+}
+
+impl Fault {
+    /// The size of [`Fault::bytes`].
+    pub const BYTES: usize = 10;
+
+    /// Creates a fault of the first variant, without data.
+    pub const fn new(kind: u8, node: NodeRef, number: i16) -> Fault {
+        Fault {
+            kind,
+            node,
+            number,
+            variant: 0,
+            bytes: [0; Fault::BYTES],
+        }
+    }
 }
 
 /// The meaning of the number that follows a fault's node.
@@ -87,7 +105,7 @@ impl Role {
     pub const ORDINARY_WEIGHT: u32 = 10;
 }
 
-/// One row of a [`FaultTable`]. A fault is written as its keyword, node, number and variant, in
+/// One row of a [`FaultTable`]. A fault is written as its keyword, node, number, variant and bytes, in
 /// that order.
 #[derive(Clone, Copy, Debug)]
 pub struct FaultKind {
@@ -97,6 +115,8 @@ pub struct FaultKind {
     pub number: Number,
     /// The variant names, simplest first.
     pub variants: &'static [&'static str],
+    /// Whether the fault uses [`Fault::bytes`].
+    pub has_bytes: bool,
     /// How the fault relates to ordinary crashes, restarts and ticks.
     pub role: Role,
     /// Expands a fault with random operands into the choices that a scheduler should make. For
@@ -114,6 +134,7 @@ impl FaultKind {
             word,
             number: Number::None,
             variants: &[],
+            has_bytes: false,
             role: Role::Additional,
             draw: |fault, _| vec![Choice::Fault(fault)],
             feature: |_| 0,
@@ -232,12 +253,11 @@ impl FaultTable {
             Number::Position => rng.within(1, i16::MAX as usize) as i16,
             Number::Receiver => rng.byte().into(),
         };
-        let fault = Fault {
-            kind,
-            node,
-            number,
-            variant: rng.below(row.variants.len()) as u8,
-        };
+        let mut fault = Fault::new(kind, node, number);
+        fault.variant = rng.below(row.variants.len()) as u8;
+        if row.has_bytes {
+            fault.bytes.fill_with(|| rng.byte());
+        }
         (row.draw)(fault, rng)
     }
 }

@@ -35,7 +35,33 @@ impl FaultTable {
         if let Some(variant) = row.variants.get(usize::from(fault.variant)) {
             text += &format!(" {variant}");
         }
+        if row.has_bytes {
+            text += &show_bytes(&fault.bytes);
+        }
         text
+    }
+}
+
+/// Formats bytes as a space and hexadecimal digits, without the zeros at the end.
+pub(super) fn show_bytes(bytes: &[u8]) -> String {
+    let Some(last) = bytes.iter().rposition(|byte| *byte != 0) else {
+        return String::new();
+    };
+    let digits = bytes[..=last].iter().map(|byte| format!("{byte:02x}"));
+    format!(" {}", String::from_iter(digits))
+}
+
+fn parse_bytes(line: &mut Line<'_>) -> Result<[u8; Fault::BYTES], TextError> {
+    let token = line.next();
+    let digits = format!("{:0<32}", token.text);
+    let is_whole = token.text.len().is_multiple_of(2) && token.text.len() <= 2 * Fault::BYTES;
+
+    match u128::from_str_radix(&digits, 16) {
+        Ok(number) if is_whole && !digits.starts_with('+') => Ok(*number
+            .to_be_bytes()
+            .first_chunk()
+            .expect("a fault has fewer bytes")),
+        _ => Err(line.error(token, "up to ten bytes in hexadecimal, such as `01ff`")),
     }
 }
 
@@ -56,6 +82,11 @@ pub(super) fn parse_fault(
         node,
         number: parse_number(line, row)?,
         variant: parse_variant(line, row)?,
+        bytes: if row.has_bytes {
+            parse_bytes(line)?
+        } else {
+            [0; Fault::BYTES]
+        },
     })
 }
 
@@ -73,6 +104,7 @@ pub(super) fn parse_operands(line: &mut Line<'_>) -> Result<Fault, TextError> {
         node: parse_node(line)?,
         number: parse_integer(line, "a number from -32768 to 32767")?,
         variant: parse_integer(line, "a variant index from 0 to 255")?,
+        bytes: parse_bytes(line)?,
     })
 }
 
@@ -135,6 +167,26 @@ mod tests {
     use crate::schedule::fault::EXAMPLES;
     use crate::schedule::text::TextFormat;
     use crate::schedule::{Rng, Schedule};
+
+    #[test]
+    fn bytes_are_hexadecimal_without_the_last_zeros() {
+        let format = TextFormat::from(FaultTable(
+            const {
+                &[FaultKind {
+                    has_bytes: true,
+                    ..FaultKind::new("lie")
+                }]
+            },
+        ));
+        let schedule = format.parse("lie n2 00Ff00").unwrap();
+        assert_eq!(format.show(schedule.0[0]), "lie n2 00ff");
+        assert_eq!(schedule.to_string().parse(), Ok(schedule.clone()));
+        assert_eq!(Schedule::from_bytes(&schedule.to_bytes(), 1), schedule);
+
+        for wrong in ["f", "0g", "+1", "0102030405060708090a0b"] {
+            assert!(format.parse(&format!("lie n2 {wrong}")).is_err(), "{wrong}");
+        }
+    }
 
     #[test]
     fn faults_use_the_keywords_in_their_row() {
@@ -228,7 +280,7 @@ mod tests {
             number in prop_oneof![-9..10_i16, any::<i16>()],
             variant in 0..3_u8,
         ) {
-            let fault = Fault { kind, node: NodeRef(node), number, variant };
+            let fault = Fault { variant, ..Fault::new(kind, NodeRef(node), number) };
             let schedule = Schedule(vec![Choice::Fault(fault)]);
 
             let format = TextFormat::from(EXAMPLES);

@@ -42,7 +42,7 @@ use std::str::FromStr;
 
 use super::call_text::{parse_call, show_call, show_operands};
 use super::fault::{Fault, FaultTable, Role};
-use super::fault_text::{parse_fault, parse_operands};
+use super::fault_text::{parse_fault, parse_operands, show_bytes};
 use super::line::Line;
 use super::{Choice, ChoiceKind, Configuration, LinkRef, NodeRef, Schedule, Unsynced};
 use crate::node::{MAX_NODES, NodeId, NodeSet};
@@ -273,7 +273,8 @@ impl fmt::Display for Choice {
                 node,
                 number,
                 variant,
-            }) => write!(f, " {kind} {node} {number} {variant}"),
+                bytes,
+            }) => write!(f, " {kind} {node} {number} {variant}{}", show_bytes(bytes)),
             Choice::Call { node, call } => f.write_str(&show_operands(*node, *call)),
         }
     }

@@ -187,9 +187,9 @@ impl Execution {
 
         let model = if options.model {
             let files = target.spec(options)?;
-            let mut model =
-                Model::load(&files, &profile.ignored_events, options).map_err(SetUpError::Spec)?;
-            model.set_matching(profile.matching.clone(), KnownFailures::of(&profile));
+            let (ignored, known) = (&profile.ignored_events, KnownFailures::of(&profile));
+            let mut model = Model::load_with(&files, ignored, options, &profile.matching, known)
+                .map_err(SetUpError::Spec)?;
             if let Some(ignored) = &profile.ignored_fields {
                 model.require_known_fields(ignored);
             }

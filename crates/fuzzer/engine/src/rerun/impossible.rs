@@ -4,6 +4,7 @@
 //! what its author meant.
 
 use modelfuzz_core::Runtime;
+use modelfuzz_core::schedule::fault::{Fault, FaultTable, Number};
 use modelfuzz_core::schedule::{Choice, Schedule};
 use modelfuzz_core::system::Applied;
 
@@ -15,6 +16,7 @@ use crate::runner::Runner;
 struct FirstImpossible {
     choices: usize,
     nodes: u8,
+    faults: FaultTable,
     /// Whether a tick runs the whole cluster.
     has_common_clock: bool,
     found: Option<(usize, Applied)>,
@@ -29,6 +31,12 @@ impl Observer for FirstImpossible {
 }
 
 impl FirstImpossible {
+    fn has_receiver(&self, fault: Fault) -> bool {
+        self.faults
+            .row_of(fault)
+            .is_some_and(|row| row.number == Number::Receiver)
+    }
+
     fn is_as_written(&self, mut written: Choice, applied: &Applied) -> bool {
         match (written, applied) {
             // These describe a state, which may hold already.
@@ -36,6 +44,11 @@ impl FirstImpossible {
             (Choice::Partition { side }, _) => side.iter().all(|node| node.0 < self.nodes),
             (_, Applied::Skipped) => false,
             (Choice::Tick { .. }, _) if self.has_common_clock => true,
+            (Choice::Fault(written), &Applied::Done(Choice::Fault(done)))
+                if self.has_receiver(written) =>
+            {
+                (written.node, written.number) == (done.node, done.number)
+            }
             (_, &Applied::Done(mut done)) => {
                 written.node_mut() == done.node_mut() && written.link_mut() == done.link_mut()
             }
@@ -53,6 +66,7 @@ impl Runner<'_> {
         let mut first = FirstImpossible {
             choices: schedule.0.len(),
             nodes: self.execution().nodes(),
+            faults: self.execution().text_format().faults,
             has_common_clock: self.execution().runtime == Runtime::Processes,
             found: None,
         };

@@ -71,6 +71,7 @@ impl Kinds {
                 node: NodeRef(0),
                 number: 1,
                 variant,
+                bytes: [0; Fault::BYTES],
             })
         })
     }
@@ -87,6 +88,7 @@ impl Kinds {
             node,
             number: count.into(),
             variant: 0,
+            bytes: [0; Fault::BYTES],
         }))
     }
 

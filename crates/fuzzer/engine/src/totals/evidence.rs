@@ -85,7 +85,7 @@ impl Totals {
         self.record_if(STEP, self.checks_spec && self.current.has_step);
 
         if let Some(model) = execution.model().filter(|_| self.checks_spec) {
-            self.record_state_reports(model, execution.nodes());
+            self.record_state_reports(model, execution);
         }
 
         for kind in std::mem::take(&mut self.current.faults.kinds) {
@@ -120,13 +120,17 @@ impl Totals {
         }
     }
 
-    fn record_state_reports(&mut self, model: &Model, nodes: u8) {
+    fn record_state_reports(&mut self, model: &Model, execution: &Execution) {
         let (reporting, stateless) = (self.current.reporting_nodes, self.current.stateless_nodes);
         if reporting | stateless == 0 {
             return;
         }
 
-        for node in (0..nodes).map(NodeId) {
+        let faulty = &execution.profile().matching.faulty;
+        for node in (0..execution.nodes())
+            .map(NodeId)
+            .filter(|node| !faulty.contains(node))
+        {
             let name = format!("{STATE_PREFIX}{node}");
             if !self.ledger.tallies.contains_key(&name) {
                 self.ledger.declare(obligations::of_state(&name));

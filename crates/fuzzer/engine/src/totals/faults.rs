@@ -121,6 +121,7 @@ fn is_drawn(kind: u8, faults: FaultTable, profile: &Profile) -> bool {
         node: NodeRef(0),
         number,
         variant: 0,
+        bytes: [0; Fault::BYTES],
     });
     let mut valid = examples
         .into_iter()

@@ -1,5 +1,6 @@
 //! A target made of in-process nodes and their checks.
 
+mod byzantine;
 mod foreign;
 pub(crate) mod rust;
 mod varying;
@@ -253,21 +254,29 @@ impl<N> Simulation<N> {
     /// simulation.message_variable("msgs")
     /// ```
     ///
-    /// The variable may be a set, a bag or a queue, or hold one of these per node or per link. The
+    /// The variable may be a set, a bag or a queue, or hold one of these per node, per link or per round. The
     /// nodes must [report their state](crate::Node::state), and
     /// [`Node::spec_messages`](crate::Node::spec_messages) translates their messages.
     ///
-    /// # Panics
-    ///
-    /// Panics if the simulation already has another message variable.
+    /// Call this once for each variable, if the spec has several. They must then hold sets.
     pub fn message_variable(mut self, name: &'static str) -> Self {
-        let has_other = self.matching.message_variable.is_some_and(|it| it != name);
-        only_once(
-            "message_variable",
-            has_other,
-            "only one variable can be matched",
-        );
-        self.matching.message_variable = Some(name);
+        if !self.matching.message_variables.contains(&name) {
+            self.matching.message_variables.push(name);
+        }
+        self
+    }
+
+    /// Declares spec actions that may not wait:
+    ///
+    /// ```ignore
+    /// simulation.urgent(&["OnQuorumOfNilPrevotes"])
+    /// ```
+    ///
+    /// It is a failure if a node has handled an input, and such an action could still change its reported state or
+    /// send a message. Only the messages that it has sent, or received from correct nodes, since its last crash count.
+    /// Those from earlier inputs must be [buffered](Simulation::buffered_messages).
+    pub fn urgent(mut self, actions: &[&'static str]) -> Self {
+        self.matching.urgent.extend(actions);
         self
     }
 
@@ -585,6 +594,7 @@ impl<N> Simulation<N> {
 
     fn start(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         check_nodes(options.nodes, self.node_range.clone())?;
+        self.check_faulty_nodes(options.nodes)?;
 
         let varying = self.description.varying_options();
         if !varying.iter().any(|option| options.is_any(option.name)) {

@@ -2,13 +2,14 @@
 
 use std::rc::Rc;
 
+use modelfuzz_core::node::NodeId;
 use modelfuzz_core::observation::declared;
 use modelfuzz_core::operation::{Operation, Operations};
 use modelfuzz_core::schedule::ChoiceKind;
 use modelfuzz_core::system::System;
 use modelfuzz_core::{Liveness, Options, Profile, TargetError};
 use modelfuzz_simulator::{
-    Checks, Cluster, ConditionResult, Context, Faults, Hooks, Links, Node, Start,
+    Checks, Cluster, ConditionResult, Context, Faults, Forge, Hooks, Links, Node, Start,
 };
 
 use super::{FromOptions, Nodes, Simulation, only_once};
@@ -20,6 +21,8 @@ pub(crate) struct RustNodes<N: Node> {
     pub operations: Vec<Operation>,
     pub checks: Checks<N>,
     pub faults: Faults,
+    pub faulty: Vec<NodeId>,
+    pub forge: Option<Forge<N>>,
     needs_new_threads: bool,
 }
 
@@ -38,6 +41,8 @@ impl<N: Node> RustNodes<N> {
             operations: Vec::new(),
             checks: Checks::default(),
             faults: Faults::default(),
+            faulty: Vec::new(),
+            forge: None,
             needs_new_threads: true,
         }
     }
@@ -121,8 +126,7 @@ impl<N: Node + 'static> Simulation<N> {
     /// up to its own step, so it can arrive while later ones are pending, and a crash can still lose those.
     pub fn slow_disks(mut self) -> Self {
         self.rust_nodes().faults.has_slow_disks = true;
-        let faults = self.rust_nodes().faults.table();
-        self.with_faults(faults)
+        self.update_faults()
     }
 
     /// Declares the names that nodes may pass to [`Context::decide`](crate::Context::decide).
@@ -137,8 +141,7 @@ impl<N: Node + 'static> Simulation<N> {
         let has_names = !self.rust_nodes().faults.decisions.is_empty();
         only_once("decisions", has_names, "list all names in one call");
         self.rust_nodes().faults.decisions = names;
-        let faults = self.rust_nodes().faults.table();
-        self.with_faults(faults)
+        self.update_faults()
     }
 
     /// Runs all executions on the calling thread, which is faster for small systems.
@@ -150,13 +153,24 @@ impl<N: Node + 'static> Simulation<N> {
         self
     }
 
-    fn rust_nodes(&mut self) -> &mut RustNodes<N> {
+    pub(super) fn update_faults(mut self) -> Self {
+        let faults = self.rust_nodes().faults.table();
+        self.with_faults(faults)
+    }
+
+    pub(super) fn rust_nodes(&mut self) -> &mut RustNodes<N> {
         self.nodes_mut()
     }
 }
 
 impl<N: Node + 'static> Nodes for RustNodes<N> {
     fn profile(&self, _: &Options) -> Result<Profile, TargetError> {
+        if self.forge.is_some() && self.faulty.is_empty() {
+            return Err(
+                "`forge` is set, but no node is faulty\nhelp: call `.faulty(&[NodeId(3)])`".into(),
+            );
+        }
+
         let mut unused = Vec::new();
         if self.faults.is_any_enabled() {
             unused = self.faults.unused();
@@ -189,6 +203,7 @@ impl<N: Node + 'static> Nodes for RustNodes<N> {
         let cluster = Cluster::new(options.nodes, (self.start)(options)?, (self.hooks)())?
             .with_operations(Operations::new(self.operations.clone())?)
             .with_faults(self.faults)
+            .with_faulty_nodes(&self.faulty, self.forge.clone())
             .with_checks(self.checks.clone());
         Ok(Box::new(cluster))
     }

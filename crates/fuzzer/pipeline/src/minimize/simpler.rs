@@ -12,7 +12,10 @@ pub(super) fn weight(choice: Choice, faults: FaultTable) -> u8 {
         Choice::Deliver { count, .. } | Choice::Tick { count, .. } => count,
         Choice::Drop { count, .. } | Choice::Reorder { depth: count, .. } => count + 1,
         Choice::Duplicate { .. } | Choice::Redeliver { .. } | Choice::Partition { .. } => 2,
-        Choice::Fault(fault) => fault_count(fault, faults).unwrap_or(1) + 1,
+        Choice::Fault(fault) => {
+            let bytes = fault.bytes.iter().filter(|byte| **byte != 0);
+            fault_count(fault, faults).unwrap_or(1) + 1 + bytes.count() as u8
+        }
         // A call with a number keeps its meaning when other calls are removed.
         Choice::Call { call, .. } => call.count + u8::from(call.number == 0),
         Choice::Configure(configuration) => 1 + configuration.simpler().len() as u8,
@@ -88,8 +91,8 @@ pub(super) fn simpler_requests(choice: Choice, operations: &Operations) -> Vec<C
     choices
 }
 
-/// Returns the ordinary choices that a fault replaces, then its earlier variants, and then the
-/// fault with lower counts.
+/// Returns the ordinary choices that a fault replaces, then the fault with fewer bytes, earlier
+/// variants and lower counts.
 fn simpler_than_fault(fault: Fault, faults: FaultTable) -> Vec<Choice> {
     let mut choices = match faults.role_of(Choice::Fault(fault)) {
         Some(Role::Crash {
@@ -104,6 +107,12 @@ fn simpler_than_fault(fault: Fault, faults: FaultTable) -> Vec<Choice> {
         None => return Vec::new(),
     };
 
+    for index in 0..Fault::BYTES {
+        let mut fault = fault;
+        if std::mem::take(&mut fault.bytes[index]) != 0 {
+            choices.push(Choice::Fault(fault));
+        }
+    }
     for variant in 0..fault.variant {
         choices.push(Choice::Fault(Fault { variant, ..fault }));
     }
@@ -222,6 +231,7 @@ mod tests {
                         node: NodeRef(1),
                         number,
                         variant,
+                        bytes: [0; Fault::BYTES],
                     }));
                 }
             }

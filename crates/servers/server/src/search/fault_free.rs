@@ -161,6 +161,7 @@ fn harmless(word: &str, number: i16) -> Choice {
         node: NodeRef(0),
         number,
         variant: 0,
+        bytes: [0; Fault::BYTES],
     })
 }
 

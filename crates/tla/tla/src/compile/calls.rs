@@ -411,6 +411,7 @@ impl<'t> Compiler<'t> {
         let unit = self.new_unit(&def.name, &def.params);
         self.units
             .push((id, env.instance.clone(), self.primed, unit));
+        self.program.units[unit.0 as usize].is_unprimed = self.is_unprimed(id, env);
 
         let pending = Pending {
             unit,
@@ -426,6 +427,16 @@ impl<'t> Compiler<'t> {
             self.compile_unit(&pending)?;
         }
         Ok(unit)
+    }
+
+    /// Callers cache the result of such a definition. Otherwise each of its uses would evaluate it again, which takes
+    /// exponential time in a chain of definitions.
+    fn is_unprimed(&self, id: DefId, env: &Env<'t>) -> bool {
+        let mut instances =
+            std::iter::successors(env.instance.as_ref(), |it| it.env.instance.as_ref());
+        !self.primed
+            && self.settings.unprimed_definitions.contains(&id)
+            && instances.all(|instance| !instance.env.has_locals())
     }
 
     fn compile_unit(&mut self, pending: &Pending<'t>) -> Result<()> {
@@ -551,6 +562,7 @@ impl<'t> Compiler<'t> {
             body: None,
             action: None,
             info: None,
+            is_unprimed: false,
         };
         self.program.units.push(unit);
         UnitId(self.program.units.len() as u32 - 1)
@@ -622,7 +634,7 @@ impl<'t> Compiler<'t> {
             None => {
                 info.add(&Info {
                     opaque: true,
-                    maybe_primed: true,
+                    maybe_primed: !callee.is_unprimed,
                     ..Info::default()
                 });
                 for var in 0..self.program.variables.len() {

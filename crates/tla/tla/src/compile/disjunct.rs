@@ -20,6 +20,8 @@ use super::footprint::Footprint;
 use super::info::{Code, Info};
 use super::ir::{Action, ActionId, Binder, Expr, Kind, SlotId, Target, VarId};
 use super::next_actions::UNNAMED;
+use super::quorums::Quorums;
+use super::sends::sent_records;
 use super::{Compiler, Result, pattern};
 
 /// The size of the largest constant set that a disjunct enumerates.
@@ -33,8 +35,9 @@ const MAX_ENUMERATED: i64 = 256;
 /// 2. The set of the indices of the guards to skip, if it [skips
 ///    guards](DisjunctOptions::skips_guards).
 /// 3. A pattern for the message that it sends, or [`Disjunct::any`] for an explanation.
-/// 4. The value of each parameter, or [`Disjunct::any`].
-/// 5. A finite subset of each open set.
+/// 4. Whether the caller ignores the [evidence](Footprint::evidence), so that the whole set may stand for each quorum.
+/// 5. The value of each parameter, or [`Disjunct::any`].
+/// 6. A finite subset of each open set.
 ///
 /// A pattern is a record such as `[to |-> <<n2>>, entries |-> 3]`, or `<<>>`. A field either lists the
 /// values that an atom may have, or gives a sequence's length. If all that the action does is to add a
@@ -58,8 +61,10 @@ pub struct Disjunct {
 /// How to compile a [`Disjunct`].
 #[derive(Clone, Copy, Debug, Default)]
 pub struct DisjunctOptions {
-    /// The index of a variable that holds a set or bag of messages.
-    pub messages: Option<usize>,
+    /// The variables that hold messages.
+    pub messages: u64,
+    /// Whether each of them is a single set or bag, so that an argument can narrow the choice of a message.
+    pub has_inbox: bool,
     /// Whether an argument can switch off guards. This shows what a disabled action would have
     /// done, so its steps need not be steps of `Next`.
     pub skips_guards: bool,
@@ -172,9 +177,22 @@ impl<'t> Compiler<'t> {
             variables(&info),
         );
 
+        open.footprint.sends = sent_records(self.program, &action, open.options.messages);
+
+        let switch = self.frame.slot();
+        let mut quorums = Quorums {
+            messages: open.options.messages,
+            switch,
+            pins: &pin_slots,
+            height: info.height,
+            evidence: 0,
+        };
+        self.narrow_quorums(&mut action, &mut quorums);
+        open.footprint.evidence = quorums.evidence;
+
         let extra @ [pattern, _] = [self.frame.slot(), self.frame.slot()];
         let slots = [
-            vec![open.inbox, open.skipped_guards, pattern],
+            vec![open.inbox, open.skipped_guards, pattern, switch],
             pin_slots,
             open.subsets,
         ]
@@ -391,16 +409,13 @@ impl<'t> Compiler<'t> {
 
     /// Returns whether a set is the message variable, its domain, or a subset of either.
     fn holds_messages(&self, set: &Expr) -> bool {
-        let Some(messages) = self
-            .disjunct
-            .as_ref()
-            .and_then(|open| open.options.messages)
-        else {
+        let options = self.disjunct.as_ref().map(|open| open.options);
+        let Some(options) = options.filter(|options| options.has_inbox) else {
             return false;
         };
 
         match &set.unmarked().kind {
-            Kind::Var(variable) => *variable as usize == messages,
+            Kind::Var(variable) => options.messages & bit(*variable as usize) != 0,
             Kind::Unary(Unary::Domain, inner) | Kind::Let(_, inner) | Kind::Shared(_, inner) => {
                 self.holds_messages(inner)
             }

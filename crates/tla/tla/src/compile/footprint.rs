@@ -4,6 +4,7 @@
 //! its set reads.
 
 use super::ir::{Action, Argument, Binder, Expr, Kind, LazyId, PathAccess, Program, SlotId, VarId};
+use super::sends::SentRecord;
 use crate::fast::bit;
 use crate::hash::Map;
 use crate::source::Span;
@@ -20,6 +21,10 @@ pub struct Footprint {
     pub chooses_message: bool,
     /// The variables on whose content it depends, other than by choosing a message or by updating them.
     pub inspected: u64,
+    /// The records that it adds to the message variables.
+    pub sends: Vec<SentRecord>,
+    /// The variables that remember which subset of the messages it has chosen as a quorum.
+    pub evidence: u64,
     /// Whether a pattern narrows the messages that it sends.
     pub uses_pattern: bool,
     /// The variables that its guards, branches and quantifier bounds read.

@@ -136,6 +136,8 @@ pub struct Unit {
     pub action: Option<Action>,
     /// The dependencies of the body. `None` while it is being compiled.
     pub info: Option<Info>,
+    /// Whether the body is known to read no primed variable, even before it is compiled.
+    pub is_unprimed: bool,
 }
 
 /// An expression and its origin.

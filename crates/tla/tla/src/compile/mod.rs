@@ -29,9 +29,11 @@ mod operators;
 mod output;
 pub mod pattern;
 mod property;
+mod quorums;
 mod replacement;
 mod requirement;
 mod root_syntax;
+mod sends;
 mod specification;
 mod temporal;
 
@@ -59,6 +61,7 @@ pub use next_actions::{Context, NextAction, Occurrence};
 pub use output::{Output, OutputAction};
 pub use property::Properties;
 pub use requirement::Requirement;
+pub use sends::SentRecord;
 
 /// The depth up to which calls are inlined. Deeper calls become units, which are compiled later.
 const MAX_INLINE_DEPTH: u32 = 100;
@@ -476,4 +479,6 @@ pub struct Settings {
     pub variables: Map<DeclId, VarId>,
     /// The definitions without parameters whose value never changes.
     pub constant_definitions: Set<DefId>,
+    /// The definitions that read no primed variable, unless an argument does.
+    pub unprimed_definitions: Set<DefId>,
 }

@@ -38,7 +38,8 @@ impl BranchCounts {
 /// A step that [`FastEvaluator::step`] has found.
 pub(super) struct Step {
     pub before: StateRef,
-    pub action: ActionId,
+    /// The action, or `None` if the caller has edited the state.
+    pub action: Option<ActionId>,
     pub args: Vec<Word>,
     after: StateRef,
 }
@@ -54,11 +55,16 @@ impl FastEvaluator {
         self.steps.is_some()
     }
 
+    /// Remembers that the newest state was made from another without a step, so that the path continues there.
+    pub fn record_edit(&mut self, before: StateRef, after: StateRef) {
+        self.record(before, None, &[], &[after]);
+    }
+
     #[inline]
     pub(super) fn record(
         &mut self,
         before: StateRef,
-        action: ActionId,
+        action: Option<ActionId>,
         args: &[Word],
         successors: &[StateRef],
     ) {
@@ -89,13 +95,13 @@ impl FastEvaluator {
             }
         }
 
-        counts.total += path.len() as u64;
+        counts.total += path.iter().filter(|step| step.action.is_some()).count() as u64;
 
         let mut totals = Vec::new();
         let mut state = self.export(first);
         for step in path.iter().rev() {
             let Some((next, branches)) = self.repeat(spec, step, &state) else {
-                counts.uncounted += 1;
+                counts.uncounted += u64::from(step.action.is_some());
                 state = self.export(step.after);
                 continue;
             };
@@ -125,7 +131,7 @@ impl FastEvaluator {
         step: &Step,
         before: &State,
     ) -> Option<(State, Box<[BranchId]>)> {
-        let action = spec.marked(step.action)?;
+        let action = spec.marked(step.action?)?;
         let args = Vec::from_iter(step.args.iter().map(|arg| self.value(*arg)));
         let mut ways = self
             .complete

@@ -89,6 +89,11 @@ impl FastEvaluator {
         self.add_state(&words)
     }
 
+    /// Adds a copy of a function with another value at this position. Returns `None` if it is too large.
+    pub fn with_part(&mut self, function: Word, at: usize, value: Word) -> Option<Word> {
+        self.machine.heap.with_value(function, at, value)
+    }
+
     /// Adds words that begin with the variables of a state.
     pub(super) fn add_state(&mut self, words: &[Word]) -> StateRef {
         let place = self.machine.heap.add_words(words);

@@ -246,7 +246,7 @@ impl FastEvaluator {
                 // Without a successor, nothing refers to the new values.
                 self.machine.heap.truncate(heap_len);
             }
-            self.record(state, action, args, &out[first..]);
+            self.record(state, Some(action), args, &out[first..]);
             return Ok(());
         }
 
@@ -260,7 +260,7 @@ impl FastEvaluator {
             .complete
             .step_through(spec, action, &exported, &values, &mut found)?;
         out.extend(found.iter().map(|state| self.import(state)));
-        self.record(state, action, args, &out[first..]);
+        self.record(state, Some(action), args, &out[first..]);
 
         for (index, path) in paths {
             let path = path.iter().map(|state| self.import(state)).collect();

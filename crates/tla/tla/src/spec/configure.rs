@@ -64,7 +64,29 @@ pub(super) fn configure(
     let mut configured = configurator.configured;
     configured.settings.constant_definitions =
         constant_definitions(tree, levels, &configured.settings);
+    configured.settings.unprimed_definitions =
+        unprimed_definitions(tree, levels, &configured.settings);
     Ok(configured)
+}
+
+/// Returns the definitions that read no primed variable. There are none if an action may stand in for something else.
+fn unprimed_definitions(tree: &Resolved, levels: &Levels, settings: &Settings) -> Set<DefId> {
+    let is_unprimed = |id: &DefId| levels.of(*id) <= Level::State;
+    let is_action =
+        |it: &Replacement| matches!(it, Replacement::Definition(id) if !is_unprimed(id));
+
+    let overrides = settings.overrides.iter().map(|(id, (_, it))| (id, it));
+    let mut replaced = overrides.chain(settings.scoped.iter().map(|(_, id, it)| (id, it)));
+    if levels.substitutions > Level::State
+        || settings.constants.values().any(is_action)
+        || replaced.any(|(id, it)| is_unprimed(id) && is_action(it))
+    {
+        return Set::default();
+    }
+    (0..tree.defs.len() as u32)
+        .map(DefId)
+        .filter(is_unprimed)
+        .collect()
 }
 
 /// Returns the definitions without parameters whose value never changes. There are none if the

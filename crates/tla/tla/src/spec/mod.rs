@@ -24,6 +24,7 @@ mod analysis;
 mod compile;
 mod configure;
 mod declarations;
+mod empty_start;
 
 pub use super::compile::ir::{ActionId, ExprId};
 pub use analysis::UncheckedParameter;

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use modelfuzz_core::node::{NodeId, NodeSet};
-use modelfuzz_core::schedule::{Choice, NodeRef};
+use modelfuzz_core::schedule::{Choice, NodeRef, Unsynced};
 use modelfuzz_core::system::Time;
 use modelfuzz_tla::cold_sort;
 
@@ -72,7 +72,12 @@ impl StablePhase<'_> {
             }
         }
 
-        for node in status.down {
+        for node in status
+            .down
+            .into_iter()
+            .filter(|node| !self.is_faulty(*node))
+            .collect::<Vec<_>>()
+        {
             outage.down.push(node);
             if !self.tolerates(&outage.nodes())? {
                 outage.down.pop();
@@ -102,6 +107,7 @@ impl StablePhase<'_> {
         // `heal` comes first because it cancels delayed crashes, which could otherwise hit a node
         // as it restarts.
         self.apply(Choice::Heal)?;
+        self.silence_faulty_nodes()?;
         if let Some(side) = self.outage.side {
             self.apply(Choice::Partition { side })?;
         }
@@ -114,10 +120,25 @@ impl StablePhase<'_> {
         self.deliver_backlog()
     }
 
-    /// Restarts the nodes that are down, except those that the outage keeps down.
+    fn is_faulty(&self, node: NodeId) -> bool {
+        self.execution.profile.matching.faulty.contains(&node)
+    }
+
+    /// The correct nodes cannot count on any help from a Byzantine one.
+    fn silence_faulty_nodes(&mut self) -> Result<(), Failure> {
+        for node in self.execution.profile.matching.faulty.clone() {
+            if !self.execution.system.status().down.contains(&node) {
+                let (node, unsynced) = (NodeRef::to(node), Unsynced::Lost);
+                self.apply(Choice::Crash { node, unsynced })?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Restarts the correct nodes that are down, except those that the outage keeps down.
     pub(super) fn restart_nodes(&mut self) -> Result<(), Failure> {
         for node in self.execution.system.status().down {
-            if !self.outage.down.contains(&node) {
+            if !self.outage.down.contains(&node) && !self.is_faulty(node) {
                 let node = NodeRef::to(node);
                 self.apply(Choice::Restart { node })?;
             }
@@ -133,10 +154,11 @@ impl StablePhase<'_> {
         nodes
     }
 
-    /// Lists the nodes that are not part of the outage.
+    /// Lists the correct nodes that are not part of the outage.
     pub(super) fn reachable_nodes(&self) -> Vec<NodeId> {
         let all = (0..self.execution.nodes()).map(NodeId);
-        all.filter(|node| !self.outage.contains(*node)).collect()
+        all.filter(|node| !self.outage.contains(*node) && !self.is_faulty(*node))
+            .collect()
     }
 }
 

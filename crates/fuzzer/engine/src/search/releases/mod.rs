@@ -139,11 +139,18 @@ impl Releases {
         let node = NodeId(self.node.take()?.0 % execution.nodes());
 
         if !self.faults.is_empty() && rng.percent(self.fault_percent) {
-            return Some(Choice::Fault(Fault {
+            let mut fault = Fault {
                 node: NodeRef::to(node),
                 number: rng.within(1, Choice::MAX_COUNT.into()) as i16,
                 ..self.faults[rng.below(self.faults.len())]
-            }));
+            };
+
+            // Such a fault is a faulty node's message, and the node that has acted receives it.
+            if execution.text_format().faults.0[usize::from(fault.kind)].has_bytes {
+                (fault.node, fault.number) = (NodeRef(rng.byte()), node.0.into());
+                fault.bytes.fill_with(|| rng.byte());
+            }
+            return Some(Choice::Fault(fault));
         }
         if !rng.percent(LOOK_PERCENT) {
             return None;

@@ -1,6 +1,7 @@
 //! Tests state matching: nodes report their state, and modelfuzz infers the spec steps.
 
 mod brute_force;
+mod byzantine;
 mod debug_messages;
 mod differences;
 mod first_lines;

@@ -86,6 +86,19 @@ impl Lazy {
         Rc::ptr_eq(&self.0, &other.0)
     }
 
+    /// Returns the empty set if this is `SUBSET S`, or the function to empty sets if it is `[D -> SUBSET S]`.
+    pub(crate) fn empty_element(&self) -> Option<Value> {
+        match &self.0.kind {
+            Kind::Powerset(_) => Some(Value::set(Vec::new())),
+            Kind::Functions([domain, Value::Lazy(range)]) => {
+                let domain = domain.as_set().ok()?;
+                let values = vec![range.empty_element()?; domain.len()];
+                Some(Value::function(domain.clone(), values))
+            }
+            _ => None,
+        }
+    }
+
     /// Returns `lo` and `hi` if this is an interval `lo..hi`.
     pub fn interval(&self) -> Option<(i64, i64)> {
         if let Kind::Interval { lo, hi, .. } = self.0.kind {
@@ -271,6 +284,17 @@ impl Value {
 
         let bounds = [Value::Int(lo), Value::Int(hi)];
         Lazy::with_depth(2, Kind::Interval { lo, hi, bounds })
+    }
+
+    /// Returns whether this value or any part of it satisfies a test. The parts of a lazy set are those of its
+    /// definition.
+    pub fn has_part(&self, test: &dyn Fn(&Value) -> bool) -> bool {
+        let parts = match self {
+            Value::Lazy(lazy) => lazy.children(),
+            Value::Set(set) => set.as_slice(),
+            other => other.range().unwrap_or_default(),
+        };
+        test(self) || parts.iter().any(|part| part.has_part(test))
     }
 
     /// Returns `SUBSET self`.

@@ -76,6 +76,14 @@ pub fn run(code: &Protocol, rng: &mut StdRng) -> Vec<Report> {
             (index, input) = (to, Some((packet, from)));
         }
 
+        if code.is_faulty(index) {
+            for to in receivers(code.network, index) {
+                let lie = (rng.random_range(0..KINDS.len()), rng.random_range(0..3));
+                in_flight.push((lie, index, to));
+            }
+            continue;
+        }
+
         let node = &mut nodes[index];
         let sent = node.react(code, input.map(|((kind, _), _)| kind), rng);
         for to in receivers(code.network, index) {

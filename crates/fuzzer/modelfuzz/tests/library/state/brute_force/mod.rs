@@ -6,8 +6,8 @@ mod protocol;
 
 use modelfuzz::{NodeId, Options, SpecFiles, Value};
 use modelfuzz_conformance::Model;
-use modelfuzz_core::state::{Exception, Message, StateReport, Trigger};
-use modelfuzz_engine::failure::Failure;
+use modelfuzz_core::state::{Exception, Matching, Message, StateReport, Trigger};
+use modelfuzz_engine::failure::{Failure, KnownFailures};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 
@@ -21,9 +21,13 @@ const CONFIG: &str = "INIT Init NEXT Next CONSTANTS n1 = n1 n2 = n2 n3 = n3";
 fn match_states(protocol: &Protocol, spec: &str, reports: &[Report], offset: usize) -> Outcome {
     let mut options = Options::default();
     options.nodes = NODES as u8;
-    let files = SpecFiles::new([("M.tla", spec)], "M.tla", ("M.cfg", CONFIG));
-    let mut model = Model::load(&files, &[], &options).unwrap_or_else(|error| panic!("{error}"));
-    model.begin(&mut ()).expect("the initial state is valid");
+    let faulty = (0..NODES).filter(|node| protocol.is_faulty(*node));
+    let faulty = Vec::from_iter(faulty.map(|node| NodeId(((node + offset) % NODES) as u8)));
+    let config = format!(
+        "{CONFIG} Faulty = {{{}}}",
+        String::from_iter(faulty.iter().map(NodeId::to_string))
+    );
+    let files = SpecFiles::new([("M.tla", spec)], "M.tla", ("M.cfg", &config));
 
     let mut exceptions = Vec::new();
     exceptions.extend(
@@ -36,7 +40,17 @@ fn match_states(protocol: &Protocol, spec: &str, reports: &[Report], offset: usi
             .unsent
             .map(|kind| (Exception::Unsent, KINDS[kind].into())),
     );
-    model.set_messages("msgs", &exceptions);
+
+    let mut matching = Matching {
+        message_variables: protocol.variables.to_vec(),
+        faulty,
+        exceptions,
+        ..Matching::default()
+    };
+    matching.message_variables.dedup();
+    let model = Model::load_with(&files, &[], &options, &matching, KnownFailures::default());
+    let mut model = model.unwrap_or_else(|error| panic!("{error}"));
+    model.begin(&mut ()).expect("the initial state is valid");
 
     let start = Vec::from_iter((0..NODES).map(|node| Report {
         node: (node + NODES - offset) % NODES,
@@ -45,7 +59,10 @@ fn match_states(protocol: &Protocol, spec: &str, reports: &[Report], offset: usi
         mode: 0,
         sent: Vec::new(),
     }));
-    let all = start.iter().chain(reports);
+    let all = start
+        .iter()
+        .chain(reports)
+        .filter(|report| !protocol.is_faulty(report.node));
     follow(model, all.map(|report| translate(protocol, report, offset)))
 }
 
@@ -97,13 +114,13 @@ struct Counts {
 }
 
 /// Checks each pair of spec and code twice, with different orders of definitions, disjuncts and nodes.
-fn compare(seeds: &[u64]) {
+fn compare(generate: fn(&mut StdRng) -> Protocol, seeds: &[u64]) {
     let mut counts = Counts::default();
     let mut wrong = Vec::new();
 
     for &seed in seeds {
         let mut rng = StdRng::seed_from_u64(seed);
-        let protocol = Protocol::random(&mut rng);
+        let protocol = generate(&mut rng);
         let mut mutant = protocol.clone();
         code::mutate(&mut mutant, &mut rng);
 
@@ -183,11 +200,22 @@ fn matching_agrees_with_brute_force() {
         .chain(held_messages)
         .chain(foreign_handler)
         .chain(kept_before_input);
-    compare(&Vec::from_iter(seeds));
+    compare(Protocol::random, &Vec::from_iter(seeds));
 }
 
 #[test]
 #[ignore = "slow"]
 fn matching_agrees_with_brute_force_on_many_specs() {
-    compare(&Vec::from_iter(10_000..12_000));
+    compare(Protocol::random, &Vec::from_iter(10_000..12_000));
+}
+
+#[test]
+fn matching_agrees_with_brute_force_about_faulty_nodes() {
+    compare(Protocol::byzantine, &Vec::from_iter(0..100));
+}
+
+#[test]
+#[ignore = "slow"]
+fn matching_agrees_with_brute_force_about_many_faulty_nodes() {
+    compare(Protocol::byzantine, &Vec::from_iter(10_000..15_000));
 }

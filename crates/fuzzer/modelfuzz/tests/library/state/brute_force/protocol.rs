@@ -84,6 +84,12 @@ pub struct Protocol {
     pub buffered: Option<Kind>,
     /// The kind of message that is declared as unsent.
     pub unsent: Option<Kind>,
+    /// The message variable of each kind.
+    pub variables: [&'static str; KINDS.len()],
+    /// Whether a variable holds one set of broadcasts for each value of the sender's counter.
+    pub is_indexed: bool,
+    /// Whether the last node sends whatever it likes.
+    pub has_faulty_node: bool,
 }
 
 pub fn random_kind(probability: f64, rng: &mut StdRng) -> Option<Kind> {
@@ -124,12 +130,37 @@ impl Protocol {
             hides_mode: rng.random_bool(0.8),
             buffered: random_kind(0.2, rng),
             unsent: random_kind(0.2, rng).filter(|_| !network.has_receivers()),
+            variables: ["msgs"; KINDS.len()],
+            is_indexed: false,
+            has_faulty_node: false,
         }
+    }
+
+    /// Returns a protocol with a faulty node, and usually with one message variable for each kind.
+    pub fn byzantine(rng: &mut StdRng) -> Protocol {
+        let mut protocol = Protocol::random(rng);
+        while protocol.network.is_bag() {
+            protocol = Protocol::random(rng);
+        }
+
+        let is_one_set =
+            !protocol.network.has_receivers() && protocol.network != Network::SetPerSender;
+        Protocol {
+            variables: ["msgs", if rng.random_bool(0.9) { "more" } else { "msgs" }],
+            is_indexed: is_one_set && rng.random_bool(0.5),
+            has_faulty_node: true,
+            ..protocol
+        }
+    }
+
+    pub fn is_faulty(&self, node: usize) -> bool {
+        self.has_faulty_node && node == NODES - 1
     }
 
     /// Returns the TLA+ module, with its definitions and its disjuncts in a random order.
     pub fn spec(&self, rng: &mut StdRng) -> String {
         let empty = match self.network {
+            _ if self.is_indexed => r"[n \in 0..99 |-> {}]",
             Network::Inboxes | Network::SetPerSender => r"[i \in Node |-> {}]",
             network if network.is_bag() => "<<>>",
             _ => "{}",
@@ -144,7 +175,7 @@ impl Protocol {
 
         let mut actions = vec![(
             "Release".to_owned(),
-            format!(r"{release} /\ UNCHANGED <<count, mode>>"),
+            format!(r"{release} /\ UNCHANGED <<count, mode, more>>"),
         )];
         for (number, rule) in self.rules.iter().enumerate() {
             actions.push((format!("R{number}"), self.action(rule)));
@@ -159,16 +190,32 @@ impl Protocol {
         actions.shuffle(rng);
         let disjuncts = Vec::from_iter(actions.iter().map(|(name, _)| format!("{name}(i)")));
 
+        // Such specs let a faulty node send anything at any time, which must not explain a bug.
+        let mut lies = String::new();
+        if self.has_faulty_node && rng.random_bool(0.5) {
+            for kind in 0..KINDS.len() {
+                let lie = Rule {
+                    receives: None,
+                    mode: 0,
+                    increment: 0,
+                    next_mode: 0,
+                    sends: Some(kind),
+                    is_loopback: false,
+                };
+                lies += &format!("\n  \\/ (\\E i \\in Faulty : {})", self.action(&lie));
+            }
+        }
+
         format!(
             r"---- MODULE M ----
 EXTENDS Integers, Sequences, Bags
-CONSTANTS n1, n2, n3
-VARIABLES count, mode, msgs, out
+CONSTANTS n1, n2, n3, Faulty
+VARIABLES count, mode, msgs, more, out
 Node == {{n1, n2, n3}}
 After(i) == CASE i = n1 -> n2 [] i = n2 -> n3 [] i = n3 -> n1
-Init == count = [i \in Node |-> 0] /\ mode = count /\ msgs = {empty} /\ out = [i \in Node |-> <<>>]
+Init == count = [i \in Node |-> 0] /\ mode = count /\ msgs = {empty} /\ more = {empty} /\ out = [i \in Node |-> <<>>]
 {}
-Next == \E i \in Node : {}
+Next == (\E i \in Node \ Faulty : {}){lies}
 ====",
             definitions.join("\n"),
             disjuncts.join(r" \/ ")
@@ -177,10 +224,12 @@ Next == \E i \in Node : {}
 
     fn action(&self, rule: &Rule) -> String {
         let mut text = format!(r"mode[i] = {} /\ ", rule.mode);
-        let (mut msgs, mut out) = ("msgs".to_owned(), "out".to_owned());
+        let variable = rule.sends.map_or("msgs", |kind| self.variables[kind]);
+        let other = if variable == "msgs" { "more" } else { "msgs" };
+        let (mut msgs, mut out) = (variable.to_owned(), "out".to_owned());
 
         if let Some(kind) = rule.receives {
-            text += &self.receipt(KINDS[kind]);
+            text += &self.receipt(kind);
             if self.network.is_bag() {
                 msgs = "(msgs (-) SetToBag({m}))".to_owned();
             }
@@ -199,13 +248,16 @@ Next == \E i \in Node : {}
             );
 
             match self.network {
+                _ if self.is_indexed => {
+                    msgs = format!(r"[{msgs} EXCEPT ![count[i]] = @ \cup {{new}}]")
+                }
                 Network::Bag => msgs += " (+) SetToBag({new})",
                 Network::BagWithOutbox => {
                     out = "[out EXCEPT ![i] = @ (+) SetToBag({new})]".to_owned()
                 }
                 Network::BagWithQueue => out = "[out EXCEPT ![i] = Append(@, new)]".to_owned(),
-                Network::Inboxes => msgs = format!(r"[msgs EXCEPT ![{to}] = @ \cup {{new}}]"),
-                Network::SetPerSender => msgs = r"[msgs EXCEPT ![i] = @ \cup {new}]".to_owned(),
+                Network::Inboxes => msgs = format!(r"[{msgs} EXCEPT ![{to}] = @ \cup {{new}}]"),
+                Network::SetPerSender => msgs = format!(r"[{msgs} EXCEPT ![i] = @ \cup {{new}}]"),
                 _ => msgs += r" \cup {new}",
             }
         }
@@ -218,22 +270,29 @@ Next == \E i \in Node : {}
             add("count", rule.increment),
             add("mode", rule.next_mode - rule.mode),
         );
-        text + &format!(r"msgs' = {msgs} /\ out' = {out} /\ {count} /\ {mode}")
+        text + &format!(
+            r"{variable}' = {msgs} /\ UNCHANGED {other} /\ out' = {out} /\ {count} /\ {mode}"
+        )
     }
 
     /// Returns the start of an action that needs a message of this kind.
-    fn receipt(&self, kind: &str) -> String {
-        let is_kind = format!(r#"m.type = "{kind}""#);
+    fn receipt(&self, kind: Kind) -> String {
+        let is_kind = format!(r#"m.type = "{}""#, KINDS[kind]);
+        let mut msgs = self.variables[kind].to_owned();
+        if self.is_indexed {
+            msgs = format!(r"UNION {{{msgs}[n] : n \in 0..99}}");
+        }
+
         match self.network {
-            Network::Set => format!(r"\E m \in msgs : m.to = i /\ {is_kind} /\ "),
-            Network::Inboxes => format!(r"\E m \in msgs[i] : {is_kind} /\ "),
-            Network::Broadcast => format!(r"\E m \in msgs : m.from # i /\ {is_kind} /\ "),
+            Network::Set => format!(r"\E m \in {msgs} : m.to = i /\ {is_kind} /\ "),
+            Network::Inboxes => format!(r"\E m \in {msgs}[i] : {is_kind} /\ "),
+            Network::Broadcast => format!(r"\E m \in {msgs} : m.from # i /\ {is_kind} /\ "),
             Network::SetPerSender => {
-                format!(r"\E j \in Node \ {{i}} : \E m \in msgs[j] : {is_kind} /\ ")
+                format!(r"\E j \in Node \ {{i}} : \E m \in {msgs}[j] : {is_kind} /\ ")
             }
-            Network::BroadcastToAll => format!(r"\E m \in msgs : {is_kind} /\ "),
+            Network::BroadcastToAll => format!(r"\E m \in {msgs} : {is_kind} /\ "),
             Network::TestedBroadcast => {
-                format!(r"{{m \in msgs : m.from # i /\ {is_kind}}} # {{}} /\ ")
+                format!(r"{{m \in {msgs} : m.from # i /\ {is_kind}}} # {{}} /\ ")
             }
             _ => format!(r"\E m \in DOMAIN msgs : m.to = i /\ {is_kind} /\ "),
         }

@@ -1,0 +1,210 @@
+//! Byzantine nodes. They report nothing and take no steps. Their messages enter the message variables when a correct
+//! node receives them.
+
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::state::{Message, StateReport, Trigger};
+use modelfuzz_tla::SentRecord;
+use modelfuzz_tla::fast::{Kind, StateRef, Word};
+use modelfuzz_tla::value::Value;
+
+use super::actions::Action;
+use super::follower::StateFollower;
+use super::history::Belief;
+use super::network::{Layout, Network, Packet};
+use super::{Context, Matcher};
+use crate::failure::Failure;
+
+/// The name of the step that adds a faulty node's message.
+const FORGERY: &str = "a faulty node's message";
+
+impl Matcher {
+    pub(super) fn is_faulty(&self, node: NodeId) -> bool {
+        self.settings.faulty.contains(&node)
+    }
+}
+
+impl StateFollower<'_> {
+    /// Adds what a report's node has received from a faulty one to each state.
+    pub(super) fn admit_forgeries(
+        &mut self,
+        belief: &mut Belief,
+        report: &StateReport,
+    ) -> Result<(), Failure> {
+        let (Some(network), Trigger::Received(inputs)) = (self.matcher.network, &report.trigger)
+        else {
+            return Ok(());
+        };
+
+        for message in inputs.iter().filter(|it| self.matcher.is_faulty(it.from)) {
+            let refuse = |problem: String| {
+                let Message { from, content, .. } = message;
+                Failure::from_setup_error(format!(
+                    "the faulty {from} sent {content}, but {problem}"
+                ))
+            };
+
+            for position in 0..belief.states.len() {
+                let before = belief.states[position].checked.state;
+                let context = self.matcher.context(self.stepper);
+                let known = network.packets(context.comparer(), before);
+                if known
+                    .iter()
+                    .any(|it| it.matches(context.comparer(), message))
+                {
+                    continue;
+                }
+
+                let stepper = &mut *self.stepper;
+                let content = (stepper.converter)
+                    .convert(&message.content, &stepper.spec, &mut stepper.evaluator)
+                    .map_err(|error| refuse(error.to_string()))?;
+
+                let mut context = self.matcher.context(stepper);
+                let is_outbox = belief.reported.locality.has_sender_containers;
+                let owner = if is_outbox { message.from } else { message.to };
+                let after = (context.insert(network, before, content, owner)).map_err(refuse)?;
+                stepper.evaluator.record_edit(before, after);
+
+                // This is no step of the spec, so action properties do not apply.
+                let checked = &mut belief.states[position].checked;
+                checked.view = stepper.check_state(after, None, FORGERY)?.view;
+                checked.state = after;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl<'m> Context<'m> {
+    /// Returns whether an action models what a faulty node may do: it sends, it chooses among faulty nodes or their
+    /// messages, and no correct node takes it.
+    pub fn is_faulty_action(&self, action: &Action) -> bool {
+        let Matcher {
+            words, settings, ..
+        } = self.matcher;
+        let (mut faulty, mut correct) = (Vec::new(), Vec::new());
+        for (id, word) in (0..).map(NodeId).zip(&words.nodes) {
+            if settings.faulty.contains(&id) {
+                faulty.push(self.evaluator.value(*word));
+            } else if action.actors & 1 << id.0 != 0 {
+                return false;
+            } else {
+                correct.push(self.evaluator.value(*word));
+            }
+        }
+
+        let footprint = &action.disjunct.footprint;
+        let closed = footprint.closed_sets.iter().map(|(_, set)| set);
+        let names = |set: &Value, nodes: &[Value]| set.has_part(&|part| nodes.contains(part));
+        action.writes & self.matcher.message_bit() != 0
+            && (closed.chain(&footprint.open_sets))
+                .any(|set| names(set, &faulty) && !names(set, &correct))
+    }
+
+    /// Returns whether a message has a faulty node in a field or in its route.
+    pub fn names_faulty_node(&self, packet: &Packet) -> bool {
+        let fields = self.evaluator.parts(packet.content).iter();
+        let named = fields.map(|field| self.comparer().node(*field));
+        !self.matcher.settings.faulty.is_empty()
+            && (named.chain(packet.route).flatten()).any(|node| self.matcher.is_faulty(node))
+    }
+
+    /// Adds a message where the spec's own actions would. If no field of it selects a container, `owner` does.
+    fn insert(
+        &mut self,
+        network: Network,
+        state: StateRef,
+        content: Word,
+        owner: NodeId,
+    ) -> Result<StateRef, String> {
+        let (layout, like) = self.destination(network, content)?;
+
+        let mut keys = Vec::new();
+        for level in 0..usize::from(layout.depth) {
+            let field = like.and_then(|like| like.indices.get(level)?.as_ref());
+            keys.push(match field {
+                Some(name) => self.comparer().field(content, name.as_str()),
+                None if layout.depth == 1 => Some(self.matcher.words.nodes[owner.index()]),
+                None => None,
+            });
+        }
+
+        let variable = layout.variable();
+        let name = self.spec.variables()[variable].clone();
+        let whole = self.evaluator.values(state)[variable];
+        let value = self.with_message(whole, &keys, content).ok_or_else(|| {
+            format!(
+                "`{name}` has no set for it\n\
+                 help: forge only what the spec can hold, such as rounds up to its bound, and give each index a field"
+            )
+        })?;
+        Ok(self.evaluator.with_value(state, variable, value))
+    }
+
+    fn with_message(&mut self, whole: Word, keys: &[Option<Word>], content: Word) -> Option<Word> {
+        let evaluator = &mut *self.evaluator;
+        let parts = evaluator.parts(whole);
+        let Some((key, inner)) = keys.split_first() else {
+            let is_set = evaluator.kind(whole) == Kind::Set;
+            return evaluator
+                .add_set(&[parts, &[content]].concat())
+                .filter(|_| is_set);
+        };
+
+        let key = (*key)?;
+        let at = (0..parts.len()).find(|at| evaluator.same(evaluator.key(whole, *at), key))?;
+        let part = parts[at];
+        let part = self.with_message(part, inner, content)?;
+        self.evaluator.with_part(whole, at, part)
+    }
+
+    /// Returns the variable for a message, and the most similar record that the spec sends.
+    fn destination(
+        &self,
+        network: Network,
+        content: Word,
+    ) -> Result<(Layout, Option<&'m SentRecord>), String> {
+        let matcher = self.matcher;
+        let sent = matcher
+            .actions
+            .iter()
+            .flat_map(|it| &it.disjunct.footprint.sends);
+        let alike =
+            sent.filter_map(|record| Some((self.differing_constants(record, content)?, record)));
+        let alike = Vec::from_iter(alike);
+
+        let fewest = alike.iter().map(|(count, _)| *count).min();
+        let best = Vec::from_iter(alike.iter().filter(|(count, _)| Some(*count) == fewest));
+        let is_chosen = |layout: &&Layout| best.iter().any(|it| it.1.variable == layout.variable());
+
+        match (
+            network.layouts(),
+            &Vec::from_iter(network.layouts().iter().filter(is_chosen))[..],
+        ) {
+            ([only], _) | (_, &[only]) => {
+                let like = best.iter().map(|(_, record)| *record);
+                Ok((
+                    *only,
+                    like.max_by_key(|it| it.indices.iter().flatten().count()),
+                ))
+            }
+            _ => Err(
+                "its fields do not show which message variable it belongs to\n\
+                      help: let `Node::spec_messages` return all fields of the spec's message"
+                    .to_owned(),
+            ),
+        }
+    }
+
+    /// Counts the constant fields of a record that a message contradicts. Returns `None` if their names differ.
+    fn differing_constants(&self, record: &SentRecord, content: Word) -> Option<usize> {
+        let mut count = 0;
+        for (name, constant) in &record.fields {
+            let field = self.comparer().field(content, name.as_str())?;
+            let differs =
+                |constant: &Value| constant.fingerprint() != self.evaluator.fingerprint(field);
+            count += usize::from(constant.as_ref().is_some_and(differs));
+        }
+        (record.fields.len() == self.evaluator.parts(content).len()).then_some(count)
+    }
+}
