@@ -49,6 +49,11 @@ class Program:
 
 def prepare(bug: Bug, binaries: Path | None) -> Program:
     """Returns the program for the version a bug affects, building it unless given a directory."""
+    if bug.spec:
+        repository, path = bug.spec
+        spec = Path(run([".ci/checkout", repository]), path)
+        bug = replace(bug, options=[f"--spec={spec}", *bug.options])
+
     if bug.canaries:
         name = f"{bug.target}_canaries"
         binary = binary_of(name, None, binaries) if binaries else build_with_canaries(name)

@@ -33,6 +33,9 @@ class Bug:
     # A schedule that reproduces the bug.
     schedule: str | None = None
 
+    # The repository and the path of a public spec, for the target's option `--spec`.
+    spec: list[str] | None = None
+
     # The edits that put the bug back into the tested version. changes.py explains them.
     changes: list[dict] = field(default_factory=list)
     # The further options with which the target checks symptoms instead of the spec.

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use modelfuzz_core::node::NodeId;
+use modelfuzz_tla::fast::bit;
 
 use super::goal::{Candidate, Sequel};
 use super::network::{Network, Packet};
@@ -61,12 +62,20 @@ impl Search<'_, '_> {
                 .is_some_and(|it| it.has_effect && it.by & on_actor.by == on_actor.by)
         };
 
+        // No step can handle the messages in a variable that the spec only adds to.
+        let footprints = self
+            .context
+            .matcher
+            .protocol()
+            .map(|it| &it.disjunct.footprint);
+        let read = footprints.fold(0, |all, it| all | it.tested | it.inspected);
+
         let mut lost = Vec::new();
         for (position, (_, matching)) in best.inputs.iter().enumerate() {
             let has_effect = best.effective & 1 << position != 0;
             if has_effect || best.handled & 1 << position == 0 {
                 let kind = matching[0].kind(self.context.evaluator);
-                if is_known(&kind) {
+                if is_known(&kind) || read & bit(matching[0].variable.into()) == 0 {
                     continue;
                 }
 

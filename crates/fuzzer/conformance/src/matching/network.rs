@@ -56,6 +56,8 @@ pub(super) struct Packet {
     pub route: Route,
     /// A hash of the variable and of the numbers that lead to the container.
     pub place: u64,
+    /// The index of the variable.
+    pub variable: u8,
     pub is_queued: bool,
 }
 
@@ -136,6 +138,7 @@ impl Cursor {
             content,
             route: self.route,
             place: self.place,
+            variable: self.layout.variable,
             is_queued,
         }
     }

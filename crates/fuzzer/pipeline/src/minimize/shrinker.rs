@@ -136,6 +136,13 @@ impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
         if failed.needs_stable_phase(&schedule.0) && !self.omits_stable_choices {
             return self.attempt(failed.done);
         }
+
+        // The candidate names lower nodes than those that its choices have moved to.
+        let [done, written] = [&failed.done, &schedule.0].map(|it| size(it, &self.format));
+        if (done.0, done.1, done.2) == (written.0, written.1, written.2) && done > written {
+            return self.attempt(failed.done);
+        }
+
         self.candidates.shortest = self.candidates.shortest.min(schedule.0.len());
         self.best = schedule.0;
 

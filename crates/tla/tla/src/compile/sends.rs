@@ -11,7 +11,7 @@ pub struct SentRecord {
     pub variable: usize,
     /// The names of the fields, each with its value if that is constant.
     pub fields: Vec<(Symbol, Option<Value>)>,
-    /// For each index that leads to the set, the field that equals it, if any.
+    /// For each index that leads to the set, the field that equals it, if exactly one does.
     pub indices: Vec<Option<Symbol>>,
 }
 
@@ -73,9 +73,19 @@ impl<'p> Finder<'p> {
                 }
             }
             Kind::Function(bind) => self.container(&bind.body, &[indices, &[None]].concat()),
-            Kind::Binary(_, pair) => pair.iter().for_each(|part| self.container(part, indices)),
-            Kind::If(parts) => (parts[1..].iter()).for_each(|part| self.container(part, indices)),
-            Kind::SetEnum(items) => items.iter().for_each(|item| self.message(item, indices)),
+            Kind::Binary(_, pair) => {
+                self.container(&pair[0], indices);
+                self.container(&pair[1], indices);
+            }
+            Kind::If(parts) => {
+                self.container(&parts[1], indices);
+                self.container(&parts[2], indices);
+            }
+            Kind::SetEnum(items) => {
+                for item in items {
+                    self.message(item, indices);
+                }
+            }
             Kind::Map(bind) => self.message(&bind.body, indices),
             _ => {}
         }
@@ -85,7 +95,10 @@ impl<'p> Finder<'p> {
         let message = self.program.resolve(message);
         let (names, values) = match &message.kind {
             Kind::Record(shape, values) => (shape.names(), values),
-            Kind::If(parts) => return (parts[1..].iter()).for_each(|it| self.message(it, indices)),
+            Kind::If(parts) => {
+                self.message(&parts[1], indices);
+                return self.message(&parts[2], indices);
+            }
             _ => return,
         };
 
@@ -100,8 +113,12 @@ impl<'p> Finder<'p> {
             {
                 return Some(name.clone());
             }
-            let position = values.iter().position(|it| self.is_same(it, index))?;
-            Some(names[position].clone())
+            let mut equal = names
+                .iter()
+                .zip(values)
+                .filter(|(_, it)| self.is_same(it, index));
+            let only = equal.next().filter(|_| equal.next().is_none());
+            only.map(|(name, _)| name.clone())
         };
 
         let record = SentRecord {

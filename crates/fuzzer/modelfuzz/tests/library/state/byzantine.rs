@@ -62,9 +62,18 @@ impl Node for Voter {
         }
     }
 
-    fn receive(&mut self, _: NodeId, Message(kind, src, value): Message, cx: &mut Context<'_, Self>) {
+    fn receive(
+        &mut self,
+        _: NodeId,
+        Message(kind, src, value): Message,
+        cx: &mut Context<'_, Self>,
+    ) {
         if kind == "voted" {
-            let key = if self.bug == Bug::CountsValues { value } else { 0 };
+            let key = if self.bug == Bug::CountsValues {
+                value
+            } else {
+                0
+            };
             self.votes.insert((src, key), value);
         } else if self.bug == Bug::TrustsDone && self.phase == "voted" {
             self.enter("done", cx);
@@ -74,7 +83,11 @@ impl Node for Voter {
 
     fn describe(&Message(kind, src, value): &Message) -> Value {
         let value = i64::from(value).into();
-        Value::record([("type", Value::str(kind)), ("src", src.into()), ("value", value)])
+        Value::record([
+            ("type", Value::str(kind)),
+            ("src", src.into()),
+            ("value", value),
+        ])
     }
 
     fn state(&self) -> impl serde::Serialize {
@@ -89,14 +102,20 @@ fn without_spec(bug: Bug) -> Simulation<Voter> {
         phase: "idle",
         votes: BTreeMap::new(),
     };
-    Simulation::new("votes", start).max_choices(20).disable(&[ChoiceKind::Crash])
+    Simulation::new("votes", start)
+        .max_choices(20)
+        .disable(&[ChoiceKind::Crash])
 }
 
 fn with_spec(bug: Bug, constants: &str) -> Simulation<Voter> {
     let module = ("Votes.tla", include_str!("specs/Votes.tla"));
     let config = format!("INIT Init NEXT Next CONSTANTS {constants}");
     without_spec(bug)
-        .spec(SpecFiles::new([module], "Votes.tla", ("Votes.cfg", &config)))
+        .spec(SpecFiles::new(
+            [module],
+            "Votes.tla",
+            ("Votes.cfg", &config),
+        ))
         .message_variable("votes")
         .message_variable("dones")
         .buffered_messages(&["voted", "done"])
@@ -117,13 +136,20 @@ fn byzantine(bug: Bug) -> Simulation<Voter> {
 }
 
 fn replay(simulation: &Simulation<Voter>, text: &str) -> Option<String> {
-    failure(simulation, &parse_schedule(simulation, text), &simulation.defaults())
+    failure(
+        simulation,
+        &parse_schedule(simulation, text),
+        &simulation.defaults(),
+    )
 }
 
 fn search(simulation: &Simulation<Voter>) -> Result<(), String> {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let test = modelfuzz::test(simulation).failures(directory.path());
-    test.runs(300).try_run().map(drop).map_err(|error| error.to_string())
+    test.runs(300)
+        .try_run()
+        .map(drop)
+        .map_err(|error| error.to_string())
 }
 
 #[test]
@@ -139,7 +165,10 @@ fn every_message_variable_has_the_delivery_rule() {
 
 #[test]
 fn the_spec_cannot_use_a_faulty_message_that_nobody_sent() {
-    assert_fails(&byzantine(Bug::DoneAlone), &["conformance: Done needs", "Cardinality"]);
+    assert_fails(
+        &byzantine(Bug::DoneAlone),
+        &["conformance: Done needs", "Cardinality"],
+    );
 }
 
 #[test]
@@ -152,7 +181,10 @@ fn a_faulty_message_counts_only_where_it_has_arrived() {
 #[test]
 fn a_quorum_is_found_among_many_messages() {
     let lies = String::from_iter((0..40).map(|value| format!("forge n3->n1 {value:02x}\n")));
-    assert_eq!(replay(&byzantine(Bug::None), &format!("{lies}timeout n1")), None);
+    assert_eq!(
+        replay(&byzantine(Bug::None), &format!("{lies}timeout n1")),
+        None
+    );
 }
 
 #[test]
@@ -161,8 +193,14 @@ fn an_urgent_action_may_not_wait() {
     assert_eq!(replay(&honest(Bug::CountsOnlyOnReceipt), late), None);
 
     let urgent = honest(Bug::CountsOnlyOnReceipt).urgent(&["Done"]);
-    assert_eq!(replay(&urgent, late).as_deref(), Some("conformance: the code omits Done"));
-    assert_eq!(replay(&urgent, "timeout n2\ndeliver n2->n3\ntimeout n1"), None);
+    assert_eq!(
+        replay(&urgent, late).as_deref(),
+        Some("conformance: the code omits Done")
+    );
+    assert_eq!(
+        replay(&urgent, "timeout n2\ndeliver n2->n3\ntimeout n1"),
+        None
+    );
 }
 
 #[test]
@@ -183,12 +221,15 @@ fn twins_equivocate_without_any_help_from_the_adapter() {
     let twins = "timeout n3\ntwin n3 2\ntimeout n3\ndeliver n3->n1 2";
     assert_eq!(replay(&one_vote_each(Bug::None).faulty(&[N3]), twins), None);
     assert!(replay(&one_vote_each(Bug::CountsValues).faulty(&[N3]), twins).is_some());
-    assert_fails(&one_vote_each(Bug::CountsValues).faulty(&[N3]), &["one vote each", "twin n3 2"]);
+    assert_fails(
+        &one_vote_each(Bug::CountsValues).faulty(&[N3]),
+        &["one vote each", "twin n3 2"],
+    );
 }
 
 #[test]
 fn a_faulty_node_relays_what_it_has_seen() {
-    let simulation = honest_relay();
+    let simulation = n1_has_no_vote();
     assert_eq!(replay(&simulation, "timeout n2\nrelay n3->n1"), None);
     assert!(replay(&simulation, "timeout n2\ndeliver n2->n3\nrelay n3->n1").is_some());
 
@@ -197,31 +238,51 @@ fn a_faulty_node_relays_what_it_has_seen() {
     assert_eq!(replay(&byzantine(Bug::None), relayed), None);
 }
 
-fn honest_relay() -> Simulation<Voter> {
-    let is_empty = |cluster: &Cluster<Voter>| cluster.node(NodeId(0)).is_some_and(|it| it.votes.is_empty());
-    without_spec(Bug::None).faulty(&[N3]).invariant("n1 has no vote", is_empty)
+fn n1_has_no_vote() -> Simulation<Voter> {
+    let is_empty = |cluster: &Cluster<Voter>| {
+        cluster
+            .node(NodeId(0))
+            .is_some_and(|it| it.votes.is_empty())
+    };
+    without_spec(Bug::None)
+        .faulty(&[N3])
+        .invariant("n1 has no vote", is_empty)
 }
 
 #[test]
 fn forgeries_are_minimised() {
     let simulation = with_liar(one_vote_each(Bug::CountsValues));
     let long = "timeout n2\nforge n3->n2 09\nforge n3->n1 07ff\ntimeout n1\nforge n3->n1 08ffff";
-    let short = minimized(&simulation, &parse_schedule(&simulation, long), &simulation.defaults());
+    let short = minimized(
+        &simulation,
+        &parse_schedule(&simulation, long),
+        &simulation.defaults(),
+    );
 
-    let expected = ["forge n3->n1\nforge n3->n1 08", "forge n3->n1 07\nforge n3->n1"];
-    assert!(expected.iter().any(|text| parse_schedule(&simulation, text) == short), "{short}");
+    assert_eq!(
+        short,
+        parse_schedule(&simulation, "forge n3->n1\nforge n3->n1 08")
+    );
 }
 
 #[test]
 fn only_correct_nodes_are_checked() {
     assert_fails(&honest(Bug::ThirdNodePanics), &["panic"]);
-    assert_eq!(replay(&byzantine(Bug::ThirdNodePanics), "timeout n3\ntimeout n1\ndeliver n1->n2"), None);
+    assert_eq!(
+        replay(
+            &byzantine(Bug::ThirdNodePanics),
+            "timeout n3\ntimeout n1\ndeliver n1->n2"
+        ),
+        None
+    );
 }
 
 #[test]
 fn the_correct_nodes_must_make_progress_on_their_own() {
     let holding = |count| {
-        let all_hold = move |cluster: &Cluster<Voter>| cluster.running().all(|voter| voter.votes.len() >= count);
+        let all_hold = move |cluster: &Cluster<Voter>| {
+            cluster.running().all(|voter| voter.votes.len() >= count)
+        };
         without_spec(Bug::None).after_healing("all hold votes", all_hold)
     };
     assert_eq!(replay(&holding(3), ""), None);
@@ -231,12 +292,23 @@ fn the_correct_nodes_must_make_progress_on_their_own() {
 
 #[test]
 fn declarations_without_an_effect_are_refused() {
-    let forge = |node: &Voter, _: &[Message], _: &mut modelfuzz::arbitrary::Unstructured<'_>| Ok(Message("voted", node.id, 0));
+    let forge = |node: &Voter, _: &[Message], _: &mut modelfuzz::arbitrary::Unstructured<'_>| {
+        Ok(Message("voted", node.id, 0))
+    };
     for (simulation, expected) in [
-        (honest(Bug::None).urgent(&["Finish"]), "`Finish` is not a disjunct"),
-        (honest(Bug::None).faulty(&[NodeId(3)]), "n4 is faulty, but there are only 3 nodes"),
+        (
+            honest(Bug::None).urgent(&["Finish"]),
+            "`Finish` is not a disjunct",
+        ),
+        (
+            honest(Bug::None).faulty(&[NodeId(3)]),
+            "n4 is faulty, but there are only 3 nodes",
+        ),
         (honest(Bug::None).forge(forge), "no node is faulty"),
-        (without_spec(Bug::None).urgent(&["Done"]), "urgent"),
+        (
+            without_spec(Bug::None).urgent(&["Done"]),
+            "there is no spec",
+        ),
     ] {
         let error = search(&simulation).unwrap_err();
         assert!(error.contains(expected), "{error}");
