@@ -29,7 +29,7 @@ use super::actions::{Action, Events};
 use super::constants::{config_text, omission_note};
 use super::mapping;
 use super::names::distinct_names;
-use super::state::StateOutline;
+use super::state::{StateOutline, omit_faulty_messages};
 use draft::Draft;
 pub use nodes::Nodes;
 use nodes::{DEFAULT_NODES, node_name};
@@ -228,6 +228,9 @@ impl Outline {
         outline.notes.extend(omitted);
         outline.notes.extend(omission_note(&draft.config));
 
+        if reporting == Reporting::State {
+            omit_faulty_messages(&mut spec, &nodes.values);
+        }
         let initial = initial_states(&spec, root)?;
         match reporting {
             Reporting::State => {
@@ -288,7 +291,19 @@ impl Outline {
     /// Loads the generated module and configuration in the same way as a target.
     fn check(&mut self, draft: &Draft, nodes: &Nodes) -> Result<(), String> {
         let files = draft.target_files(&mapping::module(self), &self.config);
-        let model = Model::load(&files, &[], &Options::default()).map_err(|error| {
+        let matching = self
+            .state
+            .as_ref()
+            .map(StateOutline::matching)
+            .unwrap_or_default();
+        let model = Model::load_with(
+            &files,
+            &[],
+            &Options::default(),
+            &matching,
+            Default::default(),
+        );
+        let model = model.map_err(|error| {
             let module = &self.mapping_module;
             format!(
                 "{error}note: the target would be unable to load {module}.tla and Fuzz.cfg, so \

@@ -71,7 +71,7 @@ impl<'a> SpecDirectory<'a> {
         let mut files = self.tla_files();
         let modules = if let Some(state) = &self.outline.state {
             files.push(("state.rs".to_owned(), state.module(&self.outline.module)));
-            "mod state;\n\npub use state::State;\n\n"
+            "mod state;\n\npub use state::*;\n\n"
         } else {
             files.push(("events.rs".to_owned(), events(self.outline)));
             "pub mod events;\n\n"

@@ -15,7 +15,7 @@ use crate::new::constants::{model_value, model_values, rename, set_of};
 
 /// Common names for the node set, in lower case and in order of preference. The PlusCal translator
 /// defines `ProcSet`.
-const NODE_SETS: [&str; 19] = [
+const NODE_SETS: [&str; 22] = [
     "server",
     "servers",
     "node",
@@ -34,6 +34,9 @@ const NODE_SETS: [&str; 19] = [
     "host",
     "hosts",
     "peers",
+    "validator",
+    "validators",
+    "allprocs",
     "procset",
 ];
 

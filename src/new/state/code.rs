@@ -2,7 +2,7 @@
 
 use super::types::{Type, record_text};
 use super::{Role, StateOutline, Variable};
-use crate::new::names::{distinct_names, words};
+use crate::new::names::{camel, distinct_names, words};
 use crate::new::spec_files::{MAX_LINE_WIDTH, import};
 use crate::new::template::fill;
 
@@ -34,7 +34,7 @@ impl Role {
 impl Variable {
     fn rust_type(&self) -> String {
         match self.role {
-            Role::PerNode => self.values.rust(),
+            Role::PerNode => self.values.rust_at(&self.name),
             _ => format!("Option<{}>", self.values.rust()),
         }
     }
@@ -42,6 +42,7 @@ impl Variable {
     fn declaration(&self, field: &str) -> String {
         let Variable { name, values, role } = self;
         let description = match role {
+            Role::PerNode if values.fields().is_some() => format!("`{name}[i]`"),
             Role::PerNode => format!(r"`{name}[i] \in {values}`"),
             Role::SomeNodes => {
                 format!(r"`{name}[i] \in {values}`, or `None` if the node has no entry.")
@@ -57,6 +58,40 @@ impl Variable {
             text += "    #[serde(skip_serializing_if = \"Option::is_none\")]\n";
         }
         text + &format!("    pub {field}: {},\n", self.rust_type())
+    }
+}
+
+impl Type {
+    /// Returns the Rust type for the value at this path, such as `node_log` for `node[i].log`.
+    fn rust_at(&self, path: &str) -> String {
+        match self.fields() {
+            Some(_) => format!("{}Record", camel(path)),
+            None => self.rust(),
+        }
+    }
+
+    /// Declares the structs that [`Type::rust_at`] needs.
+    fn structs(&self, path: &str) -> String {
+        let Some(fields) = self.fields() else {
+            return String::new();
+        };
+
+        let (mut body, mut nested) = (String::new(), String::new());
+        let names = distinct_names(fields.iter().map(|(name, _)| name.as_str()));
+        for (field, (name, values)) in names.iter().zip(fields) {
+            let path = format!("{path}_{field}");
+            if values.fields().is_none() {
+                body += &comment("    /// ", "    /// ", &format!(r"`{name} \in {values}`"));
+            }
+            if field != name {
+                body += &format!("    #[serde(rename = {name:?})]\n");
+            }
+            body += &format!("    pub {field}: {},\n", values.rust_at(&path));
+            nested += &values.structs(&path);
+        }
+
+        let name = self.rust_at(path);
+        format!("#[derive(Serialize)]\npub struct {name} {{\n{body}}}\n\n{nested}")
     }
 }
 
@@ -96,11 +131,15 @@ impl StateOutline {
 
     /// Returns `state.rs`.
     pub fn module(&self, spec: &str) -> String {
-        let (mut fields, mut types) = (String::new(), String::new());
+        let (mut fields, mut types, mut structs) = (String::new(), String::new(), String::new());
         for (field, variable) in self.fields() {
             fields += &format!("\n{}", variable.declaration(&field));
             types += &format!("{} ", variable.rust_type());
+            if variable.role == Role::PerNode {
+                structs += &variable.values.structs(&variable.name);
+            }
         }
+        types.extend(structs.lines().filter(|line| line.starts_with("    pub ")));
 
         // An unused import would cause a warning.
         let import_used = |module, mut names: Vec<&str>| {
@@ -111,7 +150,7 @@ impl StateOutline {
             + "use serde::Serialize;\n"
             + &import_used("std::collections", vec!["BTreeMap", "BTreeSet"]);
 
-        let mut comments = String::new();
+        let mut comments = structs;
         for omission in self.omissions() {
             comments += &format!("// {omission}.\n");
         }
@@ -175,9 +214,15 @@ impl StateOutline {
     /// Returns the statements that adjust a `simulation` variable to the spec.
     pub fn settings(&self) -> String {
         let mut text = String::new();
-        if let Some(network) = &self.network {
-            let name = &self.variables[network.variable].name;
+        let matching = self.matching();
+        for name in matching.message_variables {
             text += &format!("    let simulation = simulation.message_variable({name:?});\n");
+        }
+        for node in matching.faulty {
+            text += &format!(
+                "    let simulation = simulation.faulty(&[modelfuzz::NodeId({})]);\n",
+                node.0
+            );
         }
 
         for (fault, name) in self

@@ -11,20 +11,22 @@ mod walks;
 
 use modelfuzz_bridge::NULLS;
 use modelfuzz_conformance::{outbox_variables, relevant_variables};
-use modelfuzz_core::state::FaultAction;
+use modelfuzz_core::interned::permanent;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::state::{FaultAction, Matching};
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::fast::bit;
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{Disjunct, DisjunctOptions, Spec, State};
 
-use network::Network;
+use network::{Network, named_variables};
 use types::{SpecialValues, Type, keys};
 use walks::Step;
 
 /// How a variable relates to the nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Role {
-    /// Every node has an entry.
+    /// Every correct node has an entry.
     PerNode,
     /// Only some nodes have an entry.
     SomeNodes,
@@ -59,6 +61,28 @@ pub struct StateOutline {
     /// A phrase for each action that uses more than its node can know.
     remote_reads: Vec<String>,
     has_liveness: bool,
+    /// The positions of the nodes that the spec lets be Byzantine.
+    faulty: Vec<usize>,
+}
+
+/// Common names for the set of Byzantine nodes.
+const FAULTY_SETS: [&str; 4] = ["Faulty", "FAULTY", "Byzantine", "Byz"];
+
+fn faulty_nodes(spec: &Spec, nodes: &[Value]) -> Vec<usize> {
+    let set = FAULTY_SETS.iter().find_map(|name| spec.constant(name));
+    let is_faulty = |node| {
+        set.as_ref()
+            .is_some_and(|set| set.contains(node) == Ok(true))
+    };
+    Vec::from_iter((0..nodes.len()).filter(|index| is_faulty(&nodes[*index])))
+}
+
+/// Leaves the messages of faulty nodes out of the initial states, as a target does.
+pub fn omit_faulty_messages(spec: &mut Spec, nodes: &[Value]) {
+    if !faulty_nodes(spec, nodes).is_empty() {
+        let variables = named_variables(spec, |_| true).into_iter();
+        spec.start_empty(variables.fold(0, |all, variable| all | bit(variable)));
+    }
 }
 
 impl StateOutline {
@@ -88,6 +112,7 @@ impl StateOutline {
             .filter_map(|name| spec.constant(name))
             .collect();
         let special = SpecialValues { nodes, nulls };
+        let faulty = faulty_nodes(spec, nodes);
         let network = Network::find(spec, &initial[0], &steps, &special);
 
         let mut variables = Vec::new();
@@ -95,13 +120,20 @@ impl StateOutline {
             let states = initial.iter().chain(steps.iter().map(|step| &step.after));
             let mut samples = Vec::from_iter(states.map(|state| &state.values()[index]));
             samples.dedup();
-            variables.push(Variable::from_samples(name.as_str(), &samples, &special));
+            variables.push(Variable::from_samples(
+                name.as_str(),
+                &samples,
+                &special,
+                nodes.len() - faulty.len(),
+            ));
         }
 
         let mut observed = checked_variables(spec);
         if let Some(network) = &network {
-            variables[network.variable].role = Role::Messages;
-            observed |= bit(network.variable);
+            for variable in &network.variables {
+                variables[*variable].role = Role::Messages;
+            }
+            observed |= network.bits();
         }
         mark_history(
             &mut variables,
@@ -109,9 +141,9 @@ impl StateOutline {
         );
         mark_channels(&mut variables, &steps, nodes);
 
-        let outboxes = network.as_ref().map_or(0, |it| {
-            outbox_variables(&protocol, &initial[0], bit(it.variable))
-        });
+        let outboxes = network
+            .as_ref()
+            .map_or(0, |it| outbox_variables(&protocol, &initial[0], it.bits()));
         for (index, variable) in variables.iter_mut().enumerate() {
             if outboxes & bit(index) != 0 && has_one_reader(&protocol, bit(index)) {
                 variable.role = Role::Outbox;
@@ -128,7 +160,24 @@ impl StateOutline {
             network,
             faults,
             has_liveness: !spec.requirements()?.is_empty(),
+            faulty,
         })
+    }
+
+    /// Returns the settings that affect how a target loads the spec.
+    pub fn matching(&self) -> Matching {
+        let variables = self.network.iter().flat_map(|it| &it.variables);
+        Matching {
+            message_variables: variables
+                .map(|it| permanent(&self.variables[*it].name))
+                .collect(),
+            faulty: self
+                .faulty
+                .iter()
+                .map(|index| NodeId(*index as u8))
+                .collect(),
+            ..Matching::default()
+        }
     }
 
     fn is_ordered(&self) -> bool {
@@ -168,8 +217,13 @@ impl StateOutline {
 }
 
 impl Variable {
-    /// Describes a variable. The first sample is its initial value.
-    fn from_samples(name: &str, samples: &[&Value], special: &SpecialValues) -> Variable {
+    /// Describes a variable of a spec with this many `correct` nodes. The first sample is its initial value.
+    fn from_samples(
+        name: &str,
+        samples: &[&Value],
+        special: &SpecialValues,
+        correct: usize,
+    ) -> Variable {
         let keys = keys(samples[0]);
         let (owners, others): (Vec<_>, Vec<_>) =
             keys.iter().partition(|key| special.nodes.contains(key));
@@ -177,7 +231,7 @@ impl Variable {
         // If the nodes are 1..3, a function over 1..10 is indexed by something else.
         let role = if owners.is_empty() || others.iter().any(|key| matches!(key, Value::Int(_))) {
             Role::Global
-        } else if owners.len() < special.nodes.len() {
+        } else if owners.len() < correct {
             Role::SomeNodes
         } else {
             Role::PerNode
@@ -293,7 +347,7 @@ fn remote_reads(
             ));
         } else if let Some(network) = network
             && !network.consumes
-            && footprint.sources(per_node) & bit(network.variable) != 0
+            && footprint.sources(per_node) & network.bits() != 0
         {
             reads.push(format!(
                 "`{name}` reads messages that its node may not have received"

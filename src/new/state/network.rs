@@ -1,5 +1,6 @@
-//! Guesses which variable holds a spec's messages, and how it treats them.
+//! Guesses which variables hold a spec's messages, and how it treats them.
 
+use modelfuzz_tla::fast::bit;
 use modelfuzz_tla::value::{Set, Value};
 use modelfuzz_tla::{Spec, State};
 
@@ -8,16 +9,16 @@ use super::walks::Step;
 use crate::new::names::snake;
 
 /// Words that suggest a message variable, in the singular and in order of preference.
-const WORDS: [&str; 12] = [
+const WORDS: [&str; 13] = [
     "message", "msg", "network", "net", "packet", "channel", "chan", "inbox", "mailbox", "flight",
-    "transit", "sent",
+    "transit", "sent", "buffer",
 ];
 
-/// A spec's message variable.
+/// A spec's message variables.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Network {
-    /// The variable's index.
-    pub variable: usize,
+    /// Their indices.
+    pub variables: Vec<usize>,
     pub message: Type,
     pub is_queue: bool,
     /// Whether an action other than a fault removes messages.
@@ -31,7 +32,51 @@ impl Network {
         steps: &[Step],
         special: &SpecialValues,
     ) -> Option<Network> {
-        let (variable, depth) = find_variable(spec, initial)?;
+        let mut network = Network {
+            variables: Vec::new(),
+            message: Type::Unknown,
+            is_queue: false,
+            consumes: false,
+        };
+        let has_containers = |index: usize| container_depth(&initial.values()[index]).is_some();
+
+        let (mut sent, mut has_only_sets) = (Set::new(Vec::new()), true);
+        for variable in named_variables(spec, has_containers) {
+            let traffic = Traffic::of(variable, initial, steps);
+            has_only_sets &= traffic.has_sets;
+
+            // Only sets can be combined, and a variable that repeats another's messages is a history.
+            let is_new = traffic.sent.difference(&sent) == traffic.sent;
+            if network.variables.is_empty() || (has_only_sets && is_new) {
+                network.variables.push(variable);
+                network.is_queue |= traffic.is_queue;
+                network.consumes |= traffic.consumes;
+                sent = Set::new([sent.as_slice(), traffic.sent.as_slice()].concat());
+            }
+        }
+
+        network.message = special.type_of(sent.iter().cloned());
+        (!network.variables.is_empty()).then_some(network)
+    }
+
+    /// Returns the bit set of the variables.
+    pub fn bits(&self) -> u64 {
+        (self.variables.iter()).fold(0, |all, variable| all | bit(*variable))
+    }
+}
+
+/// What the sampled steps do to one variable.
+struct Traffic {
+    sent: Set,
+    has_sets: bool,
+    is_queue: bool,
+    consumes: bool,
+}
+
+impl Traffic {
+    fn of(variable: usize, initial: &State, steps: &[Step]) -> Traffic {
+        let first = &initial.values()[variable];
+        let depth = container_depth(first).expect("the variable has containers");
 
         let mut sent = Vec::new();
         let (mut is_queue, mut consumes) = (false, false);
@@ -54,29 +99,29 @@ impl Network {
             }
         }
 
-        Some(Network {
-            variable,
-            message: special.type_of(sent),
+        Traffic {
+            sent: Set::new(sent),
+            has_sets: matches!(containers(first, depth)[0], Value::Set(_)),
             is_queue,
             consumes,
-        })
+        }
     }
 }
 
-/// Returns the index of the likeliest variable, and the depth of its containers.
-fn find_variable(spec: &Spec, initial: &State) -> Option<(usize, usize)> {
-    for word in WORDS {
-        for (index, name) in spec.variables().iter().enumerate() {
-            let name = snake(name.as_str());
-            let mut endings = name.split('_').filter_map(|part| part.strip_prefix(word));
-            if endings.any(|ending| ["", "s", "es"].contains(&ending))
-                && let Some(depth) = container_depth(&initial.values()[index])
-            {
-                return Some((index, depth));
-            }
-        }
-    }
-    None
+/// Returns the indices of the accepted variables whose names have the likeliest word.
+pub fn named_variables(spec: &Spec, accepts: impl Fn(usize) -> bool) -> Vec<usize> {
+    let has_word = |index: usize, word: &str| {
+        let name = snake(spec.variables()[index].as_str());
+        let mut endings = name.split('_').filter_map(|part| part.strip_prefix(word));
+        endings.any(|ending| ["", "s", "es"].contains(&ending))
+    };
+
+    let with_word = |word| {
+        let all = 0..spec.variables().len();
+        Vec::from_iter(all.filter(|index| has_word(*index, word) && accepts(*index)))
+    };
+    let mut groups = WORDS.into_iter().map(with_word);
+    groups.find(|group| !group.is_empty()).unwrap_or_default()
 }
 
 /// Counts the function applications that lead to a set, or to an empty bag or queue.

@@ -165,3 +165,47 @@ Next == Flush \/ \E i, j \in Node : Tell(i) \/ Recover(i) \/ Copy(i, j)";
         None
     );
 }
+
+#[test]
+fn all_message_variables_and_faulty_nodes_are_found() {
+    let body = r#"CONSTANTS Corr, Faulty
+VARIABLES step, msgsVote, msgsDone, msgsEver
+M(type, p) == [type |-> type, src |-> p, round |-> 0]
+Init == /\ step = [p \in Corr |-> 0] /\ msgsDone = {} /\ msgsEver = {}
+        /\ msgsVote \in [0..3 -> SUBSET [type : {"vote"}, src : Faulty, round : 0..30]]
+Vote(p) == /\ msgsVote' = [msgsVote EXCEPT ![0] = @ \cup {M("vote", p)}]
+           /\ msgsEver' = msgsEver \cup {M("vote", p)} /\ UNCHANGED <<step, msgsDone>>
+Done(p) == /\ msgsVote[0] # {} /\ step' = [step EXCEPT ![p] = 1]
+           /\ msgsDone' = msgsDone \cup {M("done", p)} /\ UNCHANGED <<msgsVote, msgsEver>>
+Next == \E p \in Corr : Vote(p) \/ Done(p)"#;
+    let config = "INIT Init NEXT Next CONSTANTS Corr = {n1, n2, n3} Faulty = {n4}";
+    let state = read_for(Reporting::State, body, Some(config))
+        .unwrap()
+        .state
+        .unwrap();
+
+    assert_eq!(state.matching().message_variables, ["msgsVote", "msgsDone"]);
+    assert!(state.settings().contains("faulty(&[modelfuzz::NodeId(3)])"));
+    assert!(state.module("A").contains("pub step: u64,"));
+}
+
+#[test]
+fn a_record_for_each_node_becomes_a_struct() {
+    let state = guess(
+        r"CONSTANT Node
+VARIABLE system
+Init == system = [i \in Node |-> [core |-> [lastRound |-> 0], peers |-> {i}]]
+Next == \E i \in Node : system' = [system EXCEPT ![i].core.lastRound = 1]",
+    );
+
+    let module = state.module("A");
+    for part in [
+        "use std::collections::BTreeSet;",
+        "pub system: SystemRecord,",
+        "pub struct SystemRecord {\n    pub core: SystemCoreRecord,",
+        "pub peers: BTreeSet<NodeId>,",
+        "#[serde(rename = \"lastRound\")]\n    pub last_round: u64,",
+    ] {
+        assert!(module.contains(part), "{part}\n{module}");
+    }
+}

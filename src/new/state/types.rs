@@ -134,6 +134,19 @@ pub fn items(value: &Value) -> Vec<Value> {
 }
 
 impl Type {
+    /// Returns the fields if all values are records of one kind, other than Quint's variants.
+    pub fn fields(&self) -> Option<&[(String, Type)]> {
+        let Type::Records(kinds) = self else {
+            return None;
+        };
+        let is_variant =
+            |fields: &[(String, Type)]| fields.iter().map(|(name, _)| name).eq(["tag", "value"]);
+        match &kinds[..] {
+            [only] if !is_variant(only) => Some(only),
+            _ => None,
+        }
+    }
+
     /// Returns a Rust type whose serialised values match this one.
     pub fn rust(&self) -> String {
         match self {

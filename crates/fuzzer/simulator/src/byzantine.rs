@@ -76,7 +76,7 @@ pub(crate) struct Adversary<N: Node> {
     /// A bit for each faulty node.
     nodes: u64,
     forge: Option<Forge<N>>,
-    /// The messages that they have sent or received, oldest first.
+    /// The messages that they have sent, or that others have sent them, oldest first.
     seen: Vec<N::Message>,
     /// The instance of each faulty node that is not running, once it has two.
     twins: Vec<Twin<N>>,

@@ -434,7 +434,6 @@ impl<N: Node> Cluster<N> {
         let nodes = self.size();
         for (to, message, when) in self.sent.drain(..) {
             let route = Route { from, to };
-            self.hooks.owner.run(|| self.adversary.see(from, &message));
             if to == from || to.0 >= nodes {
                 self.gaps.add_dead_end(route);
             }
@@ -444,6 +443,16 @@ impl<N: Node> Cluster<N> {
             let waits = when == SendWhen::AfterSync
                 || N::LINKS == Links::Connections && self.network.has_waiting(route);
             let awaited_writes = waits.then(|| self.hosts[from.index()].disk.writes());
+
+            // The adversary controls the network, so it need not wait for a delivery.
+            let witness = if waits || self.adversary.has(from) {
+                from
+            } else {
+                to
+            };
+            self.hooks
+                .owner
+                .run(|| self.adversary.see(witness, &message));
 
             // Describing a message takes time, so fuzz runs record nothing.
             let Some(movements) = &mut self.movements else {

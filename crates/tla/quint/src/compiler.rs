@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Arc, Mutex};
-use std::{fs, io};
+use std::{fs, io, thread};
 
 use serde::de::DeserializeOwned;
 
@@ -50,10 +50,18 @@ fn compile_again(file: &Path) -> Result<Compiled> {
     let program = directory.path().join("program.json");
 
     // Only `parse` writes the locations. Both commands assign the same IDs to expressions.
-    run("parse", file, Some(option("--source-map=", &locations)))?;
+    let (parsed, checked) = thread::scope(|scope| {
+        let checking = scope.spawn(|| run("typecheck", file, Some(option("--out=", &program))));
+        let parsed = run("parse", file, Some(option("--source-map=", &locations)));
+        (
+            parsed,
+            checking.join().expect("running Quint does not panic"),
+        )
+    });
+    parsed?;
     let sources = Sources::new(file, read_json(file, &locations)?)?;
 
-    if let Err(error) = run("typecheck", file, Some(option("--out=", &program))) {
+    if let Err(error) = checked {
         // With `--out`, Quint does not print its errors.
         run("typecheck", file, None)?;
         return Err(error);

@@ -15,6 +15,9 @@ use crate::context::{Chain, HEIGHT, Id, Proposal, Validators, Vote, proposer};
 /// `MaxRound` in Malachite.cfg. No validator leaves this round.
 const LAST_ROUND: u32 = 5;
 
+/// The number of messages on which a forgery may be based.
+const RECENT: usize = 8;
+
 /// The spec's names for the values. The last one is invalid.
 const VALUES: [&str; 3] = ["v0", "v1", "v2"];
 const INVALID: Id = Id(2);
@@ -48,6 +51,11 @@ fn name_of(value: Option<Id>) -> &'static str {
     value.map_or("None", |value| VALUES[usize::from(value.0)])
 }
 
+/// Decides whether a forgery changes a field. The minimiser prefers zeros, which change nothing.
+fn is_mutated(bytes: &mut Unstructured<'_>) -> arbitrary::Result<bool> {
+    Ok(bytes.int_in_range(0..=2)? == 2)
+}
+
 fn new_round(round: Round) -> Input<Chain> {
     Input::NewRound(HEIGHT, round, *proposer(round))
 }
@@ -78,35 +86,45 @@ impl Validator {
         validator
     }
 
-    /// Makes any message of this validator for a round that has begun, or for the next one.
+    /// Signs a recent message as its own, perhaps with another kind, round or value.
     pub(crate) fn forge(
         &self,
         seen: &[Message],
         bytes: &mut Unstructured<'_>,
     ) -> arbitrary::Result<Message> {
-        let rounds = seen.iter().map(
-            |(Message::Proposal(Proposal { round, .. }) | Message::Vote(Vote { round, .. }))| {
-                *round
-            },
-        );
-        let latest = rounds.max().and_then(|round| round.as_u32()).unwrap_or(0);
+        let recent = &seen[seen.len().saturating_sub(RECENT)..];
+        let (mut kind, mut round, mut value) = match *bytes.choose(recent)? {
+            Message::Proposal(it) => (None, it.round, Some(it.value)),
+            Message::Vote(it) => (
+                Some(it.kind),
+                it.round,
+                it.value.map(Some).value_or_default(),
+            ),
+        };
 
-        let (src, kind) = (*self.driver.address(), bytes.int_in_range(0..=2)?);
-        let round = Round::new(bytes.int_in_range(0..=LAST_ROUND.min(latest + 1))?);
-        let value = bytes.choose(&[None, Some(Id(0)), Some(Id(1)), Some(INVALID)])?;
+        if is_mutated(bytes)? {
+            kind = *bytes.choose(&[Some(VoteType::Prevote), Some(VoteType::Precommit), None])?;
+        }
+        if is_mutated(bytes)? {
+            round = Round::new(bytes.int_in_range(0..=LAST_ROUND.min(round.as_i64() as u32 + 1))?);
+        }
+        if is_mutated(bytes)? {
+            value = *bytes.choose(&[None, Some(Id(0)), Some(Id(1)), Some(INVALID)])?;
+        }
 
-        Ok(match (kind, *value) {
-            (2, value) => Message::Proposal(Proposal {
+        let src = *self.driver.address();
+        Ok(match kind {
+            Some(kind) => Message::Vote(Vote {
+                kind,
+                src,
+                round,
+                value: value.map_or(NilOrVal::Nil, NilOrVal::Val),
+            }),
+            None => Message::Proposal(Proposal {
                 src,
                 round,
                 value: value.unwrap_or_default(),
                 pol_round: Round::from(i64::from(bytes.int_in_range(-1..=round.as_i64() as i8)?)),
-            }),
-            (kind, value) => Message::Vote(Vote {
-                kind: [VoteType::Prevote, VoteType::Precommit][kind],
-                src,
-                round,
-                value: value.map_or(NilOrVal::Nil, NilOrVal::Val),
             }),
         })
     }

@@ -1,6 +1,7 @@
 //! The search policy for targets that supply none, which includes all libraries.
 
 use modelfuzz_core::Profile;
+use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::Operations;
 use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::search::{Mix, SearchPolicy, WeightedScheduler};
@@ -14,6 +15,7 @@ pub struct DefaultPolicy {
     kinds: Kinds,
     /// The operations, if schedulers draw calls.
     operations: Option<Operations>,
+    faulty: Vec<NodeId>,
 }
 
 impl DefaultPolicy {
@@ -22,6 +24,7 @@ impl DefaultPolicy {
         DefaultPolicy {
             kinds: Kinds::new(faults, &profile.not_drawn()),
             operations: profile.draws_calls().then(|| profile.operations.clone()),
+            faulty: profile.matching.faulty.clone(),
         }
     }
 
@@ -53,7 +56,10 @@ impl SearchPolicy for DefaultPolicy {
             release_percent: 67,
             schedulers: vec![
                 weighted(Box::new(Swarm::new(nodes, &self.kinds)), 20),
-                weighted(Box::new(Rounds::new(nodes, &self.kinds)), 80),
+                weighted(
+                    Box::new(Rounds::new(nodes, &self.kinds).with_faulty_nodes(&self.faulty)),
+                    80,
+                ),
             ],
         }
     }

@@ -35,7 +35,7 @@ impl<N: Node + 'static> Simulation<N> {
     /// simulation.forge(|node, _seen, bytes| Ok(node.sign(bytes.arbitrary()?)))
     /// ```
     ///
-    /// It gets the node, the messages that faulty nodes have sent or received, oldest first, and ten bytes of the
+    /// It gets the node, the messages from and to faulty nodes, oldest first, and ten bytes of the
     /// schedule. Sign with the node's own key, so that no correct node is impersonated. An error skips the choice.
     ///
     /// # Panics

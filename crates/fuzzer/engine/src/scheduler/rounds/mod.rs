@@ -20,11 +20,15 @@ use settings::{Crashes, Settings};
 /// The percentage of rounds in which a node that acts again is given a new group.
 const REGROUP_PERCENT: u8 = 25;
 
-/// The percentage of groups that are the smallest majority, unless the group must have all nodes.
+/// The percentage of groups that are the smallest quorum, unless the group must have all nodes.
 const MAJORITY_PERCENT: u8 = 80;
 
 /// The percentage of timeouts that fire twice, because the node may have missed a term.
 const SECOND_TIMEOUT_PERCENT: u8 = 15;
+
+/// The percentage of timeouts that hit the whole group if nodes may be faulty. Such protocols change their view only
+/// after a quorum has timed out.
+const GROUP_TIMEOUT_PERCENT: u8 = 50;
 
 /// The limit for a [long first round](Settings::has_long_start). Some systems are never quiet.
 const LONG_DELIVERIES_PER_PEER: usize = 16;
@@ -35,6 +39,7 @@ const MAX_COUNT: usize = Choice::MAX_COUNT as usize;
 #[derive(Clone, Debug)]
 pub struct Rounds {
     nodes: u8,
+    has_faulty_nodes: bool,
     kinds: Kinds,
     settings: Settings,
     round: Round,
@@ -117,12 +122,22 @@ impl Rounds {
     pub fn new(nodes: u8, kinds: &Kinds) -> Rounds {
         Rounds {
             nodes,
+            has_faulty_nodes: false,
             kinds: kinds.clone(),
             settings: Settings::default(),
             round: Round::default(),
             previous: None,
             rest: Vec::new(),
             links: PendingLinks::default(),
+        }
+    }
+
+    /// Adapts the rounds to a protocol that tolerates faulty nodes, if there are any.
+    #[must_use]
+    pub fn with_faulty_nodes(self, faulty: &[NodeId]) -> Rounds {
+        Rounds {
+            has_faulty_nodes: !faulty.is_empty(),
+            ..self
         }
     }
 
@@ -177,7 +192,11 @@ impl Rounds {
         let size = if rng.percent(self.settings.complete_percent) {
             nodes
         } else if rng.percent(MAJORITY_PERCENT) {
-            nodes / 2 + 1
+            1 + if self.has_faulty_nodes {
+                2 * nodes / 3
+            } else {
+                nodes / 2
+            }
         } else {
             rng.within(nodes.min(2), nodes)
         };
@@ -216,6 +235,11 @@ impl Rounds {
     /// Adds the choices that make the acting node a candidate.
     fn start_election(&mut self, rng: &mut Rng) {
         self.act(ChoiceKind::Timeout, rng);
+        if self.has_faulty_nodes && rng.percent(GROUP_TIMEOUT_PERCENT) {
+            for node in self.round.group.clone().into_iter().skip(1) {
+                self.push(Choice::from_parts(ChoiceKind::Timeout, 0, node.0), rng);
+            }
+        }
         if rng.percent(SECOND_TIMEOUT_PERCENT) {
             self.act(ChoiceKind::Timeout, rng);
         }

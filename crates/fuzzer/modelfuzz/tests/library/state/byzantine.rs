@@ -230,11 +230,11 @@ fn twins_equivocate_without_any_help_from_the_adapter() {
 #[test]
 fn a_faulty_node_relays_what_it_has_seen() {
     let simulation = n1_has_no_vote();
-    assert_eq!(replay(&simulation, "timeout n2\nrelay n3->n1"), None);
-    assert!(replay(&simulation, "timeout n2\ndeliver n2->n3\nrelay n3->n1").is_some());
+    assert_eq!(replay(&simulation, "relay n3->n1\ntimeout n2"), None);
+    assert!(replay(&simulation, "timeout n2\nrelay n3->n1").is_some());
 
     // The message is still that of n2, so the spec accepts it.
-    let relayed = "timeout n2\ndeliver n2->n3\nrelay n3->n1\ntimeout n1";
+    let relayed = "timeout n2\nrelay n3->n1\ntimeout n1";
     assert_eq!(replay(&byzantine(Bug::None), relayed), None);
 }
 
