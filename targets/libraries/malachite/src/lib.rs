@@ -1,6 +1,7 @@
 //! Malachite's consensus driver as a target. Four validators decide one height, and n4 is Byzantine.
 
 mod context;
+mod quint;
 mod validator;
 
 use std::path::Path;
@@ -14,12 +15,25 @@ pub use validator::Validator;
 const SPEC: TargetOption =
     TargetOption::new("spec", "", "CometBFT's TendermintAcc_004_draft.tla").file();
 
-/// Returns the `malachite` target.
-pub fn simulation() -> Simulation<Validator> {
-    Simulation::new("malachite", Validator::start)
+fn validators(is_quint: bool) -> Simulation<Validator> {
+    Simulation::new("malachite", move |cx| Validator::start(is_quint, cx))
         .nodes(context::VALIDATORS)
         .faulty(&[NodeId(3)])
         .forge(Validator::forge)
+        .invariant("agreement", validator::agree)
+        .max_choices(100)
+        // The write-ahead log is in another crate.
+        .disable(&[ChoiceKind::Crash])
+}
+
+/// Returns a target for the translation of events.qnt.
+pub fn with_quint(spec: SpecFiles) -> Simulation<Validator> {
+    validators(true).spec(spec)
+}
+
+/// Returns the `malachite` target.
+pub fn simulation() -> Simulation<Validator> {
+    validators(false)
         .options([SPEC])
         .spec_from_options(spec)
         .message_variable("msgsPropose")
@@ -33,10 +47,6 @@ pub fn simulation() -> Simulation<Validator> {
             "UponProposalInPrecommitNoDecision",
             "OnQuorumOfNilPrevotes",
         ])
-        .invariant("agreement", validator::agree)
-        .max_choices(100)
-        // The write-ahead log is in another crate.
-        .disable(&[ChoiceKind::Crash])
 }
 
 /// Adds the authors' modules to ours.

@@ -11,6 +11,7 @@ use modelfuzz::{Cluster, Context, Node, NodeId, Value};
 use serde::Serialize;
 
 use crate::context::{Chain, HEIGHT, Id, Proposal, Validators, Vote, proposer};
+use crate::quint;
 
 /// `MaxRound` in Malachite.cfg. No validator leaves this round.
 const LAST_ROUND: u32 = 5;
@@ -32,6 +33,8 @@ pub enum Message {
 /// One validator.
 pub struct Validator {
     driver: Driver<Chain>,
+    /// For the Quint spec, which delivers a message only once: the inputs so far.
+    inputs: Option<Vec<Input<Chain>>>,
 }
 
 /// A validator's entries of the spec's variables.
@@ -62,8 +65,8 @@ fn new_round(round: Round) -> Input<Chain> {
 
 /// Returns whether the validators have decided the same value, if any.
 pub fn agree(cluster: &Cluster<Validator>) -> bool {
-    let decisions = Vec::from_iter(cluster.running().filter_map(|it| it.driver.decided_value()));
-    decisions.windows(2).all(|pair| pair[0].1 == pair[1].1)
+    let decisions = Vec::from_iter(cluster.running().filter_map(Validator::decision));
+    decisions.windows(2).all(|pair| pair[0] == pair[1])
 }
 
 impl Message {
@@ -79,11 +82,22 @@ impl Message {
 }
 
 impl Validator {
-    pub(crate) fn start(cx: &mut Context<'_, Self>) -> Self {
+    pub(crate) fn start(is_quint: bool, cx: &mut Context<'_, Self>) -> Self {
         let driver = Driver::new(Chain, HEIGHT, Validators, Id(cx.id().0), Default::default());
-        let mut validator = Validator { driver };
+        let mut validator = Validator {
+            driver,
+            inputs: is_quint.then(Vec::new),
+        };
+        if is_quint {
+            cx.emit(quint::start(Id(cx.id().0), own_value(cx)));
+        }
         validator.process(new_round(Round::ZERO), cx);
         validator
+    }
+
+    /// Returns the decided value.
+    pub fn decision(&self) -> Option<u8> {
+        self.driver.decided_value().map(|(_, value)| value.0)
     }
 
     /// Signs a recent message as its own, perhaps with another kind, round or value.
@@ -133,6 +147,13 @@ impl Validator {
     fn process(&mut self, input: Input<Chain>, cx: &mut Context<'_, Self>) {
         let mut inputs = VecDeque::from([input]);
         while let Some(input) = inputs.pop_front() {
+            if let Some(known) = self.inputs.as_mut().filter(|known| !known.contains(&input)) {
+                known.push(input.clone());
+                for event in quint::input(Id(cx.id().0), &input) {
+                    cx.emit(event);
+                }
+            }
+
             for output in self.driver.process(input).expect("the input is valid") {
                 match output {
                     Output::Propose(proposal) => {
@@ -141,15 +162,22 @@ impl Validator {
                     Output::Vote(vote) => inputs.push_back(broadcast(Message::Vote(vote), cx)),
                     Output::NewRound(_, round) => inputs.push_front(new_round(round)),
                     Output::GetValue(_, round, _) => {
-                        let value = Id((cx.id().0 + u8::from(cx.is_twin())) % 2);
-                        inputs.push_back(Input::ProposeValue(round, value));
+                        inputs.push_back(Input::ProposeValue(round, own_value(cx)));
                     }
                     Output::ScheduleTimeout(timeout) => schedule(timeout, cx),
                     Output::Decide(..) => {}
                 }
             }
         }
+
+        if self.inputs.is_some() {
+            cx.emit(quint::report(Id(cx.id().0), self.driver.round_state()));
+        }
     }
+}
+
+fn own_value(cx: &Context<'_, Validator>) -> Id {
+    Id((cx.id().0 + u8::from(cx.is_twin())) % 2)
 }
 
 fn broadcast(message: Message, cx: &mut Context<'_, Validator>) -> Input<Chain> {
@@ -212,7 +240,7 @@ impl Node for Validator {
         let value = |it: &Option<RoundValue<Id>>| name_of(it.as_ref().map(|it| it.value));
         let round = |it: &Option<RoundValue<Id>>| it.as_ref().map_or(-1, |it| it.round.as_i64());
 
-        State {
+        self.inputs.is_none().then(|| State {
             round: state.round.as_i64(),
             step: match state.step {
                 Step::Unstarted | Step::Propose => "PROPOSE",
@@ -225,6 +253,6 @@ impl Node for Validator {
             locked_round: round(&state.locked),
             valid_value: value(&state.valid),
             valid_round: round(&state.valid),
-        }
+        })
     }
 }

@@ -104,7 +104,6 @@ impl Context<'_> {
             .prepare(self.spec, disjuncts.iter().map(|disjunct| disjunct.id), []);
 
         let mut actions = Vec::from_iter(disjuncts.into_iter().map(|it| self.action(it)));
-        actions.retain(|action| action.fault.is_some() || !self.is_faulty_action(action));
         cold_sort::sort_by_key(&mut actions, |action| {
             !action.disjunct.footprint.chooses_message
         });

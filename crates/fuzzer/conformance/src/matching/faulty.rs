@@ -5,7 +5,7 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::{Message, StateReport, Trigger};
 use modelfuzz_tla::SentRecord;
 use modelfuzz_tla::fast::{Kind, StateRef, Word};
-use modelfuzz_tla::value::Value;
+use modelfuzz_tla::value::{Symbol, Value};
 
 use super::actions::Action;
 use super::follower::StateFollower;
@@ -158,53 +158,68 @@ impl<'m> Context<'m> {
         self.evaluator.with_part(whole, at, part)
     }
 
-    /// Returns the variable for a message, and the most similar record that the spec sends.
+    /// Returns the variable for a message, and a record of the spec that shows how it is indexed.
     fn destination(
         &self,
         network: Network,
         content: Word,
     ) -> Result<(Layout, Option<&'m SentRecord>), String> {
-        let matcher = self.matcher;
-        let sent = matcher
-            .actions
-            .iter()
-            .flat_map(|it| &it.disjunct.footprint.sends);
-        let alike =
-            sent.filter_map(|record| Some((self.differing_constants(record, content)?, record)));
-        let alike = Vec::from_iter(alike);
+        let sent = &self.matcher.sent_records;
+        let has_fields = |record: &&SentRecord| {
+            record.fields.len() == self.evaluator.parts(content).len()
+                && (record.fields.iter())
+                    .all(|(name, _)| self.comparer().field(content, name.as_str()).is_some())
+        };
+        let alike = |layout: &Layout| {
+            Vec::from_iter(
+                sent.iter()
+                    .filter(has_fields)
+                    .filter(|it| it.variable == layout.variable()),
+            )
+        };
 
-        let fewest = alike.iter().map(|(count, _)| *count).min();
-        let best = Vec::from_iter(alike.iter().filter(|(count, _)| Some(*count) == fewest));
-        let is_chosen = |layout: &&Layout| best.iter().any(|it| it.1.variable == layout.variable());
-
-        match (
-            network.layouts(),
-            &Vec::from_iter(network.layouts().iter().filter(is_chosen))[..],
-        ) {
-            ([only], _) | (_, &[only]) => {
-                let like = best.iter().map(|(_, record)| *record);
-                Ok((
-                    *only,
-                    like.max_by_key(|it| it.indices.iter().flatten().count()),
-                ))
-            }
-            _ => Err(
-                "its fields do not show which message variable it belongs to\n\
-                      help: let `Node::spec_messages` return all fields of the spec's message"
-                    .to_owned(),
-            ),
+        // A kind of message that only faulty nodes send has a variable that no action adds to.
+        let mut fitting = network.layouts().to_vec();
+        if fitting.len() > 1 {
+            fitting.retain(|layout| self.could_send(&alike(layout), content));
         }
+        if fitting.is_empty() {
+            let is_unused =
+                |layout: &&Layout| sent.iter().all(|it| it.variable != layout.variable());
+            fitting.extend(network.layouts().iter().filter(is_unused));
+        }
+        let [layout] = fitting[..] else {
+            return Err(
+                "its fields do not show which message variable it belongs to\n\
+                        help: let `Node::spec_messages` return all fields of the spec's message"
+                    .to_owned(),
+            );
+        };
+
+        let indexed = sent
+            .iter()
+            .filter(has_fields)
+            .filter(|it| it.indices.len() == usize::from(layout.depth));
+        let rank = |it: &&SentRecord| {
+            (
+                it.variable == layout.variable(),
+                it.indices.iter().flatten().count(),
+            )
+        };
+        Ok((layout, indexed.max_by_key(rank)))
     }
 
-    /// Counts the constant fields of a record that a message contradicts. Returns `None` if their names differ.
-    fn differing_constants(&self, record: &SentRecord, content: Word) -> Option<usize> {
-        let mut count = 0;
-        for (name, constant) in &record.fields {
-            let field = self.comparer().field(content, name.as_str())?;
-            let differs =
-                |constant: &Value| constant.fingerprint() != self.evaluator.fingerprint(field);
-            count += usize::from(constant.as_ref().is_some_and(differs));
-        }
-        (record.fields.len() == self.evaluator.parts(content).len()).then_some(count)
+    /// Returns whether each field of a message has a value that one of these records, with the same fields, can have.
+    fn could_send(&self, records: &[&SentRecord], content: Word) -> bool {
+        let fits = |(name, constant): &(Symbol, Option<Value>)| {
+            let field = self.comparer().field(content, name.as_str());
+            let actual = field.map(|field| self.evaluator.fingerprint(field));
+            constant
+                .as_ref()
+                .is_none_or(|it| Some(it.fingerprint()) == actual)
+        };
+        records.first().is_some_and(|first| {
+            (0..first.fields.len()).all(|at| records.iter().any(|it| fits(&it.fields[at])))
+        })
     }
 }

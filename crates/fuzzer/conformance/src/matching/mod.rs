@@ -94,7 +94,7 @@ use modelfuzz_core::trace::Text;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word, bit};
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{ActionId, Disjunct, EvalError, ExprId, Spec};
+use modelfuzz_tla::{ActionId, Disjunct, EvalError, ExprId, SentRecord, Spec};
 
 use super::frontier;
 use super::stepper::Stepper;
@@ -210,6 +210,8 @@ pub struct Matcher {
     fault_like: Vec<Rc<str>>,
     /// All actions, with guards that can be skipped. Only mismatches need them.
     relaxed: Vec<Action>,
+    /// The records that actions add to the message variables, including the actions of faulty nodes.
+    sent_records: Vec<SentRecord>,
     /// The state functions that reports have named.
     operators: RefCell<Map<Text, ExprId>>,
     /// Their recent values, by a hash of the variables that they read.
@@ -301,6 +303,7 @@ impl Matcher {
             actions: Vec::new(),
             fault_like: Vec::new(),
             relaxed: Vec::new(),
+            sent_records: Vec::new(),
             operators: RefCell::default(),
             operator_values: RefCell::default(),
             network,
@@ -316,8 +319,17 @@ impl Matcher {
             flaw: Cell::new(None),
         };
 
-        matcher.actions = matcher.context(stepper).compile(false)?;
-        matcher.relaxed = matcher.context(stepper).compile(true)?;
+        let mut context = matcher.context(stepper);
+        let [mut actions, mut relaxed] = [context.compile(false)?, context.compile(true)?];
+        let sent_records = actions
+            .iter()
+            .flat_map(|it| it.disjunct.footprint.sends.clone())
+            .collect();
+        for actions in [&mut actions, &mut relaxed] {
+            actions.retain(|action| action.fault.is_some() || !context.is_faulty_action(action));
+        }
+        (matcher.actions, matcher.relaxed, matcher.sent_records) = (actions, relaxed, sent_records);
+
         matcher.check_fault_actions()?;
         matcher.check_urgent_actions()?;
         matcher.fault_like = matcher.fault_like_actions();

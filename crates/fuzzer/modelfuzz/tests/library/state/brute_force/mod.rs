@@ -78,6 +78,9 @@ fn translate(protocol: &Protocol, report: &Report, offset: usize) -> StateReport
         if protocol.network.has_receivers() {
             fields.push(("to", to.into()));
         }
+        if protocol.is_indexed {
+            fields.push(("round", (n % 2).into()));
+        }
         Message {
             from,
             to,
@@ -211,7 +214,12 @@ fn matching_agrees_with_brute_force_on_many_specs() {
 
 #[test]
 fn matching_agrees_with_brute_force_about_faulty_nodes() {
-    compare(Protocol::byzantine, &Vec::from_iter(0..100));
+    // In these, only the faulty node sends some kind of message.
+    let unsent_kind = [10_101, 10_180, 10_339];
+    compare(
+        Protocol::byzantine,
+        &Vec::from_iter((0..100).chain(unsent_kind)),
+    );
 }
 
 #[test]

@@ -86,7 +86,7 @@ pub struct Protocol {
     pub unsent: Option<Kind>,
     /// The message variable of each kind.
     pub variables: [&'static str; KINDS.len()],
-    /// Whether a variable holds one set of broadcasts for each value of the sender's counter.
+    /// Whether a variable holds one set of broadcasts for each round, which is the parity of the sender's counter.
     pub is_indexed: bool,
     /// Whether the last node sends whatever it likes.
     pub has_faulty_node: bool,
@@ -160,7 +160,7 @@ impl Protocol {
     /// Returns the TLA+ module, with its definitions and its disjuncts in a random order.
     pub fn spec(&self, rng: &mut StdRng) -> String {
         let empty = match self.network {
-            _ if self.is_indexed => r"[n \in 0..99 |-> {}]",
+            _ if self.is_indexed => r"[n \in 0..1 |-> {}]",
             Network::Inboxes | Network::SetPerSender => r"[i \in Node |-> {}]",
             network if network.is_bag() => "<<>>",
             _ => "{}",
@@ -239,6 +239,8 @@ Next == (\E i \in Node \ Faulty : {}){lies}
             let to = if rule.is_loopback { "i" } else { "After(i)" };
             let receiver = if self.network.has_receivers() {
                 format!(", to |-> {to}")
+            } else if self.is_indexed {
+                ", round |-> count[i] % 2".to_owned()
             } else {
                 String::new()
             };
@@ -249,7 +251,7 @@ Next == (\E i \in Node \ Faulty : {}){lies}
 
             match self.network {
                 _ if self.is_indexed => {
-                    msgs = format!(r"[{msgs} EXCEPT ![count[i]] = @ \cup {{new}}]")
+                    msgs = format!(r"[{msgs} EXCEPT ![count[i] % 2] = @ \cup {{new}}]")
                 }
                 Network::Bag => msgs += " (+) SetToBag({new})",
                 Network::BagWithOutbox => {
@@ -280,7 +282,7 @@ Next == (\E i \in Node \ Faulty : {}){lies}
         let is_kind = format!(r#"m.type = "{}""#, KINDS[kind]);
         let mut msgs = self.variables[kind].to_owned();
         if self.is_indexed {
-            msgs = format!(r"UNION {{{msgs}[n] : n \in 0..99}}");
+            msgs = format!(r"UNION {{{msgs}[n] : n \in 0..1}}");
         }
 
         match self.network {
