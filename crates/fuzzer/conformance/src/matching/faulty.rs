@@ -17,6 +17,9 @@ use crate::failure::Failure;
 /// The name of the step that adds a faulty node's message.
 const FORGERY: &str = "a faulty node's message";
 
+/// A field of a [`SentRecord`].
+type Field = (Symbol, Option<Value>);
+
 impl Matcher {
     pub(super) fn is_faulty(&self, node: NodeId) -> bool {
         self.settings.faulty.contains(&node)
@@ -178,15 +181,23 @@ impl<'m> Context<'m> {
             )
         };
 
-        // A kind of message that only faulty nodes send has a variable that no action adds to.
         let mut fitting = network.layouts().to_vec();
         if fitting.len() > 1 {
             fitting.retain(|layout| self.could_send(&alike(layout), content));
         }
+
+        // No correct node sends such a message. It has the tag of a variable, or has a variable to itself.
         if fitting.is_empty() {
-            let is_unused =
-                |layout: &&Layout| sent.iter().all(|it| it.variable != layout.variable());
-            fitting.extend(network.layouts().iter().filter(is_unused));
+            let tags = |layout: &Layout| self.equal_constants(&alike(layout), content);
+            let most = network
+                .layouts()
+                .iter()
+                .map(tags)
+                .max()
+                .filter(|most| *most > 0);
+            fitting.extend(network.layouts().iter().filter(|layout| {
+                Some(tags(layout)) == most || sent.iter().all(|it| it.variable != layout.variable())
+            }));
         }
         let [layout] = fitting[..] else {
             return Err(
@@ -209,17 +220,29 @@ impl<'m> Context<'m> {
         Ok((layout, indexed.max_by_key(rank)))
     }
 
-    /// Returns whether each field of a message has a value that one of these records, with the same fields, can have.
+    /// Returns whether each field of a message has a value that one of these records can have.
     fn could_send(&self, records: &[&SentRecord], content: Word) -> bool {
-        let fits = |(name, constant): &(Symbol, Option<Value>)| {
-            let field = self.comparer().field(content, name.as_str());
-            let actual = field.map(|field| self.evaluator.fingerprint(field));
-            constant
-                .as_ref()
-                .is_none_or(|it| Some(it.fingerprint()) == actual)
-        };
+        let fits = |field: &Field| field.1.is_none() || self.is_constant_of(field, content);
         records.first().is_some_and(|first| {
             (0..first.fields.len()).all(|at| records.iter().any(|it| fits(&it.fields[at])))
+        })
+    }
+
+    /// Returns the most constants that a message shares with one of these records.
+    fn equal_constants(&self, records: &[&SentRecord], content: Word) -> usize {
+        let count = |it: &&SentRecord| {
+            it.fields
+                .iter()
+                .filter(|field| self.is_constant_of(field, content))
+                .count()
+        };
+        records.iter().map(count).max().unwrap_or(0)
+    }
+
+    fn is_constant_of(&self, (name, constant): &Field, content: Word) -> bool {
+        let actual = self.comparer().field(content, name.as_str());
+        (constant.as_ref().zip(actual)).is_some_and(|(constant, actual)| {
+            constant.fingerprint() == self.evaluator.fingerprint(actual)
         })
     }
 }
