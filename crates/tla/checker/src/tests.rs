@@ -180,6 +180,17 @@ P == [][x' # 2]_x";
 }
 
 #[test]
+fn nested_function_constructors_take_linear_time() {
+    let mut module = String::from("VARIABLE x\nInit == x = 0\nF0(s) == s\n");
+    for n in 1..=40 {
+        let previous = n - 1;
+        module += &format!("F{n}(s) == LET r == F{previous}(s) IN [k \\in DOMAIN r |-> r[k]]\n");
+    }
+    module += "Next == x' = F40([a |-> x + 1, b |-> x]).a\nP == [][x' < 3]_x";
+    assert_eq!(violation_length(&load(&module, "PROPERTY P")), Some(4));
+}
+
+#[test]
 fn a_primed_parameter_of_a_recursive_operator_is_refused() {
     for body in ["v' = 1", "UNCHANGED v", "op(0)' = 1"] {
         let module = format!(

@@ -21,6 +21,9 @@ const WRONG_KIND: u64 = 1 << 20;
 /// wrong log entry counts as progress.
 const WRONG_PART: u64 = 2;
 
+/// Larger sets are compared through an index.
+const MAX_UNINDEXED: usize = 12;
+
 /// A system may report any number of different strings.
 const MAX_CACHED_NAMES: usize = 10_000;
 
@@ -123,17 +126,9 @@ impl Comparer<'_> {
     /// Returns whether the [distance](Comparer::distance) is zero.
     pub fn matches(self, reported: &Value, word: Word) -> bool {
         // Among many messages, a number rules out most without comparing any field name.
-        if let Value::Record(fields) = reported
-            && !self.names.is_log
-        {
-            let parts = self.evaluator.parts(word);
-            for (_, value) in fields {
-                if let Value::Int(number) = value
-                    && Word::int(*number).is_some_and(|number| !parts.contains(&number))
-                {
-                    return false;
-                }
-            }
+        let is_missing = |number| !self.evaluator.parts(word).contains(&number);
+        if self.required_numbers(reported).any(is_missing) {
+            return false;
         }
 
         match (reported, self.evaluator.kind(word)) {
@@ -360,9 +355,13 @@ impl Comparer<'_> {
     /// Visits only the elements that the other set lacks.
     fn align_sets<'v>(self, items: &'v [Value], set: Word, visit: &mut Visitor<'_, 'v>) {
         let elements = self.evaluator.parts(set);
-        let mut is_matched = vec![false; elements.len()];
+        let has_number = |item| self.required_numbers(item).next().is_some();
+        if elements.len() > MAX_UNINDEXED && items.iter().all(has_number) {
+            return self.align_indexed(items, elements, visit);
+        }
 
         // Both lists are often sorted, so each search starts where the last one ended.
+        let mut is_matched = vec![false; elements.len()];
         let mut start = 0;
         for item in items {
             let mut positions = (start..elements.len()).chain(0..start);
@@ -377,6 +376,61 @@ impl Comparer<'_> {
                 visit(Key::Element, None, Some(*element));
             }
         }
+    }
+
+    /// Like [`Comparer::align_sets`], but compares an item only with the elements that contain its rarest number.
+    fn align_indexed<'v>(self, items: &'v [Value], elements: &[Word], visit: &mut Visitor<'_, 'v>) {
+        let mut index = Vec::new();
+        for (at, element) in elements.iter().enumerate() {
+            let numbers = self
+                .evaluator
+                .parts(*element)
+                .iter()
+                .filter_map(|part| part.to_int());
+            index.extend(numbers.map(|number| (number, at)));
+        }
+        index.sort_unstable();
+
+        let containing = |number: Word| {
+            let start = index.partition_point(|it| Some(it.0) < number.to_int());
+            let rest = index[start..]
+                .iter()
+                .take_while(|it| Some(it.0) == number.to_int());
+            &index[start..start + rest.count()]
+        };
+
+        let mut is_matched = vec![false; elements.len()];
+        for item in items {
+            let candidates = self
+                .required_numbers(item)
+                .map(containing)
+                .min_by_key(|it| it.len());
+            let mut is_found = false;
+            for (_, at) in candidates.expect("each item has a number") {
+                if self.matches(item, elements[*at]) {
+                    (is_matched[*at], is_found) = (true, true);
+                }
+            }
+            if !is_found {
+                visit(Key::Element, Some(item), None);
+            }
+        }
+
+        for (element, _) in elements.iter().zip(is_matched).filter(|it| !it.1) {
+            visit(Key::Element, None, Some(*element));
+        }
+    }
+
+    /// Lists the numbers among a reported record's fields, which any matching value has among its parts.
+    fn required_numbers(self, reported: &Value) -> impl Iterator<Item = Word> {
+        let fields = match reported {
+            Value::Record(fields) if !self.names.is_log => &fields[..],
+            _ => &[],
+        };
+        fields.iter().filter_map(|(_, value)| match value {
+            Value::Int(number) => Word::int(*number),
+            _ => None,
+        })
     }
 
     /// Reads a list as a sequence, or as a function with one item per node or number.

@@ -8,6 +8,7 @@ use modelfuzz_testkit::{failure, minimized, parse_schedule};
 
 use super::differences::assert_fails;
 
+const VOTES: &str = include_str!("specs/Votes.tla");
 const N3: NodeId = NodeId(2);
 
 #[derive(Clone, Copy, PartialEq)]
@@ -107,8 +108,8 @@ fn without_spec(bug: Bug) -> Simulation<Voter> {
         .disable(&[ChoiceKind::Crash])
 }
 
-fn with_spec(bug: Bug, constants: &str) -> Simulation<Voter> {
-    let module = ("Votes.tla", include_str!("specs/Votes.tla"));
+fn with_spec(bug: Bug, constants: &str, text: &str) -> Simulation<Voter> {
+    let module = ("Votes.tla", text);
     let config = format!("INIT Init NEXT Next CONSTANTS {constants}");
     without_spec(bug)
         .spec(SpecFiles::new(
@@ -122,7 +123,7 @@ fn with_spec(bug: Bug, constants: &str) -> Simulation<Voter> {
 }
 
 fn honest(bug: Bug) -> Simulation<Voter> {
-    with_spec(bug, "Corr = {n1, n2, n3} Faulty = {}")
+    with_spec(bug, "Corr = {n1, n2, n3} Faulty = {}", VOTES)
 }
 
 fn with_liar(simulation: Simulation<Voter>) -> Simulation<Voter> {
@@ -132,7 +133,7 @@ fn with_liar(simulation: Simulation<Voter>) -> Simulation<Voter> {
 }
 
 fn byzantine(bug: Bug) -> Simulation<Voter> {
-    with_liar(with_spec(bug, "Corr = {n1, n2} Faulty = {n3}"))
+    with_liar(with_spec(bug, "Corr = {n1, n2} Faulty = {n3}", VOTES))
 }
 
 fn replay(simulation: &Simulation<Voter>, text: &str) -> Option<String> {
@@ -185,6 +186,14 @@ fn a_quorum_is_found_among_many_messages() {
         replay(&byzantine(Bug::None), &format!("{lies}timeout n1")),
         None
     );
+}
+
+#[test]
+fn a_quorum_of_an_exact_size_is_chosen_from_more_messages() {
+    let exact = VOTES.replace(">= 2", "= 2");
+    let simulation = with_spec(Bug::None, "Corr = {n1, n2, n3} Faulty = {}", &exact);
+    let three_votes = "timeout n2\ntimeout n3\ndeliver n2->n1\ndeliver n3->n1\ntimeout n1";
+    assert_eq!(replay(&simulation, three_votes), None);
 }
 
 #[test]

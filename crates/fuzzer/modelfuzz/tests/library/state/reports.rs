@@ -88,6 +88,24 @@ pub(super) fn assert_setup_error(outcome: Outcome, text: &str) {
 }
 
 #[test]
+fn a_large_set_of_records_may_be_reported_in_any_order() {
+    let records =
+        |numbers: &[i64]| Vec::from_iter(numbers.iter().map(|n| BTreeMap::from([("n", *n)])));
+    let spec = r"[n : 1..20, proof : {1, 2}]";
+    let all = Vec::from_iter((1..=20).rev());
+
+    compare(records(&[&all[..], &[7]].concat()), spec).unwrap();
+    assert_failure(
+        compare(records(&all[1..]), spec),
+        "only the spec has [n |-> 20",
+    );
+    assert_failure(
+        compare(records(&[&all[..], &[21]].concat()), spec),
+        "only the code has [n |-> 21",
+    );
+}
+
+#[test]
 fn the_spec_value_decides_how_a_rust_value_is_read() {
     compare("Up", "Up").unwrap();
     compare(None::<u8>, "None").unwrap();
