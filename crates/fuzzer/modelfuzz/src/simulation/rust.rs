@@ -171,14 +171,6 @@ impl<N: Node + 'static> Nodes for RustNodes<N> {
             );
         }
 
-        // A relayed packet would break the guarantees of TCP, and twins would share their sockets.
-        if !self.faulty.is_empty() && !(self.hooks)().has_own_handlers {
-            return Err(
-                "an async node cannot be faulty\nhelp: implement `Node` for the protocol's core"
-                    .into(),
-            );
-        }
-
         let mut unused = Vec::new();
         if self.faults.is_any_enabled() {
             unused = self.faults.unused();

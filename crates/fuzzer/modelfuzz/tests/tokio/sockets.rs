@@ -242,9 +242,3 @@ fn an_endless_writer_is_a_setup_error() {
     });
     assert!(setup_error(&simulation).contains("until its buffer is full"));
 }
-
-#[test]
-fn an_async_node_cannot_be_faulty() {
-    let simulation = crate::pair(async |_| ()).faulty(&[crate::N2]);
-    assert!(crate::setup_error(&simulation).contains("cannot be faulty"));
-}
