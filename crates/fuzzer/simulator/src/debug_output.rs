@@ -10,20 +10,24 @@ use modelfuzz_core::trace::Value;
 /// The maximum nesting depth.
 const MAX_DEPTH: usize = 32;
 
+/// The number of characters that are read of an output that is too long. Most of the rest is a payload.
+const MAX_FIRST_FIELDS: usize = 1024;
+
 /// Parses the output of `#[derive(Debug)]`. Any other output becomes a string.
 ///
 /// A payload would take a hundred times its size as a value. If the output is too long, the result is therefore a record
-/// of the fields that fit, with an [`OMITTED`] field for the rest.
+/// of its first fields, with an [`OMITTED`] field for the rest.
 pub fn from_debug(message: &dyn Debug) -> Value {
     let mut output = Limited(String::new());
     let is_complete = write!(output, "{message:?}").is_ok();
 
     let text = output.0;
-    let mut parser = Parser { rest: &text };
     if !is_complete {
-        return parser.first_fields();
+        let start = String::from_iter(text.chars().take(MAX_FIRST_FIELDS));
+        return Parser { rest: &start }.first_fields();
     }
 
+    let mut parser = Parser { rest: &text };
     match parser.value(MAX_DEPTH) {
         Some(value) if parser.rest.is_empty() => value,
         _ => text.into(),
