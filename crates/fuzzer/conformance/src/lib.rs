@@ -49,6 +49,7 @@ mod mark;
 mod matching;
 mod model_values;
 mod observer;
+pub mod planning;
 mod properties;
 mod requirements;
 mod single_steps;

@@ -2,10 +2,12 @@
 //! Format](https://apalache-mc.org/docs/adr/015adr-trace.html) (ITF), which Apalache and several
 //! viewers use.
 
+use std::collections::BTreeMap;
+
 use serde_json::{Value as Json, json};
 
 use crate::State;
-use crate::value::Value;
+use crate::value::{Set, Symbol, Value};
 
 /// The maximum nesting depth of a value in a trace. Deeper values are written as text.
 const MAX_DEPTH: u32 = 60;
@@ -127,10 +129,120 @@ fn text(value: &Value) -> Json {
     json!({"#unserializable": value.brief(1000).to_string()})
 }
 
+/// Returns the model value that a string stands for, if any.
+type ModelValue<'a> = &'a dyn Fn(&str) -> Option<Value>;
+
+/// Returns a state's values by the index of their variable.
+///
+/// # Errors
+///
+/// Fails if the state has an unknown variable or an invalid value.
+pub fn read_state(
+    state: &Json,
+    variables: &[Symbol],
+    model: ModelValue<'_>,
+) -> Result<BTreeMap<usize, Value>, String> {
+    let fields = state.as_object().ok_or("the state is not a JSON object")?;
+
+    let mut found = BTreeMap::new();
+    for (name, json) in fields {
+        // `quint run --mbt` adds the action and its choices.
+        if name == "#meta" || name.starts_with("mbt::") {
+            continue;
+        }
+
+        let index = find_variable(name, variables)?;
+        if found.insert(index, read_value(json, model)?).is_some() {
+            return Err(format!(
+                "the state has two values for `{}`",
+                variables[index]
+            ));
+        }
+    }
+    Ok(found)
+}
+
+/// Finds a variable. The name `main::A::x` in a Quint trace is `A_x` or `x` in the spec.
+pub(crate) fn find_variable(name: &str, variables: &[Symbol]) -> Result<usize, String> {
+    let parts: Vec<&str> = name.split("::").collect();
+    for first in 0..parts.len() {
+        // The translation appends `_` to a name that is taken.
+        for suffix in ["", "_"] {
+            let name = parts[first..].join("_") + suffix;
+            if let Some(index) = variables.iter().position(|known| known.as_str() == name) {
+                return Ok(index);
+            }
+        }
+    }
+    Err(format!("the spec has no variable `{name}`"))
+}
+
+fn read_value(json: &Json, model: ModelValue<'_>) -> Result<Value, String> {
+    let fields = match json {
+        Json::Bool(value) => return Ok(Value::Bool(*value)),
+        Json::Number(number) => return read_integer(&number.to_string()),
+        Json::String(text) => return Ok(model(text).unwrap_or_else(|| Value::string(text))),
+        Json::Array(items) => return Ok(Value::seq(read_values(items, model)?)),
+        Json::Null => return Err("unsupported value null".to_owned()),
+        Json::Object(fields) => fields,
+    };
+
+    let mut record = Vec::new();
+    for (name, field) in fields {
+        if !name.starts_with('#') {
+            record.push((Symbol::new(name), read_value(field, model)?));
+            continue;
+        }
+
+        return match (name.as_str(), field, fields.len()) {
+            ("#bigint", Json::String(digits), 1) => read_integer(digits),
+            ("#tup", Json::Array(items), 1) => Ok(Value::seq(read_values(items, model)?)),
+            ("#set", Json::Array(items), 1) => Ok(Value::set(read_values(items, model)?)),
+            ("#map", Json::Array(pairs), 1) => read_map(pairs, model),
+            _ => Err(format!("unsupported value {json}")),
+        };
+    }
+    Ok(Value::record(record))
+}
+
+fn read_values(items: &[Json], model: ModelValue<'_>) -> Result<Vec<Value>, String> {
+    items.iter().map(|item| read_value(item, model)).collect()
+}
+
+fn read_integer(digits: &str) -> Result<Value, String> {
+    match digits.parse() {
+        Ok(number) => Ok(Value::Int(number)),
+        Err(_) => Err(format!(
+            "expected an integer with at most 64 bits, found {digits}"
+        )),
+    }
+}
+
+fn read_map(pairs: &[Json], model: ModelValue<'_>) -> Result<Value, String> {
+    let mut entries = BTreeMap::new();
+    for pair in pairs {
+        let Some([key, value]) = pair.as_array().map(Vec::as_slice) else {
+            return Err(format!("expected a key and a value, found {pair}"));
+        };
+        if entries
+            .insert(read_value(key, model)?, read_value(value, model)?)
+            .is_some()
+        {
+            return Err(format!("a map has the key {key} twice"));
+        }
+    }
+    Ok(function(entries))
+}
+
+/// Returns the function with these entries.
+pub fn function(entries: BTreeMap<Value, Value>) -> Value {
+    let (keys, values) = entries.into_iter().unzip();
+    Value::function(Set::from_sorted(keys), values)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::value::Set;
 
     fn int(number: i64) -> Json {
         json!({"#bigint": number.to_string()})

@@ -48,6 +48,7 @@
 
 pub mod cold_sort;
 mod compile;
+pub mod counterexample;
 mod difference;
 mod eval;
 pub mod fast;
@@ -60,7 +61,7 @@ pub mod types;
 pub mod value;
 
 pub use compile::{
-    Branch, BranchKind, Condition, Context, Disjunct, DisjunctOptions, Entries, Fairness,
+    Branch, BranchKind, Case, Condition, Context, Disjunct, DisjunctOptions, Entries, Fairness,
     Footprint, Formula, NextAction, Occurrence, Output, OutputAction, RecordField, Requirement,
     SentRecord,
 };

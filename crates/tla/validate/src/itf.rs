@@ -4,11 +4,9 @@
 //! A trace has whole states instead of events. Its first state must be an initial state, and each
 //! other state must be a successor of the state before.
 
-use std::collections::BTreeMap;
-
 use modelfuzz_conformance::failures::{describe_invariant, describe_step};
-use modelfuzz_tla::value::{Set, Symbol, Value};
-use modelfuzz_tla::{Comparison, EvalError, Evaluator, Spec, State, state_changes};
+use modelfuzz_tla::value::{Symbol, Value};
+use modelfuzz_tla::{Comparison, EvalError, Evaluator, Spec, State, itf, state_changes};
 use serde_json::Value as Json;
 
 use crate::{AcceptedLine, InputError, Log, LogReport, Rejection, Verdict};
@@ -261,108 +259,13 @@ impl Checker<'_> {
 
 /// Returns a state's values in variable order.
 fn read_state(state: &Json, variables: &[Symbol]) -> Result<Vec<Value>, String> {
-    let fields = state.as_object().ok_or("the state is not a JSON object")?;
-
-    let mut found = BTreeMap::new();
-    for (name, json) in fields {
-        // `quint run --mbt` adds the action and its choices.
-        if name == "#meta" || name.starts_with("mbt::") {
-            continue;
-        }
-
-        let index = find_variable(name, variables)
-            .ok_or_else(|| format!("the spec has no variable `{name}`"))?;
-        if found.insert(index, read_value(json)?).is_some() {
-            return Err(format!(
-                "the state has two values for `{}`",
-                variables[index]
-            ));
-        }
-    }
-
+    let found = itf::read_state(state, variables, &|_| None)?;
     for (index, variable) in variables.iter().enumerate() {
         if !found.contains_key(&index) {
             return Err(format!("the state has no value for `{variable}`"));
         }
     }
     Ok(found.into_values().collect())
-}
-
-/// Finds a variable. The name `main::A::x` in a Quint trace is `A_x` or `x` in the spec.
-fn find_variable(name: &str, variables: &[Symbol]) -> Option<usize> {
-    let parts: Vec<&str> = name.split("::").collect();
-    for first in 0..parts.len() {
-        // The translation appends `_` to a name that is taken.
-        for suffix in ["", "_"] {
-            let name = parts[first..].join("_") + suffix;
-            if let Some(index) = variables.iter().position(|known| known.as_str() == name) {
-                return Some(index);
-            }
-        }
-    }
-    None
-}
-
-fn read_value(json: &Json) -> Result<Value, String> {
-    let fields = match json {
-        Json::Bool(value) => return Ok(Value::Bool(*value)),
-        Json::Number(number) => return read_integer(&number.to_string()),
-        Json::String(text) => return Ok(Value::string(text)),
-        Json::Array(items) => return Ok(Value::seq(read_values(items)?)),
-        Json::Null => return Err("unsupported value null".to_owned()),
-        Json::Object(fields) => fields,
-    };
-
-    let mut record = Vec::new();
-    for (name, field) in fields {
-        if !name.starts_with('#') {
-            record.push((Symbol::new(name), read_value(field)?));
-            continue;
-        }
-
-        return match (name.as_str(), field, fields.len()) {
-            ("#bigint", Json::String(digits), 1) => read_integer(digits),
-            ("#tup", Json::Array(items), 1) => Ok(Value::seq(read_values(items)?)),
-            ("#set", Json::Array(items), 1) => Ok(Value::set(read_values(items)?)),
-            ("#map", Json::Array(pairs), 1) => read_map(pairs),
-            _ => Err(format!("unsupported value {json}")),
-        };
-    }
-    Ok(Value::record(record))
-}
-
-fn read_values(items: &[Json]) -> Result<Vec<Value>, String> {
-    items.iter().map(read_value).collect()
-}
-
-fn read_integer(digits: &str) -> Result<Value, String> {
-    match digits.parse() {
-        Ok(number) => Ok(Value::Int(number)),
-        Err(_) => Err(format!(
-            "expected an integer with at most 64 bits, found {digits}"
-        )),
-    }
-}
-
-fn read_map(pairs: &[Json]) -> Result<Value, String> {
-    let mut entries = BTreeMap::new();
-    for pair in pairs {
-        let Some([key, value]) = pair.as_array().map(Vec::as_slice) else {
-            return Err(format!("expected a key and a value, found {pair}"));
-        };
-        if entries
-            .insert(read_value(key)?, read_value(value)?)
-            .is_some()
-        {
-            return Err(format!("a map has the key {key} twice"));
-        }
-    }
-    Ok(function(entries))
-}
-
-fn function(entries: BTreeMap<Value, Value>) -> Value {
-    let (keys, values) = entries.into_iter().unzip();
-    Value::function(Set::from_sorted(keys), values)
 }
 
 /// Replaces model values with strings, because ITF does not distinguish them.
@@ -390,7 +293,7 @@ fn as_in_trace(value: &Value) -> Value {
             let entries = map
                 .entries()
                 .map(|(key, item)| (as_in_trace(key), as_in_trace(item)));
-            function(entries.collect())
+            itf::function(entries.collect())
         }
     }
 }

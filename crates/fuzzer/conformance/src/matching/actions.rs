@@ -96,6 +96,7 @@ impl Context<'_> {
             messages: self.matcher.message_bit(),
             has_inbox: self.matcher.flat_network().is_some(),
             skips_guards,
+            has_cases: false,
             splits_branches: self.spec.is_pluscal(),
         });
         let disjuncts =

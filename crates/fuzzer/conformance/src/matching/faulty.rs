@@ -4,7 +4,8 @@
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::{Message, StateReport, Trigger};
 use modelfuzz_tla::SentRecord;
-use modelfuzz_tla::fast::{Kind, StateRef, Word};
+use modelfuzz_tla::fast::{FastEvaluator, Kind, StateRef, Word};
+use modelfuzz_tla::hash::mix;
 use modelfuzz_tla::value::{Symbol, Value};
 
 use super::actions::Action;
@@ -20,7 +21,27 @@ const FORGERY: &str = "a faulty node's message";
 /// A field of a [`SentRecord`].
 type Field = (Symbol, Option<Value>);
 
+/// The number of different messages from faulty nodes that are remembered.
+const MAX_FORGERIES: usize = 500;
+
+/// A message that a faulty node has sent, with its place in the spec's state.
+pub(crate) struct Forgery<V> {
+    pub variable: usize,
+    pub keys: Vec<V>,
+    pub content: V,
+}
+
 impl Matcher {
+    /// Adds the messages that faulty nodes have sent in any execution to an evaluator.
+    pub(crate) fn forgeries(&self, evaluator: &mut FastEvaluator) -> Vec<Forgery<Word>> {
+        let import = |forgery: &Forgery<Value>| Forgery {
+            variable: forgery.variable,
+            keys: forgery.keys.iter().map(|key| evaluator.add(key)).collect(),
+            content: evaluator.add(&forgery.content),
+        };
+        self.forgeries.borrow().values().map(import).collect()
+    }
+
     pub(super) fn is_faulty(&self, node: NodeId) -> bool {
         self.settings.faulty.contains(&node)
     }
@@ -135,30 +156,28 @@ impl<'m> Context<'m> {
         let variable = layout.variable();
         let name = self.spec.variables()[variable].clone();
         let whole = self.evaluator.values(state)[variable];
-        let value = self.with_message(whole, &keys, content).ok_or_else(|| {
+        let keys = keys.into_iter().collect::<Option<Vec<Word>>>();
+        let added = keys
+            .and_then(|keys| Some((with_message(self.evaluator, whole, &keys, content)?, keys)));
+        let (value, keys) = added.ok_or_else(|| {
             format!(
                 "`{name}` has no set for it\n\
                  help: forge only what the spec can hold, such as rounds up to its bound, and give each index a field"
             )
         })?;
+
+        let (known, evaluator) = (&mut self.matcher.forgeries.borrow_mut(), &*self.evaluator);
+        if known.len() < MAX_FORGERIES {
+            let parts = keys.iter().map(|key| evaluator.fingerprint(*key));
+            known
+                .entry(parts.fold(evaluator.fingerprint(content), mix))
+                .or_insert_with(|| Forgery {
+                    variable,
+                    keys: keys.iter().map(|key| evaluator.value(*key)).collect(),
+                    content: evaluator.value(content),
+                });
+        }
         Ok(self.evaluator.with_value(state, variable, value))
-    }
-
-    fn with_message(&mut self, whole: Word, keys: &[Option<Word>], content: Word) -> Option<Word> {
-        let evaluator = &mut *self.evaluator;
-        let parts = evaluator.parts(whole);
-        let Some((key, inner)) = keys.split_first() else {
-            let is_set = evaluator.kind(whole) == Kind::Set;
-            return evaluator
-                .add_set(&[parts, &[content]].concat())
-                .filter(|_| is_set);
-        };
-
-        let key = (*key)?;
-        let at = (0..parts.len()).find(|at| evaluator.same(evaluator.key(whole, *at), key))?;
-        let part = parts[at];
-        let part = self.with_message(part, inner, content)?;
-        self.evaluator.with_part(whole, at, part)
     }
 
     /// Returns the variable for a message, and a record of the spec that shows how it is indexed.
@@ -245,4 +264,25 @@ impl<'m> Context<'m> {
             constant.fingerprint() == self.evaluator.fingerprint(actual)
         })
     }
+}
+
+/// Adds a message to the set that the keys select in a value.
+pub(crate) fn with_message(
+    evaluator: &mut FastEvaluator,
+    whole: Word,
+    keys: &[Word],
+    content: Word,
+) -> Option<Word> {
+    let parts = evaluator.parts(whole);
+    let Some((key, inner)) = keys.split_first() else {
+        let is_set = evaluator.kind(whole) == Kind::Set;
+        return evaluator
+            .add_set(&[parts, &[content]].concat())
+            .filter(|_| is_set);
+    };
+
+    let at = (0..parts.len()).find(|at| evaluator.same(evaluator.key(whole, *at), *key))?;
+    let part = parts[at];
+    let part = with_message(evaluator, part, inner, content)?;
+    evaluator.with_part(whole, at, part)
 }

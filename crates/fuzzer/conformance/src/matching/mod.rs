@@ -85,6 +85,7 @@ mod urgent;
 mod vanished;
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use modelfuzz_bridge::node_value;
@@ -101,12 +102,14 @@ use super::stepper::Stepper;
 use crate::failure::{Failure, KnownFailures};
 use actions::Action;
 use compare::{Comparer, Names};
+use faulty::Forgery;
 use fields::unknown_variable;
 use limits::{Budget, MAX_STEP_MEMORY};
 use network::Network;
 
 pub use actions::action_of;
 pub use actions::relevant_variables;
+pub(super) use faulty::with_message;
 pub(super) use fields::{find_variable, variable_names};
 pub(super) use follower::StateFollower;
 pub(super) use history::History;
@@ -141,6 +144,10 @@ impl LazyMatcher {
 
     pub fn configure(&mut self, settings: Matching, known: KnownFailures) {
         (self.settings, self.known) = (settings, known);
+    }
+
+    pub fn settings(&self) -> &Matching {
+        &self.settings
     }
 
     pub fn needs_reports(&self) -> bool {
@@ -212,6 +219,8 @@ pub struct Matcher {
     relaxed: Vec<Action>,
     /// The records that actions add to the message variables, including the actions of faulty nodes.
     sent_records: Vec<SentRecord>,
+    /// The messages of faulty nodes in all executions, by their fingerprints.
+    forgeries: RefCell<BTreeMap<u64, Forgery<Value>>>,
     /// The state functions that reports have named.
     operators: RefCell<Map<Text, ExprId>>,
     /// Their recent values, by a hash of the variables that they read.
@@ -304,6 +313,7 @@ impl Matcher {
             fault_like: Vec::new(),
             relaxed: Vec::new(),
             sent_records: Vec::new(),
+            forgeries: RefCell::default(),
             operators: RefCell::default(),
             operator_values: RefCell::default(),
             network,
@@ -345,6 +355,11 @@ impl Matcher {
     /// Lists the actions that steps can be inferred for.
     pub fn action_ids(&self) -> impl Iterator<Item = ActionId> {
         self.actions.iter().map(|action| action.disjunct.id)
+    }
+
+    /// Returns whether steps can be inferred for a definition.
+    pub(super) fn has_action(&self, name: &str) -> bool {
+        self.actions.iter().any(|it| *it.disjunct.name == *name)
     }
 
     /// Lists the names that inferred steps can have, with repetitions and with the fault that each

@@ -160,6 +160,7 @@ impl<'t> Compiler<'t> {
     /// Compiles an expression as a condition, which assigns nothing.
     pub(super) fn guard(&mut self, expr: &'t tree::Expr, env: &Env<'t>) -> Result<ActionCode> {
         let code = self.expr(expr, env)?;
+        let code = self.with_case(code, expr.span, false);
         Ok(self.guard_of(code, expr.span))
     }
 
@@ -259,6 +260,7 @@ impl<'t> Compiler<'t> {
         let mut actions = Vec::new();
         for part in parts {
             let action = self.action_code(part, env, with_names)?;
+            let action = self.branch_with_case(action, part.span);
             let (action, part_info) = self.mark_action(BranchKind::Disjunct, part, action);
             info.add(&part_info);
             actions.push(action);
@@ -299,7 +301,7 @@ impl<'t> Compiler<'t> {
         [condition, then, otherwise]: [&'t tree::Expr; 3],
         env: &Env<'t>,
     ) -> Result<ActionCode> {
-        let condition = self.expr(condition, env)?;
+        let condition = self.if_condition(condition, env)?;
         self.record_test(&condition.info);
         let (then, then_info) = self.arm_action(then, env)?;
         let (otherwise, otherwise_info) = self.arm_action(otherwise, env)?;
@@ -340,7 +342,7 @@ impl<'t> Compiler<'t> {
         let mut info = Info::leaf();
         let mut actions = Vec::new();
         for (guard, action) in arms {
-            let guard = self.expr(guard, env)?;
+            let guard = self.if_condition(guard, env)?;
             self.record_test(&guard.info);
             let (action, part_info) = self.arm_action(action, env)?;
             info.add(&guard.info);

@@ -37,10 +37,12 @@ impl<'t> Compiler<'t> {
         }
 
         // A constant is computed once, not by a step.
-        let marks_branches = self.marks_branches;
-        self.marks_branches = marks_branches && !self.settings.constant_definitions.contains(&id);
+        let outside = (self.marks_branches, self.has_cases);
+        if self.settings.constant_definitions.contains(&id) {
+            (self.marks_branches, self.has_cases) = (false, false);
+        }
         let code = self.nested(span, |compiler| compiler.body(id, &env, args, span));
-        self.marks_branches = marks_branches;
+        (self.marks_branches, self.has_cases) = outside;
 
         let mut code = code?;
         if !is_shared {

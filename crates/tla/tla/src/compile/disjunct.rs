@@ -14,6 +14,7 @@ use crate::value::Value;
 
 use super::action::{ActionCode, conjoin};
 use super::alternatives::{Alternative, Around, Innermost, Relation};
+use super::cases::Case;
 use super::env::Binding;
 use super::expr::release_bindings;
 use super::footprint::Footprint;
@@ -33,7 +34,8 @@ const MAX_ENUMERATED: i64 = 256;
 ///
 /// 1. The set of messages that it may choose from the message variable.
 /// 2. The set of the indices of the guards to skip, if it [skips
-///    guards](DisjunctOptions::skips_guards).
+///    guards](DisjunctOptions::skips_guards). If it has [cases](Disjunct::cases), the index of the one
+///    to overrule, or -1.
 /// 3. A pattern for the message that it sends, or [`Disjunct::any`] for an explanation.
 /// 4. Whether the caller ignores the [evidence](Footprint::evidence), so that the whole set may stand for each quorum.
 /// 5. The value of each parameter, or [`Disjunct::any`].
@@ -56,6 +58,8 @@ pub struct Disjunct {
     pub applied: Vec<Rc<str>>,
     /// What the action reads, writes and chooses.
     pub footprint: Footprint,
+    /// The cases of its conditions, if the options [ask for them](DisjunctOptions::has_cases).
+    pub cases: Vec<Case>,
 }
 
 /// How to compile a [`Disjunct`].
@@ -68,6 +72,8 @@ pub struct DisjunctOptions {
     /// Whether an argument can switch off guards. This shows what a disabled action would have
     /// done, so its steps need not be steps of `Next`.
     pub skips_guards: bool,
+    /// Whether an argument can instead overrule any one [`Case`].
+    pub has_cases: bool,
     /// Whether each branch of `\/` and `IF` within an action is a disjunct of its own.
     pub splits_branches: bool,
 }
@@ -85,7 +91,8 @@ pub(super) struct OpenDisjunct {
     pub applied: Vec<Rc<str>>,
     footprint: Footprint,
     inbox: SlotId,
-    skipped_guards: SlotId,
+    pub skipped_guards: SlotId,
+    pub cases: Vec<Case>,
     subsets: Vec<SlotId>,
 }
 
@@ -147,8 +154,10 @@ impl<'t> Compiler<'t> {
             footprint: Footprint::default(),
             inbox: self.frame.slot(),
             skipped_guards: self.frame.slot(),
+            cases: Vec::new(),
             subsets: Vec::new(),
         });
+        self.has_cases = options.has_cases;
 
         let (name, span) = match &alternative.owner {
             Some(owner) => {
@@ -208,6 +217,7 @@ impl<'t> Compiler<'t> {
             parameters: pins.into_iter().map(|pin| (pin.name, pin.domain)).collect(),
             applied: open.applied,
             footprint: open.footprint,
+            cases: open.cases,
         })
     }
 
@@ -319,7 +329,7 @@ impl<'t> Compiler<'t> {
         Ok((Action::Guard(code.expr), code.info))
     }
 
-    fn slot_equals(&mut self, slot: SlotId, value: Code, span: Span) -> Code {
+    pub(super) fn slot_equals(&mut self, slot: SlotId, value: Code, span: Span) -> Code {
         let slot = self.code(Kind::Slot(slot), Info::slot(slot), span);
         let info = Info::from_parts([&slot.info, &value.info]);
         self.code(Kind::Equal(Box::new([slot.expr, value.expr])), info, span)
@@ -402,7 +412,7 @@ impl<'t> Compiler<'t> {
     }
 
     /// Returns the disjunct, unless the current code belongs to a recursive operator or `ENABLED`.
-    fn own_disjunct(&mut self) -> Option<&mut OpenDisjunct> {
+    pub(super) fn own_disjunct(&mut self) -> Option<&mut OpenDisjunct> {
         let is_own = self.open_units.is_empty() && self.enabled.is_none();
         self.disjunct.as_mut().filter(|_| is_own)
     }

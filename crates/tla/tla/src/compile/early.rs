@@ -56,7 +56,8 @@ impl<'t> Compiler<'t> {
         bound: &mut Bound<'t>,
         reads_primed: bool,
     ) {
-        if self.init || self.composition.is_some() || !has_parts(body) {
+        // The copy of a condition would still be false when its case is overruled.
+        if self.init || self.has_cases || self.composition.is_some() || !has_parts(body) {
             return;
         }
 

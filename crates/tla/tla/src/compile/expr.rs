@@ -45,6 +45,12 @@ impl<'t> Compiler<'t> {
             ExprKind::Builtin(Builtin::Or, parts) if self.marks_branches => {
                 self.marked_disjunction(parts, env, span)
             }
+            ExprKind::Or(parts) | ExprKind::Builtin(Builtin::Or, parts) if self.has_cases => {
+                self.junction_with_cases(parts, true, env, span)
+            }
+            ExprKind::And(parts) | ExprKind::Builtin(Builtin::And, parts) if self.has_cases => {
+                self.junction_with_cases(parts, false, env, span)
+            }
             ExprKind::Builtin(builtin, args) => self.builtin_expr(*builtin, args, env, span),
             ExprKind::And(parts) => self.parts(parts, env, Kind::And, span),
             ExprKind::Or(parts) => self.parts(parts, env, Kind::Or, span),
@@ -147,7 +153,7 @@ impl<'t> Compiler<'t> {
             return picked;
         }
 
-        let condition = self.expr(condition, env)?;
+        let condition = self.if_condition(condition, env)?;
         if let Kind::Const(Value::Bool(known)) = condition.expr.kind {
             return self.arm(if known { then } else { otherwise }, env);
         }
@@ -171,7 +177,7 @@ impl<'t> Compiler<'t> {
         let mut info = Info::leaf();
         let mut codes = Vec::new();
         for (guard, value) in arms {
-            let guard = self.expr(guard, env)?;
+            let guard = self.if_condition(guard, env)?;
             let value = self.arm(value, env)?;
             info.add(&guard.info);
             info.add(&value.info);

@@ -14,6 +14,7 @@ mod assignment;
 mod binders;
 mod branches;
 mod calls;
+mod cases;
 mod composition;
 mod disjunct;
 mod early;
@@ -54,6 +55,7 @@ use ir::{Entry, Expr, ExprId, InlinedCall, Kind, Program, Site, SiteInfo, UnitId
 
 pub use alternatives::Relation;
 pub use branches::{Branch, BranchKind};
+pub use cases::Case;
 pub use disjunct::{Disjunct, DisjunctOptions};
 pub use footprint::{Entries, Footprint, RecordField};
 pub use formula::{Condition, Fairness, Formula};
@@ -116,6 +118,8 @@ pub struct Compiler<'t> {
     exact: bool,
     /// Whether the code records the branches that it takes.
     marks_branches: bool,
+    /// Whether the disjunct's caller can overrule the conditions that are being compiled.
+    has_cases: bool,
     /// Whether the variables in the current code are read with a prime.
     primed: bool,
     /// The depth of the frame that contains a `\cdot`, while its second action is compiled.
@@ -192,6 +196,7 @@ impl<'t> Compiler<'t> {
             init: false,
             exact: false,
             marks_branches: false,
+            has_cases: false,
             primed: false,
             composition: None,
             is_step_given: false,

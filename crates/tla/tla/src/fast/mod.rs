@@ -269,6 +269,21 @@ impl FastEvaluator {
         Ok(())
     }
 
+    /// Like [`FastEvaluator::step_within`], but returns false instead of asking the complete evaluator. This is
+    /// for steps that often fail, and whose errors are of no interest.
+    pub fn step_or_give_up(
+        &mut self,
+        (action, state, args): (ActionId, StateRef, &[Word]),
+        max_size: usize,
+        out: &mut Vec<StateRef>,
+    ) -> bool {
+        let is_done = self.try_step(action, state, args, max_size, out).is_some();
+        if !is_done {
+            self.machine.clear();
+        }
+        is_done
+    }
+
     /// Finds the successors of a state under the next-state relation, including duplicates, with
     /// the names of their actions. The order matches [`Evaluator::successors`]. Returns false if
     /// only the complete evaluator can find them.
