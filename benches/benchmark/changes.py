@@ -69,6 +69,10 @@ def apply(bugs: list[Bug], directory: Path, switches: dict[str, str]) -> dict[Pa
             for word, code in switches.items():
                 text = text.replace(word, code.format(name=bug.name))
 
+            # Several bugs may insert code at one place.
+            if text.endswith("$0"):
+                text, end = text.removesuffix("$0"), start
+
             edit = (start, end, text.replace("$0", change["replace"]), bug.name)
             edits.setdefault(path, []).append(edit)
 

@@ -13,6 +13,7 @@
 //! result.
 
 pub mod controls;
+pub mod directed;
 pub mod edits;
 pub mod execution;
 pub mod failure;

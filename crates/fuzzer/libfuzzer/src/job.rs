@@ -8,6 +8,7 @@ use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::search::{Search, Statistics};
 use modelfuzz_pipeline::{Found, Input, Outcome, Reporter, Session};
+use modelfuzz_report::ReproFile;
 use modelfuzz_runner::child::{self, Message, has_parent, send_error};
 use modelfuzz_runner::edges::Edges;
 use modelfuzz_runner::fuzz::flags::{CommandLine, timeout_seconds};
@@ -332,6 +333,14 @@ impl Reporter for Job {
             self.next_progress = time + PROGRESS_INTERVAL.max(time / 500);
             self.send(Message::Progress(Sample::new(statistics, time)));
         }
+    }
+
+    fn reached(&mut self, destination: &str, file: &ReproFile) {
+        let place = match self.line.artifacts.add_reached(file) {
+            Ok(path) => format!("the schedule is in {path}"),
+            Err(error) => error.to_string(),
+        };
+        print_message(format_args!("reached: {destination}\nnote: {place}\n"));
     }
 
     fn undecided(&mut self, Found { failure, file }: Found) {

@@ -27,7 +27,7 @@ pub use budget::{Budget, Spent, default_work};
 pub use minimize::{Minimized, Minimizer};
 pub use record::Record;
 pub use session::{Input, Outcome, Session};
-pub use settings::{Settings, dependencies};
+pub use settings::{Settings, dependencies, read_trace};
 pub use ticker::Ticker;
 
 /// A failure, and a file with the schedule that led to it.
@@ -49,6 +49,9 @@ pub trait Reporter {
 
     /// Reports a mismatch that may or may not be a bug, once the search has shortened its schedule.
     fn undecided(&mut self, _: Found) {}
+
+    /// Reports the first schedule that reaches a [destination](modelfuzz_engine::directed::Direction::destination).
+    fn reached(&mut self, _destination: &str, _: &ReproFile) {}
 
     /// Reports that the minimiser starts an execution. Its best schedule has this many choices.
     fn minimizing(&mut self, _choices: usize, _: Spent) {}

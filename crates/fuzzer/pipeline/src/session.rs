@@ -67,8 +67,11 @@ impl<'t> Session<'t> {
     /// Fails like [`Runner::new`].
     pub fn new(target: &'t dyn Target, settings: Settings) -> Result<Session<'t>, SetUpError> {
         let mut runner = Runner::new(target, &settings.options)?;
+        let mut search = runner.new_search(settings.coverage);
+        search.direct(&settings.direction, runner.execution_mut())?;
+
         Ok(Session {
-            search: runner.new_search(settings.coverage),
+            search,
             template: settings.repro_file(&mut runner, &Schedule::default()),
             controls: None,
             missing_faults: None,
@@ -135,6 +138,12 @@ impl<'t> Session<'t> {
 
         if let Some(failure) = failure {
             return Ok(self.classify(failure, schedule, reporter));
+        }
+
+        if let Some(arrival) = self.search.take_arrival() {
+            let destination = self.settings.direction.destination();
+            let file = self.template.clone().with_schedule(arrival);
+            reporter.reached(&destination.expect("the search has reached it"), &file);
         }
 
         self.report_undecided(false, reporter);

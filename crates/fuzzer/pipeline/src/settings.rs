@@ -1,8 +1,11 @@
 //! A target's settings, and how schedule files record them.
 
+use std::path::Path;
+
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::system::System;
 use modelfuzz_core::{Options, Target};
+use modelfuzz_engine::directed::Direction;
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_report::ReproFile;
@@ -14,6 +17,8 @@ pub struct Settings {
     pub options: Options,
     /// The coverage that guides the search.
     pub coverage: CoverageSource,
+    /// What the search should reach.
+    pub direction: Direction,
 }
 
 impl Settings {
@@ -22,6 +27,7 @@ impl Settings {
         Settings {
             options: target.defaults(),
             coverage: CoverageSource::default(),
+            direction: Direction::default(),
         }
     }
 
@@ -47,6 +53,7 @@ impl Settings {
     pub fn file_args(&self, target: &dyn Target) -> Vec<String> {
         let mut settings = self.clone();
         settings.coverage = CoverageSource::default();
+        settings.direction = Direction::default();
 
         for option in target.description().options {
             if option.is_filter {
@@ -94,6 +101,12 @@ impl Settings {
         if let Some(view) = &options.view {
             args.push(format!("--view={view}"));
         }
+        if let Some(goal) = &self.direction.goal {
+            args.push(format!("--goal={goal}"));
+        }
+        if let Some((path, _)) = &self.direction.trace {
+            args.push(format!("--follow={path}"));
+        }
         if let Some(bug) = &options.injected_bug {
             args.push(format!("--inject={bug}"));
         }
@@ -103,6 +116,7 @@ impl Settings {
 
         for (switch, is_on) in [
             ("--no-model", !options.model),
+            ("--derive-goals", self.direction.derives_goals),
             ("--symmetry", options.symmetry),
             ("--compare-evaluators", options.compare_evaluators),
         ] {
@@ -120,4 +134,16 @@ impl Settings {
 pub fn dependencies(system: &mut dyn System) -> Vec<(String, String)> {
     let processes = system.processes();
     processes.map_or(Vec::new(), |processes| processes.dependencies())
+}
+
+/// Reads a trace for [`Direction::trace`].
+///
+/// # Errors
+///
+/// Fails if the file cannot be read, or is not UTF-8.
+pub fn read_trace(path: &Path) -> Result<(String, String), String> {
+    let name = path.display().to_string();
+    let text =
+        std::fs::read_to_string(path).map_err(|error| format!("cannot read {name}: {error}"))?;
+    Ok((name, text.trim_start_matches('\u{feff}').to_owned()))
 }

@@ -4,6 +4,7 @@ use std::fmt::Display;
 use std::str::FromStr;
 
 use modelfuzz_core::{Options, Runtime, Target};
+use modelfuzz_pipeline::read_trace;
 use modelfuzz_tla::nearest;
 
 use crate::{CommandError, ExecutionArgs, SearchArgs, Settings};
@@ -21,6 +22,14 @@ impl SearchArgs {
         settings.options.symmetry |= self.symmetry;
         if let Some(view) = &self.view {
             settings.options.view = Some(one_line("view", view)?);
+        }
+        settings.direction.derives_goals = self.derive_goals;
+        if let Some(goal) = &self.goal {
+            settings.direction.goal = Some(one_line("goal", goal)?);
+        }
+        if let Some(path) = &self.follow {
+            let trace = read_trace(one_line("follow", path)?.as_ref());
+            settings.direction.trace = Some(trace.map_err(CommandError::usage)?);
         }
         if let Some(source) = &self.coverage {
             settings.coverage = parse_value("coverage", source)?;

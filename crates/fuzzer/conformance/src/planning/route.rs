@@ -98,6 +98,10 @@ impl Route {
         Route { tracks, waypoints }
     }
 
+    /// DBG
+    pub fn len(&self) -> usize {
+        self.waypoints.iter().map(Vec::len).sum()
+    }
     pub(super) fn is_empty(&self) -> bool {
         self.waypoints.iter().all(Vec::is_empty)
     }

@@ -83,9 +83,14 @@ impl Factory {
         is_turned_off && !self.disabled.contains(choice)
     }
 
+    /// Creates a scheduler of independent choices and macros.
+    pub(crate) fn random_scheduler(&self) -> Box<dyn Scheduler> {
+        self.without_disabled(self.policy.random_scheduler())
+    }
+
     /// Draws a whole schedule of independent choices and macros. No system runs.
     pub fn random_schedule(&self, rng: &mut Rng, length: usize) -> Schedule {
-        let mut scheduler = self.without_disabled(self.policy.random_scheduler());
+        let mut scheduler = self.random_scheduler();
         scheduler.begin(length, None, rng);
         let mut choices = Vec::from_iter((0..length).map(|_| scheduler.next(&UnknownSystem, rng)));
 

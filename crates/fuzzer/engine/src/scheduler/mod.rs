@@ -26,12 +26,32 @@ pub use policy::DefaultPolicy;
 pub use random::Random;
 pub use swarm::Swarm;
 
-use modelfuzz_core::schedule::{Choice, Rng};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::fault::{Fault, FaultTable};
+use modelfuzz_core::schedule::{Choice, NodeRef, Rng};
 use modelfuzz_core::system::Applied;
 
 /// Picks a value at random.
 pub fn one_of<T: Copy, const N: usize>(values: [T; N], rng: &mut Rng) -> T {
     values[rng.below(N)]
+}
+
+/// Draws the operands with which a fault hits a node.
+pub(crate) fn aim_fault(
+    mut fault: Fault,
+    table: FaultTable,
+    node: NodeId,
+    rng: &mut Rng,
+) -> Choice {
+    fault.node = NodeRef::to(node);
+    fault.number = rng.within(1, Choice::MAX_COUNT.into()) as i16;
+
+    // Such a fault is a faulty node's message, and the node receives it.
+    if table.0[usize::from(fault.kind)].has_bytes {
+        (fault.node, fault.number) = (NodeRef(rng.byte()), node.0.into());
+        fault.bytes.fill_with(|| rng.byte());
+    }
+    Choice::Fault(fault)
 }
 
 /// The maximum number of attempts to find an effective choice. About half of all random choices do

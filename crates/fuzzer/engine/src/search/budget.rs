@@ -23,6 +23,10 @@ pub enum Strategy {
     Input,
     /// Reorders some choices of that input.
     Mutation,
+    /// Makes an attempt of the directed search, which has a budget of its own.
+    Attempt,
+    /// Repeats a schedule with which the directed search has reached a goal.
+    Arrival,
 }
 
 /// The greatest percentage of the work that continues earlier schedules.

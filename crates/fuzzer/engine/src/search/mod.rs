@@ -32,6 +32,7 @@ mod abstractions;
 mod archive;
 mod budget;
 mod corpus;
+mod direction;
 mod feedback;
 mod releases;
 mod stable_share;
@@ -48,6 +49,7 @@ use modelfuzz_core::schedule::{Choice, Configuration, Rng, Schedule};
 use modelfuzz_core::search::Mix;
 use modelfuzz_core::{Options, Target, TargetOption};
 
+use crate::directed::Director;
 use crate::edits::Editor;
 use crate::execution::{Execution, Observer, ShortPhase};
 use crate::failure::Failure;
@@ -142,6 +144,11 @@ impl Plan {
         }
     }
 
+    /// Returns whether the plan is one of the many short ones with which the search follows a route.
+    pub fn is_directed(&self) -> bool {
+        matches!(self.strategy, Strategy::Attempt | Strategy::Arrival)
+    }
+
     /// Returns the schedule. Choices that the execution has not made are `heal`.
     pub fn schedule(&self) -> &Schedule {
         &self.schedule
@@ -176,6 +183,9 @@ pub struct Search {
     /// The number of choices that the last execution took from `prefix`.
     used_prefix: usize,
     shortener: Shortener,
+    director: Option<Director>,
+    /// The first schedule that has reached what the user asked for, until it is reported.
+    arrival: Option<Schedule>,
     totals: Totals,
     executions: u64,
     checked: u64,
@@ -249,6 +259,8 @@ impl Search {
             prefix_check: PrefixCheck::Unneeded,
             used_prefix: 0,
             shortener: Shortener::default(),
+            director: None,
+            arrival: None,
             totals: Totals::new(options, execution),
             executions: 0,
             checked: 0,
@@ -283,6 +295,8 @@ impl Search {
             }
         } else if let Some(choices) = self.prefix_to_check(limit) {
             Plan::fixed(choices.len(), choices, Strategy::Archive, rng)
+        } else if let Some(plan) = self.plan_directed(limit, &mut rng) {
+            return plan;
         } else {
             if self.tails_left == 0 {
                 self.select_prefix(input, &mut rng);
@@ -496,6 +510,15 @@ impl Search {
         record: &mut Recorder<'_>,
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
+        match plan.strategy {
+            Strategy::Attempt => return self.run_attempt(execution, plan, record),
+            Strategy::Arrival => {
+                self.feedback.needs_stable_phase = true;
+                return self.run_stored(execution, &plan.schedule, record, observer);
+            }
+            _ => {}
+        }
+
         self.begin(execution, false);
         self.releases
             .begin(plan.has_releases.then_some(&mut plan.rng));
@@ -539,6 +562,11 @@ impl Search {
         };
 
         execution.short_phase = usual_phase;
+        if let (Some(director), Ok(())) = (&mut self.director, &result) {
+            let has_features = plan.strategy != Strategy::CheckOnly;
+            let is_new = has_features.then_some(!self.feedback.corpus.new.is_empty());
+            director.offer(&plan.schedule.0, self.feedback.work, is_new);
+        }
         self.end(execution, &plan.schedule.0, result)
     }
 
@@ -569,6 +597,7 @@ impl Search {
         record: &mut Recorder<'_>,
     ) -> Result<(), Failure> {
         self.feedback.needs_stable_phase = false;
+        self.feedback.budget.has_loaded |= !schedule.0.is_empty();
         self.run_stored(execution, schedule, record, &mut ())
     }
 
@@ -585,6 +614,7 @@ impl Search {
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
         self.feedback.needs_stable_phase = true;
+        self.feedback.budget.has_loaded |= !schedule.0.is_empty();
         self.run_stored(execution, schedule, record, observer)
     }
 
@@ -597,11 +627,15 @@ impl Search {
     ) -> Result<(), Failure> {
         self.begin(execution, true);
         self.releases.begin(None);
-        self.feedback.budget.has_loaded |= !schedule.0.is_empty();
 
         let mut choices = schedule.0.clone();
         choices.truncate(self.options.max_choices);
         self.totals.begin(0..choices.len());
+        let mut last_states = Director::watch_last_choice(if self.director.is_some() {
+            &choices
+        } else {
+            &[]
+        });
         let result = self.feedback.run(&mut Run {
             execution,
             choices: &mut choices,
@@ -609,10 +643,11 @@ impl Search {
             tail: None,
             releases: &mut self.releases,
             totals: &mut self.totals,
-            observer,
+            observer: &mut (observer, &mut last_states),
             record,
         });
 
+        let result = result.and_then(|()| self.add_goals(execution, &choices, last_states));
         self.end(execution, &choices, result)
     }
 

@@ -124,6 +124,14 @@ impl Totals {
         self.ledger.declare(obligation);
     }
 
+    /// Updates the obligation to reach a goal. Returns whether the current execution is the first to meet it.
+    pub(crate) fn record_goal(&mut self, obligation: &Obligation, is_reached: bool) -> bool {
+        let tally = self.ledger.declare(obligation.clone());
+        tally.held += u64::from(is_reached);
+        tally.obligation.obstacle = obligation.obstacle.clone().filter(|_| tally.held == 0);
+        is_reached && tally.held == 1
+    }
+
     pub(crate) fn add_warning(&mut self, warning: String) {
         self.search_warnings.push(warning);
     }

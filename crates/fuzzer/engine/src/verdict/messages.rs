@@ -12,7 +12,8 @@ use modelfuzz_conformance::failures::UNDECIDED_PREFIX;
 use modelfuzz_core::obligation::Need;
 
 use super::obligations::{
-    ACTIVITY, ASSERTION_PREFIX, CALLS, CONFORMANCE, CONTROL, EXECUTIONS, STATE_PREFIX, check_of,
+    ACTIVITY, ASSERTION_PREFIX, CALLS, CONFORMANCE, CONTROL, EXECUTIONS, GOAL_PREFIX, STATE_PREFIX,
+    check_of,
 };
 use super::{Ledger, Scope, Tally, Verdict};
 use crate::failure::Signature;
@@ -56,6 +57,8 @@ impl Ledger {
                     help = SHORTER_SCHEDULES.to_owned();
                 }
                 format!("unknown: modelfuzz could not decide {names}\n")
+            } else if first.obligation.name.starts_with(GOAL_PREFIX) {
+                format!("unknown: the search did not reach {names}\n")
             } else if first.is_beyond_setup(self.executions) {
                 format!("unknown: this setup does not check {names}\n")
             } else {

@@ -19,6 +19,7 @@ pub(crate) const READ_AFTER_WRITE: &str = "api/read-after-write";
 pub(crate) const MINORITY: &str = "minority";
 const LEAKS: &str = "leaks";
 pub(crate) const CONTROL: &str = "control";
+pub(crate) const GOAL_PREFIX: &str = "goal/";
 pub(crate) const ASSERTION_PREFIX: &str = "assertion/";
 pub(crate) const EXPECTED_ERROR_PREFIX: &str = "expected-error/";
 
@@ -139,4 +140,22 @@ pub(crate) fn of_assertion(name: &str, must_be_reached: bool) -> Obligation {
         "the assertion holds",
         help,
     )
+}
+
+/// Returns the obligation of a search that has a goal, or else a trace.
+pub(crate) fn of_goal(goal: Option<&str>, has_trace: bool) -> Option<Obligation> {
+    let name = goal.or(has_trace.then_some("trace"))?;
+    let help = match (goal, has_trace) {
+        (None, _) => "search longer; if those values do not matter, name the scenario as a goal",
+        (_, true) => "search longer, or try another trace",
+        _ => "search longer, or follow a counterexample to the goal's negation",
+    };
+
+    let obligation = Obligation::new(
+        format!("{GOAL_PREFIX}{name}"),
+        Eventually,
+        "the code gets there",
+        help,
+    );
+    Some(obligation.blocked_if(!has_trace, "simulating the spec found no witness"))
 }

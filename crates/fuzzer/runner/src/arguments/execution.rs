@@ -81,6 +81,18 @@ pub struct SearchArgs {
     #[arg(long, value_name = "KIND")]
     pub coverage: Option<String>,
 
+    /// Lead the code to a state in which this predicate of the spec holds
+    #[arg(long, value_name = "OPERATOR")]
+    pub goal: Option<String>,
+
+    /// Lead the code through an ITF trace or a TLC counterexample
+    #[arg(long, value_name = "TRACE")]
+    pub follow: Option<String>,
+
+    /// Also aim at each case of the spec's conditions; the default for targets with faulty nodes
+    #[arg(long, hide_short_help = true)]
+    pub derive_goals: bool,
+
     /// Use this spec operator instead of the configured VIEW
     #[arg(long, value_name = "OPERATOR", hide_short_help = true)]
     pub view: Option<String>,
@@ -99,6 +111,9 @@ impl SearchArgs {
     pub fn or(self, recorded: SearchArgs) -> SearchArgs {
         SearchArgs {
             coverage: self.coverage.or(recorded.coverage),
+            goal: self.goal.or(recorded.goal),
+            follow: self.follow.or(recorded.follow),
+            derive_goals: self.derive_goals || recorded.derive_goals,
             view: self.view.or(recorded.view),
             symmetry: self.symmetry || recorded.symmetry,
             execution: self.execution.or(recorded.execution),

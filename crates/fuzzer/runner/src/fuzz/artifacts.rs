@@ -134,6 +134,15 @@ impl Artifacts {
         self.add_as("undecided", file)
     }
 
+    /// Saves the schedule that has reached the user's goal, and returns its path.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the file cannot be written.
+    pub fn add_reached(&self, file: &ReproFile) -> Result<String, CommandError> {
+        self.add_as("reached", file)
+    }
+
     fn add_as(&self, kind: &str, file: &ReproFile) -> Result<String, CommandError> {
         let path = self.free_path(kind, &file.schedule.to_bytes(), file);
         write_schedule(Path::new(&path), &file.schedule)?;

@@ -12,13 +12,13 @@ mod guide;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::fault::Fault;
-use modelfuzz_core::schedule::{Choice, ChoiceKind, LinkRef, NodeRef, Rng};
+use modelfuzz_core::schedule::{Choice, ChoiceKind, LinkRef, Rng};
 use modelfuzz_core::system::{Applied, Pending, PendingLinks};
 
 use crate::execution::Execution;
 use crate::features::Reader;
 use crate::observer::Observer;
-use crate::scheduler::{Kinds, one_of};
+use crate::scheduler::{Kinds, aim_fault, one_of};
 use guide::Guide;
 
 /// The percentage of a node's actions after which the search looks at its messages.
@@ -139,18 +139,8 @@ impl Releases {
         let node = NodeId(self.node.take()?.0 % execution.nodes());
 
         if !self.faults.is_empty() && rng.percent(self.fault_percent) {
-            let mut fault = Fault {
-                node: NodeRef::to(node),
-                number: rng.within(1, Choice::MAX_COUNT.into()) as i16,
-                ..self.faults[rng.below(self.faults.len())]
-            };
-
-            // Such a fault is a faulty node's message, and the node that has acted receives it.
-            if execution.text_format().faults.0[usize::from(fault.kind)].has_bytes {
-                (fault.node, fault.number) = (NodeRef(rng.byte()), node.0.into());
-                fault.bytes.fill_with(|| rng.byte());
-            }
-            return Some(Choice::Fault(fault));
+            let fault = self.faults[rng.below(self.faults.len())];
+            return Some(aim_fault(fault, execution.text_format().faults, node, rng));
         }
         if !rng.percent(LOOK_PERCENT) {
             return None;

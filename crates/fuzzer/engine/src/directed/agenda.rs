@@ -1,0 +1,112 @@
+//! Decides when the directed search gets a turn, and which goals are worth one.
+
+use modelfuzz_conformance::planning::Goal;
+
+use super::Direction;
+
+/// The percentage of the work for what the user has asked for, and for derived goals.
+const ASKED_PERCENT: u64 = 90;
+const DERIVED_PERCENT: u64 = 60;
+
+/// The number of surveys that only cross off common goals.
+const FIRST_SURVEYS: u64 = 40;
+
+/// A derived goal is open until it has been seen or aimed at this many times.
+const FIRST_QUOTA: u64 = 4;
+
+/// The quota grows by one after this many simulations without a witness.
+const MISSES_PER_QUOTA: u64 = 16;
+
+/// The weight of the past in [`Agenda::novelty`].
+const MEMORY: u64 = 64;
+
+#[derive(Debug)]
+pub struct Agenda {
+    /// For each goal, how often it has been seen or aimed at. The user's goal has `None`.
+    counts: Vec<Option<u64>>,
+    is_asked: bool,
+    /// The work that the directed search may still do, times its percentage.
+    credit: i64,
+    /// The recent share of schedules with new features, in thousandths.
+    novelty: u64,
+    surveys: u64,
+    misses: u64,
+}
+
+impl Agenda {
+    pub fn new(goals: &[Goal], direction: &Direction) -> Agenda {
+        let is_asked = direction.goal.is_some() || direction.trace.is_some();
+        Agenda {
+            counts: goals.iter().map(|it| it.is_derived.then_some(0)).collect(),
+            is_asked,
+            credit: 0,
+            novelty: if *direction == Direction::default() {
+                1000
+            } else {
+                0
+            },
+            surveys: if is_asked { FIRST_SURVEYS } else { 0 },
+            misses: 0,
+        }
+    }
+
+    fn percent(&self) -> u64 {
+        if self.is_asked {
+            ASKED_PERCENT
+        } else {
+            DERIVED_PERCENT
+        }
+    }
+
+    /// Counts an ordinary execution, and whether it had new features if they were computed.
+    pub fn count_search(&mut self, work: u64, is_new: Option<bool>) {
+        if self.novelty < 500 {
+            self.credit += (work * self.percent()) as i64;
+        } else if let Some(is_new) = is_new {
+            self.novelty = (self.novelty * (MEMORY - 1) + 1000 * u64::from(is_new)) / MEMORY;
+        }
+    }
+
+    pub fn count_direction(&mut self, work: u64) {
+        self.credit -= (work * (100 - self.percent())) as i64;
+    }
+
+    pub fn is_due(&self) -> bool {
+        self.credit > 0
+    }
+
+    /// Counts a survey, and returns whether it should look for a witness.
+    pub fn begin_turn(&mut self) -> bool {
+        self.surveys += 1;
+        self.surveys > FIRST_SURVEYS
+    }
+
+    pub fn is_open(&self, goal: usize) -> bool {
+        let quota = FIRST_QUOTA + self.misses / MISSES_PER_QUOTA;
+        self.counts
+            .get(goal)
+            .is_some_and(|count| count.is_none_or(|count| count < quota))
+    }
+
+    fn add(&mut self, goal: usize, weight: u64) {
+        if let Some(count) = &mut self.counts[goal] {
+            *count += weight;
+        }
+    }
+
+    pub fn count_sighting(&mut self, goal: usize) {
+        self.add(goal, 1);
+    }
+
+    pub fn count_witness(&mut self, goal: usize) {
+        self.add(goal, 1);
+    }
+
+    pub fn count_arrival(&mut self, goal: usize) {
+        self.add(goal, 1);
+    }
+
+    pub fn count_miss(&mut self) {
+        self.misses += 1;
+    }
+}
