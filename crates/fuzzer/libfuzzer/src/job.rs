@@ -114,6 +114,11 @@ impl Job {
             self.gather_evidence(session, true);
         }
 
+        if session.search.has_finished() {
+            self.finish(session);
+            exit_without_failure(Exit::Success)
+        }
+
         let work = session.runner.work();
         if work >= self.next_work {
             self.next_work = work + work / 8 + 1;

@@ -8,6 +8,7 @@ use modelfuzz_core::{Options, Target};
 use modelfuzz_engine::directed::Direction;
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::runner::Runner;
+use modelfuzz_engine::verdict::Scope;
 use modelfuzz_report::ReproFile;
 
 /// A target's execution and coverage settings.
@@ -28,6 +29,14 @@ impl Settings {
             options: target.defaults(),
             coverage: CoverageSource::default(),
             direction: Direction::default(),
+        }
+    }
+
+    /// Returns what a search with these settings promises to check. One that follows a trace ends with it.
+    pub fn scope(&self) -> Scope {
+        match self.direction.trace {
+            Some(_) => Scope::Sample,
+            None => Scope::Search,
         }
     }
 

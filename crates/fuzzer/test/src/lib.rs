@@ -17,9 +17,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use modelfuzz_core::{Owner, ScopedTarget, Target};
+use modelfuzz_engine::directed::Direction;
 use modelfuzz_engine::execution::SetUpError;
-use modelfuzz_engine::verdict::Scope;
-use modelfuzz_pipeline::{Found, Input, Outcome, Session, Settings, Spent};
+use modelfuzz_pipeline::{Found, Input, Outcome, Session, Settings, Spent, read_trace};
 
 use limit::Limit;
 use running::RunningTest;
@@ -40,6 +40,9 @@ pub struct Test<'a> {
     failures: Option<PathBuf>,
     /// A part of the signature of the failure that the test expects.
     expected: Option<String>,
+    goal: Option<String>,
+    trace: Option<PathBuf>,
+    derives_goals: bool,
 }
 
 /// Why a test did not pass.
@@ -101,6 +104,9 @@ impl<'a> Test<'a> {
             seed: 0,
             failures: Some(Path::new(FAILURES).join(target.name())),
             expected: None,
+            goal: None,
+            trace: None,
+            derives_goals: false,
         }
     }
 
@@ -135,6 +141,45 @@ impl<'a> Test<'a> {
     /// resolved from the package root.
     pub fn failures(mut self, directory: impl Into<PathBuf>) -> Self {
         self.failures = Some(directory.into());
+        self
+    }
+
+    /// Leads the code to states in which this predicate of the spec holds, and explores what it does there. The test
+    /// passes only if the code gets there.
+    ///
+    /// The attempts come on top of the [runs](Test::runs), and take up to ten times as long as these.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the test has a goal already.
+    #[track_caller]
+    pub fn goal(mut self, predicate: &str) -> Self {
+        if let Some(first) = self.goal.replace(predicate.to_owned()) {
+            panic!("the test has the goals `{first}` and `{predicate}`: write one test for each");
+        }
+        self
+    }
+
+    /// Leads the code through an ITF trace or a TLC counterexample, instead of searching. The test passes only if the
+    /// code gets to the trace's end or, if there is one, to the [goal](Test::goal).
+    ///
+    /// # Panics
+    ///
+    /// Panics if the test has a trace already.
+    #[track_caller]
+    pub fn follow(mut self, trace: impl Into<PathBuf>) -> Self {
+        if let Some(first) = self.trace.replace(trace.into()) {
+            panic!(
+                "the test follows {} already: write one test for each trace",
+                first.display()
+            );
+        }
+        self
+    }
+
+    /// Also aims at each case of the spec's conditions. This is the default for a target with faulty nodes.
+    pub fn derive_goals(mut self) -> Self {
+        self.derives_goals = true;
         self
     }
 
@@ -198,7 +243,7 @@ impl<'a> Test<'a> {
 
         // Only one system exists at a time, because nodes may own resources such as files.
         test.show("starting the system".to_owned());
-        let session = &mut Session::new(&self.target, Settings::defaults(&self.target))?;
+        let session = &mut Session::new(&self.target, self.settings()?)?;
         let corpus = match &self.failures {
             Some(_) => corpus::replay_all(test, session)?,
             None => corpus::Corpus::default(),
@@ -228,7 +273,7 @@ impl<'a> Test<'a> {
         let mut summary = Summary::new(replayed, corpus, &session.search);
 
         // Stored schedules only check that their failures are gone.
-        if statistics.executions == 0 {
+        if statistics.executions == 0 && session.settings.direction.destination().is_none() {
             return Ok(summary);
         }
 
@@ -240,11 +285,23 @@ impl<'a> Test<'a> {
             ));
         }
 
-        let Some(reason) = session.search.totals().ledger().unknown(Scope::Search) else {
+        let scope = session.settings.scope();
+        let Some(reason) = session.search.totals().ledger().unknown(scope) else {
             return Ok(summary);
         };
         let reason = failure::with_undecided(test, session, reason);
         Err(TestError::Unknown(format!("{reason}{summary}")))
+    }
+
+    fn settings(&self) -> Result<Settings, TestError> {
+        let trace = self.trace.as_deref().map(read_trace).transpose();
+        let mut settings = Settings::defaults(&self.target);
+        settings.direction = Direction {
+            goal: self.goal.clone(),
+            trace: trace.map_err(TestError::Setup)?,
+            derives_goals: self.derives_goals,
+        };
+        Ok(settings)
     }
 
     /// Runs new schedules until one fails or the limit is reached.
@@ -258,7 +315,8 @@ impl<'a> Test<'a> {
 
         // Without this factor, seed 1 would repeat most schedules of seed 0.
         let first_seed = self.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
-        for run in 0.. {
+        let mut run = 0;
+        for number in 0.. {
             // A slow start must not turn the search into a test that passes without searching. And like
             // minimising a failure, shortening an undecided schedule may exceed the number of runs.
             let spent = Spent {
@@ -266,6 +324,7 @@ impl<'a> Test<'a> {
                 work: 0,
             };
             if run > 0 && budget.is_late()
+                || session.search.has_finished()
                 || budget.is_used_up(spent) && !session.search.is_shortening()
             {
                 break;
@@ -279,9 +338,10 @@ impl<'a> Test<'a> {
 
             let mut plan = session
                 .search
-                .plan(&[], usize::MAX, first_seed.wrapping_add(run));
+                .plan(&[], usize::MAX, first_seed.wrapping_add(number));
             let mut outcome = session.run(Input::Planned(&mut plan), &mut |_, _| {}, test)?;
             if matches!(outcome, Outcome::Passed)
+                && !plan.is_directed()
                 && run < determinism::REPEATED_SCHEDULES
                 && let Some(failure) = determinism::check(&mut session.runner, plan.schedule())?
             {
@@ -291,6 +351,7 @@ impl<'a> Test<'a> {
             if let Outcome::Failed(found) = outcome {
                 return Ok(Some(found));
             }
+            run += u64::from(!plan.is_directed());
         }
 
         while let Some(mut plan) = session.plan_missing_fault() {

@@ -22,6 +22,7 @@ const MAX_NAME_CHARS: usize = 100;
 pub enum Kind {
     Html,
     UndecidedSchedule,
+    ReachedSchedule,
 }
 
 /// The files of one test.
@@ -57,7 +58,7 @@ impl Reports {
                 .starts_with(&self.prefix)
                 && path.is_file()
                 && let Ok(bytes) = fs::read(&path)
-                && [Kind::Html, Kind::UndecidedSchedule]
+                && [Kind::Html, Kind::UndecidedSchedule, Kind::ReachedSchedule]
                     .into_iter()
                     .any(|kind| self.path(kind, &bytes) == path)
             {
@@ -99,6 +100,7 @@ impl Reports {
         let extension = match kind {
             Kind::Html => "html",
             Kind::UndecidedSchedule => "undecided.txt",
+            Kind::ReachedSchedule => "reached.txt",
         };
         let name = format!("{}{:.8}.{extension}", self.prefix, file_name(contents));
         self.directory.join(name)

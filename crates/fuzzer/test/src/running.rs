@@ -7,10 +7,10 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use modelfuzz_pipeline::{Found, Reporter, Spent, Ticker};
-use modelfuzz_report::{counted, print_message};
+use modelfuzz_report::{ReproFile, counted, print_message};
 
 use crate::limit::Limit;
-use crate::reports::Reports;
+use crate::reports::{Kind, Reports};
 use crate::stored;
 
 /// The first and the longest pause between two lines of progress.
@@ -93,6 +93,18 @@ impl Reporter for RunningTest {
             "{}: found {} ({place})\n",
             self.label, failure.signature
         ));
+    }
+
+    fn reached(&mut self, destination: &str, file: &ReproFile) {
+        let Some(reports) = &self.reports else {
+            return;
+        };
+
+        let place = match reports.write(Kind::ReachedSchedule, &file.text()) {
+            Ok(path) => format!("saved {}", path.display()),
+            Err(error) => format!("not saved: {error}"),
+        };
+        print_message(format!("{}: reached {destination} ({place})\n", self.label));
     }
 
     fn undecided(&mut self, found: Found) {

@@ -1,8 +1,10 @@
 //! Decides when the directed search gets a turn, and which goals are worth one.
 
 use modelfuzz_conformance::planning::Goal;
+use modelfuzz_core::schedule::Rng;
 
 use super::Direction;
+use crate::scheduler::one_of;
 
 /// The percentage of the work for what the user has asked for, and for derived goals.
 const ASKED_PERCENT: u64 = 90;
@@ -11,11 +13,12 @@ const DERIVED_PERCENT: u64 = 60;
 /// The number of surveys that only cross off common goals.
 const FIRST_SURVEYS: u64 = 40;
 
-/// A derived goal is open until it has been seen or aimed at this many times.
-const FIRST_QUOTA: u64 = 4;
+/// Seeing a goal in an execution counts as much as this many witnesses.
+const SIGHTING: u64 = 8;
 
-/// The quota grows by one after this many simulations without a witness.
-const MISSES_PER_QUOTA: u64 = 16;
+/// The count up to which a derived goal is rare. It grows by one after this many simulations without a witness.
+const FIRST_QUOTA: u64 = 4 * SIGHTING;
+const MISSES_PER_QUOTA: u64 = 2;
 
 /// The weight of the past in [`Agenda::novelty`].
 const MEMORY: u64 = 64;
@@ -29,6 +32,8 @@ pub struct Agenda {
     credit: i64,
     /// The recent share of schedules with new features, in thousandths.
     novelty: u64,
+    /// The count below which the current turn aims at a goal.
+    quota: u64,
     surveys: u64,
     misses: u64,
 }
@@ -40,6 +45,7 @@ impl Agenda {
             counts: goals.iter().map(|it| it.is_derived.then_some(0)).collect(),
             is_asked,
             credit: 0,
+            quota: SIGHTING,
             novelty: if *direction == Direction::default() {
                 1000
             } else {
@@ -76,16 +82,30 @@ impl Agenda {
     }
 
     /// Counts a survey, and returns whether it should look for a witness.
-    pub fn begin_turn(&mut self) -> bool {
+    pub fn begin_turn(&mut self, rng: &mut Rng) -> bool {
+        // The first goal that a walk reaches is an easy one, so most turns admit only those that were never reached.
+        self.quota = one_of([SIGHTING, SIGHTING, 2 * SIGHTING, self.max_quota()], rng);
         self.surveys += 1;
         self.surveys > FIRST_SURVEYS
     }
 
+    fn max_quota(&self) -> u64 {
+        FIRST_QUOTA + self.misses / MISSES_PER_QUOTA
+    }
+
+    fn is_below(&self, goal: usize, quota: u64) -> bool {
+        let count = self.counts.get(goal);
+        count.is_some_and(|count| count.is_none_or(|count| count < quota))
+    }
+
+    /// Returns whether some turns may aim at a goal.
+    pub fn is_rare(&self, goal: usize) -> bool {
+        self.is_below(goal, self.max_quota())
+    }
+
+    /// Returns whether the current turn may.
     pub fn is_open(&self, goal: usize) -> bool {
-        let quota = FIRST_QUOTA + self.misses / MISSES_PER_QUOTA;
-        self.counts
-            .get(goal)
-            .is_some_and(|count| count.is_none_or(|count| count < quota))
+        self.is_below(goal, self.quota)
     }
 
     fn add(&mut self, goal: usize, weight: u64) {
@@ -95,14 +115,11 @@ impl Agenda {
     }
 
     pub fn count_sighting(&mut self, goal: usize) {
-        self.add(goal, 1);
+        self.add(goal, SIGHTING);
     }
 
+    /// Counts a witness. A goal that the code cannot reach must not get all turns.
     pub fn count_witness(&mut self, goal: usize) {
-        self.add(goal, 1);
-    }
-
-    pub fn count_arrival(&mut self, goal: usize) {
         self.add(goal, 1);
     }
 

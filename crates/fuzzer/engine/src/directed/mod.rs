@@ -11,6 +11,7 @@
 
 mod agenda;
 mod attempt;
+mod coverage;
 mod follower;
 mod moves;
 
@@ -32,6 +33,8 @@ use crate::verdict::obligations;
 use agenda::Agenda;
 use attempt::{Attempt, MAX_TAIL, Seen, Tail};
 pub(crate) use attempt::{Stage, States};
+pub(crate) use coverage::setup_error;
+pub use coverage::{GoalCoverage, GoalStatus};
 use follower::{Follower, Stop};
 use moves::Moves;
 
@@ -48,6 +51,9 @@ const REPLANS: usize = 2;
 /// How often the follower may go back on a witness, and on the user's trace.
 const WITNESS_RETURNS: usize = 0;
 const TRACE_RETURNS: usize = 4;
+
+/// The number of turns after which the code cannot follow the user's trace.
+const TRACE_TURNS: usize = 40;
 
 /// The number of attempts at a goal.
 const EXPLORATIONS: usize = 150;
@@ -71,6 +77,29 @@ impl Direction {
     pub fn destination(&self) -> Option<String> {
         let goal = self.goal.as_ref().map(|name| format!("the goal `{name}`"));
         goal.or_else(|| Some(format!("the end of {}", self.trace.as_ref()?.0)))
+    }
+
+    /// Returns `None` if there is nothing to aim at. Only a search that the model guides has goals by default.
+    fn planner(
+        &self,
+        is_guided: bool,
+        execution: &mut Execution,
+    ) -> Result<Option<Planner>, Failure> {
+        let is_asked = *self != Direction::default();
+        let (profile, nodes) = (execution.profile(), execution.nodes());
+        let is_default = is_guided && !profile.matching.faulty.is_empty();
+
+        let has_spec = !profile.has_generic_spec;
+        match execution.model_mut().filter(|_| has_spec) {
+            Some(model) if is_asked || is_default => {
+                let derives_goals = self.derives_goals || !is_asked;
+                Planner::new(model, nodes, self.goal.as_deref(), derives_goals).map(Some)
+            }
+            None if is_asked => Err(Failure::from_setup_error(
+                "goals and traces need a spec, but this run has none".to_owned(),
+            )),
+            _ => Ok(None),
+        }
     }
 }
 
@@ -108,6 +137,7 @@ struct Trace {
     furthest: usize,
     /// A schedule that follows all of it.
     arrival: Option<Vec<Choice>>,
+    turns: usize,
 }
 
 pub(crate) struct Director {
@@ -129,44 +159,31 @@ pub(crate) struct Director {
 }
 
 impl Director {
-    /// Returns `None` if there is nothing to aim at. Only a search that the model guides has goals by default.
+    /// Returns `None` if there is nothing to aim at.
     pub fn new(
         direction: &Direction,
         is_guided: bool,
         factory: &Factory,
         execution: &mut Execution,
     ) -> Result<Option<Director>, Failure> {
-        let is_asked = *direction != Direction::default();
-        let is_byzantine = !execution.profile().matching.faulty.is_empty();
-        let (moves, nodes) = (Moves::new(factory, execution), execution.nodes());
-
-        let has_spec = !execution.profile().has_generic_spec;
-        let Some(model) = execution.model_mut().filter(|_| has_spec) else {
-            let error = "goals and traces need a spec, but this search has none";
-            return is_asked
-                .then(|| Err(Failure::from_setup_error(error.to_owned())))
-                .transpose();
-        };
-        if !(is_asked || is_byzantine && is_guided) {
+        let Some(planner) = direction.planner(is_guided, execution)? else {
             return Ok(None);
-        }
-
-        let derives_goals = direction.derives_goals || !is_asked;
-        let planner = Planner::new(model, nodes, direction.goal.as_deref(), derives_goals)?;
+        };
         let trace = direction.trace.clone().map(|(name, text)| Trace {
             name,
             text,
             route: None,
             furthest: 0,
             arrival: None,
+            turns: 0,
         });
 
         Ok(Some(Director {
             agenda: Agenda::new(planner.goals(), direction),
             planner,
             trace,
-            moves,
-            nodes,
+            moves: Moves::new(factory, execution),
+            nodes: execution.nodes(),
             phase: Phase::Idle,
             attempt: None,
             starts: VecDeque::new(),
@@ -183,6 +200,13 @@ impl Director {
             self.starts.pop_front();
         }
         self.starts.push_back(choices.to_vec());
+    }
+
+    /// Returns whether the user has named a trace, and there is nothing left to try.
+    pub fn has_finished(&self, is_reached: bool) -> bool {
+        let is_idle = matches!(self.phase, Phase::Idle) && self.arrivals.is_empty();
+        (self.trace.as_ref())
+            .is_some_and(|trace| is_idle && (is_reached || trace.turns >= TRACE_TURNS))
     }
 
     /// Plans a schedule of at most `limit` choices, unless it is the ordinary search's turn.
@@ -445,13 +469,13 @@ impl Director {
         }
         if aim.is_none() {
             for seen in &states {
-                let wanted = &|goal| self.agenda.is_open(goal);
+                let wanted = &|goal| self.agenda.is_rare(goal);
                 for goal in self.planner.goals_in(model, &seen.state, wanted)? {
                     self.agenda.count_sighting(goal);
                 }
             }
             states.retain(|seen| seen.length <= configured.max(room / 3));
-            if !self.agenda.begin_turn() {
+            if !self.agenda.begin_turn(stage.rng) {
                 return Ok(());
             }
         }
@@ -496,6 +520,7 @@ impl Director {
 
     fn follow_trace(&mut self, model: &Model, choices: Vec<Choice>) -> Result<(), Failure> {
         let trace = self.trace.as_mut().expect("the user has named a trace");
+        trace.turns += 1;
         if trace.route.is_none() {
             let route = self
                 .planner
@@ -568,7 +593,7 @@ impl Director {
             {
                 features.push(self.feature(goal, &seen));
                 is_reached |= !self.planner.goals()[goal].is_derived;
-                self.agenda.count_arrival(goal);
+                self.agenda.count_sighting(goal);
             }
         }
         self.features.extend(&features);

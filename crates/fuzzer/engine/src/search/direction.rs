@@ -4,7 +4,7 @@ use modelfuzz_core::schedule::{Choice, Rng, Schedule};
 
 use super::budget::Strategy;
 use super::{Plan, Recorder, Search};
-use crate::directed::{Directed, Direction, Director, Stage, States};
+use crate::directed::{Directed, Direction, Director, Stage, States, setup_error};
 use crate::execution::{Execution, SetUpError};
 use crate::failure::Failure;
 
@@ -25,7 +25,7 @@ impl Search {
             &self.factory,
             execution,
         );
-        self.director = director.map_err(|error| SetUpError::Options(error.reason))?;
+        self.director = director.map_err(setup_error)?;
         self.record_goal(false);
         Ok(())
     }
@@ -33,6 +33,16 @@ impl Search {
     /// Removes the first schedule that has reached the user's goal, or the end of their trace.
     pub fn take_arrival(&mut self) -> Option<Schedule> {
         self.arrival.take()
+    }
+
+    /// Returns whether the search was to follow a trace, and has either done so or given up.
+    pub fn has_finished(&self) -> bool {
+        self.director.as_ref().is_some_and(|director| {
+            let obligation = director.obligation.as_ref();
+            director.has_finished(
+                obligation.is_some_and(|it| self.totals.ledger().has_passed(&it.name)),
+            )
+        })
     }
 
     pub(super) fn plan_directed(&mut self, limit: usize, rng: &mut Rng) -> Option<Plan> {

@@ -21,8 +21,8 @@ pub(crate) use messages::{MIN_EXECUTIONS, percent};
 const SOON: u64 = 20;
 const EVENTUALLY: u64 = 1000;
 
-/// How much a command promises to check.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// How much a command promises to check, from least to most.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Scope {
     /// Only the given schedules, so only undecided checks count.
     Schedules,

@@ -146,8 +146,10 @@ pub(crate) fn of_assertion(name: &str, must_be_reached: bool) -> Obligation {
 pub(crate) fn of_goal(goal: Option<&str>, has_trace: bool) -> Option<Obligation> {
     let name = goal.or(has_trace.then_some("trace"))?;
     let help = match (goal, has_trace) {
-        (None, _) => "search longer; if those values do not matter, name the scenario as a goal",
-        (_, true) => "search longer, or try another trace",
+        (None, _) => {
+            "if the scenario does not need those values, also name it as a goal, or leave them out of the trace"
+        }
+        (_, true) => "try another trace or seed",
         _ => "search longer, or follow a counterexample to the goal's negation",
     };
 
@@ -157,5 +159,10 @@ pub(crate) fn of_goal(goal: Option<&str>, has_trace: bool) -> Option<Obligation>
         "the code gets there",
         help,
     );
-    Some(obligation.blocked_if(!has_trace, "simulating the spec found no witness"))
+    let obstacle = if has_trace {
+        "the run ended before the code had finished one try at the trace"
+    } else {
+        "simulating the spec found no witness"
+    };
+    Some(obligation.blocked_if(true, obstacle))
 }

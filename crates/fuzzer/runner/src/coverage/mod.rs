@@ -1,6 +1,7 @@
 //! `coverage`: reports which properties hold, and which parts of the spec and the code a corpus reaches.
 
 mod functions;
+mod goals;
 mod library;
 mod report;
 mod source;
@@ -13,7 +14,8 @@ use functions::Functions;
 use library::Library;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::{Profile, Runtime, Target};
-use modelfuzz_engine::execution::Execution;
+use modelfuzz_engine::directed::GoalCoverage;
+use modelfuzz_engine::execution::{Execution, Observer};
 use modelfuzz_engine::failure::{Failure, KnownFailures, Signature};
 use modelfuzz_engine::search::Search;
 use modelfuzz_engine::verdict::{Ledger, Scope};
@@ -106,6 +108,12 @@ impl Inputs {
             ));
         }
 
+        if settings.direction.trace.is_some() {
+            return Err(CommandError::usage(
+                "the argument '--follow' cannot be used here: only `run` follows a trace",
+            ));
+        }
+
         let random = RandomSchedules::new(target, &settings.options, args.seed)?;
 
         let mut files = Vec::new();
@@ -170,6 +178,7 @@ impl Measurements {
         search: &mut Search,
         execution: &mut Execution,
         schedule: &Schedule,
+        goals: &mut dyn Observer,
     ) -> Result<(), Failure> {
         if let Some(model) = execution.model_mut() {
             model.compute_views();
@@ -177,6 +186,7 @@ impl Measurements {
         }
 
         let observer = &mut (&mut self.counts, &mut self.coverage);
+        let observer = &mut (observer, goals);
         search.add_observed(execution, schedule, &mut |_, _| {}, observer)
     }
 }
@@ -193,6 +203,7 @@ fn measure(
         processes.trace_functions()?;
     }
     let mut search = runner.new_search(inputs.settings.coverage);
+    let mut goals = GoalCoverage::new(&inputs.settings.direction, runner.execution_mut())?;
 
     let variables = runner.execution().variables();
     let mut measured = Measurements {
@@ -206,11 +217,14 @@ fn measure(
     let mut next_point = 1;
     for done in 1..=inputs.count {
         let schedule = inputs.schedule(target, done - 1, console)?;
-        let failure =
-            runner.run_with(|execution| measured.run(&mut search, execution, &schedule))?;
+        let nobody = &mut ();
+        let observer = goals.as_mut().map_or(nobody as _, GoalCoverage::begin);
+        let failure = runner
+            .run_with(|execution| measured.run(&mut search, execution, &schedule, observer))?;
         measured.coverage.end_execution();
         if let Some(model) = runner.execution_mut().model_mut() {
             model.count_branches(&mut measured.branches);
+            goals.as_mut().map(|goals| goals.end(model)).transpose()?;
         }
         if let Some(failure) = failure {
             *measured.failures.entry(failure.signature).or_default() += 1;
@@ -242,6 +256,9 @@ fn measure(
         measured,
         ledger.clone(),
     );
+    if let Some((goals, model)) = goals.zip(runner.execution().model()) {
+        report.goals = goals::rows(goals.finish(model)?, model.spec().sources());
+    }
     if let Some(processes) = runner.execution_mut().system_mut().processes() {
         report.functions = Functions(processes.function_coverage());
     }

@@ -10,6 +10,7 @@ use modelfuzz_report::{Block, Document};
 use serde::Serialize;
 
 use super::functions::Functions;
+use super::goals;
 use super::library::Library;
 use super::source::SourceCoverage;
 use super::statistics::{Counts, Estimate, Variable};
@@ -35,6 +36,8 @@ pub(crate) struct Report {
     pub failures: BTreeMap<String, u64>,
     /// The steps per action and branch, unless the target has only an API spec.
     pub spec: Option<SourceCoverage>,
+    /// The goals, if a search with these options has any.
+    pub goals: Vec<goals::Row>,
     /// The functions of native servers, by package.
     pub functions: Functions,
     /// The functions of a library, by package.
@@ -101,6 +104,7 @@ impl Report {
             executions: inputs.count,
             properties: property_table::rows(&ledger),
             spec: model.map(|model| SourceCoverage::new(&branches, model.spec().sources())),
+            goals: Vec::new(),
             functions: Functions::default(),
             library: Library::default(),
             gaps: Gaps::new(target, inputs, &counts),
@@ -156,6 +160,7 @@ impl Report {
             spec.add_to(&mut document);
         }
 
+        goals::add(&self.goals, &mut document);
         self.functions.add_to(&mut document);
         self.library.add_to(&mut document);
         self.gaps.add_to(&mut document);

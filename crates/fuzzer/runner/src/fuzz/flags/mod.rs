@@ -156,9 +156,10 @@ impl CommandLine {
         let is_interactive = args.project.is_some()
             || cargo_fuzz::is_caller() && !is_flag_on(&flags, "ignore_crashes");
 
+        let scope = scope(&flags, directories.is_some(), args.project.is_some());
         Ok(Parsed::Run(Box::new(CommandLine {
             follows_up: is_interactive && directories.is_some() && artifacts.exact().is_none(),
-            scope: scope(&flags, directories.is_some(), args.project.is_some()),
+            scope: scope.map(|it| it.min(settings.scope())),
             seeds: text_seeds::sources(&flags)?,
             directories,
             has_children: child_mode(&flags).is_some(),

@@ -1,0 +1,124 @@
+//! Finds out which goals some schedules reach, and whether the spec can reach the others.
+
+use modelfuzz_conformance::Model;
+use modelfuzz_conformance::planning::{Goal, Planner};
+use modelfuzz_core::schedule::Rng;
+use modelfuzz_tla::State;
+
+use super::{Direction, States};
+use crate::execution::{Execution, Observer, SetUpError};
+use crate::failure::Failure;
+
+/// The evaluations after which the remaining goals have no witness.
+const SIMULATION_WORK: u64 = 2_000_000;
+
+/// The number of states from the schedules in which witnesses may begin.
+const MAX_STARTS: usize = 100;
+
+/// What has become of a goal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum GoalStatus {
+    /// It has held in an execution.
+    Exercised,
+    /// It has held only in a simulation of the spec.
+    NotFollowed,
+    /// It has never held.
+    NoWitness,
+}
+
+/// The goals of a search, and their status so far.
+#[expect(
+    missing_debug_implementations,
+    reason = "an evaluator has nothing to show"
+)]
+pub struct GoalCoverage {
+    planner: Planner,
+    statuses: Vec<GoalStatus>,
+    states: States,
+    starts: Vec<State>,
+}
+
+impl GoalCoverage {
+    /// Returns `None` if a search with this direction has no goals.
+    ///
+    /// # Errors
+    ///
+    /// Fails if there is no spec, or no such goal in it.
+    pub fn new(
+        direction: &Direction,
+        execution: &mut Execution,
+    ) -> Result<Option<GoalCoverage>, SetUpError> {
+        let planner = direction.planner(true, execution).map_err(setup_error)?;
+        Ok(planner.map(|planner| GoalCoverage {
+            statuses: vec![GoalStatus::NoWitness; planner.goals().len()],
+            planner,
+            states: States::default(),
+            starts: Vec::new(),
+        }))
+    }
+
+    /// Returns the observer for the next execution.
+    pub fn begin(&mut self) -> &mut dyn Observer {
+        self.states = States::of(0..usize::MAX);
+        &mut self.states
+    }
+
+    /// Looks for goals in the states of that execution.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the user's goal cannot be evaluated.
+    pub fn end(&mut self, model: &Model) -> Result<(), SetUpError> {
+        let states = std::mem::take(&mut self.states).finish();
+        for seen in &states {
+            let wanted = &|goal| self.statuses.get(goal) == Some(&GoalStatus::NoWitness);
+            for goal in self
+                .planner
+                .goals_in(model, &seen.state, wanted)
+                .map_err(setup_error)?
+            {
+                self.statuses[goal] = GoalStatus::Exercised;
+            }
+        }
+
+        if self.starts.len() < MAX_STARTS {
+            let some = [states.first(), states.get(states.len() / 2)];
+            self.starts
+                .extend(some.into_iter().flatten().map(|seen| seen.state.clone()));
+        }
+        Ok(())
+    }
+
+    /// Looks for witnesses of the other goals, and lists all.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the user's goal cannot be evaluated.
+    pub fn finish(mut self, model: &Model) -> Result<Vec<(Goal, GoalStatus)>, SetUpError> {
+        self.starts
+            .extend(model.initial_state().map(|it| it.to_state()));
+        let rng = &mut Rng::new(0);
+
+        while self.statuses.contains(&GoalStatus::NoWitness) && !self.starts.is_empty() {
+            let wanted = &|goal| self.statuses.get(goal) == Some(&GoalStatus::NoWitness);
+            let found =
+                self.planner
+                    .find_witness(model, &self.starts, wanted, (SIMULATION_WORK, rng));
+            match found.map_err(setup_error)? {
+                Some(witness) => self.statuses[witness.goal] = GoalStatus::NotFollowed,
+                None => break,
+            }
+        }
+        Ok(self
+            .planner
+            .goals()
+            .iter()
+            .cloned()
+            .zip(self.statuses)
+            .collect())
+    }
+}
+
+pub(crate) fn setup_error(failure: Failure) -> SetUpError {
+    SetUpError::Options(failure.reason)
+}
