@@ -147,6 +147,10 @@ impl System for ScopedSystem {
         self.owner.run(|| self.system.pending(links));
     }
 
+    fn preview(&mut self, choice: Choice) -> Vec<crate::trace::Value> {
+        self.owner.run(|| self.system.preview(choice))
+    }
+
     fn keep_past_messages(&mut self, on: bool) {
         self.owner.run(|| self.system.keep_past_messages(on));
     }

@@ -20,7 +20,7 @@ use crate::{Activity, CommandError, Console, Exit, MergeArgs, Outcome, files};
 
 /// Runs the command. Failing schedules are reported and skipped.
 pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'_>) -> Outcome {
-    let settings = args.search.settings(target)?;
+    let settings = args.search.settings_without_trace(target)?;
     let runtime = target.description().runtime;
     let edges = Edges::find(runtime);
     if settings.coverage == CoverageSource::None && edges.is_empty() {

@@ -37,6 +37,17 @@ impl SearchArgs {
 
         Ok(settings)
     }
+
+    /// Like [`SearchArgs::settings`], for the commands that do not end with a trace.
+    pub(crate) fn settings_without_trace(
+        &self,
+        target: &dyn Target,
+    ) -> Result<Settings, CommandError> {
+        match &self.follow {
+            Some(path) => Err(invalid("follow", path, "only `run` follows a trace")),
+            None => self.settings(target),
+        }
+    }
 }
 
 /// Replaces the options that `args` sets.

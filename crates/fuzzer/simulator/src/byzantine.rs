@@ -18,7 +18,7 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::fault::{Fault, FaultKind, Number};
 use modelfuzz_core::schedule::{Choice, NodeRef, Rng};
 use modelfuzz_core::system::Moved;
-use modelfuzz_core::trace::Trace;
+use modelfuzz_core::trace::{Trace, Value};
 
 use super::clock::Timers;
 use super::cluster::{Cluster, Host};
@@ -142,8 +142,7 @@ impl<N: Node> Cluster<N> {
         fault: Fault,
         trace: &mut Trace,
     ) -> Option<Choice> {
-        let is_possible = |id| self.adversary.has(id) && self.is_up(id);
-        let id = fault.node.resolve(self.size(), is_possible)?;
+        let id = self.attacker(fault)?;
         let fault = Fault {
             node: NodeRef::to(id),
             ..fault
@@ -154,6 +153,22 @@ impl<N: Node> Cluster<N> {
             Attack::Relay | Attack::Forge => self.inject(id, attack, fault, trace)?,
         };
         Some(Choice::Fault(fault))
+    }
+
+    fn attacker(&self, fault: Fault) -> Option<NodeId> {
+        let is_possible = |id| self.adversary.has(id) && self.is_up(id);
+        fault.node.resolve(self.size(), is_possible)
+    }
+
+    /// Returns the spec messages that `relay` or `forge` would deliver. A panic is left to a schedule that has the choice.
+    pub(crate) fn preview_attack(&self, attack: Attack, mut fault: Fault) -> Option<Vec<Value>> {
+        let (from, mut messages) = (self.attacker(fault)?, Vec::new());
+        run_unchecked(|| {
+            if let Some((route, message)) = self.compose(from, attack, &mut fault) {
+                messages = self.spec_messages(route, &message);
+            }
+        });
+        Some(messages.into_iter().map(|it| it.content).collect())
     }
 
     fn switch_twin(&mut self, id: NodeId, fault: Fault, trace: &mut Trace) -> Option<Fault> {
@@ -200,6 +215,27 @@ impl<N: Node> Cluster<N> {
         mut fault: Fault,
         trace: &mut Trace,
     ) -> Option<Fault> {
+        let (route, message) = self.compose(from, attack, &mut fault)?;
+        let number = self.network.take_number();
+        if self.movements.is_some() {
+            let sent = Moved::Sent {
+                content: self.hooks.owner.run(|| N::describe(&message)),
+                label: None,
+                waits: false,
+            };
+            self.record(route, number, sent);
+        }
+        self.receive(route, number, message, trace);
+        Some(fault)
+    }
+
+    /// Makes the message of `relay` or `forge`, and resolves the fault's operands.
+    fn compose(
+        &self,
+        from: NodeId,
+        attack: Attack,
+        fault: &mut Fault,
+    ) -> Option<(Route, N::Message)> {
         let is_reachable = |to| {
             !self.adversary.has(to) && self.is_up(to) && !self.network.is_cut(Route { from, to })
         };
@@ -226,16 +262,6 @@ impl<N: Node> Cluster<N> {
         };
         fault.bytes[used..].fill(0);
 
-        let (route, number) = (Route { from, to }, self.network.take_number());
-        if self.movements.is_some() {
-            let sent = Moved::Sent {
-                content: self.hooks.owner.run(|| N::describe(&message)),
-                label: None,
-                waits: false,
-            };
-            self.record(route, number, sent);
-        }
-        self.receive(route, number, message, trace);
-        Some(fault)
+        Some((Route { from, to }, message))
     }
 }

@@ -613,6 +613,12 @@ impl<N: Node> System for Cluster<N> {
         self.fulfils(node, |node| node.accepts_call(operation))
     }
 
+    fn preview(&mut self, choice: Choice) -> Vec<Value> {
+        let _scope = Owner::Modelfuzz.enter();
+        let _environment = self.enter_environment();
+        self.preview_fault(choice).unwrap_or_default()
+    }
+
     fn keep_past_messages(&mut self, on: bool) {
         self.keeps_past_messages = on && N::LINKS == Links::Unordered;
     }

@@ -172,6 +172,21 @@ impl<N: Node> Cluster<N> {
         self
     }
 
+    pub(crate) fn preview_fault(
+        &self,
+        choice: Choice,
+    ) -> Option<Vec<modelfuzz_core::trace::Value>> {
+        match choice {
+            Choice::Fault(fault) if fault.kind == RELAY => {
+                self.preview_attack(Attack::Relay, fault)
+            }
+            Choice::Fault(fault) if fault.kind == FORGE => {
+                self.preview_attack(Attack::Forge, fault)
+            }
+            _ => None,
+        }
+    }
+
     pub(crate) fn cause(&mut self, fault: Fault, trace: &mut Trace) -> Option<Choice> {
         match (fault.kind, fault.variant) {
             (TWIN, 0) => self.attack(Attack::Twin, fault, trace),

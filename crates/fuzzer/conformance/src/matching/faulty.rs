@@ -3,6 +3,7 @@
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::{Message, StateReport, Trigger};
+use modelfuzz_core::trace::Value as Reported;
 use modelfuzz_tla::SentRecord;
 use modelfuzz_tla::fast::{FastEvaluator, Kind, StateRef, Word};
 use modelfuzz_tla::hash::mix;
@@ -29,6 +30,8 @@ pub(crate) struct Forgery<V> {
     pub variable: usize,
     pub keys: Vec<V>,
     pub content: V,
+    /// The message as the adapter has described it.
+    reported: Reported,
 }
 
 impl Matcher {
@@ -38,8 +41,18 @@ impl Matcher {
             variable: forgery.variable,
             keys: forgery.keys.iter().map(|key| evaluator.add(key)).collect(),
             content: evaluator.add(&forgery.content),
+            reported: forgery.reported.clone(),
         };
         self.forgeries.borrow().values().map(import).collect()
+    }
+
+    /// Lists those of them whose content has one of these fingerprints, as the adapter describes them.
+    pub(crate) fn forgeries_among(&self, messages: &[u64]) -> Vec<Reported> {
+        let known = self.forgeries.borrow();
+        let found = known
+            .values()
+            .filter(|it| messages.contains(&it.content.fingerprint()));
+        found.map(|it| it.reported.clone()).collect()
     }
 
     pub(super) fn is_faulty(&self, node: NodeId) -> bool {
@@ -86,7 +99,8 @@ impl StateFollower<'_> {
                 let mut context = self.matcher.context(stepper);
                 let is_outbox = belief.reported.locality.has_sender_containers;
                 let owner = if is_outbox { message.from } else { message.to };
-                let after = (context.insert(network, before, content, owner)).map_err(refuse)?;
+                let after = (context.insert(network, before, (content, &message.content), owner))
+                    .map_err(refuse)?;
                 stepper.evaluator.record_edit(before, after);
 
                 // This is no step of the spec, so action properties do not apply.
@@ -138,7 +152,7 @@ impl<'m> Context<'m> {
         &mut self,
         network: Network,
         state: StateRef,
-        content: Word,
+        (content, reported): (Word, &Reported),
         owner: NodeId,
     ) -> Result<StateRef, String> {
         let (layout, like) = self.destination(network, content)?;
@@ -175,6 +189,7 @@ impl<'m> Context<'m> {
                     variable,
                     keys: keys.iter().map(|key| evaluator.value(*key)).collect(),
                     content: evaluator.value(content),
+                    reported: reported.clone(),
                 });
         }
         Ok(self.evaluator.with_value(state, variable, value))

@@ -102,14 +102,13 @@ use super::stepper::Stepper;
 use crate::failure::{Failure, KnownFailures};
 use actions::Action;
 use compare::{Comparer, Names};
-use faulty::Forgery;
 use fields::unknown_variable;
 use limits::{Budget, MAX_STEP_MEMORY};
 use network::Network;
 
 pub use actions::action_of;
 pub use actions::relevant_variables;
-pub(super) use faulty::with_message;
+pub(super) use faulty::{Forgery, with_message};
 pub(super) use fields::{find_variable, variable_names};
 pub(super) use follower::StateFollower;
 pub(super) use history::History;

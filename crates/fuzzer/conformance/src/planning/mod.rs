@@ -8,7 +8,9 @@ mod goals;
 mod route;
 mod tracks;
 mod walk;
+mod witness;
 
+use std::collections::VecDeque;
 use std::rc::Rc;
 
 use modelfuzz_bridge::{ModelState, node_value};
@@ -16,6 +18,7 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Rng;
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::fast::{FastEvaluator, Kind, StateRef, Word, bit};
+use modelfuzz_tla::hash::Set;
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{Disjunct, DisjunctOptions, ExprId, Spec, State, counterexample};
 
@@ -26,7 +29,7 @@ use crate::matching::find_variable;
 pub use goals::Goal;
 pub use route::{Progress, Route, Strictness};
 use tracks::Tracks;
-use walk::Walker;
+use walk::{Outline, Walker};
 
 /// The values that stand for a set such as `Nat`, as far as it contains them.
 const SMALL_NUMBERS: std::ops::RangeInclusive<i64> = 0..=3;
@@ -53,11 +56,16 @@ pub struct Planner {
     predicate: Option<ExprId>,
     /// Each node's value in the spec.
     nodes: Vec<Word>,
+    message_variables: Vec<usize>,
+    /// The fingerprints of messages that the code has sent.
+    real_messages: Set<u64>,
     /// The variables from which actions choose messages.
     inbox: Vec<usize>,
     /// The arguments that leave a parameter and a message unconstrained.
     any: Word,
     any_message: Word,
+    /// The latest witnesses, with their goals.
+    outlines: VecDeque<(usize, Outline)>,
     /// The number of evaluations so far.
     pub work: u64,
 }
@@ -120,11 +128,12 @@ impl Planner {
             }
         }
 
-        let declared = message_variables(model);
-        if !declared.is_empty() {
-            let are_sets = declared.iter().all(|it| inbox.contains(it));
-            inbox = if are_sets { declared } else { Vec::new() };
+        let mut message_variables = message_variables(model);
+        if message_variables.is_empty() {
+            message_variables.clone_from(&inbox);
         }
+        let are_sets = message_variables.iter().all(|it| inbox.contains(it));
+        inbox.retain(|it| are_sets && message_variables.contains(it));
 
         Planner {
             any_message: evaluator.add(&Value::seq(Vec::new())),
@@ -133,8 +142,11 @@ impl Planner {
             goals: Vec::new(),
             predicate: None,
             nodes,
+            message_variables,
+            real_messages: Set::default(),
             inbox,
             any,
+            outlines: VecDeque::new(),
             work: 0,
         }
     }
@@ -149,9 +161,8 @@ impl Planner {
             return Ok(());
         }
 
-        let variables = [message_variables(model), self.inbox.clone()].concat();
         let mut options = DisjunctOptions {
-            messages: variables.into_iter().fold(0, |all, it| all | bit(it)),
+            messages: (self.message_variables.iter()).fold(0, |all, it| all | bit(*it)),
             has_inbox: !self.inbox.is_empty(),
             ..DisjunctOptions::default()
         };
@@ -225,7 +236,8 @@ impl Planner {
         Walker::new(self, model).goals_in(state, wanted)
     }
 
-    /// Simulates the spec from these states until a `wanted` goal holds, or `work` evaluations are spent.
+    /// Simulates the spec from these states until a `wanted` goal holds, or `work` evaluations are spent. Each state
+    /// comes with the most steps that a witness may take from there.
     ///
     /// # Errors
     ///
@@ -233,20 +245,25 @@ impl Planner {
     pub fn find_witness(
         &mut self,
         model: &Model,
-        starts: &[State],
+        starts: &[(State, usize)],
         wanted: &dyn Fn(usize) -> bool,
         (work, rng): (u64, &mut Rng),
     ) -> Result<Option<Witness>, Failure> {
         self.evaluator.reset();
-        let starts = Vec::from_iter(starts.iter().map(|it| self.evaluator.import(it)));
-        let Some(found) = Walker::new(self, model).search(&starts, wanted, work, rng)? else {
+        let starts = Vec::from_iter(
+            starts
+                .iter()
+                .map(|(it, room)| (self.evaluator.import(it), *room)),
+        );
+        let Some((start, found)) = Walker::new(self, model).search(&starts, wanted, work, rng)?
+        else {
             return Ok(None);
         };
 
         let tracks = self.tracks(model, &found.states, u64::MAX);
         let last = self.view(*found.states.last().expect("a walk has a start"));
         Ok(Some(Witness {
-            start: found.start,
+            start,
             goal: found.goal,
             node: (found.next).and_then(|next| tracks.changed_node(last, self.view(next))),
             route: Rc::new(Route::new(tracks, &self.evaluator, &found.states, None)),

@@ -5,11 +5,13 @@
 
 use modelfuzz_bridge::ModelState;
 use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::Value;
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef};
 use modelfuzz_tla::hash::Set;
 
 use super::tracks::Tracks;
+use crate::Model;
 
 /// The longest value in the description of a waypoint.
 const MAX_TEXT: usize = 200;
@@ -19,6 +21,8 @@ const MAX_TEXT: usize = 200;
 pub struct Route {
     tracks: Tracks,
     waypoints: Vec<Vec<Waypoint>>,
+    /// The fingerprints of the messages in the last state.
+    messages: Vec<u64>,
 }
 
 #[derive(Debug)]
@@ -95,13 +99,14 @@ impl Route {
                 });
             }
         }
-        Route { tracks, waypoints }
+        let last = ModelState::new(evaluator, *states.last().expect("a behaviour has a state"));
+        Route {
+            messages: tracks.messages(last),
+            tracks,
+            waypoints,
+        }
     }
 
-    /// DBG
-    pub fn len(&self) -> usize {
-        self.waypoints.iter().map(Vec::len).sum()
-    }
     pub(super) fn is_empty(&self) -> bool {
         self.waypoints.iter().all(Vec::is_empty)
     }
@@ -167,6 +172,12 @@ impl Route {
             }
         }
         has_changed
+    }
+
+    /// Lists the messages of faulty nodes that the behaviour has, as far as executions have shown them.
+    pub fn forgeries(&self, model: &Model) -> Vec<Value> {
+        let matcher = model.matcher();
+        matcher.map_or_else(Vec::new, |it| it.forgeries_among(&self.messages))
     }
 
     fn has_sent(&self, waypoints: &[Waypoint], state: ModelState<'_>) -> bool {

@@ -153,7 +153,7 @@ fn elements(owner: &FastEvaluator, value: Word) -> &[Word] {
 }
 
 /// Adds the elements of all sets, bags and queues in a value.
-fn add_messages(owner: &FastEvaluator, value: Word, found: &mut Vec<u64>) {
+pub(super) fn add_messages(owner: &FastEvaluator, value: Word, found: &mut Vec<u64>) {
     let (kind, items) = (owner.kind(value), elements(owner, value));
     let is_bag = items
         .first()

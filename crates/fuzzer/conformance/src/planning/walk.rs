@@ -9,7 +9,6 @@ use smallvec::SmallVec;
 use super::{Planner, failed_goal};
 use crate::Model;
 use crate::failure::Failure;
-use crate::matching::with_message;
 
 /// The most steps in a walk.
 const MAX_STEPS: usize = 80;
@@ -20,41 +19,39 @@ const MISSES_PER_ACTION: usize = 12;
 /// The memory for the successors of one step, in words. The others are left out.
 const STEP_MEMORY: usize = 1 << 14;
 
-/// Each walk gives each action one of these weights. A scenario often needs one action many times, and another never.
-const WEIGHTS: [u32; 5] = [1, 8, 32, 32, 64];
-
-/// Each walk begins with one of these percentages of the messages that faulty nodes are known to send.
-const FORGED_PERCENTS: [u8; 4] = [10, 30, 100, 100];
+/// An evaluation counts as further ones if it has long loops, or needs the complete evaluator.
+const ITERATIONS_PER_WORK: u64 = 100;
+const FALLBACK_WORK: u64 = 200;
 
 /// Most deliveries take one of this many latest messages.
 const RECENT: usize = 8;
 
+/// Each walk that has an outline takes one of these percentages of its steps from there.
+const FAITHFUL_PERCENTS: [u8; 2] = [85, 97];
+
+/// The actions of a witness, each with its actor. Values, messages and order may have to differ for the code, but
+/// the same actions often still lead to the goal.
+pub(super) type Outline = Vec<(usize, Option<usize>)>;
+
 /// An action with its arguments.
 #[derive(Clone)]
-struct Step {
-    action: usize,
+pub(super) struct Step {
+    pub action: usize,
     arguments: SmallVec<[Word; 8]>,
+    /// The index of the first parameter's value among the action's actors.
+    pub actor: Option<usize>,
     /// Selects one of the successors.
     outcome: usize,
-}
-
-/// A walk that has reached a goal.
-pub(super) struct Found {
-    pub start: usize,
-    pub goal: usize,
-    pub states: Vec<StateRef>,
-    /// A successor that shows what the goal decides.
-    pub next: Option<StateRef>,
 }
 
 /// A goal that holds, with a successor that it decides.
 type Hit = (usize, Option<StateRef>);
 
-type Wanted<'a> = &'a dyn Fn(usize) -> bool;
+pub(super) type Wanted<'a> = &'a dyn Fn(usize) -> bool;
 
 pub(super) struct Walker<'a> {
-    planner: &'a mut Planner,
-    model: &'a Model,
+    pub planner: &'a mut Planner,
+    pub model: &'a Model,
     spec: &'a Spec,
 }
 
@@ -68,65 +65,19 @@ impl<'a> Walker<'a> {
         }
     }
 
-    pub fn search(
-        &mut self,
-        starts: &[StateRef],
-        wanted: Wanted<'_>,
-        work: u64,
-        rng: &mut Rng,
-    ) -> Result<Option<Found>, Failure> {
-        let matcher = self.model.matcher();
-        let evaluator = &mut self.planner.evaluator;
-        let forgeries = matcher.map_or_else(Vec::new, |it| it.forgeries(evaluator));
-
-        // The spec's own faulty actions are none of the code's.
-        let is_allowed = |name: &str| matcher.is_none_or(|it| it.has_action(name));
-        let actions = self.planner.actions.iter();
-        let allowed = Vec::from_iter(actions.map(|it| u32::from(is_allowed(&it.disjunct.name))));
-
-        let (size, end) = (self.planner.evaluator.size(), self.planner.work + work);
-        while self.planner.work < end {
-            let evaluator = &mut self.planner.evaluator;
-            evaluator.truncate(size);
-            self.planner.work += 1 + forgeries.len() as u64 / 4;
-
-            let start = rng.below(starts.len());
-            let mut state = starts[start];
-            let percent = FORGED_PERCENTS[rng.below(FORGED_PERCENTS.len())];
-            for forgery in forgeries.iter().filter(|_| rng.percent(percent)) {
-                let whole = evaluator.values(state)[forgery.variable];
-                if let Some(value) = with_message(evaluator, whole, &forgery.keys, forgery.content)
-                {
-                    state = evaluator.with_value(state, forgery.variable, value);
-                }
-            }
-
-            let weights = allowed
-                .iter()
-                .map(|it| it * WEIGHTS[rng.below(WEIGHTS.len())]);
-            if let Some((goal, steps)) = self.walk(state, &Vec::from_iter(weights), wanted, rng)?
-                && let Some((states, next)) = self.shorten(state, steps, goal)?
-            {
-                return Ok(Some(Found {
-                    start,
-                    goal,
-                    states,
-                    next,
-                }));
-            }
-        }
-        Ok(None)
-    }
-
     /// Takes random steps. A derived goal is only tested with the arguments that the walk tries anyway.
-    fn walk(
+    pub fn walk(
         &mut self,
         mut state: StateRef,
         weights: &[u32],
+        outline: &[(usize, Option<usize>)],
         wanted: Wanted<'_>,
         rng: &mut Rng,
     ) -> Result<Option<(usize, Vec<Step>)>, Failure> {
         let (mut steps, mut messages, mut seen) = (Vec::new(), Vec::new(), Set::default());
+
+        let faithful = FAITHFUL_PERCENTS[rng.below(FAITHFUL_PERCENTS.len())];
+        let mut outline = outline.iter().copied();
 
         while steps.len() < MAX_STEPS {
             if wanted(0) && self.is_predicate_true(state)? {
@@ -138,10 +89,12 @@ impl<'a> Walker<'a> {
 
             let mut taken = None;
             for _ in 0..MISSES_PER_ACTION * weights.len() {
-                let Some(action) = rng.weighted(weights.iter().copied()) else {
+                let planned = rng.percent(faithful).then(|| outline.next()).flatten();
+                let Some((action, actor)) = planned.or_else(|| self.draw_action(weights, rng))
+                else {
                     break;
                 };
-                let step = self.draw(action, &messages, &all, rng);
+                let step = self.draw_step((action, actor), &messages, &all, rng);
                 let successors = self.successors(state, &step);
                 if let Some((goal, _)) = self.hits(state, &step, &successors, wanted).first() {
                     return Ok(Some((*goal, steps)));
@@ -161,10 +114,20 @@ impl<'a> Walker<'a> {
         Ok(None)
     }
 
-    fn draw(&mut self, index: usize, history: &[Word], all: &[Word], rng: &mut Rng) -> Step {
-        let action = &self.planner.actions[index];
-        let actor = rng.pick(&action.actors).copied();
+    fn draw_action(&self, weights: &[u32], rng: &mut Rng) -> Option<(usize, Option<usize>)> {
+        let action = rng.weighted(weights.iter().copied())?;
+        let actors = self.planner.actions[action].actors.len();
+        Some((action, (actors > 0).then(|| rng.below(actors))))
+    }
 
+    fn draw_step(
+        &mut self,
+        (index, actor): (usize, Option<usize>),
+        history: &[Word],
+        all: &[Word],
+        rng: &mut Rng,
+    ) -> Step {
+        let action = &self.planner.actions[index];
         let recent = &history[history.len().saturating_sub(RECENT)..];
         let inbox = match rng.below(10) {
             _ if !action.disjunct.footprint.chooses_message => &[],
@@ -178,7 +141,7 @@ impl<'a> Walker<'a> {
         }
     }
 
-    fn step(&mut self, index: usize, actor: Option<Word>, inbox: &[Word]) -> Step {
+    fn step(&mut self, index: usize, actor: Option<usize>, inbox: &[Word]) -> Step {
         let Planner {
             evaluator,
             actions,
@@ -194,6 +157,7 @@ impl<'a> Walker<'a> {
         let parameters = action.disjunct.parameters.len();
         arguments.extend(
             actor
+                .map(|at| action.actors[at])
                 .into_iter()
                 .chain(std::iter::repeat(*any))
                 .take(parameters),
@@ -202,6 +166,7 @@ impl<'a> Walker<'a> {
         Step {
             action: index,
             arguments,
+            actor,
             outcome: 0,
         }
     }
@@ -218,7 +183,7 @@ impl<'a> Walker<'a> {
 
     /// Lists the successors that differ from the state. An error in the spec only ends this path, since the code may
     /// never get there.
-    fn successors(&mut self, state: StateRef, step: &Step) -> Vec<StateRef> {
+    pub fn successors(&mut self, state: StateRef, step: &Step) -> Vec<StateRef> {
         let Planner {
             evaluator,
             actions,
@@ -235,7 +200,8 @@ impl<'a> Walker<'a> {
             size + STEP_MEMORY,
             &mut found,
         );
-        *work += 1 + found.len() as u64 + 50 * (evaluator.fallbacks() - fallbacks);
+        *work += 1 + found.len() as u64 + evaluator.last_iterations() / ITERATIONS_PER_WORK;
+        *work += FALLBACK_WORK * (evaluator.fallbacks() - fallbacks);
 
         found.retain(|it| result.is_ok() && !evaluator.is_same_state(*it, state));
         found
@@ -257,7 +223,7 @@ impl<'a> Walker<'a> {
 
         let (mut found, limit) = (Vec::new(), evaluator.size() + STEP_MEMORY);
         let is_done = evaluator.step_or_give_up((copy, state, &arguments), limit, &mut found);
-        *work += 2 + found.len() as u64;
+        *work += 2 + found.len() as u64 + evaluator.last_iterations() / ITERATIONS_PER_WORK;
 
         found.retain(|it| !evaluator.is_same_state(*it, state));
         (is_done && evaluator.size() <= limit).then_some(found)
@@ -319,7 +285,7 @@ impl<'a> Walker<'a> {
     }
 
     /// Lists the wanted goals that hold with any arguments.
-    fn all_hits(&mut self, state: StateRef, wanted: Wanted<'_>) -> Result<Vec<Hit>, Failure> {
+    pub fn all_hits(&mut self, state: StateRef, wanted: Wanted<'_>) -> Result<Vec<Hit>, Failure> {
         let mut hits = Vec::new();
         if wanted(0) && self.is_predicate_true(state)? {
             hits.push((0, None));
@@ -353,37 +319,9 @@ impl<'a> Walker<'a> {
         let hits = self.all_hits(state, wanted)?.into_iter();
         Ok(hits.map(|(goal, _)| goal).collect())
     }
-
-    /// Removes the steps that the goal does not need, since the code may be unable to take any of them. Returns the
-    /// states of the rest.
-    fn shorten(
-        &mut self,
-        start: StateRef,
-        mut steps: Vec<Step>,
-        goal: usize,
-    ) -> Result<Option<(Vec<StateRef>, Option<StateRef>)>, Failure> {
-        let mut best = None;
-        for removed in (0..=steps.len()).rev() {
-            let size = self.planner.evaluator.size();
-            let (mut states, mut kept) = (vec![start], Vec::new());
-            for (_, step) in steps.iter().enumerate().filter(|(at, _)| *at != removed) {
-                let successors = self.successors(states[kept.len()], step);
-                if let Some(next) = select(&successors, step) {
-                    states.push(next);
-                    kept.push(step.clone());
-                }
-            }
-
-            match self.all_hits(states[kept.len()], &|it| it == goal)?.first() {
-                Some((_, next)) => (steps, best) = (kept, Some((states, *next))),
-                None => self.planner.evaluator.truncate(size),
-            }
-        }
-        Ok(best)
-    }
 }
 
-fn select(successors: &[StateRef], step: &Step) -> Option<StateRef> {
+pub(super) fn select(successors: &[StateRef], step: &Step) -> Option<StateRef> {
     Some(successors[step.outcome.checked_rem(successors.len())?])
 }
 

@@ -241,6 +241,13 @@ pub trait System {
         let _ = on;
     }
 
+    /// Returns the spec messages that a faulty node would send with this choice, without sending them. This runs the
+    /// adapter's code, so the system must be reset before its events count again.
+    fn preview(&mut self, choice: Choice) -> Vec<Value> {
+        let _ = choice;
+        Vec::new()
+    }
+
     /// Sets whether the network keeps copies of the messages that leave it. [`Choice::Redeliver`] has no effect
     /// without them. The setting lasts across resets.
     fn keep_past_messages(&mut self, on: bool) {

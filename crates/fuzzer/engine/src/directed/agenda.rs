@@ -16,12 +16,16 @@ const FIRST_SURVEYS: u64 = 40;
 /// Seeing a goal in an execution counts as much as this many witnesses.
 const SIGHTING: u64 = 8;
 
-/// The count up to which a derived goal is rare. It grows by one after this many simulations without a witness.
-const FIRST_QUOTA: u64 = 4 * SIGHTING;
-const MISSES_PER_QUOTA: u64 = 2;
+/// The length of a schedule whose arrival counts as a whole sighting.
+const SHALLOW_CHOICES: u64 = 20;
 
-/// The weight of the past in [`Agenda::novelty`].
-const MEMORY: u64 = 64;
+/// The count up to which a derived goal is rare. It grows by one after this many simulations without a witness.
+const FIRST_QUOTA: u64 = 2 * SIGHTING;
+const MISSES_PER_QUOTA: u64 = 8;
+
+/// The number of ordinary executions before derived goals get any work. By then, the search has found most features
+/// and shallow bugs.
+const HEAD_START: u64 = 500;
 
 #[derive(Debug)]
 pub struct Agenda {
@@ -30,8 +34,8 @@ pub struct Agenda {
     is_asked: bool,
     /// The work that the directed search may still do, times its percentage.
     credit: i64,
-    /// The recent share of schedules with new features, in thousandths.
-    novelty: u64,
+    /// The number of ordinary executions that are still to come before the first turn.
+    head_start: u64,
     /// The count below which the current turn aims at a goal.
     quota: u64,
     surveys: u64,
@@ -46,11 +50,7 @@ impl Agenda {
             is_asked,
             credit: 0,
             quota: SIGHTING,
-            novelty: if *direction == Direction::default() {
-                1000
-            } else {
-                0
-            },
+            head_start: if is_asked { 0 } else { HEAD_START },
             surveys: if is_asked { FIRST_SURVEYS } else { 0 },
             misses: 0,
         }
@@ -64,12 +64,11 @@ impl Agenda {
         }
     }
 
-    /// Counts an ordinary execution, and whether it had new features if they were computed.
-    pub fn count_search(&mut self, work: u64, is_new: Option<bool>) {
-        if self.novelty < 500 {
-            self.credit += (work * self.percent()) as i64;
-        } else if let Some(is_new) = is_new {
-            self.novelty = (self.novelty * (MEMORY - 1) + 1000 * u64::from(is_new)) / MEMORY;
+    /// Counts an ordinary execution.
+    pub fn count_search(&mut self, work: u64) {
+        match self.head_start.checked_sub(1) {
+            Some(rest) => self.head_start = rest,
+            None => self.credit += (work * self.percent()) as i64,
         }
     }
 
@@ -84,7 +83,7 @@ impl Agenda {
     /// Counts a survey, and returns whether it should look for a witness.
     pub fn begin_turn(&mut self, rng: &mut Rng) -> bool {
         // The first goal that a walk reaches is an easy one, so most turns admit only those that were never reached.
-        self.quota = one_of([SIGHTING, SIGHTING, 2 * SIGHTING, self.max_quota()], rng);
+        self.quota = one_of([SIGHTING, SIGHTING, SIGHTING, self.max_quota()], rng);
         self.surveys += 1;
         self.surveys > FIRST_SURVEYS
     }
@@ -116,6 +115,15 @@ impl Agenda {
 
     pub fn count_sighting(&mut self, goal: usize) {
         self.add(goal, SIGHTING);
+    }
+
+    /// Counts a directed schedule with this many choices. The longer it is, the less likely the ordinary search is to
+    /// explore the goal, so it deserves more turns.
+    pub fn count_arrival(&mut self, goal: usize, choices: usize) {
+        self.add(
+            goal,
+            (SIGHTING * SHALLOW_CHOICES / choices.max(1) as u64).min(SIGHTING),
+        );
     }
 
     /// Counts a witness. A goal that the code cannot reach must not get all turns.

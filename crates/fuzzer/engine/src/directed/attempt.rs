@@ -11,6 +11,7 @@ use modelfuzz_tla::State;
 use super::moves::{Move, Moves};
 use crate::execution::{Execution, Observer, Visit};
 use crate::failure::Failure;
+use crate::scheduler::one_of;
 
 /// The most moves in an attempt, and the most choices that they may take.
 const MAX_MOVES: usize = 16;
@@ -30,6 +31,8 @@ pub struct Attempt {
     /// The progress after the prefix, or `None` if the route begins before the nodes start.
     pub progress: Option<Progress>,
     pub strictness: Strictness,
+    /// Whether it is the first with this prefix and route.
+    pub is_first: bool,
     /// Whether the outcome needs the spec states.
     pub keeps_states: bool,
 }
@@ -39,6 +42,12 @@ pub enum Tail {
     /// Random moves for a node. This percentage goes to the others, whose messages it may need.
     Random(NodeId, u8),
     Script(Vec<Move>),
+}
+
+impl Tail {
+    pub fn random(node: NodeId, rng: &mut Rng) -> Tail {
+        Tail::Random(node, one_of([0, 0, 0, 60], rng))
+    }
 }
 
 /// An attempt that has passed all checks.
@@ -171,11 +180,13 @@ impl Stage<'_> {
         {
             self.choices[*length] = choice;
             (self.record)(*length, choice);
-            let act = Execution::apply_unchecked;
-            if !self.execution.apply(*length, choice, observer, act)? {
+            let applied = self.execution.apply_unchecked(choice);
+            self.execution.check(*length, choice, &applied, observer)?;
+            let Applied::Done(resolved) = applied else {
                 break;
-            }
+            };
 
+            self.choices[*length] = resolved;
             *length += 1;
             if is_last {
                 return Ok(true);
@@ -195,6 +206,14 @@ impl Attempt {
             progress,
             has_changed: false,
         };
+
+        if self.is_first {
+            let wanted = self.route.forgeries(super::model(stage.execution));
+            if !wanted.is_empty() {
+                stage.run_prefix(length, &mut ())?;
+            }
+            moves.find_forgeries(stage.execution.system_mut(), wanted, stage.rng);
+        }
 
         if self.progress.is_none() {
             stage.run_prefix(length, &mut tracker)?;

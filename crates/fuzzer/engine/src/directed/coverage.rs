@@ -12,6 +12,9 @@ use crate::failure::Failure;
 /// The evaluations after which the remaining goals have no witness.
 const SIMULATION_WORK: u64 = 2_000_000;
 
+/// The most steps in a witness.
+const MAX_STEPS: usize = 100;
+
 /// The number of states from the schedules in which witnesses may begin.
 const MAX_STARTS: usize = 100;
 
@@ -35,7 +38,7 @@ pub struct GoalCoverage {
     planner: Planner,
     statuses: Vec<GoalStatus>,
     states: States,
-    starts: Vec<State>,
+    starts: Vec<(State, usize)>,
 }
 
 impl GoalCoverage {
@@ -83,8 +86,11 @@ impl GoalCoverage {
 
         if self.starts.len() < MAX_STARTS {
             let some = [states.first(), states.get(states.len() / 2)];
-            self.starts
-                .extend(some.into_iter().flatten().map(|seen| seen.state.clone()));
+            self.starts.extend(
+                some.into_iter()
+                    .flatten()
+                    .map(|seen| (seen.state.clone(), MAX_STEPS)),
+            );
         }
         Ok(())
     }
@@ -96,7 +102,7 @@ impl GoalCoverage {
     /// Fails if the user's goal cannot be evaluated.
     pub fn finish(mut self, model: &Model) -> Result<Vec<(Goal, GoalStatus)>, SetUpError> {
         self.starts
-            .extend(model.initial_state().map(|it| it.to_state()));
+            .extend(model.initial_state().map(|it| (it.to_state(), MAX_STEPS)));
         let rng = &mut Rng::new(0);
 
         while self.statuses.contains(&GoalStatus::NoWitness) && !self.starts.is_empty() {

@@ -9,9 +9,9 @@ use modelfuzz_core::schedule::{Choice, Rng};
 use super::attempt::{Attempt, Outcome, Tail};
 use crate::scheduler::one_of;
 
-/// The number of failed attempts after which waypoints count more easily, and after which the follower goes back.
-const EXACT_ATTEMPTS: usize = 120;
-const MAX_ATTEMPTS: usize = 200;
+/// The number of attempts at a waypoint, and of further ones in which it counts more easily.
+const EXACT_ATTEMPTS: usize = 100;
+const LOOSE_ATTEMPTS: usize = 80;
 
 /// The percentage of attempts for the node whose waypoint comes first.
 const IN_ORDER_PERCENT: u8 = 75;
@@ -38,24 +38,33 @@ struct Shortening {
 pub struct Follower {
     pub route: Rc<Route>,
     /// What replaces [`Strictness::Exact`] when that fails.
-    fallback: Strictness,
+    fallback: Option<Strictness>,
     path: Vec<Stop>,
     /// The stop whose first open waypoint was the latest.
     pub furthest: Stop,
+    /// The number of attempts since the first open waypoint has changed.
     attempts: usize,
+    /// Whether the current stop has had no attempt yet.
+    is_new: bool,
     shortening: Option<Shortening>,
     returns_left: usize,
 }
 
 impl Follower {
     /// Prepares to follow a route, and to go back to an earlier stop this many times.
-    pub fn new(route: Rc<Route>, start: Stop, fallback: Strictness, returns: usize) -> Follower {
+    pub fn new(
+        route: Rc<Route>,
+        start: Stop,
+        fallback: Option<Strictness>,
+        returns: usize,
+    ) -> Follower {
         Follower {
             route,
             fallback,
             path: vec![start.clone()],
             furthest: start,
             attempts: 0,
+            is_new: true,
             shortening: None,
             returns_left: returns,
         }
@@ -95,10 +104,13 @@ impl Follower {
             return None;
         }
 
-        if self.attempts == MAX_ATTEMPTS {
+        if self.attempts == EXACT_ATTEMPTS + self.fallback.map_or(0, |_| LOOSE_ATTEMPTS) {
             self.returns_left = self.returns_left.checked_sub(1)?;
-            self.path.truncate(rng.within(1, self.path.len()));
-            self.attempts = 0;
+            // The cause is usually an input that the node has received shortly before.
+            let furthest = one_of([4, 8, usize::MAX], rng).min(self.path.len() - 1);
+            self.path
+                .truncate(self.path.len() - rng.within(furthest.min(1), furthest));
+            (self.attempts, self.is_new) = (0, true);
         }
         self.attempts += 1;
 
@@ -113,23 +125,26 @@ impl Follower {
         };
         let node = open[turn].unwrap_or_else(|| NodeId(rng.below(nodes.into()) as u8));
 
-        let strictness = if self.attempts <= EXACT_ATTEMPTS {
-            Strictness::Exact
-        } else {
-            self.fallback
-        };
-        Some(self.attempt(Tail::Random(node, one_of([0, 0, 0, 60], rng)), strictness))
+        let fallback = self.fallback.filter(|_| self.attempts > EXACT_ATTEMPTS);
+        Some(self.attempt(
+            Tail::random(node, rng),
+            fallback.unwrap_or(Strictness::Exact),
+        ))
     }
 
-    fn attempt(&self, tail: Tail, strictness: Strictness) -> Attempt {
+    fn attempt(&mut self, tail: Tail, strictness: Strictness) -> Attempt {
         let Stop { choices, progress } = self.stop().clone();
+        let is_near_end = progress
+            .as_ref()
+            .is_some_and(|it| self.route.open_nodes(it).len() == 1);
         Attempt {
             prefix: choices,
             tail,
             route: self.route.clone(),
             progress,
             strictness,
-            keeps_states: false,
+            is_first: std::mem::take(&mut self.is_new),
+            keeps_states: is_near_end,
         }
     }
 
@@ -165,7 +180,10 @@ impl Follower {
         if self.first_open_step(&stop) >= self.first_open_step(&self.furthest) {
             self.furthest = stop.clone();
         }
+        if self.first_open_step(&stop) > self.first_open_step(self.stop()) {
+            self.attempts = 0;
+        }
         self.path.push(stop);
-        self.attempts = 0;
+        self.is_new = true;
     }
 }

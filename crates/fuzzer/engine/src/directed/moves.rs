@@ -4,9 +4,13 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::fault::{Fault, FaultTable};
 use modelfuzz_core::schedule::{Choice, ChoiceKind, LinkRef, NodeRef, Rng};
 use modelfuzz_core::system::{PendingLinks, System};
+use modelfuzz_core::trace::Value;
 
 use crate::execution::Execution;
 use crate::scheduler::{Factory, Kinds, Scheduler, aim_fault, one_of};
+
+/// The number of random faults among which forgeries are sought.
+const MAX_PREVIEWS: usize = 2000;
 
 /// An input that keeps its meaning when earlier ones are removed.
 #[derive(Clone, Copy, Debug)]
@@ -19,21 +23,27 @@ pub enum Move {
 #[derive(Clone, Copy, Debug)]
 enum Kind {
     Deliver,
+    /// Delivers several messages in order, which takes only one choice.
+    Flush,
     Redeliver,
     Timer,
     Call,
     Outage,
     Fault,
+    /// Sends a faulty node's message that the route has.
+    Forgery,
 }
 
 /// The weights from which an attempt picks one for each kind of move.
-const WEIGHTS: [(Kind, [u32; 4]); 6] = [
+const WEIGHTS: [(Kind, [u32; 4]); 8] = [
     (Kind::Deliver, [1, 4, 8, 8]),
+    (Kind::Flush, [0, 0, 2, 8]),
     (Kind::Redeliver, [0, 0, 0, 4]),
     (Kind::Timer, [0, 1, 1, 4]),
     (Kind::Call, [0, 0, 0, 2]),
     (Kind::Outage, [0, 0, 0, 2]),
-    (Kind::Fault, [0, 2, 8, 32]),
+    (Kind::Fault, [0, 0, 4, 16]),
+    (Kind::Forgery, [0, 2, 4, 8]),
 ];
 
 /// Draws moves, and turns them into choices.
@@ -43,6 +53,8 @@ pub struct Moves {
     faults: Vec<Fault>,
     /// A scheduler that knows the operations and their arguments.
     caller: Option<Box<dyn Scheduler>>,
+    /// The result of [`Moves::find_forgeries`].
+    forgeries: Vec<Fault>,
     can_redeliver: bool,
     weights: [u32; WEIGHTS.len()],
     links: PendingLinks,
@@ -56,6 +68,7 @@ impl Moves {
             faults: factory.kinds().additional_variants().collect(),
             caller: (execution.profile().draws_calls()).then(|| factory.random_scheduler()),
             can_redeliver: execution.can_redeliver,
+            forgeries: Vec::new(),
             weights: Default::default(),
             links: PendingLinks::default(),
         }
@@ -72,7 +85,15 @@ impl Moves {
     /// Draws a move for a node, unless the kind that comes up is impossible.
     pub fn draw(&mut self, system: &dyn System, to: NodeId, rng: &mut Rng) -> Option<Move> {
         let kind = match WEIGHTS[rng.weighted(self.weights)?].0 {
-            Kind::Deliver => return self.draw_delivery(system, to, rng),
+            Kind::Deliver => {
+                let (link, number) = self.draw_message(system, to, rng)?;
+                return Some(Move::Deliver(link, number));
+            }
+            Kind::Flush => {
+                let (link, _) = self.draw_message(system, to, rng)?;
+                let count = one_of([2, 4, Choice::MAX_COUNT], rng);
+                return Some(Move::Choose(Choice::Deliver { link, count }));
+            }
             Kind::Redeliver => {
                 let from = NodeId(rng.below(system.nodes().into()) as u8);
                 let oldest = one_of([2, 8, Choice::MAX_AGE.into()], rng);
@@ -82,6 +103,14 @@ impl Moves {
             }
             Kind::Call => return self.draw_call(system, to, rng).map(Move::Choose),
             Kind::Fault => return self.draw_fault(to, rng).map(Move::Choose),
+            Kind::Forgery => {
+                let number = to.0.into();
+                let fault = Fault {
+                    number,
+                    ..*rng.pick(&self.forgeries)?
+                };
+                return Some(Move::Choose(Choice::Fault(fault)));
+            }
             Kind::Timer => one_of([ChoiceKind::Timeout, ChoiceKind::Tick], rng),
             Kind::Outage if system.status().down.contains(&to) => ChoiceKind::Restart,
             Kind::Outage => one_of([ChoiceKind::Crash, ChoiceKind::Heal], rng),
@@ -91,11 +120,16 @@ impl Moves {
         self.kinds.contains(&kind).then_some(Move::Choose(choice))
     }
 
-    fn draw_delivery(&mut self, system: &dyn System, to: NodeId, rng: &mut Rng) -> Option<Move> {
+    fn draw_message(
+        &mut self,
+        system: &dyn System,
+        to: NodeId,
+        rng: &mut Rng,
+    ) -> Option<(LinkRef, u64)> {
         let inbox = Vec::from_iter(self.links.read(system).iter().filter(|link| link.to == to));
         let link = inbox[rng.weighted(inbox.iter().map(|link| link.messages.len() as u32))?];
         let number = *rng.pick(&link.messages)?;
-        Some(Move::Deliver(LinkRef::between(link.from, to), number))
+        Some((LinkRef::between(link.from, to), number))
     }
 
     fn draw_call(&mut self, system: &dyn System, to: NodeId, rng: &mut Rng) -> Option<Choice> {
@@ -112,6 +146,31 @@ impl Moves {
 
     fn draw_fault(&self, to: NodeId, rng: &mut Rng) -> Option<Choice> {
         Some(aim_fault(*rng.pick(&self.faults)?, self.table, to, rng))
+    }
+
+    /// Looks for the bytes with which a faulty node now sends each of these messages. Trying them in attempts would be
+    /// slow, and a node often heeds only the first of two conflicting messages.
+    pub fn find_forgeries(
+        &mut self,
+        system: &mut dyn System,
+        mut wanted: Vec<Value>,
+        rng: &mut Rng,
+    ) {
+        self.forgeries.clear();
+        for _ in 0..MAX_PREVIEWS {
+            if wanted.is_empty() {
+                break;
+            }
+
+            let to = NodeId(rng.below(system.nodes().into()) as u8);
+            if let Some(choice @ Choice::Fault(fault)) = self.draw_fault(to, rng)
+                && let messages = system.preview(choice)
+                && let Some(at) = wanted.iter().position(|it| messages.contains(it))
+            {
+                wanted.swap_remove(at);
+                self.forgeries.push(fault);
+            }
+        }
     }
 
     /// Returns the next choice of a move, and whether it completes the move. Returns `None` if its message is gone.

@@ -91,7 +91,7 @@ impl Search {
             return Ok(());
         };
         let (features, is_reached) = director.features(execution, choices, states)?;
-        director.offer(choices, 0, None);
+        director.offer(choices, 0);
 
         let feedback = &mut self.feedback;
         for feature in features {

@@ -563,9 +563,7 @@ impl Search {
 
         execution.short_phase = usual_phase;
         if let (Some(director), Ok(())) = (&mut self.director, &result) {
-            let has_features = plan.strategy != Strategy::CheckOnly;
-            let is_new = has_features.then_some(!self.feedback.corpus.new.is_empty());
-            director.offer(&plan.schedule.0, self.feedback.work, is_new);
+            director.offer(&plan.schedule.0, self.feedback.work);
         }
         self.end(execution, &plan.schedule.0, result)
     }

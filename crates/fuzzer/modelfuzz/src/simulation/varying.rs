@@ -141,6 +141,10 @@ impl System for Varying {
             .map_or_else(Vec::new, |it| it.obligations(profile))
     }
 
+    fn preview(&mut self, choice: Choice) -> Vec<modelfuzz_core::trace::Value> {
+        self.get_mut().preview(choice)
+    }
+
     fn keep_past_messages(&mut self, on: bool) {
         self.keeps_past_messages = on;
         self.get_mut().keep_past_messages(on);

@@ -101,6 +101,10 @@ impl System for Traced {
         self.system.obligations(profile)
     }
 
+    fn preview(&mut self, choice: Choice) -> Vec<modelfuzz_core::trace::Value> {
+        self.system.preview(choice)
+    }
+
     fn keep_past_messages(&mut self, on: bool) {
         self.system.keep_past_messages(on);
     }

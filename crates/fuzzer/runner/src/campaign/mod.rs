@@ -36,7 +36,7 @@ struct Campaign<'a> {
 
 /// Runs the command.
 pub(crate) fn run(target: &dyn Target, args: &CampaignArgs, console: &mut Console<'_>) -> Outcome {
-    let settings = args.search.settings(target)?;
+    let settings = args.search.settings_without_trace(target)?;
     let profile = target.profile(&settings.options)?;
 
     if args.merge && !args.directory.exists() {

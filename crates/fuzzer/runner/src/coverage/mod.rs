@@ -90,7 +90,7 @@ struct Inputs {
 
 impl Inputs {
     fn new(target: &dyn Target, args: &CoverageArgs) -> Result<Inputs, CommandError> {
-        let settings = args.search.settings(target)?;
+        let settings = args.search.settings_without_trace(target)?;
         let profile = target.profile(&settings.options)?;
 
         let has_counters = args.instrumentation.counters.is_some();
@@ -105,12 +105,6 @@ impl Inputs {
         if target.defaults().model && !settings.options.model {
             return Err(CommandError::usage(
                 "the argument '--no-model' cannot be used here: coverage requires the spec",
-            ));
-        }
-
-        if settings.direction.trace.is_some() {
-            return Err(CommandError::usage(
-                "the argument '--follow' cannot be used here: only `run` follows a trace",
             ));
         }
 

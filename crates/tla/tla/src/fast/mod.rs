@@ -200,6 +200,11 @@ impl FastEvaluator {
         self.fallbacks
     }
 
+    /// Returns the number of elements that the quantifiers of the last evaluation have visited.
+    pub fn last_iterations(&self) -> u64 {
+        MAX_STEPS.saturating_sub(self.machine.steps)
+    }
+
     /// Cleans up before the complete evaluator repeats an evaluation.
     fn give_up(&mut self) {
         self.fallbacks += 1;
