@@ -10,6 +10,7 @@ from .project import ROOT, Error, read_toml
 LISTS = {
     "corpus": "benches/corpus_bugs.toml",
     "databases": "benches/database_bugs.toml",
+    "goals": "benches/goal_bugs.toml",
     "hard": "benches/hard_bugs/bugs.toml",
     "known": "benches/known_bugs/*.toml",
     "mutants": "benches/slow_mutants.toml",

@@ -129,7 +129,7 @@ impl Route {
         }
     }
 
-    /// Moves each track to the last waypoint that a step reaches. Returns whether any track has changed.
+    /// Moves each track to the first waypoint that a step reaches. Returns whether any track has changed.
     pub fn visit(
         &self,
         progress: &mut Progress,
@@ -163,7 +163,14 @@ impl Route {
                     _ => *wanted == values || *at == next && has_changes(),
                 }
             };
-            if let Some(at) = (next..list.len()).rev().find(is_reached) {
+
+            // A track may return to an earlier state, as after a restart. Standing still is no way round that cycle.
+            let end = if is_changed {
+                list.len()
+            } else {
+                list.len().min(next + 1)
+            };
+            if let Some(at) = (next..end).find(is_reached) {
                 progress.passed[track] = at + 1;
             }
 

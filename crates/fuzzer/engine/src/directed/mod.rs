@@ -85,6 +85,9 @@ enum Phase {
     Explore(Box<Attempt>, Aim, usize),
 }
 
+/// Draws the values of the target's varying options, if it has any.
+type Configure<'a> = &'a dyn Fn(&mut Rng) -> Option<Configuration>;
+
 /// The next schedule of a turn.
 pub(crate) enum Directed {
     /// These choices, and room for more. [`Director::run`] runs them.
@@ -154,7 +157,12 @@ impl Director {
     }
 
     /// Plans a schedule of at most `limit` choices, unless it is the ordinary search's turn.
-    pub fn plan(&mut self, limit: usize, rng: &mut Rng) -> Option<Directed> {
+    pub fn plan(
+        &mut self,
+        limit: usize,
+        configure: Configure<'_>,
+        rng: &mut Rng,
+    ) -> Option<Directed> {
         self.attempt = None;
         if let Some(choices) = self.arrivals.pop().filter(|it| it.len() <= limit) {
             return Some(Directed::Arrival(choices));
@@ -162,7 +170,14 @@ impl Director {
 
         let attempt = match &mut self.phase {
             Phase::Idle if !self.agenda.is_due() => return None,
-            Phase::Idle => return self.plan_survey(self.draw_start(rng)?, None, limit),
+            Phase::Idle if self.trace.is_some() => {
+                let choices = Vec::from_iter(configure(rng).map(Choice::Configure));
+                return Some(self.plan_survey(choices, None, limit));
+            }
+            Phase::Idle => {
+                let choices = rng.pick(self.starts.make_contiguous())?.clone();
+                return Some(self.plan_survey(choices, None, limit));
+            }
             Phase::Follow(follower, _) => match follower.next(self.nodes, rng) {
                 Some(attempt) => attempt,
                 None => return self.stop_following(limit, rng),
@@ -197,32 +212,18 @@ impl Director {
         None
     }
 
-    /// Draws a recent schedule. For a trace, only its configuration is of use.
-    fn draw_start(&self, rng: &mut Rng) -> Option<Vec<Choice>> {
-        let mut choices = self
-            .starts
-            .get(rng.below(self.starts.len().max(1)))?
-            .clone();
-        if self.trace.is_some() {
-            choices.truncate(usize::from(
-                Configuration::of(&choices) != Configuration::default(),
-            ));
-        }
-        Some(choices)
-    }
-
     fn plan_survey(
         &mut self,
         mut choices: Vec<Choice>,
         aim: Option<Aim>,
         limit: usize,
-    ) -> Option<Directed> {
+    ) -> Directed {
         choices.truncate(limit);
         self.phase = Phase::Survey(choices.clone(), aim);
 
         // libFuzzer runs no empty input.
         choices.resize(choices.len().max(1), Choice::Heal);
-        Some(Directed::Attempt(choices))
+        Directed::Attempt(choices)
     }
 
     /// Explores the end of a route, or looks for another one.
@@ -237,7 +238,7 @@ impl Director {
         if !follower.has_arrived() {
             // The code may well reach the goal in another way.
             aim.replans_left = aim.goal.and(aim.replans_left.checked_sub(1))?;
-            return self.plan_survey(choices, Some(aim), limit);
+            return Some(self.plan_survey(choices, Some(aim), limit));
         }
 
         if let (
@@ -265,7 +266,7 @@ impl Director {
             keeps_states: aim.goal.is_some(),
         };
         self.phase = Phase::Explore(Box::new(attempt), aim, count);
-        self.plan(limit, rng)
+        self.plan(limit, &|_| None, rng)
     }
 
     /// Says how far the code has got, in case the search ends without reaching what the user has asked for.

@@ -11,7 +11,7 @@ use crate::failure::Failure;
 
 /// How often the follower may go back in a turn, and the number of turns. Each may have another configuration.
 const RETURNS: usize = 4;
-const MAX_TURNS: usize = 40;
+const MAX_TURNS: usize = 100;
 
 pub struct Trace {
     name: String,

@@ -1,6 +1,6 @@
 //! Connects the search with the [directed search](crate::directed).
 
-use modelfuzz_core::schedule::{Choice, Rng, Schedule};
+use modelfuzz_core::schedule::{Choice, Configuration, Rng, Schedule};
 
 use super::budget::Strategy;
 use super::{Plan, Recorder, Search};
@@ -46,7 +46,10 @@ impl Search {
     }
 
     pub(super) fn plan_directed(&mut self, limit: usize, rng: &mut Rng) -> Option<Plan> {
-        let directed = self.director.as_mut()?.plan(limit, rng);
+        let configure = |rng: &mut Rng| {
+            Configuration::draw(&self.varying, &self.options, self.mix.option_percents, rng)
+        };
+        let directed = self.director.as_mut()?.plan(limit, &configure, rng);
         self.record_goal(false);
 
         let (choices, strategy) = match directed? {
