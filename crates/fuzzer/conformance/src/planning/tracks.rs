@@ -36,11 +36,8 @@ impl Tracks {
         let initial = model.initial_state().expect("an execution has begun");
         for (variable, value) in initial.values().iter().enumerate() {
             let holds_records = |state: &ModelState<'_>| {
-                let (owner, value) = (state.evaluator(), state.values()[variable]);
-                let items = elements(owner, value);
-                items.iter().any(|item| owner.kind(*item) == Kind::Record)
+                tracks.holds_messages(state.evaluator(), state.values()[variable])
             };
-
             if given & bit(variable) == 0 {
                 continue;
             }
@@ -49,8 +46,7 @@ impl Tracks {
             {
                 tracks.messages.push(variable);
             } else if known & bit(variable) != 0 {
-                let keys = keys(initial.evaluator(), *value);
-                if !keys.is_empty() && keys.iter().all(|key| tracks.nodes.contains(key)) {
+                if tracks.is_indexed(initial.evaluator(), *value) {
                     tracks.indexed.push(variable);
                 } else {
                     tracks.shared.push(variable);
@@ -58,6 +54,27 @@ impl Tracks {
             }
         }
         tracks
+    }
+
+    /// Returns whether a value is a set or a bag of records, or has records on a link between two nodes.
+    fn holds_messages(&self, owner: &FastEvaluator, value: Word) -> bool {
+        let has_record = |items: &[Word]| items.iter().any(|it| owner.kind(*it) == Kind::Record);
+        let by_node =
+            |value: &Word| Some(owner.parts(*value)).filter(|_| self.is_indexed(owner, *value));
+
+        let links = by_node(&value)
+            .into_iter()
+            .flatten()
+            .filter_map(by_node)
+            .flatten();
+        let mut queues = links.filter(|link| owner.kind(**link) != Kind::Record);
+        has_record(elements(owner, value))
+            || queues.any(|it| has_record(owner.parts(*it)) || has_record(owner.keys(*it)))
+    }
+
+    fn is_indexed(&self, owner: &FastEvaluator, value: Word) -> bool {
+        let keys = keys(owner, value);
+        !keys.is_empty() && keys.iter().all(|key| self.nodes.contains(key))
     }
 
     pub fn count(&self) -> usize {

@@ -12,6 +12,9 @@ use crate::failure::Failure;
 /// The evaluations after which the remaining goals have no witness.
 const SIMULATION_WORK: u64 = 2_000_000;
 
+/// The evaluations after which a schedule's other states are left out. Each has many if it holds many messages.
+const WORK_PER_SCHEDULE: u64 = 50_000;
+
 /// The most steps in a witness.
 const MAX_STEPS: usize = 100;
 
@@ -73,7 +76,21 @@ impl GoalCoverage {
     /// Fails if the user's goal cannot be evaluated.
     pub fn end(&mut self, model: &Model) -> Result<(), SetUpError> {
         let states = std::mem::take(&mut self.states).finish();
-        for seen in &states {
+
+        // The search's own schedules reach their goals at the end.
+        let (mut unseen, end) = (
+            Vec::from_iter(&states),
+            self.planner.work + WORK_PER_SCHEDULE,
+        );
+        let rng = &mut Rng::new(self.planner.work);
+        while let Some(last) = unseen.last().filter(|_| self.planner.work < end) {
+            let is_end = last.length == states[states.len() - 1].length;
+            let at = if is_end {
+                unseen.len() - 1
+            } else {
+                rng.below(unseen.len())
+            };
+            let seen = unseen.remove(at);
             let wanted = &|goal| self.statuses.get(goal) == Some(&GoalStatus::NoWitness);
             for goal in self
                 .planner

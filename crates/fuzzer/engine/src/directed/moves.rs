@@ -26,6 +26,7 @@ enum Kind {
     /// Delivers several messages in order, which takes only one choice.
     Flush,
     Redeliver,
+    Drop,
     Timer,
     Call,
     Outage,
@@ -35,12 +36,13 @@ enum Kind {
 }
 
 /// The weights from which an attempt picks one for each kind of move.
-const WEIGHTS: [(Kind, [u32; 4]); 8] = [
+const WEIGHTS: [(Kind, [u32; 4]); 9] = [
     (Kind::Deliver, [1, 4, 8, 8]),
     (Kind::Flush, [0, 0, 2, 8]),
     (Kind::Redeliver, [0, 0, 0, 4]),
+    (Kind::Drop, [0, 0, 0, 1]),
     (Kind::Timer, [0, 1, 1, 4]),
-    (Kind::Call, [0, 0, 0, 2]),
+    (Kind::Call, [0, 0, 1, 4]),
     (Kind::Outage, [0, 0, 0, 2]),
     (Kind::Fault, [0, 0, 4, 16]),
     (Kind::Forgery, [0, 2, 4, 8]),
@@ -93,6 +95,11 @@ impl Moves {
                 let (link, _) = self.draw_message(system, to, rng)?;
                 let count = one_of([2, 4, Choice::MAX_COUNT], rng);
                 return Some(Move::Choose(Choice::Deliver { link, count }));
+            }
+            Kind::Drop => {
+                let (link, _) = self.draw_message(system, to, rng)?;
+                let is_possible = self.kinds.contains(&ChoiceKind::Drop);
+                return is_possible.then_some(Move::Choose(Choice::Drop { link, count: 1 }));
             }
             Kind::Redeliver => {
                 let from = NodeId(rng.below(system.nodes().into()) as u8);

@@ -5,6 +5,7 @@ mod byzantine;
 mod debug_messages;
 mod differences;
 mod first_lines;
+mod goals;
 mod ignored_message;
 mod journal;
 mod messages;
