@@ -42,7 +42,7 @@ const WEIGHTS: [(Kind, [u32; 4]); 9] = [
     (Kind::Redeliver, [0, 0, 0, 4]),
     (Kind::Drop, [0, 0, 0, 1]),
     (Kind::Timer, [0, 1, 1, 4]),
-    (Kind::Call, [0, 0, 1, 4]),
+    (Kind::Call, [0, 0, 0, 2]),
     (Kind::Outage, [0, 0, 0, 2]),
     (Kind::Fault, [0, 0, 4, 16]),
     (Kind::Forgery, [0, 2, 4, 8]),

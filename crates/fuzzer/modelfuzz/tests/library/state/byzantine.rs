@@ -323,3 +323,18 @@ fn declarations_without_an_effect_are_refused() {
         assert!(error.contains(expected), "{error}");
     }
 }
+
+#[test]
+fn a_goal_may_need_one_particular_forgery() {
+    let goal =
+        r#"Tricked == phase[n1] = "done" /\ phase[n2] = "idle" /\ M("voted", n3, 77) \in votes"#;
+    let text = VOTES
+        .replace("====", &format!("{goal}\n===="))
+        .replace("Corr, Faulty", "Corr, Faulty, n1, n2, n3");
+    let constants = "Corr = {n1, n2} Faulty = {n3} n1 = n1 n2 = n2 n3 = n3";
+    let simulation = with_liar(with_spec(Bug::None, constants, &text));
+
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let test = modelfuzz::test(&simulation).failures(directory.path());
+    assert_eq!(test.runs(500).goal("Tricked").try_run().map(drop), Ok(()));
+}
