@@ -35,6 +35,7 @@ jobs:
       - uses: actions/checkout@v6
       # A test clones the checkout, which belongs to another user.
       - run: git config --global --add safe.directory '*'
+      - uses: ./.github/actions/compilers
       - id: rust
         run: echo "version=$(rustc --version | cut -d ' ' -f 2)" >>"$GITHUB_OUTPUT"
       # The checkout is newer than the cache, so cargo reuses only the dependencies.

@@ -17,6 +17,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
       - run: git config --global --add safe.directory "$PWD"
+      - uses: ./.github/actions/compilers
       - run: .ci/daily
       - if: always()
         uses: actions/upload-artifact@v7
@@ -34,6 +35,7 @@ jobs:
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v6
+      - uses: ./.github/actions/compilers
       - run: .ci/setup tlc quint
       - run: .ci/public-specs
   targets:
@@ -42,6 +44,7 @@ jobs:
       names: ${{ steps.list.outputs.names }}
     steps:
       - uses: actions/checkout@v6
+      - uses: ./.github/actions/compilers
       - id: list
         shell: bash
         run: .ci/campaign --list | jq -Rnr '"names=\([inputs])"' >>"$GITHUB_OUTPUT"
@@ -59,11 +62,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
       - run: git config --global --add safe.directory "$PWD"
-      # Redis 8, MongoDB and RabbitMQ 4 come from conda-forge.
-      - if: matrix.target == 'redis_cluster_8' || startsWith(matrix.target, 'mongodb') || matrix.target == 'rabbitmq_minority'
-        uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
+      - uses: ./.github/actions/compilers
       - run: .ci/setup systems further-systems
       - run: cargo install --path . --locked
       - uses: actions/cache/restore@v5

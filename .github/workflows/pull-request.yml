@@ -15,6 +15,7 @@ jobs:
         with:
           fetch-depth: 0
       - run: git config --global --add safe.directory "$PWD"
+      - uses: ./.github/actions/compilers
       - run: .ci/setup systems further-systems
       - run: cargo install --path . --locked
       - run: .ci/pull-request "origin/$GITHUB_BASE_REF"

@@ -18,6 +18,10 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
+      - run: rustup update stable
       - run: .ci/setup book
       - run: .ci/release "$TAG"
         env:

@@ -35,8 +35,5 @@ jobs:
           # .ci/semver needs the previous release.
           fetch-depth: 0
       - run: git config --global --add safe.directory '*'
-      # The oldest Rust and some versions with known bugs come from conda-forge.
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
+      - uses: ./.github/actions/compilers
       - run: ${{ inputs.script }} setup ${{ matrix.name }}

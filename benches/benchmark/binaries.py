@@ -29,7 +29,7 @@ class Program:
     # Environment variables, as `NAME=VALUE`.
     variables: tuple[str, ...] = ()
     # If the options switch off the spec, the same program with it.
-    with_spec: "Program | None" = None
+    with_spec: Program | None = None
 
     def command(self, *arguments: str | Path) -> list[str]:
         prefix = ["env", *self.variables] if self.variables else []
@@ -40,7 +40,7 @@ class Program:
         words = self.command(name, *arguments)
         return [word for word in words if not word.startswith(SEARCH_OPTIONS)]
 
-    def without_bug(self) -> "Program | None":
+    def without_bug(self) -> Program | None:
         """Returns the system without our change or injected bug, or None if it has neither."""
         options = [option for option in self.options if not option.startswith(INJECTION_OPTIONS)]
         original = replace(self, options=options, variables=())

@@ -80,7 +80,7 @@ class Bug:
         text = "\n".join(line for line in lines if line and not line.startswith("#"))
         return all(re.search(pattern, text, re.MULTILINE) for pattern in self.choices)
 
-    def in_fixed_version(self) -> "Bug":
+    def in_fixed_version(self) -> Bug:
         options = self.options if self.fixed_options is None else self.fixed_options
         return replace(self, version=self.fixed, options=options)
 

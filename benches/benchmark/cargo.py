@@ -36,7 +36,7 @@ class Project:
     metadata: dict
 
     @staticmethod
-    def above(directory: Path, target: str) -> "Project":
+    def above(directory: Path, target: str) -> Project:
         """Finds the project in a directory or in its nearest parent, as `modelfuzz run` does."""
         roots = [root for root in (directory, *directory.parents) if (root / MANIFEST).is_file()]
         if not roots:

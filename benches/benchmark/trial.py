@@ -54,7 +54,7 @@ class Result:
     # The signatures of all other failures.
     others: Counter = field(default_factory=Counter)
 
-    def of_canary(self, name: str) -> "Result":
+    def of_canary(self, name: str) -> Result:
         """Returns the result of a trial that would have ended at a canary."""
         return Result(name in self.canaries, self.canaries.get(name, self.cpu_seconds))
 

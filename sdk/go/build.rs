@@ -9,7 +9,6 @@
     reason = "a build script reads its environment"
 )]
 
-use std::path::Path;
 use std::process::Command;
 
 /// The Go program that patches the goroutine scheduler.
@@ -21,14 +20,7 @@ fn main() {
     println!("cargo:rerun-if-env-changed=GOFLAGS");
     println!("cargo:rustc-check-cfg=cfg(go)");
 
-    // Fall back to the Go toolchain that `.ci/setup` installs.
-    let installed = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../target/tools/go/bin/go");
-    let mut built = build(Path::new("go"));
-    if built.is_err() && installed.is_file() {
-        built = build(&installed);
-    }
-
-    match built {
+    match build() {
         Ok(()) => println!("cargo:rustc-cfg=go"),
         Err(error) => {
             let package = env!("CARGO_PKG_NAME");
@@ -53,12 +45,12 @@ cargo:rerun-if-changed={{$.Dir}}/{{.}}
 {{end}}{{end}}"#;
 
 /// Builds the package in the `go` directory into `node.wasm`.
-fn build(go: &Path) -> Result<(), String> {
+fn build() -> Result<(), String> {
     println!("cargo:rerun-if-changed=go");
     println!("cargo:rerun-if-env-changed={ORDER}");
     let out = std::env::var("OUT_DIR").expect("cargo sets OUT_DIR");
 
-    let mut build = Command::new(go);
+    let mut build = Command::new("go");
     build.args(["build", "-buildmode=c-shared", "-trimpath"]);
     // modelfuzz sets the size of new stacks, which Go only allows with this flag.
     build.arg("-ldflags=-checklinkname=0");
@@ -66,7 +58,7 @@ fn build(go: &Path) -> Result<(), String> {
     match std::env::var(ORDER).unwrap_or_default().as_str() {
         "" => {}
         "random" => {
-            run(Command::new(go).args(["run", ORDER_PACKAGE, &out]))?;
+            run(Command::new("go").args(["run", ORDER_PACKAGE, &out]))?;
             build.arg(format!("-overlay={out}/overlay.json"));
             build.arg("-tags=goroutine_order");
         }
@@ -76,7 +68,7 @@ fn build(go: &Path) -> Result<(), String> {
     build.args(["-o", &format!("{out}/node.wasm"), "."]);
     run(build.envs(WASI))?;
 
-    let mut list = Command::new(go);
+    let mut list = Command::new("go");
     run(list.args(["list", "-deps", "-f", FILES, "."]).envs(WASI))
 }
 
@@ -85,7 +77,7 @@ fn run(command: &mut Command) -> Result<(), String> {
     let output = command
         .current_dir("go")
         .output()
-        .map_err(|error| format!("could not run go ({error}); install Go 1.26 or newer"))?;
+        .map_err(|error| format!("could not run go ({error}); install Go 1.27 or newer"))?;
     if !output.status.success() {
         return Err(format!("go: {}", String::from_utf8_lossy(&output.stderr)));
     }

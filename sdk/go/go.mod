@@ -1,3 +1,3 @@
 module modelfuzz
 
-go 1.25
+go 1.27

@@ -7,7 +7,7 @@ use super::outline::Outline;
 use super::template::fill;
 
 /// The Go version that Go targets require.
-pub const GO_VERSION: &str = "1.26";
+pub const GO_VERSION: &str = "1.27";
 
 /// The files of the Go package `modelfuzz`.
 const PACKAGE: [(&str, &str); 9] = [

@@ -262,8 +262,8 @@ impl Visit<'_> for Finder {
     }
 
     fn visit_arm(&mut self, arm: &syn::Arm) {
-        if let Some((_, guard)) = &arm.guard {
-            self.condition(guard);
+        if let syn::Pat::Guard(guarded) = &arm.pat {
+            self.condition(&guarded.guard);
         }
         self.visit_expr(&arm.body);
     }

@@ -27,7 +27,6 @@ pub mod tlc;
 use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::schedule::text::TextFormat;
@@ -141,17 +140,6 @@ pub fn is_built(built: bool, missing: &str) -> bool {
         ));
     }
     built
-}
-
-/// Returns the `go` command, preferring the toolchain that `.ci/setup` installs when the system's
-/// is missing or too old.
-pub fn go() -> Command {
-    let installed = repository().join("target/tools/go/bin/go");
-    Command::new(if installed.is_file() {
-        installed
-    } else {
-        "go".into()
-    })
 }
 
 /// Prints why a test is skipped. Panics instead if the `CI` environment variable is set, because CI

@@ -428,7 +428,7 @@ fn raft_rs_bugs_are_found_by_fuzzing() {
 #[test]
 #[ignore = "slow"]
 fn etcd_raft() {
-    if modelfuzz_testkit::is_built(etcd_raft_target::IS_BUILT, "Go 1.26 or newer") {
+    if modelfuzz_testkit::is_built(etcd_raft_target::IS_BUILT, "Go 1.27 or newer") {
         check("etcd_raft", "--oracles=all");
     } else {
         check_missing("etcd_raft", "this build does not contain etcd_raft");

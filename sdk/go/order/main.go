@@ -42,7 +42,7 @@ func run(directory string) error {
 		return err
 	}
 	if strings.Count(string(source), begin) != 1 {
-		return fmt.Errorf("%s: this version of Go is not supported: expected Go 1.26", original)
+		return fmt.Errorf("%s: this version of Go is not supported: expected Go 1.27", original)
 	}
 
 	changed := filepath.Join(directory, "proc.go")

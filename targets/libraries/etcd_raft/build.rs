@@ -66,22 +66,15 @@ fn selected_release() -> Result<Release, String> {
     ))
 }
 
-/// Builds the selected release with the Go of this machine, or with the Go of `.ci/setup`.
+/// Builds the selected release.
 fn build(out: &Path) -> Result<Release, String> {
     let release = selected_release()?;
-    let fallback = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../target/tools/go/bin/go");
-
-    if let Err(error) = build_with(Path::new("go"), release, out) {
-        if !fallback.is_file() {
-            return Err(error);
-        }
-        build_with(&fallback, release, out)?;
-    }
+    build_with_go(release, out)?;
     Ok(release)
 }
 
-fn build_with(program: &Path, release: Release, out: &Path) -> Result<(), String> {
-    let mut go = Command::new(program);
+fn build_with_go(release: Release, out: &Path) -> Result<(), String> {
+    let mut go = Command::new("go");
     go.args(["build", "-buildmode=c-archive", "-trimpath"]);
 
     let mut tags = Vec::new();
@@ -108,7 +101,7 @@ fn build_with(program: &Path, release: Release, out: &Path) -> Result<(), String
 
     let output = go
         .output()
-        .map_err(|error| format!("go cannot be run ({error}); it needs Go 1.26 or newer"))?;
+        .map_err(|error| format!("go cannot be run ({error}); it needs Go 1.27 or newer"))?;
     if !output.status.success() {
         // A build script warning must fit on one line.
         let errors = String::from_utf8_lossy(&output.stderr);

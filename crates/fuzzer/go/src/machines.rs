@@ -155,7 +155,7 @@ fn check(machine: &mut Machine) -> Result<(), String> {
     }
 
     let message = "the program behaves differently after its state is restored, so modelfuzz does \
-                   not support this version of Go: build the program with Go 1.26";
+                   not support this version of Go: build the program with Go 1.27";
     Err(message.to_owned())
 }
 

@@ -24,7 +24,7 @@ static OPERATIONS: OnceLock<Operations> = OnceLock::new();
 /// Builds the program. Returns `None` if Go is not installed.
 fn build(directory: &Path) -> Option<Vec<u8>> {
     let file = directory.join("program.wasm");
-    let output = modelfuzz_testkit::go()
+    let output = std::process::Command::new("go")
         .args(["build", "-buildmode=c-shared", "-ldflags=-checklinkname=0"])
         .arg("-o")
         .arg(&file)

@@ -59,7 +59,8 @@ pub(crate) struct Digest(String);
 
 impl Digest {
     pub(crate) fn from_hasher(hasher: Sha256) -> Digest {
-        Digest(format!("{:x}", hasher.finalize()))
+        let bytes = hasher.finalize();
+        Digest(bytes.iter().map(|byte| format!("{byte:02x}")).collect())
     }
 
     pub(crate) fn of(bytes: &[u8]) -> Digest {

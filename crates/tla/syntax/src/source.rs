@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::diagnostic::floor_char_boundary;
 use crate::origin::{self, Origin, Place};
 
 /// The index of a file in its [`SourceMap`].
@@ -164,7 +163,7 @@ impl SourceFile {
     pub fn position(&self, byte: u32) -> (usize, usize) {
         // A byte's line number equals the count of lines that start at or before it.
         let line = self.line_starts.partition_point(|start| *start <= byte);
-        let end = floor_char_boundary(&self.text, byte as usize);
+        let end = self.text.floor_char_boundary(byte as usize);
         let before = &self.text[self.line_start(line)..end];
         (line, before.chars().count() + 1)
     }

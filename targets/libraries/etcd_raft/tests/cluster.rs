@@ -5,7 +5,7 @@ use modelfuzz_testkit::{
     check_determinism, check_sizes, failure, is_built, options, parse_schedule, recorded_schedule,
 };
 
-const GO: &str = "Go 1.26 or newer";
+const GO: &str = "Go 1.27 or newer";
 
 const OPTIONAL_PARTS: [&str; 4] = [
     "retry-reads=on",

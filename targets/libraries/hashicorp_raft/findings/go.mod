@@ -1,6 +1,6 @@
 module findings
 
-go 1.25.0
+go 1.27
 
 require (
 	github.com/hashicorp/go-hclog v1.6.3

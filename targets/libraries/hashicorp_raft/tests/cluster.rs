@@ -7,7 +7,7 @@ use modelfuzz_testkit::{
     check_snapshots, failure, is_built, options, parse_schedule, random_traces, recorded_schedule,
 };
 
-const GO: &str = "Go 1.26 or newer";
+const GO: &str = "Go 1.27 or newer";
 
 const ALL_PARTS: [&str; 5] = [
     "allow-bug=torn_vote,snapshot_conflict,older_snapshot,earlier_members,stale_read,snapshot_members",

@@ -75,7 +75,7 @@ const MAX_CHOICES: usize = 15;
 const MAX_FAILURES: usize = 10;
 
 fn go(arguments: &[&str]) -> Command {
-    let mut go = modelfuzz_testkit::go();
+    let mut go = std::process::Command::new("go");
     go.args(arguments)
         .current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("go"));
     go
@@ -135,7 +135,7 @@ fn build(bug: &Bug, directory: &Path) -> PathBuf {
 #[test]
 #[ignore = "builds the node program five times"]
 fn injected_bugs_are_found() {
-    if !is_built(IS_BUILT, "Go 1.26 or newer") {
+    if !is_built(IS_BUILT, "Go 1.27 or newer") {
         return;
     }
 

@@ -1,6 +1,6 @@
 module client
 
-go 1.26.0
+go 1.27
 
 require github.com/nats-io/nats.go v1.51.0
 

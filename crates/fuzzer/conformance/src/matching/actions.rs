@@ -49,7 +49,7 @@ pub fn action_of(step: &str) -> &str {
 /// The values with which an [`Action`] is evaluated: the inbox, the guards to skip, a message pattern,
 /// whether quorums are whole sets, the parameters, and a subset of each open set.
 #[derive(Clone)]
-pub(super) struct Arguments(pub SmallVec<[Word; 8]>);
+pub(super) struct Arguments(pub SmallVec<Word, 8>);
 
 impl Arguments {
     /// Leaves every parameter unconstrained. The subsets of the open sets must follow.

@@ -30,7 +30,7 @@ impl Search<'_, '_> {
                 let subsets = self.open_subsets(action)?;
                 self.subsets.insert(index, subsets);
             }
-            arguments.0.extend_from_slice(&self.subsets[&index]);
+            arguments.0.extend(&self.subsets[&index]);
         }
         Ok(arguments)
     }

@@ -203,7 +203,7 @@ pub(super) fn kind_of<'v>(
         })
     };
 
-    let mut fields = SmallVec::<[_; 2]>::from_iter(fields.filter(|(field, _)| is_tag(field)));
+    let mut fields = SmallVec::<_, 2>::from_iter(fields.filter(|(field, _)| is_tag(field)));
     if let [(_, only)] = fields[..] {
         return Some(only.into());
     }

@@ -58,7 +58,7 @@ pub(super) struct Candidate<'a> {
     /// The part of the cost that was spent on changing hidden variables.
     pub hidden_cost: usize,
     /// The distance of each field, and the smallest one on the path.
-    pub distances: SmallVec<[(u64, u64); 8]>,
+    pub distances: SmallVec<(u64, u64), 8>,
     /// The messages that the spec has yet to send, as a bit set.
     pub unsent: u128,
     /// The messages that a set seems to hold already, although it may belong to the opposite direction.

@@ -316,7 +316,7 @@ impl Network {
 
         let (kind, parts) = (evaluator.kind(whole), evaluator.parts(whole));
         if let Kind::Set | Kind::Seq = kind {
-            let kept = SmallVec::<[Word; 8]>::from_iter(parts.iter().copied().filter(is_kept));
+            let kept = SmallVec::<Word, 8>::from_iter(parts.iter().copied().filter(is_kept));
             let smaller = match kind {
                 _ if kept.len() == parts.len() => Some(whole),
                 Kind::Set => evaluator.add_set(&kept),

@@ -14,7 +14,7 @@ use modelfuzz_tla::cold_sort;
 use modelfuzz_tla::fast::{StateRef, Word, bit};
 use modelfuzz_tla::hash::{Map, Set, mix};
 use modelfuzz_tla::source::Span;
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::Context;
 use super::fate::Fate;
@@ -395,8 +395,8 @@ impl<'a, 'm> Search<'a, 'm> {
     }
 
     /// Returns the candidates from a starting state to this one.
-    pub fn path(&self, mut index: usize) -> SmallVec<[usize; 8]> {
-        let mut path = smallvec![index];
+    pub fn path(&self, mut index: usize) -> SmallVec<usize, 8> {
+        let mut path = SmallVec::from([index]);
         while let Some((parent, _)) = self.candidates[index].step {
             index = parent;
             path.push(index);

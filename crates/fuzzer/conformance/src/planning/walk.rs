@@ -37,7 +37,7 @@ pub(super) type Outline = Vec<(usize, Option<usize>)>;
 #[derive(Clone)]
 pub(super) struct Step {
     pub action: usize,
-    arguments: SmallVec<[Word; 8]>,
+    arguments: SmallVec<Word, 8>,
     /// The index of the first parameter's value among the action's actors.
     pub actor: Option<usize>,
     /// Selects one of the successors.
@@ -152,8 +152,7 @@ impl<'a> Walker<'a> {
         let action = &actions[index];
         let inbox = evaluator.add_set(inbox).unwrap_or(*any);
 
-        let mut arguments =
-            SmallVec::from_slice(&[inbox, case(None), *any_message, Word::bool(true)]);
+        let mut arguments = SmallVec::from([inbox, case(None), *any_message, Word::bool(true)]);
         let parameters = action.disjunct.parameters.len();
         arguments.extend(
             actor
@@ -162,7 +161,7 @@ impl<'a> Walker<'a> {
                 .chain(std::iter::repeat(*any))
                 .take(parameters),
         );
-        arguments.extend_from_slice(&action.subsets);
+        arguments.extend(&action.subsets);
         Step {
             action: index,
             arguments,

@@ -1,7 +1,7 @@
 //! The random number generator for drawing schedules.
 
 use rand_pcg::Pcg32;
-use rand_pcg::rand_core::RngCore;
+use rand_pcg::rand_core::Rng as _;
 
 use xxhash_rust::xxh3::xxh3_64;
 

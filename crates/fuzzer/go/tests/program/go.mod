@@ -1,6 +1,6 @@
 module program
 
-go 1.26.0
+go 1.27
 
 require modelfuzz v0.0.0
 

@@ -3,6 +3,10 @@
 //! The linker prefers an executable's symbols to a shared library's, so `std` and every dependency
 //! call the functions below. They forward to libc unless the calling thread is running a node.
 
+#[allow(
+    invalid_runtime_symbol_definitions,
+    reason = "on Linux, the variadic mode of `open` is passed like an ordinary argument"
+)]
 mod files;
 
 use std::ffi::{c_int, c_long, c_uint, c_void};

@@ -242,7 +242,8 @@ fn hash_of(observations: &[Observations]) -> String {
     for (kind, text) in observations.iter().flat_map(|it| &it.lines) {
         hasher.update(format!("{kind}: {text}\n"));
     }
-    format!("{:.12x}", hasher.finalize())
+    let start = &hasher.finalize()[..6];
+    start.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// Reruns all schedules in another process, where addresses and hash seeds differ.

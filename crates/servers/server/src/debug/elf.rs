@@ -55,7 +55,7 @@ impl Elf {
         for section in sections.iter() {
             let (name, address) = (sections.section_name(LE, section)?, section.sh_addr(LE));
             if let Some((start, size)) = section.file_range(LE)
-                && section.sh_flags(LE) & u64::from(SHF_COMPRESSED) == 0
+                && !section.sh_flags(LE).contains(SHF_COMPRESSED)
             {
                 let offsets = start..start.saturating_add(size);
                 self.sections.insert(name.to_vec(), (address, offsets));
@@ -107,7 +107,7 @@ impl Elf {
 
     /// Like [`Elf::functions`], but includes imports and markers, whose size is 0.
     pub(crate) fn symbols(&self) -> impl Iterator<Item = (Range<u64>, &[u8])> {
-        let names = StringTable::new(&*self.names, 0, self.names.len() as u64);
+        let names: StringTable<'_> = StringTable::new(&self.names);
         let functions = self.symbols.iter().filter(|it| it.st_type() == STT_FUNC);
         functions.filter_map(move |symbol| {
             let start = symbol.st_value(LE);

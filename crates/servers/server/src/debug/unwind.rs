@@ -166,10 +166,10 @@ impl<'a> Unwinder<'a> {
         (caller[RSP], caller[RIP]) = (base, 0);
         for (register, index) in (0..).map(Register).zip(DWARF_REGISTERS) {
             match row.register(register) {
-                RegisterRule::Offset(offset) => {
+                Some(RegisterRule::Offset(offset)) => {
                     caller[index] = self.word(base.wrapping_add_signed(offset))?
                 }
-                RegisterRule::Register(other) => {
+                Some(RegisterRule::Register(other)) => {
                     caller[index] = registers[*DWARF_REGISTERS.get(usize::from(other.0))?]
                 }
                 _ => {}

@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use modelfuzz_checker::{CheckResult, Limit, Verdict};
 use modelfuzz_conformance::failures::describe_culprit;
-use modelfuzz_tla::diagnostic::{Diagnostic, floor_char_boundary};
+use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{Evaluator, Spec, State, changes, itf, shorten};
 use serde_json::{Value as Json, json};
@@ -438,6 +438,6 @@ fn cut(line: String) -> String {
         return line;
     }
 
-    let start = &line[..floor_char_boundary(&line, MAX_VALUE)];
+    let start = &line[..line.floor_char_boundary(MAX_VALUE)];
     format!("{start}... (truncated from {} bytes)", line.len())
 }

@@ -136,19 +136,9 @@ fn push_word(word: &str, short: &mut String) {
         return;
     }
 
-    let head = &word[..floor_char_boundary(word, HEAD_BYTES)];
-    let tail = &word[floor_char_boundary(word, word.len() - TAIL_BYTES)..];
+    let head = &word[..word.floor_char_boundary(HEAD_BYTES)];
+    let tail = &word[word.floor_char_boundary(word.len() - TAIL_BYTES)..];
     short.extend([head, ELLIPSIS, tail]);
-}
-
-/// Returns the start of the character that contains this byte, or the end of the text. Replaces
-/// `str::floor_char_boundary`, which needs Rust 1.91.
-pub fn floor_char_boundary(text: &str, byte: usize) -> usize {
-    let mut start = byte.min(text.len());
-    while !text.is_char_boundary(start) {
-        start -= 1;
-    }
-    start
 }
 
 /// The longest name to find suggestions for, in bytes. The search takes quadratic time.

@@ -3,7 +3,7 @@
 use annotate_snippets::{Annotation, AnnotationKind, Group, Level, Origin, Renderer, Snippet};
 use anstyle::Style;
 
-use super::{Diagnostic, floor_char_boundary, shorten};
+use super::{Diagnostic, shorten};
 use crate::source::{SourceFile, SourceMap, Span};
 
 /// Longer source lines are trimmed to about this many columns around their annotations.
@@ -105,7 +105,7 @@ fn annotated_lines<'a>(diagnostic: &Diagnostic, sources: &'a SourceMap) -> Vec<A
 fn printed_offset(file: &SourceFile, line: usize, byte: u32) -> usize {
     let text = file.line(line);
     let offset = (byte as usize).saturating_sub(file.line_start(line));
-    printable(&text[..floor_char_boundary(text, offset.min(MAX_LINE_BYTES))]).len()
+    printable(&text[..text.floor_char_boundary(offset.min(MAX_LINE_BYTES))]).len()
 }
 
 /// Replaces control characters, so that an untrusted spec cannot send commands to the terminal.

@@ -5,7 +5,7 @@
 //! [`Generator::bind`] lists the name letters. `$T` has the type of the whole template.
 
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use rand_pcg::Pcg64;
 
 const INTEGERS: &[&str] = &[

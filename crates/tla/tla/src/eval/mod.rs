@@ -26,7 +26,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::compile::ir::{BranchId, Expr, Program, Site, SlotId};
-use crate::diagnostic::{Diagnostic, floor_char_boundary};
+use crate::diagnostic::Diagnostic;
 use crate::source::Span;
 use crate::state::State;
 use crate::value::Value;
@@ -422,7 +422,7 @@ const MAX_MESSAGE: usize = 4_000;
 /// Truncates a message that is too long.
 fn shorten_message(mut message: String) -> String {
     if message.len() > MAX_MESSAGE {
-        message.truncate(floor_char_boundary(&message, MAX_MESSAGE));
+        message.truncate(message.floor_char_boundary(MAX_MESSAGE));
         message.push_str("... (cut)");
     }
     message

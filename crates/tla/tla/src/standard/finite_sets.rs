@@ -1,7 +1,7 @@
 //! The standard modules `FiniteSets` and `Randomization`, and `FiniteSetsExt` from the
 //! CommunityModules.
 
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use rand_pcg::Pcg64Mcg;
 
 use crate::value::{Set, Value};

@@ -63,7 +63,7 @@ fn ladder(has_bug: bool) -> Simulation<Climber> {
     })
     .nodes(2)
     .max_choices(80)
-    .operation(Operation::new("go").argument("step", Domain::range(0..=3)))
+    .operation(Operation::new("go").with("step", Domain::one_of([0, 1, 2, 3])))
     .spec(SpecFiles::new([module], "Ladder.tla", config))
 }
 

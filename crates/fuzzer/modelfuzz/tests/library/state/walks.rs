@@ -9,7 +9,7 @@ use modelfuzz::Value;
 use modelfuzz_core::state::StateReport;
 use rand::rngs::StdRng;
 use rand::seq::IteratorRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::reports::{N1, N2, follow, model, state, with};
 

@@ -1,6 +1,6 @@
 //! An implementation of a [`Protocol`], which may have a bug, and a random schedule for it.
 
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::IteratorRandom;
 

@@ -9,7 +9,7 @@ use modelfuzz_conformance::Model;
 use modelfuzz_core::state::{Exception, Matching, Message, StateReport, Trigger};
 use modelfuzz_engine::failure::{Failure, KnownFailures};
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::reports::{Outcome, follow, state, with};
 use code::{Packet, Report};

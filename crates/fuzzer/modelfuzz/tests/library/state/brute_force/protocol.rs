@@ -3,7 +3,7 @@
 //! Each node has a counter, which it reports, and a mode, which it may hide. Counters only grow, because
 //! steps that cancel out within one report are a documented limit.
 
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom, SliceRandom};
 

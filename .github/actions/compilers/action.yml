@@ -1,0 +1,34 @@
+name: Compilers
+description: Installs the compilers that CONTRIBUTING.md lists, which are newer than those of Debian 12
+runs:
+  using: composite
+  steps:
+    - uses: actions/setup-python@v6
+      with:
+        python-version-file: .python-version
+    - uses: actions/setup-go@v6
+      with:
+        go-version-file: sdk/go/go.mod
+        cache: false
+    - uses: actions/setup-node@v6
+      with:
+        node-version: 26
+    - uses: actions/setup-java@v5
+      with:
+        distribution: temurin
+        java-version: 25
+    # The oldest Rust and some servers also come from conda-forge.
+    - uses: mamba-org/setup-micromamba@v2
+      with:
+        init-shell: none
+    # conda-forge's GCC finds the system's libraries only if it is told where they are.
+    - shell: bash
+      run: |
+        prefix=$RUNNER_TEMP/compilers
+        micromamba create --quiet --yes --prefix "$prefix" --channel conda-forge gcc=16 gxx=16
+        mkdir "$prefix/commands"
+        for name in cc c++ gcc g++; do
+          printf '#!/bin/sh\nexec "%s" --sysroot=/ "$@"\n' "$prefix/bin/$name" >"$prefix/commands/$name"
+          chmod +x "$prefix/commands/$name"
+        done
+        echo "$prefix/commands" >>"$GITHUB_PATH"
