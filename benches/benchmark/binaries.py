@@ -16,7 +16,15 @@ from .versions import write_workspace
 # Binaries are copied here, because the next build may overwrite the originals.
 DIRECTORY = ROOT / "target/bench"
 
-SEARCH_OPTIONS = ("--coverage=", "--view=", "--symmetry", "--known-failure=")
+SEARCH_OPTIONS = (
+    "--coverage=",
+    "--view=",
+    "--symmetry",
+    "--known-failure=",
+    "--goal=",
+    "--follow=",
+    "--derive-goals",
+)
 INJECTION_OPTIONS = ("--inject=", "--symptoms-only=")
 
 

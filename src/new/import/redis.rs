@@ -98,7 +98,9 @@ struct Table<'a>(&'a [Value]);
 impl<'a> Table<'a> {
     fn entries(self) -> impl Iterator<Item = (String, &'a Value)> {
         self.0
-            .chunks_exact(2)
+            .as_chunks::<2>()
+            .0
+            .iter()
             .map(|pair| (text(&pair[0]), &pair[1]))
     }
 

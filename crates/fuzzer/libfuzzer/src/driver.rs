@@ -146,7 +146,7 @@ pub(crate) fn plan(input: &Schedule, limit: usize, seed: u64) -> Plan {
     driver.check_batch_for_leaks(false);
     driver.job.gather_evidence(&mut driver.session, false);
 
-    let input = Some(&input.0[..]).filter(|_| driver.has_feedback);
+    let input = driver.has_feedback.then_some(&input.0[..]);
     let search = &mut driver.session.search;
     search.plan(input.unwrap_or_default(), limit, seed)
 }

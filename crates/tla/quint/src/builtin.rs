@@ -198,7 +198,7 @@ fn match_variant(body: &mut Body, variant: &Expr, cases: &[Expr]) -> Result<Stri
     body.with_new_name("matched", |body, matched| {
         let mut code = format!("(LET {matched} == {} IN", body.expression(variant)?);
 
-        for (index, case) in cases.chunks_exact(2).enumerate() {
+        for (index, case) in cases.as_chunks::<2>().0.iter().enumerate() {
             let (params, result) = body.operator(&case[1], 1)?;
             let result = format!("(LET {} == {matched}.value IN {result})", params.concat());
 
@@ -219,7 +219,7 @@ fn match_variant(body: &mut Body, variant: &Expr, cases: &[Expr]) -> Result<Stri
 fn record(body: &mut Body, args: &[Expr]) -> Result<String> {
     let mut fields = Vec::new();
     let mut others = Vec::new();
-    for field in args.chunks_exact(2) {
+    for field in args.as_chunks::<2>().0 {
         let value = body.expression(&field[1])?;
         match field_name(&field[0]) {
             Some(name) => fields.push(format!("{name} |-> {value}")),

@@ -319,8 +319,8 @@ impl StateFollower<'_> {
         undone: &[usize],
         effort: Effort,
     ) -> Result<bool, Failure> {
-        for position in prefix.entries.len()..original.entries.len() {
-            let entry = &original.entries[position];
+        let entries = original.entries.iter().enumerate();
+        for (position, entry) in entries.skip(prefix.entries.len()) {
             if entry.is_undone || undone.contains(&position) {
                 prefix.reconsidered += usize::from(prefix.reconsidered == position);
                 prefix.entries.push(Rc::new(Entry {

@@ -59,8 +59,7 @@ impl Tracks {
     /// Returns whether a value is a set or a bag of records, or has records on a link between two nodes.
     fn holds_messages(&self, owner: &FastEvaluator, value: Word) -> bool {
         let has_record = |items: &[Word]| items.iter().any(|it| owner.kind(*it) == Kind::Record);
-        let by_node =
-            |value: &Word| Some(owner.parts(*value)).filter(|_| self.is_indexed(owner, *value));
+        let by_node = |value: &Word| self.is_indexed(owner, *value).then(|| owner.parts(*value));
 
         let links = by_node(&value)
             .into_iter()

@@ -299,9 +299,10 @@ impl<'a> Walker<'a> {
             }
 
             // Another message with the same effect would hide that a case decides for this one.
-            let inboxes = match action.disjunct.footprint.chooses_message {
-                true => Vec::from_iter(messages.chunks(1).chain([&messages[..]])),
-                false => vec![&[][..]],
+            let inboxes = if action.disjunct.footprint.chooses_message {
+                Vec::from_iter(messages.chunks(1).chain([&messages[..]]))
+            } else {
+                vec![&[][..]]
             };
             for inbox in inboxes {
                 let step = self.step(index, None, inbox);

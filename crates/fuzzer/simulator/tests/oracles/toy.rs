@@ -231,8 +231,9 @@ impl Logs {
 
     /// Stores all decided entries.
     fn store_all(&mut self, node: NodeId, trace: &mut Trace) {
-        for index in self.stored[node.index()]..self.decided.len() {
-            trace.push(entry("Store", node, index, self.decided[index]));
+        let decided = self.decided.iter().enumerate();
+        for (index, value) in decided.skip(self.stored[node.index()]) {
+            trace.push(entry("Store", node, index, *value));
         }
         self.stored[node.index()] = self.decided.len();
     }

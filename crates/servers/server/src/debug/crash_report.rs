@@ -220,7 +220,7 @@ pub(super) fn go_function<'a>(lines: &[&'a str]) -> Option<&'a str> {
 
     // Each frame has a line with the call, and a line with the file.
     let mut functions = Vec::new();
-    for frame in lines[title + 1..].chunks_exact(2) {
+    for frame in lines[title + 1..].as_chunks::<2>().0 {
         match (frame[0].rsplit_once('('), after_tab(frame[1])) {
             (Some((function, _)), Some(_)) => functions.push(function),
             _ => break,

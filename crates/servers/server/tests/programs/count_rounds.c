@@ -22,7 +22,7 @@ int main(int count, char **arguments) {
 
     pthread_t thread;
     assert(pthread_create(&thread, NULL, other_thread, arguments[1]) == 0);
-    for (volatile long rounds = 0; !flag; rounds++) {
+    for ([[maybe_unused]] volatile long rounds = 0; !flag; rounds++) {
     }
     pause();
 }

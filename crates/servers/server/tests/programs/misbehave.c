@@ -25,7 +25,7 @@ static void swap_on(void) {
 
 /* Spins in a loop whose state never repeats. */
 static void count_forever(void) {
-    for (volatile unsigned long count = 0;;)
+    for ([[maybe_unused]] volatile unsigned long count = 0;;)
         count++;
 }
 

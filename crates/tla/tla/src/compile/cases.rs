@@ -10,7 +10,7 @@ use crate::value::Value;
 use super::action::{ActionCode, conjoin};
 use super::env::Env;
 use super::info::{Code, Info};
-use super::ir::{Action, Expr, Kind};
+use super::ir::{Action, Kind};
 use super::{Compiler, Result};
 
 /// One value of a condition.
@@ -58,7 +58,7 @@ impl<'t> Compiler<'t> {
             return code;
         };
 
-        let (test, join): (Code, fn(Box<[Expr]>) -> Kind) = if value {
+        let (test, join): (Code, fn(_) -> Kind) = if value {
             (self.negated(test, span), Kind::And)
         } else {
             (test, Kind::Or)

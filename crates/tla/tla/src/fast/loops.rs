@@ -110,7 +110,9 @@ impl Scratch {
             }
             Collection::Pairs => {
                 let mut pairs: Vec<(Word, Word)> = items
-                    .chunks_exact(2)
+                    .as_chunks::<2>()
+                    .0
+                    .iter()
                     .map(|pair| (pair[0], pair[1]))
                     .collect();
                 pairs.sort_by(|(a, _), (b, _)| heap.compare(*a, *b));

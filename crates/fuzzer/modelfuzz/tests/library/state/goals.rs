@@ -6,7 +6,7 @@ use std::fs;
 use std::path::Path;
 
 use modelfuzz::{
-    AdapterError, Context, Domain, Node, Operation, Request, Simulation, SpecFiles, Test,
+    AdapterError, Context, Domain, Node, NodeId, Operation, Request, Simulation, SpecFiles, Test,
     TestError, Value,
 };
 use modelfuzz_core::Target;
@@ -29,6 +29,8 @@ struct Climber {
 
 impl Node for Climber {
     type Message = ();
+
+    fn receive(&mut self, _: NodeId, _: (), _: &mut Context<'_, Self>) {}
 
     fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
         if self.rung < TOP && request.argument::<i64>("step")? == self.rung % 4 {
