@@ -16,6 +16,7 @@ mod dictionary;
 mod exit_codes;
 mod failures;
 mod fuzzing;
+mod goals;
 mod guidance;
 mod interrupted;
 mod keep_going;

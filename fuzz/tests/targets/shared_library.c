@@ -93,7 +93,7 @@ static int32_t trigger_bug(mf_system *s, uint64_t value) {
         *(volatile int *)8 = 1;
         break;
     case LOOP:
-        for (volatile int i = 0;; i++) {
+        for ([[maybe_unused]] volatile int i = 0;; i++) {
         }
     case DEADLOCK: {
         pthread_t thread;

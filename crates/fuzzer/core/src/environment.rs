@@ -225,7 +225,11 @@ pub fn ignore_panics(destructors: impl FnOnce()) {
 /// Reports an error if a panic is tokio's way of rejecting our single-threaded runtime.
 pub fn record_panic(message: &str) {
     let is_in_runtime = matches!(CLOCK.get(), Some(Clock::Own(_))) && !IGNORES_PANICS.get();
-    if is_in_runtime && message.contains("only when running on the multi-threaded runtime") {
+
+    // tokio has reworded this message, and the code under test may use either version.
+    let is_refusal = message.contains("cannot call `block_in_place`")
+        || message.contains("only when running on the multi-threaded runtime");
+    if is_in_runtime && is_refusal {
         report_unsupported("calls `block_in_place`");
     }
 }

@@ -20,7 +20,9 @@ use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::fast::{FastEvaluator, Kind, StateRef, Word, bit};
 use modelfuzz_tla::hash::Set;
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{Disjunct, DisjunctOptions, ExprId, Spec, State, counterexample};
+use modelfuzz_tla::{
+    Disjunct, DisjunctOptions, Evaluator, ExprId, Limits, Spec, State, counterexample,
+};
 
 use crate::Model;
 use crate::failure::Failure;
@@ -33,6 +35,10 @@ use walk::{Outline, Walker};
 
 /// The values that stand for a set such as `Nat`, as far as it contains them.
 const SMALL_NUMBERS: std::ops::RangeInclusive<i64> = 0..=3;
+
+/// The size of a set such as `SUBSET messages` beyond which a step counts as disabled. A walk may forge hundreds of
+/// messages, and one such step could take longer than the whole search.
+const MAX_ELEMENTS: usize = 1024;
 
 /// A disjunct of the next-state relation.
 struct Action {
@@ -112,7 +118,12 @@ impl Planner {
 
     fn without_actions(model: &Model, nodes: u8) -> Planner {
         let spec = model.spec();
-        let mut evaluator = FastEvaluator::new(spec);
+        let limits = Limits {
+            elements: MAX_ELEMENTS,
+            ..Limits::default()
+        };
+        let mut evaluator =
+            FastEvaluator::with_complete(spec, Evaluator::with_limits(spec, limits));
         let any = evaluator.add(&Disjunct::any());
         let nodes = (0..nodes.into()).map(|index| node_value(index, spec));
         let nodes = Vec::from_iter(nodes.map(|it| it.map_or(any, |it| evaluator.add(&it))));
@@ -218,6 +229,14 @@ impl Planner {
     /// Lists the user's goal, if any, and then the derived ones.
     pub fn goals(&self) -> &[Goal] {
         &self.goals
+    }
+
+    /// Returns the goal that an action is enabled, if it has been derived.
+    pub fn goal_of_enabled(&self, name: &str) -> Option<usize> {
+        self.actions
+            .iter()
+            .find(|it| *it.disjunct.name == *name)?
+            .goal
     }
 
     /// Lists the `wanted` goals that hold in a state.

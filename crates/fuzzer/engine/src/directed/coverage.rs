@@ -5,6 +5,7 @@ use modelfuzz_conformance::planning::{Goal, Planner};
 use modelfuzz_core::schedule::Rng;
 use modelfuzz_tla::State;
 
+use super::attempt::Seen;
 use super::{Direction, States};
 use crate::execution::{Execution, Observer, SetUpError};
 use crate::failure::Failure;
@@ -12,8 +13,8 @@ use crate::failure::Failure;
 /// The evaluations after which the remaining goals have no witness.
 const SIMULATION_WORK: u64 = 2_000_000;
 
-/// The evaluations after which a schedule's other states are left out. Each has many if it holds many messages.
-const WORK_PER_SCHEDULE: u64 = 50_000;
+/// The evaluations after which a sample leaves out a schedule's other states. Each has many if it holds many messages.
+const WORK_PER_SAMPLE: u64 = 30_000;
 
 /// The most steps in a witness.
 const MAX_STEPS: usize = 100;
@@ -77,29 +78,15 @@ impl GoalCoverage {
     pub fn end(&mut self, model: &Model) -> Result<(), SetUpError> {
         let states = std::mem::take(&mut self.states).finish();
 
-        // The search's own schedules reach their goals at the end.
-        let (mut unseen, end) = (
-            Vec::from_iter(&states),
-            self.planner.work + WORK_PER_SCHEDULE,
-        );
-        let rng = &mut Rng::new(self.planner.work);
-        while let Some(last) = unseen.last().filter(|_| self.planner.work < end) {
-            let is_end = last.length == states[states.len() - 1].length;
-            let at = if is_end {
-                unseen.len() - 1
-            } else {
-                rng.below(unseen.len())
-            };
-            let seen = unseen.remove(at);
-            let wanted = &|goal| self.statuses.get(goal) == Some(&GoalStatus::NoWitness);
-            for goal in self
-                .planner
-                .goals_in(model, &seen.state, wanted)
-                .map_err(setup_error)?
-            {
+        for seen in &states {
+            if let Some(goal) = self.planner.goal_of_enabled(&seen.action) {
                 self.statuses[goal] = GoalStatus::Exercised;
             }
         }
+
+        // The goals of the action that follows a state are the likeliest, and much cheaper than all.
+        self.sample(model, &states, |goal, seen| *goal.action == *seen.action)?;
+        self.sample(model, &states, |_, _| true)?;
 
         if self.starts.len() < MAX_STARTS {
             let some = [states.first(), states.get(states.len() / 2)];
@@ -108,6 +95,41 @@ impl GoalCoverage {
                     .flatten()
                     .map(|seen| (seen.state.clone(), MAX_STEPS)),
             );
+        }
+        Ok(())
+    }
+
+    /// Looks for some goals in as many of an execution's states as the budget allows.
+    fn sample(
+        &mut self,
+        model: &Model,
+        states: &[Seen],
+        is_included: fn(&Goal, &Seen) -> bool,
+    ) -> Result<(), SetUpError> {
+        let end = self.planner.work + WORK_PER_SAMPLE;
+        let rng = &mut Rng::new(self.planner.work);
+
+        let mut unseen = Vec::from_iter(states);
+        while let Some(last) = unseen.last().filter(|_| self.planner.work < end) {
+            // The search's own schedules reach their goals at the end.
+            let is_end = last.length == states[states.len() - 1].length;
+            let at = if is_end {
+                unseen.len() - 1
+            } else {
+                rng.below(unseen.len())
+            };
+            let seen = unseen.remove(at);
+
+            let goals = self.planner.goals().iter().zip(&self.statuses);
+            let is_open =
+                Vec::from_iter(goals.map(|(goal, status)| {
+                    *status == GoalStatus::NoWitness && is_included(goal, seen)
+                }));
+            let wanted = &|goal| is_open.get(goal) == Some(&true);
+            let found = self.planner.goals_in(model, &seen.state, wanted);
+            for goal in found.map_err(setup_error)? {
+                self.statuses[goal] = GoalStatus::Exercised;
+            }
         }
         Ok(())
     }

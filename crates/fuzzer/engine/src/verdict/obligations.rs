@@ -147,7 +147,7 @@ pub(crate) fn of_goal(goal: Option<&str>, has_trace: bool) -> Option<Obligation>
     let name = goal.or(has_trace.then_some("trace"))?;
     let help = match (goal, has_trace) {
         (None, _) => {
-            "if the scenario does not need those values, also name it as a goal, or leave them out of the trace"
+            "search longer; if the scenario does not need all values of the trace, leave them out, or also name it as a goal"
         }
         (_, true) => "try another trace or seed",
         _ => "search longer, or follow a counterexample to the goal's negation",

@@ -41,7 +41,7 @@ pub(super) fn add(goals: &[Row], document: &mut Document) {
     document.heading("Goals");
     document.line(
         "A condition counts only where its value decides what the action does. A goal is not followed if a \
-         simulation of the spec reaches it, but none of these schedules does.",
+         simulation of the spec reaches it, but a sample of the states of these schedules does not.",
     );
     let cells = |row: &Row| {
         [&*row.place, &row.operator, &row.goal, row.status]

@@ -70,7 +70,9 @@ impl<'t> Compiler<'t> {
         if !self.primed {
             self.add_early_conditions(body, &mut bound, true);
         }
-        self.bound_body(bound, body, Kind::Exists, span)
+        let mut code = self.bound_body(bound, body, Kind::Exists, span)?;
+        self.narrow_tested_quorums(&mut code.expr);
+        Ok(code)
     }
 
     fn bind(

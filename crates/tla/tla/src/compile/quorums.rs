@@ -49,18 +49,26 @@ impl Compiler<'_> {
         }
     }
 
-    fn narrow_quorum(&mut self, binder: &mut Binder, body: &Action, quorums: &mut Quorums<'_>) {
-        let Target::Slot(name) = binder.target else {
-            return;
-        };
-        let Some(subsets) = powerset_in(self.program, &mut binder.set) else {
+    /// Narrows the quorums of a condition. It has no evidence, so the whole set always decides.
+    pub(super) fn narrow_tested_quorums(&mut self, condition: &mut Expr) {
+        let (Some(open), Kind::Exists(bind)) = (&self.disjunct, &mut condition.kind) else {
             return;
         };
 
-        let is_message = |kind: &Kind| matches!(kind, Kind::Var(it) if quorums.messages & bit(*it as usize) != 0);
-        if !mentions(self.program, subsets, &is_message, &mut Map::default()) {
-            return;
+        let Bind { binders, body } = &mut **bind;
+        for binder in binders {
+            if let Some((name, subsets)) = quorum_in(self.program, binder, open.options.messages)
+                && Growth::new(self.program, name, &[]).grows(body)
+            {
+                subsets.kind = Kind::SetEnum(Box::new([take_whole_set(subsets)]));
+            }
         }
+    }
+
+    fn narrow_quorum(&mut self, binder: &mut Binder, body: &Action, quorums: &mut Quorums<'_>) {
+        let Some((name, subsets)) = quorum_in(self.program, binder, quorums.messages) else {
+            return;
+        };
 
         let mut growth = Growth::new(self.program, name, quorums.pins);
         if !growth.action(body) {
@@ -70,10 +78,7 @@ impl Compiler<'_> {
 
         let site = subsets.site;
         let at = |kind| Expr { kind, site };
-        let Kind::Unary(_, set) = std::mem::replace(&mut subsets.kind, Kind::Slot(name)) else {
-            unreachable!("the set is a powerset");
-        };
-        let set = self.delay(*set, quorums.height);
+        let set = self.delay(take_whole_set(subsets), quorums.height);
         subsets.kind = Kind::If(Box::new([
             at(Kind::Slot(quorums.switch)),
             at(Kind::SetEnum(Box::new([at(Kind::Volatile(set))]))),
@@ -82,6 +87,30 @@ impl Compiler<'_> {
                 Box::new(at(Kind::Volatile(set))),
             )),
         ]));
+    }
+}
+
+/// Returns a name that ranges over subsets of some messages, with its `SUBSET S`.
+fn quorum_in<'e>(
+    program: &Program,
+    binder: &'e mut Binder,
+    messages: u64,
+) -> Option<(SlotId, &'e mut Expr)> {
+    let Target::Slot(name) = binder.target else {
+        return None;
+    };
+    let subsets = powerset_in(program, &mut binder.set)?;
+
+    let is_message =
+        |kind: &Kind| matches!(kind, Kind::Var(it) if messages & bit(*it as usize) != 0);
+    mentions(program, subsets, &is_message, &mut Map::default()).then_some((name, subsets))
+}
+
+/// Moves `S` out of `SUBSET S`.
+fn take_whole_set(subsets: &mut Expr) -> Expr {
+    match std::mem::replace(&mut subsets.kind, Kind::SetEnum(Box::default())) {
+        Kind::Unary(Unary::Powerset, set) => *set,
+        _ => unreachable!("the set is a powerset"),
     }
 }
 

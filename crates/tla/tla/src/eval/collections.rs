@@ -10,10 +10,6 @@ use crate::value::{NORMAL_LIMIT, Record, Set, SetError, Shape, Value};
 use super::frames::{Elements, Slot, ValueRef};
 use super::{Eval, Machine};
 
-/// The maximum number of elements that a bound name can range over. It is higher than the limit for
-/// stored sets.
-const MAX_ENUMERATED: usize = 10_000_000;
-
 /// The maximum number of elements for which memory is reserved in advance.
 const MAX_RESERVED: usize = 1_024;
 
@@ -53,6 +49,12 @@ impl<'r> Machine<'r> {
         }
 
         match set {
+            _ if self.limits.elements < NORMAL_LIMIT => {
+                let set = set.enumerate(self.limits.elements);
+                Ok(Elements::Own(
+                    set.map_err(|error| self.set_error(&error, expr.site))?,
+                ))
+            }
             ValueRef::Ref(value) => match value.as_set() {
                 Ok(set) => Ok(Elements::Ref(set)),
                 Err(error) => self.enumerate_large(value, &error, expr.site),
@@ -87,12 +89,12 @@ impl<'r> Machine<'r> {
     fn enumerate_large(&self, set: &Value, error: &SetError, site: Site) -> Eval<Elements<'r>> {
         if !set
             .cardinality()
-            .is_ok_and(|size| size <= MAX_ENUMERATED as i64)
+            .is_ok_and(|size| size <= self.limits.elements as i64)
         {
             return Err(self.set_error(error, site));
         }
 
-        set.enumerate(MAX_ENUMERATED)
+        set.enumerate(self.limits.elements)
             .map(Elements::Own)
             .map_err(|error| self.set_error(&error, site))
     }

@@ -47,6 +47,8 @@ pub struct Limits {
     /// The maximum depth of nested code, including calls. One level needs at most about 500 bytes
     /// of stack.
     pub depth: u32,
+    /// The maximum number of elements of a set such as `SUBSET S` that a bound name can range over.
+    pub elements: usize,
 }
 
 impl Limits {
@@ -60,9 +62,13 @@ impl Default for Limits {
         Limits {
             steps: 100_000_000,
             depth: 2_500,
+            elements: MAX_ENUMERATED,
         }
     }
 }
+
+/// The default for [`Limits::elements`]. It is higher than the limit for stored sets.
+const MAX_ENUMERATED: usize = 10_000_000;
 
 /// A callback invoked periodically during evaluation. The evaluation stops with an error if it
 /// returns true.
@@ -76,6 +82,7 @@ const INTERRUPT_INTERVAL: u64 = 1 << 20;
 const CONSTANT_LIMITS: Limits = Limits {
     steps: 4_000_000,
     depth: 1_500,
+    elements: MAX_ENUMERATED,
 };
 
 /// The size above which a value counts sixteen times. TLC rejects sets with more elements.

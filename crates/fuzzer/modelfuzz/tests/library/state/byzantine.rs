@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use modelfuzz::{ChoiceKind, Cluster, Context, Node, NodeId, Simulation, SpecFiles, Value};
+use modelfuzz::{
+    ChoiceKind, Cluster, Context, Node, NodeId, Simulation, SpecFiles, TestError, Value,
+};
 use modelfuzz_core::Target;
 use modelfuzz_testkit::{failure, minimized, parse_schedule};
 
@@ -194,6 +196,27 @@ fn a_quorum_of_an_exact_size_is_chosen_from_more_messages() {
     let simulation = with_spec(Bug::None, "Corr = {n1, n2, n3} Faulty = {}", &exact);
     let three_votes = "timeout n2\ntimeout n3\ndeliver n2->n1\ndeliver n3->n1\ntimeout n1";
     assert_eq!(replay(&simulation, three_votes), None);
+}
+
+#[test]
+fn planning_gives_up_on_a_quorum_among_too_many_forgeries() {
+    let exact = VOTES
+        .replace(">= 2", "= 2")
+        .replace("====", "Never == \\E m \\in dones : m.value = 2\n====");
+    let simulation = with_liar(with_spec(
+        Bug::None,
+        "Corr = {n1, n2} Faulty = {n3}",
+        &exact,
+    ));
+
+    let result = modelfuzz::test(&simulation)
+        .runs(100)
+        .goal("Never")
+        .try_run();
+    assert!(
+        matches!(&result, Err(TestError::Unknown(it)) if it.contains("found no witness")),
+        "{result:?}"
+    );
 }
 
 #[test]

@@ -23,7 +23,7 @@ const TOP: i64 = 12;
 struct Climber {
     rung: i64,
     falls: i64,
-    /// Whether it stays up when it should fall from the top.
+    /// Whether it jumps when it should fall from the top.
     has_bug: bool,
 }
 
@@ -37,7 +37,7 @@ impl Node for Climber {
             self.rung += 1;
         } else {
             self.rung = if self.has_bug && self.rung == TOP {
-                5
+                15
             } else {
                 0
             };
@@ -98,7 +98,7 @@ fn follow_text(has_bug: bool, text: &str) -> (Result<(), TestError>, TempDir) {
     let directory = tempdir().unwrap();
     let path = directory.path().join("trace.out");
     fs::write(&path, text).unwrap();
-    run(modelfuzz::test(&ladder(has_bug)).follow(path))
+    run(modelfuzz::test(&ladder(has_bug)).runs(60).follow(path))
 }
 
 #[track_caller]
@@ -135,7 +135,7 @@ fn a_goal_leads_to_a_bug_that_as_many_runs_miss() {
 #[test]
 fn a_seed_reproduces_the_way_to_a_goal() {
     let [first, second] = [(); 2].map(|()| {
-        let (result, directory) = run(modelfuzz::test(&ladder(false)).runs(100).goal("AtTop"));
+        let (result, directory) = run(modelfuzz::test(&ladder(false)).runs(30).goal("AtTop"));
         assert_eq!(result, Ok(()));
         reached_schedule(directory.path())
     });
@@ -145,7 +145,7 @@ fn a_seed_reproduces_the_way_to_a_goal() {
 #[test]
 fn a_goal_that_is_not_reached_is_no_pass() {
     let search = |goal, runs| run(modelfuzz::test(&ladder(false)).runs(runs).goal(goal)).0;
-    assert_unknown(search("Beyond", 100), "the code followed none of them");
+    assert_unknown(search("Beyond", 30), "the code followed none of them");
     assert_unknown(search("Below", 30), "found no witness");
     assert_refused(search("Top", 30), "`Top`");
     assert_refused(search("Next", 30), "`Next`");
@@ -157,7 +157,7 @@ fn a_trace_ends_with_a_schedule_a_failure_or_its_first_unreached_state() {
     assert_eq!(result, Ok(()));
     let schedule = reached_schedule(directory.path());
     assert_eq!(
-        schedule.matches("call n2 ").count(),
+        schedule.matches(" n2 go ").count(),
         TOP as usize,
         "{schedule}"
     );
