@@ -98,6 +98,7 @@ fn rewrite_function(body: &[u8]) -> Result<Vec<u8>> {
 
     while !operators.eof() {
         let (operator, at) = operators.read_with_offset()?;
+        let at = at as usize;
         match (&last, &operator) {
             (_, Operator::Block { .. } | Operator::Loop { .. } | Operator::If { .. }) => {
                 if matches!(operator, Operator::Loop { .. }) {

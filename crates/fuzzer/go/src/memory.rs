@@ -12,7 +12,7 @@ use std::os::unix::fs::FileExt;
 use std::ptr;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
-use wasmtime::{LinearMemory, MemoryCreator, MemoryType};
+use wasmtime::{LinearMemory, MemoryCreator, MemoryRequest};
 
 /// The host's page size.
 const PAGE: usize = 4096;
@@ -457,15 +457,10 @@ impl Memories {
 
 // SAFETY: see `Linear`.
 unsafe impl MemoryCreator for Memories {
-    fn new_memory(
-        &self,
-        _: MemoryType,
-        minimum: usize,
-        _: Option<usize>,
-        _: Option<usize>,
-        guard: usize,
-    ) -> Result<Box<dyn LinearMemory>, String> {
-        let region = Arc::new(Region::new(minimum, guard, Arc::clone(&self.common))?);
+    fn new_memory(&self, request: &MemoryRequest<'_>) -> wasmtime::Result<Box<dyn LinearMemory>> {
+        let (minimum, guard) = (request.minimum(), request.guard_size_in_bytes());
+        let region = Region::new(minimum, guard, Arc::clone(&self.common));
+        let region = Arc::new(region.map_err(wasmtime::Error::msg)?);
         *self.last.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::clone(&region));
         Ok(Box::new(Linear(region)))
     }

@@ -92,7 +92,7 @@ fn create_engine(memories: Arc<Memories>) -> wasmtime::Result<Engine> {
         .memory_init_cow(false)
         .memory_reservation(4 << 30)
         .max_wasm_stack(MAX_STACK)
-        .wasm_backtrace(false)
+        .wasm_backtrace_max_frames(None)
         .generate_address_map(false)
         .table_lazy_init(false);
 
