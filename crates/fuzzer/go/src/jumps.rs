@@ -153,7 +153,7 @@ fn rewrite_function(body: &[u8]) -> Result<Vec<u8>> {
                     // The opcode of `br` is the byte at `at`. Only the depth after it changes.
                     out.extend(&body[copied..=at]);
                     write(&mut out, depth);
-                    copied = operators.original_position();
+                    copied = operators.original_position() as usize;
                 }
             }
             _ => {}
