@@ -180,16 +180,14 @@ impl Region {
 
         // This memory can be larger than the common contents. Pages beyond them are treated as
         // zero.
-        let common_pages = common
-            .bytes()
-            .chunks_exact(PAGE)
-            .chain(iter::repeat(&EMPTY[..]));
+        let (common_pages, _) = common.bytes().as_chunks::<PAGE>();
+        let common_pages = common_pages.iter().chain(iter::repeat(&EMPTY));
         let mut own = Vec::new();
-        for (page, common_page) in memory.chunks_exact(PAGE).zip(common_pages) {
+        for (page, common_page) in memory.as_chunks::<PAGE>().0.iter().zip(common_pages) {
             own.push(if page == common_page {
                 None
             } else {
-                Some(page.into())
+                Some(page.as_slice().into())
             });
         }
 
@@ -328,9 +326,9 @@ impl Contents {
         let write = |error: std::io::Error| format!("cannot save a node's memory: {error}");
         let size = memory.len();
         file.set_len(size as u64).map_err(write)?;
-        for (number, page) in memory.chunks_exact(PAGE).enumerate() {
+        for (number, page) in memory.as_chunks::<PAGE>().0.iter().enumerate() {
             // The file is sparse, so zero pages use no memory unless they are written.
-            if page != EMPTY {
+            if *page != EMPTY {
                 file.write_all_at(page, (number * PAGE) as u64)
                     .map_err(write)?;
             }

@@ -290,7 +290,7 @@ fn poll_oneoff(
 
     let (memory, world) = parts(&mut caller)?;
     let bytes = slice(memory, subscriptions, count.saturating_mul(SIZE))?;
-    let mut subscriptions = bytes.chunks_exact(SIZE as usize);
+    let mut subscriptions = bytes.as_chunks::<{ SIZE as usize }>().0.iter();
     let Some(timer) = subscriptions.find(|subscription| subscription[KIND] == KIND_CLOCK) else {
         return Err(Error::msg("all goroutines are blocked forever"));
     };
