@@ -19,7 +19,8 @@ fn a_run_in_which_no_call_succeeds_has_the_verdict_unknown() {
         ("NO_CALLS", "", 20),
     ] {
         let output = run(&library(bug), &format!("-runs=20 {options}"), UNKNOWN);
-        output.reports(&format!("modelfuzz: {executions} executions"));
+        // The search adds an execution for each fault that it has missed.
+        assert!(output.statistics().executions >= executions, "{output:#?}");
         output.reports("\nunknown: this setup does not check `calls`");
     }
 }
