@@ -13,7 +13,8 @@ use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::directed::{Direction, GoalCoverage, GoalStatus};
 use modelfuzz_engine::execution::Execution;
-use modelfuzz_pipeline::{Input, Session, Settings};
+use modelfuzz_engine::features::CoverageSource;
+use modelfuzz_pipeline::{Input, Outcome, Session, Settings};
 use modelfuzz_testkit::parse_schedule;
 use tempfile::{TempDir, tempdir};
 
@@ -219,9 +220,29 @@ fn climb(simulation: &Simulation<Climber>, rungs: i64) -> Schedule {
 #[test]
 fn derived_goals_need_no_predicate() {
     let simulation = ladder(true);
-    modelfuzz::test(&simulation)
-        .derive_goals()
-        .expect_failure("conformance");
+    let fails = |direction| {
+        // With coverage, the rung's magnitude would also lead to the top.
+        let settings = Settings {
+            direction,
+            coverage: CoverageSource::None,
+            ..Settings::defaults(&simulation)
+        };
+        let mut session = Session::new(&simulation, settings).unwrap();
+
+        let mut runs = 0;
+        for seed in 0.. {
+            let mut plan = session.search.plan(&[], usize::MAX, seed);
+            runs += usize::from(!plan.is_directed());
+            let outcome = session.run(Input::Planned(&mut plan), &mut |_, _| {}, &mut ());
+            if matches!(outcome.unwrap(), Outcome::Failed(_)) || runs == 1500 {
+                break;
+            }
+        }
+        runs < 1500
+    };
+
+    assert!(fails(derived()));
+    assert!(!fails(Direction::default()));
 }
 
 #[test]
