@@ -58,6 +58,8 @@ for source in fuzz/fuzz_targets/*.rs; do
   case $name in gossip | ordinary | server | shared_library) continue ;; esac
   # These targets fail within seconds because of known bugs.
   case $name in chitchat | smoltcp) continue ;; esac
+  # Its spec belongs to another project.
+  [ "$name" != malachite ] || continue
   # The `all` feature omits this target, which takes minutes to compile.
   [ "$name" != hashicorp_raft ] || continue
 
