@@ -158,6 +158,18 @@ fn a_schedule_sets_only_execution_options() {
 }
 
 #[test]
+fn a_schedule_cannot_name_a_trace() {
+    let directory = Directory::new();
+    directory.write("secret", "text");
+    directory.write("report", report("options --follow=secret"));
+
+    for command in ["replay report", "minimize report"] {
+        let output = directory.canary(command, USAGE);
+        output.reports("only the command line may name a trace");
+    }
+}
+
+#[test]
 fn a_recovered_input_adds_no_options_to_printed_commands() {
     let directory = Directory::new();
     let mut recorded = b"modelfuzz input\n".to_vec();

@@ -115,6 +115,13 @@ pub(crate) fn add_recorded_options(
     let description = target.description();
     let mut recorded = parse_options(target, recorded)?;
 
+    // An error about a trace would quote it, and modelfuzz never records this option.
+    if recorded.follow.is_some() {
+        return Err(CommandError::usage(
+            "only the command line may name a trace: remove `--follow` from the file",
+        ));
+    }
+
     // A filter in a file must not hide a failure, and the execution does not need it.
     for option in description.options.iter().filter(|option| option.is_filter) {
         recorded.execution.extra.remove(option.name);
