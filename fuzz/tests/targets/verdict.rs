@@ -18,9 +18,13 @@ fn a_run_in_which_no_call_succeeds_has_the_verdict_unknown() {
         ("SILENT", "--jobs=2 --keep-going", 40),
         ("NO_CALLS", "", 20),
     ] {
-        let output = run(&library(bug), &format!("-runs=20 {options}"), UNKNOWN);
-        // The search adds an execution for each fault that it has missed.
-        assert!(output.statistics().executions >= executions, "{output:#?}");
+        // With some seeds, the search adds an execution for a fault that it has missed.
+        let output = run(
+            &library(bug),
+            &format!("-runs=20 -seed=1 {options}"),
+            UNKNOWN,
+        );
+        output.reports(&format!("modelfuzz: {executions} executions"));
         output.reports("\nunknown: this setup does not check `calls`");
     }
 }

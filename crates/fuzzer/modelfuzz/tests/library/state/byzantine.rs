@@ -184,10 +184,18 @@ fn a_faulty_message_counts_only_where_it_has_arrived() {
 #[test]
 fn a_quorum_is_found_among_many_messages() {
     let lies = String::from_iter((0..40).map(|value| format!("forge n3->n1 {value:02x}\n")));
-    assert_eq!(
-        replay(&byzantine(Bug::None), &format!("{lies}timeout n1")),
-        None
-    );
+    let run = |spec: &str| {
+        let simulation = with_spec(Bug::None, "Corr = {n1, n2} Faulty = {n3}", spec);
+        replay(
+            &with_liar(simulation).max_choices(50),
+            &format!("{lies}timeout n1"),
+        )
+    };
+    assert_eq!(run(VOTES), None);
+
+    // The 41 votes come from only two nodes.
+    let found = run(&VOTES.replace(">= 2", ">= 3")).expect("the quorum is too small");
+    assert!(found.starts_with("conformance: Done needs"), "{found}");
 }
 
 #[test]
@@ -215,6 +223,16 @@ fn planning_gives_up_on_a_quorum_among_too_many_forgeries() {
         .try_run();
     assert!(
         matches!(&result, Err(TestError::Unknown(it)) if it.contains("found no witness")),
+        "{result:?}"
+    );
+}
+
+#[test]
+fn derived_goals_need_a_spec() {
+    let simulation = without_spec(Bug::None);
+    let result = modelfuzz::test(&simulation).derive_goals().try_run();
+    assert!(
+        matches!(&result, Err(TestError::Setup(it)) if it.contains("need a spec")),
         "{result:?}"
     );
 }
