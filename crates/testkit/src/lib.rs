@@ -82,6 +82,13 @@ pub fn check_bug(
 /// Runs a schedule and returns its failure signature, if any. A panic in the system counts as a
 /// failure.
 pub fn failure(target: &dyn Target, schedule: &Schedule, options: &Options) -> Option<String> {
+    // The runner would drop the rest, and the test would pass without it.
+    let (length, limit) = (schedule.0.len(), options.max_choices);
+    assert!(
+        length <= limit,
+        "the schedule has {length} choices, but the limit is {limit}"
+    );
+
     let failure = Runner::new(target, options)
         .and_then(|mut runner| runner.run(schedule, &mut ()))
         .unwrap_or_else(|error| panic!("{error}"));
