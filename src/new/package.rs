@@ -22,11 +22,12 @@ const GO_RUNTIME: [&str; 5] = [
 ];
 
 /// The packages that do the work of a search.
-const SEARCH: [&str; 9] = [
+const SEARCH: [&str; 10] = [
     "modelfuzz",
     "modelfuzz-bridge",
     "modelfuzz-conformance",
     "modelfuzz-core",
+    "modelfuzz-disk",
     "modelfuzz-engine",
     "modelfuzz-history",
     "modelfuzz-pipeline",

@@ -1,7 +1,7 @@
 //! Compiles this crate a second time, as a static program without the standard library.
 //!
 //! Stable Cargo has no artifact dependencies, so this script invokes rustc directly. That is why
-//! the crate cannot have dependencies.
+//! the crate's only dependency is the disk model, which has none.
 
 #![expect(
     clippy::disallowed_methods,
@@ -23,27 +23,50 @@ fn main() {
     }
 
     let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets OUT_DIR"));
-    let mut rustc = Command::new(env::var_os("RUSTC").expect("cargo sets RUSTC"));
+    let disk = env::var("DEP_MODELFUZZ_DISK_SOURCES").expect("the disk's build script has run");
+    println!("cargo:rerun-if-changed={disk}");
+
+    let library = out.join("libmodelfuzz_disk.rlib");
+    let mut rustc = compiler(&target);
     rustc
-        .args(["src/lib.rs", "--edition=2024", "--target", &target])
-        .args(["--crate-type=bin", "--crate-name=loader", "--cfg=program"])
-        // Level 2 takes twice as long to compile, and servers gain little from it.
-        .args(["-Copt-level=s", "-Ccodegen-units=1", "-Cpanic=abort"])
-        .args(["-Crelocation-model=static", "-Cstrip=debuginfo"])
+        .arg(format!("{disk}/lib.rs"))
+        .args(["--crate-type=rlib", "--crate-name=modelfuzz_disk", "-o"])
+        .arg(&library);
+    run(&mut rustc);
+
+    let mut rustc = compiler(&target);
+    rustc
+        .args(["src/lib.rs", "--crate-type=bin", "--crate-name=loader"])
+        .arg(format!("--extern=modelfuzz_disk={}", library.display()))
+        .args(["--cfg=program", "-Cstrip=debuginfo"])
         .args(["-Clink-args=-static -nostdlib", "-o"])
         .arg(out.join("loader"));
-
-    // The loader is always optimised, which disables these checks, but tests need them.
-    if env::var("OPT_LEVEL").is_ok_and(|level| level == "0") {
-        rustc.arg("-Coverflow-checks=on");
-    }
 
     // The linker script places the loader at `machine::LOADER`, which servers do not use.
     rustc.arg("-Clink-arg=-Tsrc/simulation/machine/layout.ld");
     if let Ok(linker) = env::var("RUSTC_LINKER") {
         rustc.arg(format!("-Clinker={linker}"));
     }
+    run(&mut rustc);
+}
 
+/// Returns a command with the settings that both parts of the program need.
+fn compiler(target: &str) -> Command {
+    let mut rustc = Command::new(env::var_os("RUSTC").expect("cargo sets RUSTC"));
+    rustc
+        .args(["--edition=2024", "--target", target])
+        // Level 2 takes twice as long to compile, and servers gain little from it.
+        .args(["-Copt-level=s", "-Ccodegen-units=1", "-Cpanic=abort"])
+        .arg("-Crelocation-model=static");
+
+    // The loader is always optimised, which disables these checks, but tests need them.
+    if env::var("OPT_LEVEL").is_ok_and(|level| level == "0") {
+        rustc.arg("-Coverflow-checks=on");
+    }
+    rustc
+}
+
+fn run(rustc: &mut Command) {
     let status = rustc.status().expect("cargo has found rustc");
     assert!(status.success(), "could not compile the loader");
 }

@@ -13,11 +13,10 @@
 
 extern crate alloc;
 
-pub mod disk;
-pub mod encoding;
+pub use modelfuzz_disk::{self as disk, encoding};
+
 pub mod image;
 pub mod protocol;
-mod random;
 
 // Only the executable needs the remaining modules, but tests and lints also compile them.
 #[cfg(any(program, test, clippy))]

@@ -28,7 +28,7 @@ pub const MILLISECOND: i64 = 1_000_000;
 pub const SECOND: i64 = 1000 * MILLISECOND;
 
 /// The time at which all clocks start: 14 November 2023.
-pub const START: i64 = 1_700_000_000 * SECOND;
+pub const START: i64 = crate::disk::START;
 
 /// The CPU time, in seconds, after which a server that never blocks is considered hung.
 pub const HANG_SECONDS: u32 = 20;

@@ -58,9 +58,9 @@ use scheduler::Scheduler;
 use thread::{Thread, Wait};
 use thread_pause::ThreadPauses;
 
+use crate::disk::random::Random;
 use crate::disk::{Disk, InodeId};
 use crate::protocol::{Launch, Report};
-use crate::random::Random;
 
 /// The user and group ID that a server sees.
 const USER: u32 = 1000;

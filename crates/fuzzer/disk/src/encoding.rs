@@ -1,4 +1,4 @@
-//! The protocol's wire format.
+//! The wire format in which disks and other values pass between a server's loader and its controller.
 //!
 //! Integers are little-endian, lists are length-prefixed, and enum variants start with a tag. The
 //! format is unversioned because the controller and the loader are always built together.
@@ -32,6 +32,7 @@ pub trait Encode: Sized {
 }
 
 /// Implements [`Encode`] for a structure with these fields.
+#[macro_export]
 macro_rules! encode_struct {
     ($name:ident { $($field:ident),* $(,)? }) => {
         impl $crate::encoding::Encode for $name {
@@ -47,6 +48,7 @@ macro_rules! encode_struct {
 }
 
 /// Implements [`Encode`] for an enum with these variants and fields.
+#[macro_export]
 macro_rules! encode_enum {
     ($name:ident { $($number:literal => $variant:ident { $($field:ident),* }),* $(,)? }) => {
         impl $crate::encoding::Encode for $name {
@@ -71,7 +73,7 @@ macro_rules! encode_enum {
     };
 }
 
-pub(crate) use {encode_enum, encode_struct};
+pub use {encode_enum, encode_struct};
 
 macro_rules! encode_integers {
     ($($name:ident),*) => {

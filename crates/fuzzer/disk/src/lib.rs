@@ -1,7 +1,7 @@
 //! A node's disk, and the data that survives a power failure.
 //!
 //! ```
-//! use modelfuzz_loader::disk::{Disk, HOME, Kind, Name};
+//! use modelfuzz_disk::{Disk, HOME, Kind, Name};
 //!
 //! let mut disk = Disk::default();
 //! let name = Name { directory: HOME, text: b"log".to_vec() };
@@ -19,9 +19,18 @@
 //! mode changes are journaled, so they reach the disk in order. Data in different files can reach
 //! the disk in any order. Pillai et al. compare real file systems in "All File Systems Are Not
 //! Created Equal" (OSDI 2014, section 2).
+//!
+//! The servers' loader compiles this crate without Cargo and without the standard library, so it cannot have dependencies.
+
+#![cfg_attr(not(test), no_std)]
+#![forbid(unsafe_code)]
+
+extern crate alloc;
 
 mod content;
 mod damage;
+pub mod encoding;
+pub mod random;
 mod shared_map;
 mod strict;
 mod tear;
@@ -42,8 +51,10 @@ use tree::Tree;
 pub use tree::{Change, HOME, Inode, InodeId, Kind, Name, ROOTS, RUN, SHARED_MEMORY, TEMPORARY};
 use unsynced::{Entry, Unsynced};
 
-use crate::encoding::encode_enum;
-use crate::protocol::{SECOND, START};
+const SECOND: i64 = 1_000_000_000;
+
+/// The time at which a disk's clocks start, in nanoseconds since the Unix epoch: 14 November 2023.
+pub const START: i64 = 1_700_000_000 * SECOND;
 
 /// The age at which Linux writes dirty data back (`vm.dirty_expire_centisecs`).
 pub const WRITE_BACK_AGE: i64 = 30 * SECOND;

@@ -2,21 +2,24 @@
 
 /// The SplitMix64 generator (Steele, Lea and Flood, OOPSLA 2014).
 #[derive(Clone, Debug)]
-pub(crate) struct Random(u64);
+pub struct Random(u64);
 
 impl Random {
-    pub(crate) fn new(seed: u64) -> Random {
+    /// Creates a generator.
+    pub fn new(seed: u64) -> Random {
         // Without this step, similar seeds could produce shifted copies of the same sequence.
         Random(Random(seed).next())
     }
 
     /// Perturbs all subsequent output, unless `seed` is 0.
-    #[cfg(any(program, test, clippy))]
-    pub(crate) fn mix(&mut self, seed: u64) {
+    pub fn mix(&mut self, seed: u64) {
         self.0 ^= seed;
     }
 
-    pub(crate) fn next(&mut self) -> u64 {
+    /// Returns the next number.
+    #[expect(clippy::should_implement_trait, reason = "the sequence never ends")]
+    #[inline]
+    pub fn next(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
 
         let mut value = self.0;
@@ -26,7 +29,7 @@ impl Random {
     }
 
     /// Returns a number in `0..=max`.
-    pub(crate) fn up_to(&mut self, max: usize) -> usize {
+    pub fn up_to(&mut self, max: usize) -> usize {
         (self.next() % (max as u64 + 1)) as usize
     }
 }
