@@ -151,6 +151,10 @@ impl System for ScopedSystem {
         self.owner.run(|| self.system.preview(choice))
     }
 
+    fn has_used_tcp(&self) -> bool {
+        self.owner.run(|| self.system.has_used_tcp())
+    }
+
     fn keep_past_messages(&mut self, on: bool) {
         self.owner.run(|| self.system.keep_past_messages(on));
     }

@@ -485,6 +485,7 @@ pub(super) fn choice_node(choice: Choice) -> Option<NodeId> {
         | Choice::Fault(Fault { node, .. })
         | Choice::Call { node, .. } => Some(NodeId(node.0)),
         Choice::Deliver { .. }
+        | Choice::Exchange { .. }
         | Choice::Reorder { .. }
         | Choice::Drop { .. }
         | Choice::Duplicate { .. }

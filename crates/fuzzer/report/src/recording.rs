@@ -208,7 +208,10 @@ impl ReplayStep {
     /// Returns a summary such as `12 messages are delivered: n1->n2 7, n2->n1 5` if reports do not
     /// list this step's messages. A server tick delivers hundreds of messages.
     pub(super) fn folded_messages(&self) -> Option<String> {
-        if matches!(self.choice, Some(Choice::Deliver { .. })) {
+        if matches!(
+            self.choice,
+            Some(Choice::Deliver { .. } | Choice::Exchange { .. })
+        ) {
             return None;
         }
 

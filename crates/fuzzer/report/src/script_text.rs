@@ -5,6 +5,9 @@
 //! deliver n7->n2 3
 //! #@ as deliver n1->n2 1           the choice as applied, if that differs
 //! #@ message Vote { term: 1 }      a message that the choice selected
+//! exchange n1->n2 2
+//! #@ message "GET /"
+//! #@ reply "HTTP 200 OK"           a message in the opposite direction
 //! tick n1 2
 //! #@ traffic n1->n2 n2->n1         the links on which it delivered messages
 //! restart n3
@@ -18,7 +21,7 @@
 
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::schedule::text::TextFormat;
-use modelfuzz_engine::regression::{Script, Step};
+use modelfuzz_engine::regression::{Message, Script, Step};
 use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
 
 /// Returns a line without its comment, unless nothing remains.
@@ -55,7 +58,8 @@ pub(crate) fn comments(
         Some(_) => {}
     }
     for message in &step.messages {
-        push_line!(text, "#@ message {message}");
+        let word = if message.is_reply { "reply" } else { "message" };
+        push_line!(text, "#@ {word} {}", message.description);
     }
     if !step.traffic.is_empty() {
         let links = step
@@ -90,7 +94,10 @@ pub(crate) fn parse(text: &str, format: &TextFormat) -> Option<Script> {
         let step = steps.last_mut()?;
         match comment.split_once(' ')? {
             ("as", choice) => step.choice = Some(parse_choice(choice)?),
-            ("message", message) => step.messages.push(message.to_owned()),
+            (word @ ("message" | "reply"), description) => step.messages.push(Message {
+                description: description.to_owned(),
+                is_reply: word == "reply",
+            }),
             ("traffic", links) => {
                 for link in links.split_whitespace() {
                     let (from, to) = link.split_once("->")?;
@@ -114,6 +121,7 @@ mod tests {
     use crate::ReproFile;
 
     const BODY: &str = "deliver n7->n2 3\n#@ as deliver n1->n2 1\n#@ message Vote #1\n\
+                        exchange n1->n2 2\n#@ message Ask\n#@ reply Answer\n\
                         tick n1 2\n#@ traffic n1->n2 n2->n1\n\
                         restart n3\n#@ no effect\n\
                         heal\n#@ not reached\nheal\n";

@@ -1,5 +1,6 @@
-//! The choices that deliver, reorder, drop, duplicate and redeliver messages.
+//! The choices that deliver, exchange, reorder, drop, duplicate and redeliver messages.
 
+use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, LinkRef};
 use modelfuzz_core::state::Trigger;
 use modelfuzz_core::system::Moved;
@@ -29,6 +30,38 @@ impl<N: Node> Cluster<N> {
         Some(Choice::Deliver {
             link: LinkRef::between(route.from, route.to),
             count: delivered,
+        })
+    }
+
+    pub(crate) fn exchange(
+        &mut self,
+        link: LinkRef,
+        turns: u8,
+        trace: &mut Trace,
+    ) -> Option<Choice> {
+        let [from, to] = [link.from, link.to].map(|node| NodeId(node.0 % self.size()));
+        let (first, turns) = if self.can_deliver(Route { from, to }) {
+            (Route { from, to }, turns)
+        } else {
+            (Route { from: to, to: from }, turns - 1)
+        };
+
+        let (mut route, mut taken) = (first, 0);
+        while taken < turns && self.can_deliver(route) {
+            // A sender that resumes after each sync could refill its link for ever, so new messages wait.
+            let mut waiting = self.network.len(route);
+            while waiting > 0 && self.holds(route, 1) {
+                self.deliver_next(route, trace);
+                waiting -= 1;
+            }
+
+            (route.from, route.to) = (route.to, route.from);
+            taken += 1;
+        }
+
+        (taken > 0).then_some(Choice::Exchange {
+            link: LinkRef::between(first.from, first.to),
+            turns: taken,
         })
     }
 

@@ -102,6 +102,15 @@ pub enum Choice {
         /// delivered.
         count: u8,
     },
+    /// Lets two nodes take turns at receiving all of each other's waiting messages, until a turn finds none. Four
+    /// turns open a TCP connection and answer a request. Its [kind](Choice::kind) is that of a delivery.
+    Exchange {
+        /// The link of the first turn. If it is empty, the exchange begins with the second turn. It never moves to
+        /// other nodes, whose messages the rest of the schedule may need to wait.
+        link: LinkRef,
+        /// The maximum number of turns, 1 to 8.
+        turns: u8,
+    },
     /// Moves a message to the head of its link. If the link holds `length` messages, this is the
     /// message `1 + (depth - 1) mod (length - 1)` places behind the head.
     Reorder {
@@ -287,10 +296,11 @@ impl Choice {
         self
     }
 
-    /// Returns the count or depth of the choice, if it has one.
+    /// Returns the count, depth or turns of the choice, if it has any.
     pub fn count_mut(&mut self) -> Option<&mut u8> {
         match self {
             Choice::Deliver { count, .. }
+            | Choice::Exchange { turns: count, .. }
             | Choice::Reorder { depth: count, .. }
             | Choice::Drop { count, .. }
             | Choice::Tick { count, .. }
@@ -306,6 +316,7 @@ impl Choice {
     pub fn link_mut(&mut self) -> Option<&mut LinkRef> {
         match self {
             Choice::Deliver { link, .. }
+            | Choice::Exchange { link, .. }
             | Choice::Reorder { link, .. }
             | Choice::Drop { link, .. }
             | Choice::Duplicate { link }
@@ -330,7 +341,7 @@ impl Choice {
     /// Returns the kind of the choice.
     pub const fn kind(self) -> ChoiceKind {
         match self {
-            Choice::Deliver { .. } => ChoiceKind::Deliver,
+            Choice::Deliver { .. } | Choice::Exchange { .. } => ChoiceKind::Deliver,
             Choice::Reorder { .. } => ChoiceKind::Reorder,
             Choice::Drop { .. } => ChoiceKind::Drop,
             Choice::Duplicate { .. } | Choice::Redeliver { .. } => ChoiceKind::Duplicate,
@@ -449,6 +460,12 @@ impl LinkRef {
     /// Creates an operand that names the link between two nodes.
     pub const fn between(from: NodeId, to: NodeId) -> LinkRef {
         LinkRef { from, to }
+    }
+
+    /// Returns the link in the opposite direction.
+    #[must_use]
+    pub const fn reversed(self) -> LinkRef {
+        LinkRef::between(self.to, self.from)
     }
 
     /// Draws an operand that can name any link of any cluster.

@@ -6,6 +6,7 @@
 //! | Code | Kind | Small number | Operand | Other bytes |
 //! | --- | --- | --- | --- | --- |
 //! | 0 | deliver | count | link: the low nibbles of the sender and the receiver | their high nibbles |
+//! | 0 | exchange | turns | link | as above, and `exchange` in ASCII as the last eight |
 //! | 1 | reorder | depth | link | as above |
 //! | 2 | drop | count | link | as above |
 //! | 3 | duplicate | | link | as above |
@@ -49,6 +50,10 @@ pub const CHOICE_BYTES: usize = 16;
 /// effect in version 2, and all other bytes have kept their meaning.
 const REDELIVER: u8 = u8::MAX;
 
+/// The last bytes of a delivery that stands for [`Choice::Exchange`]. Every code is taken, but the encoder
+/// writes zeros here for a delivery, and no mutation finds eight bytes by chance. Stored schedules thus keep their meaning.
+const EXCHANGE: &[u8; 8] = b"exchange";
+
 impl Choice {
     /// Decodes a choice. Every bit pattern is valid.
     #[inline]
@@ -60,6 +65,7 @@ impl Choice {
         let count = head & 15;
 
         let choice = match head >> 4 {
+            0 if bytes.ends_with(EXCHANGE) => Choice::Exchange { link, turns: count },
             0 | 15 => Choice::Deliver { link, count },
             1 => Choice::Reorder { link, depth: count },
             2 => Choice::Drop { link, count },
@@ -123,6 +129,10 @@ impl Choice {
             | Choice::Reorder { link, .. }
             | Choice::Drop { link, .. }
             | Choice::Duplicate { link } => bytes[1..3].copy_from_slice(&encode_link(link)),
+            Choice::Exchange { link, .. } => {
+                bytes[1..3].copy_from_slice(&encode_link(link));
+                bytes[8..].copy_from_slice(EXCHANGE);
+            }
             Choice::Redeliver { link, age } => {
                 let [low, high] = encode_link(link);
                 bytes[1..5].copy_from_slice(&[low, REDELIVER, high, age]);
@@ -246,6 +256,20 @@ mod tests {
             let bytes = (u128::from(bytes) << 64).to_be_bytes();
             assert_eq!(Choice::decode(bytes), choice);
             assert_eq!(choice.encode(), bytes, "{text}");
+        }
+    }
+
+    #[test]
+    fn only_the_whole_tag_turns_a_delivery_into_an_exchange() {
+        let bytes = *b"\x04\x30\x12\0\0\0\0\0exchange";
+        let choice: Choice = "exchange n20->n33 4".parse().unwrap();
+        assert_eq!((Choice::decode(bytes), choice.encode()), (choice, bytes));
+        assert_eq!(choice.to_string(), "exchange n20->n33 4");
+
+        for index in 8..CHOICE_BYTES {
+            let mut bytes = bytes;
+            bytes[index] ^= 1;
+            assert_eq!(Choice::decode(bytes).to_string(), "deliver n20->n33 4");
         }
     }
 

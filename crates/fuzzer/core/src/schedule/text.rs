@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! deliver n1->n2 3      deliver the next 3 messages from n1 to n2
+//! exchange n1->n2 3     deliver all messages from n1 to n2, then all back, then all from n1 again
 //! reorder n1->n2 2      move the message 2 places behind the head of the link to the head
 //! drop n1->n2 1         drop the next message
 //! duplicate n1->n2      append a copy of the next message
@@ -144,6 +145,7 @@ impl TextFormat {
             | Choice::Crash { .. }
             | Choice::Partition { .. } => Some(choice.kind().word()),
             Choice::Deliver { .. }
+            | Choice::Exchange { .. }
             | Choice::Timeout { .. }
             | Choice::Tick { .. }
             | Choice::Restart { .. }
@@ -242,15 +244,20 @@ impl fmt::Display for Unsynced {
 /// The keyword of [`Choice::Redeliver`], which has no kind of its own.
 const REDELIVER: &str = "redeliver";
 
+/// The same for [`Choice::Exchange`].
+const EXCHANGE: &str = "exchange";
+
 /// Prints the operands of calls and faults as numbers. [`TextFormat::show`] prints their names.
 impl fmt::Display for Choice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Choice::Redeliver { .. } => REDELIVER,
+            Choice::Exchange { .. } => EXCHANGE,
             _ => self.kind().word(),
         })?;
         match self {
             Choice::Deliver { link, count }
+            | Choice::Exchange { link, turns: count }
             | Choice::Reorder { link, depth: count }
             | Choice::Drop { link, count }
             | Choice::Redeliver { link, age: count } => {
@@ -303,6 +310,11 @@ fn parse_choice(line: &mut Line<'_>, format: &TextFormat) -> Result<Choice, Text
         Choice::Redeliver {
             link: parse_link(line)?,
             age: parse_number(line, "an age", Choice::MAX_AGE)?,
+        }
+    } else if line.accept(EXCHANGE) {
+        Choice::Exchange {
+            link: parse_link(line)?,
+            turns: parse_number(line, "a number of turns", Choice::MAX_COUNT)?,
         }
     } else {
         parse_words(line, format)?

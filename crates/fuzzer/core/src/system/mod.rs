@@ -235,6 +235,12 @@ pub trait System {
         let _ = links;
     }
 
+    /// Returns whether a library's nodes have used TCP since the last reset. One request then takes several
+    /// deliveries, so the schedulers and the minimiser also make [`Choice::Exchange`].
+    fn has_used_tcp(&self) -> bool {
+        false
+    }
+
     /// Enables or disables the recording of messages for [`System::take_movements`]. Describing
     /// every message takes time, so it is enabled only for observers that need the messages.
     fn watch_messages(&mut self, on: bool) {

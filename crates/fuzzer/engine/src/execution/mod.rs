@@ -559,6 +559,7 @@ impl Execution {
     ) -> Result<(), Failure> {
         self.steps += match applied {
             Applied::Done(Choice::Deliver { count, .. }) => u64::from(*count),
+            Applied::Done(Choice::Exchange { turns, .. }) => u64::from(*turns),
             _ => 1,
         };
 

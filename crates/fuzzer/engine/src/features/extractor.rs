@@ -184,9 +184,11 @@ fn named_nodes(event: &Event) -> impl Iterator<Item = NodeId> {
 impl Observer for Extractor {
     fn choice(&mut self, _: usize, _: Choice, applied: &Applied) {
         self.receiver = match applied {
-            Applied::Done(Choice::Deliver { link, .. } | Choice::Redeliver { link, .. }) => {
-                Some(link.to)
-            }
+            Applied::Done(
+                Choice::Deliver { link, .. }
+                | Choice::Exchange { link, .. }
+                | Choice::Redeliver { link, .. },
+            ) => Some(link.to),
             _ => None,
         };
 

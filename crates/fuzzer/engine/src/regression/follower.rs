@@ -65,7 +65,7 @@ pub(super) fn follow(
     let can_overtake = runner.target().description().runtime != Runtime::Processes;
     let messages = script.0.iter().flat_map(|step| &step.messages);
     let messages = messages.filter(|_| manner.delivers_unrecorded);
-    let recorded = Vec::from_iter(messages.map(|message| Words::of(message)));
+    let recorded = Vec::from_iter(messages.map(|message| Words::of(&message.description)));
 
     // These outlive a panic in the system.
     let mut recorder = Recorder::default();
@@ -149,8 +149,18 @@ impl Follower<'_> {
 
         let mut missing = None;
         for message in &step.messages {
-            if !self.act_on(choice, link, message)? {
-                missing.get_or_insert_with(|| Missing::Message(message.clone()));
+            let link = if message.is_reply {
+                link.reversed()
+            } else {
+                link
+            };
+            let single = match choice {
+                Choice::Exchange { .. } => Choice::Deliver { link, count: 1 },
+                other => other,
+            };
+
+            if !self.act_on(single, link, &message.description)? {
+                missing.get_or_insert_with(|| Missing::Message(message.description.clone()));
             }
         }
         Ok(missing)

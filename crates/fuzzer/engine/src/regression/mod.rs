@@ -27,7 +27,7 @@ use modelfuzz_core::{Runtime, without_numbers};
 
 pub use calls::{CallOutcome, RecordedCall};
 pub use observed::reported_fields;
-pub use script::{Recorder, Script, Step};
+pub use script::{Message, Recorder, Script, Step};
 pub use setup::{RecordedSetup, check_hashes, is_involved};
 pub use unrecorded::Unrecorded;
 

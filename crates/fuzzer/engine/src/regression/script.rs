@@ -21,10 +21,19 @@ pub struct Step {
     /// The choice with its actual node or link, or `None` if it had no effect.
     pub choice: Option<Choice>,
     /// The messages that a choice on a link delivered, dropped, duplicated or reordered.
-    pub messages: Vec<String>,
+    pub messages: Vec<Message>,
     /// The links on which any other choice delivered messages. A server tick delivers too many to
     /// list, but the links still reveal roles such as the leader.
     pub traffic: BTreeSet<(NodeId, NodeId)>,
+}
+
+/// A message that a choice selected.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Message {
+    /// The start of its contents.
+    pub description: String,
+    /// Whether an exchange delivered it against the direction of its link.
+    pub is_reply: bool,
 }
 
 /// An observer that records a [`Script`].
@@ -82,9 +91,11 @@ impl Recorder {
 
         // Breaking a connection also loses the messages behind the selected one.
         let limit = match *choice {
-            Choice::Deliver { count, .. } | Choice::Drop { count, .. } => count,
+            Choice::Deliver { count, .. } | Choice::Drop { count, .. } => count.into(),
+            Choice::Exchange { .. } => usize::MAX,
             _ => 1,
         };
+        let is_exchange = matches!(choice, Choice::Exchange { .. });
         let Some(named) = choice.link_mut() else {
             return;
         };
@@ -92,8 +103,12 @@ impl Recorder {
         if self.is_unresolved && messages.is_empty() {
             *named = link;
         }
-        if *named == link && messages.len() < usize::from(limit) {
-            messages.push(description);
+        let is_reply = is_exchange && named.reversed() == link;
+        if (*named == link || is_reply) && messages.len() < limit {
+            messages.push(Message {
+                description,
+                is_reply,
+            });
         }
     }
 }
@@ -165,7 +180,7 @@ impl Observer for Recorder {
             && let Some(step) = self.steps.last_mut()
             && !matches!(
                 choice,
-                Some(Choice::Deliver { .. } | Choice::Redeliver { .. })
+                Some(Choice::Deliver { .. } | Choice::Exchange { .. } | Choice::Redeliver { .. })
             )
         {
             step.traffic.insert((from, to));

@@ -322,7 +322,7 @@ impl Observer for Totals {
         }
 
         if let Applied::Done(choice) = applied {
-            if let Choice::Deliver { .. } = choice {
+            if let Choice::Deliver { .. } | Choice::Exchange { .. } = choice {
                 (self.current.has_activity, self.has_delivered) = (true, true);
             }
             self.current.faults.add(*choice, self.faults);

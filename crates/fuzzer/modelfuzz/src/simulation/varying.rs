@@ -145,6 +145,10 @@ impl System for Varying {
         self.get_mut().preview(choice)
     }
 
+    fn has_used_tcp(&self) -> bool {
+        self.get().has_used_tcp()
+    }
+
     fn keep_past_messages(&mut self, on: bool) {
         self.keeps_past_messages = on;
         self.get_mut().keep_past_messages(on);

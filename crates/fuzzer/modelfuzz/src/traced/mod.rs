@@ -105,6 +105,10 @@ impl System for Traced {
         self.system.preview(choice)
     }
 
+    fn has_used_tcp(&self) -> bool {
+        self.system.has_used_tcp()
+    }
+
     fn keep_past_messages(&mut self, on: bool) {
         self.system.keep_past_messages(on);
     }

@@ -14,7 +14,7 @@ use modelfuzz_core::schedule::fault::Fault;
 pub fn cone(choices: &[Choice]) -> Vec<Choice> {
     let mut related = Related::default();
     match choices.last().map(|last| ends(*last)) {
-        Some(Ends::Link(from, to)) => {
+        Some(Ends::Link(from, to) | Ends::Pair(from, to)) => {
             related.add(from);
             related.add(to);
         }
@@ -57,6 +57,13 @@ impl Related {
                 }
                 keeps
             }
+            Ends::Pair(one, other) => {
+                let keeps = self.has(one) || self.has(other);
+                if keeps {
+                    self.0.extend([one, other]);
+                }
+                keeps
+            }
             Ends::Node(node) => self.has(node),
             Ends::None => true,
         }
@@ -67,6 +74,8 @@ impl Related {
 enum Ends {
     /// The sender and the receiver of a message.
     Link(NodeId, NodeId),
+    /// Two nodes that receive each other's messages.
+    Pair(NodeId, NodeId),
     Node(NodeId),
     None,
 }
@@ -78,6 +87,7 @@ fn ends(choice: Choice) -> Ends {
         | Choice::Drop { link, .. }
         | Choice::Redeliver { link, .. }
         | Choice::Duplicate { link } => Ends::Link(link.from, link.to),
+        Choice::Exchange { link, .. } => Ends::Pair(link.from, link.to),
         Choice::Timeout { node }
         | Choice::Tick { node, .. }
         | Choice::Crash { node, .. }

@@ -10,6 +10,8 @@ use modelfuzz_core::schedule::{Call, Choice, NodeRef, Unsynced};
 pub(super) fn weight(choice: Choice, faults: FaultTable) -> u8 {
     match choice {
         Choice::Deliver { count, .. } | Choice::Tick { count, .. } => count,
+        // A delivery says how many messages it takes, so it is simpler than a single turn.
+        Choice::Exchange { turns, .. } => Choice::MAX_COUNT + turns,
         Choice::Drop { count, .. } | Choice::Reorder { depth: count, .. } => count + 1,
         Choice::Duplicate { .. } | Choice::Redeliver { .. } | Choice::Partition { .. } => 2,
         Choice::Fault(fault) => {

@@ -387,7 +387,10 @@ fn cross(x: i32, y: i32) -> String {
 /// Returns a diamond in the lane of the client or the fuzzer, if a choice comes from one of them.
 fn diamond(choice: Choice) -> String {
     let (class, x) = match choice {
-        Choice::Deliver { .. } | Choice::Timeout { .. } | Choice::Tick { .. } => {
+        Choice::Deliver { .. }
+        | Choice::Exchange { .. }
+        | Choice::Timeout { .. }
+        | Choice::Tick { .. } => {
             return String::new();
         }
         Choice::Call { .. } => ("client", CLIENT),

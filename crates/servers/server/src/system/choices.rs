@@ -16,7 +16,7 @@ impl Servers {
             Choice::Reorder { link, depth } => self.reorder(link, depth),
             Choice::Drop { link, .. } => self.drop_next(link, trace),
             // TCP delivers no data twice.
-            Choice::Duplicate { .. } | Choice::Redeliver { .. } => None,
+            Choice::Duplicate { .. } | Choice::Redeliver { .. } | Choice::Exchange { .. } => None,
             Choice::Timeout { node } => self.time_out(node, trace),
             Choice::INSTANT => self.deliver_all(trace),
             Choice::Tick { node, count } => self.tick(node, count, trace),

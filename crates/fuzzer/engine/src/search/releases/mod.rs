@@ -187,6 +187,8 @@ impl Observer for Releases {
         // After a reordering, a drop or a duplicate, the scheduler needs its next choice to follow at once.
         self.node = match choice {
             Choice::Deliver { link, .. } | Choice::Redeliver { link, .. } => Some(link.to),
+            Choice::Exchange { link, turns } if turns.is_multiple_of(2) => Some(link.from),
+            Choice::Exchange { link, .. } => Some(link.to),
             Choice::Call { node, .. }
             | Choice::Timeout { node }
             | Choice::Tick { node, .. }
