@@ -90,6 +90,7 @@ pub struct Cluster<N: Node> {
     pub(crate) network: Network<N::Message>,
     /// Whether the network remembers the messages that leave it.
     pub(crate) keeps_past_messages: bool,
+    has_used_tcp: bool,
     pub(crate) clock: Clock<N>,
     checks: Checks<N>,
     pub(crate) faults: Faults,
@@ -121,6 +122,7 @@ impl<N: Node> Cluster<N> {
             hosts: (0..nodes).map(|_| Host::default()).collect(),
             network: Network::new(nodes),
             keeps_past_messages: false,
+            has_used_tcp: false,
             clock: Clock::new(),
             checks: Checks::default(),
             faults: Faults::default(),
@@ -195,6 +197,7 @@ impl<N: Node> Cluster<N> {
         self.stop();
         self.workload.reset();
         self.mistake = None;
+        self.has_used_tcp = false;
         self.gaps.begin_execution();
         if let Some(movements) = &mut self.movements {
             movements.clear();
@@ -437,6 +440,7 @@ impl<N: Node> Cluster<N> {
             if to == from || to.0 >= nodes {
                 self.gaps.add_dead_end(route);
             }
+            self.has_used_tcp |= (self.hooks.is_tcp)(&message);
 
             // On a connection, nothing may overtake a message that is waiting for the disk, or a
             // crash would leave a gap.
@@ -623,6 +627,10 @@ impl<N: Node> System for Cluster<N> {
         self.keeps_past_messages = on && N::LINKS == Links::Unordered;
     }
 
+    fn has_used_tcp(&self) -> bool {
+        self.has_used_tcp
+    }
+
     fn watch_messages(&mut self, on: bool) {
         self.movements = on.then(Vec::new);
     }
@@ -641,6 +649,7 @@ impl<N: Node> Cluster<N> {
     fn try_apply(&mut self, choice: Choice, trace: &mut Trace) -> Option<Choice> {
         match choice.clamped() {
             Choice::Deliver { link, count } => self.deliver(link, count, trace),
+            Choice::Exchange { link, turns } => self.exchange(link, turns, trace),
             Choice::Reorder { link, depth } => self.reorder(link, depth, trace),
             Choice::Drop { link, count } => self.drop_messages(link, count, trace),
             Choice::Duplicate { link } => self.duplicate(link, trace),

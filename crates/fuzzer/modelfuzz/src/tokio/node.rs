@@ -281,6 +281,7 @@ impl AsyncNode {
             has_kernel: true,
             state: Self::observable_state,
             can_duplicate: Self::can_duplicate,
+            is_tcp: |message| matches!(message, Message::Packet(Packet::Tcp(_))),
             lost: Self::lost,
             peer_restarts: Self::peer_restarts,
             network_changed: Self::network_changed,
