@@ -95,7 +95,9 @@ impl Disabled {
     #[inline]
     pub fn contains(&self, choice: Choice) -> bool {
         let is_disabled = |variant: &Variant| Variant::of(choice, self.faults) == Some(*variant);
-        self.kinds.contains(&choice.kind()) || self.variants.iter().any(is_disabled)
+        let is_crash = || matches!(self.faults.role_of(choice), Some(Role::Crash { .. }));
+
+        self.kinds.contains(&choice.kind()) || self.kinds.contains(&ChoiceKind::Crash) && is_crash() || self.variants.iter().any(is_disabled)
     }
 
     /// Returns the choice if it is enabled, or else an enabled variant of it.

@@ -16,13 +16,22 @@ use crate::schedule::Rng;
 /// The number of independent random streams.
 const SEQUENCES: usize = 67;
 
-const SERVER_HELP: &str = "help: test the whole program in server mode, which simulates threads, \
+/// The value of `SystemTime` at the start of an execution, unless the target sets it: 1 January 2026.
+const DEFAULT_DATE: Duration = Duration::from_secs(1_767_225_600);
+
+/// The number of times that a node may read the clock without a pause, before it counts as waiting for the time to change.
+const MAX_READS: u32 = 1 << 20;
+
+/// The remedy for code that an in-process simulation cannot control.
+pub const SERVER_HELP: &str = "help: test the whole program in server mode, which simulates threads, \
     sockets and files: see docs/getting-started/server.md";
 
 // These values must not have destructors, because a thread still calls libc during teardown.
 thread_local! {
     static CLOCK: Cell<Option<Clock>> = const { Cell::new(None) };
     static HAS_READ_CLOCK: Cell<bool> = const { Cell::new(false) };
+    static READS: Cell<u32> = const { Cell::new(0) };
+    static DATE: Cell<Duration> = const { Cell::new(DEFAULT_DATE) };
     static SEED: Cell<u8> = const { Cell::new(0) };
     static DRAWS: RefCell<[u32; SEQUENCES]> = const { RefCell::new([0; SEQUENCES]) };
     static IGNORES_PANICS: Cell<bool> = const { Cell::new(false) };
@@ -42,6 +51,7 @@ type FileChanges = BTreeMap<NodeId, (String, Backtrace)>;
 pub struct ThreadState {
     clock: Option<Clock>,
     has_read_clock: bool,
+    date: Duration,
     seed: u8,
     draws: [u32; SEQUENCES],
     ignores_panics: bool,
@@ -55,6 +65,7 @@ impl ThreadState {
         ThreadState {
             clock: CLOCK.take(),
             has_read_clock: HAS_READ_CLOCK.take(),
+            date: DATE.get(),
             seed: SEED.take(),
             draws: DRAWS.replace([0; SEQUENCES]),
             ignores_panics: IGNORES_PANICS.take(),
@@ -67,6 +78,8 @@ impl ThreadState {
     pub fn install(self) {
         CLOCK.set(self.clock);
         HAS_READ_CLOCK.set(self.has_read_clock);
+        READS.set(0);
+        DATE.set(self.date);
         SEED.set(self.seed);
         DRAWS.set(self.draws);
         IGNORES_PANICS.set(self.ignores_panics);
@@ -101,6 +114,9 @@ impl Drop for Scope {
 /// Enters the simulated environment with the given clock, or the real environment if it is `None`.
 #[inline]
 pub fn enter(clock: Option<Clock>) -> Scope {
+    if clock.is_some() {
+        READS.set(0);
+    }
     Scope {
         outer: CLOCK.replace(clock),
     }
@@ -109,8 +125,7 @@ pub fn enter(clock: Option<Clock>) -> Scope {
 /// Returns whether this thread is in the simulated environment.
 #[inline]
 pub fn is_simulated() -> bool {
-    // The panic hook is not part of the node.
-    CLOCK.get().is_some() && !std::thread::panicking()
+    CLOCK.get().is_some()
 }
 
 /// Clears the state left by this thread's previous execution.
@@ -118,6 +133,7 @@ pub fn reset() {
     HAS_READ_CLOCK.set(false);
     ERROR.set(None);
     FILE_CHANGES.take();
+    DATE.set(DEFAULT_DATE);
     SEED.set(0);
     DRAWS.set([0; SEQUENCES]);
 }
@@ -129,6 +145,38 @@ pub fn set_time(now: Duration) {
     }
 }
 
+/// Advances a node's own clock, because its thread has blocked until that time.
+pub fn wait_until(time: Duration) {
+    let Some(Clock::Own(now)) = CLOCK.get() else {
+        panic!("only a runtime has a clock of its own");
+    };
+    CLOCK.set(Some(Clock::Own(now.max(time))));
+    READS.set(0);
+}
+
+/// Reads the clock for the code under test. Code that spins until the time changes gets a setup error, and a clock
+/// that runs, so that it returns.
+pub fn read_clock_for_node() -> Option<Duration> {
+    let now = read_clock()?;
+
+    READS.set(READS.get().saturating_add(1));
+    let excess = READS.get().saturating_sub(MAX_READS);
+    if excess == 1 {
+        report_unsupported("spins until the clock advances, as `quanta` does to calibrate itself");
+    }
+    Some(now.saturating_add(Duration::from_millis(excess.into())))
+}
+
+/// Returns the time from the Unix epoch to the start of the execution.
+pub fn start_date() -> Duration {
+    DATE.get()
+}
+
+/// Sets the [start date](start_date) for the rest of this execution.
+pub fn set_start_date(date: Duration) {
+    DATE.set(date);
+}
+
 /// Returns the time since the start of the execution, or `None` in the real environment.
 pub fn read_clock() -> Option<Duration> {
     match CLOCK.get()? {
@@ -138,6 +186,12 @@ pub fn read_clock() -> Option<Duration> {
         }
         Clock::Own(now) => Some(now),
     }
+}
+
+/// Like [`read_clock`], for our own purposes, so it does not count as [the system's read](has_read_clock).
+pub fn read_clock_unnoticed() -> Option<Duration> {
+    let (Clock::Cluster(now) | Clock::Own(now)) = CLOCK.get()?;
+    Some(now)
 }
 
 /// Returns whether the system under test has read the simulated clock.
@@ -160,6 +214,13 @@ pub fn random_source(length: usize) -> Rng {
     DRAWS.with_borrow_mut(|draws| draws[sequence] += 1);
 
     Rng::new(u64::from(SEED.get()) << 40 | (sequence as u64) << 32 | u64::from(count))
+}
+
+/// Calls a function that not every execution calls, so it must not shift the random streams.
+pub fn without_draws(function: impl FnOnce()) {
+    let draws = DRAWS.with_borrow(|draws| *draws);
+    function();
+    DRAWS.set(draws);
 }
 
 /// Records that the caller did something that cannot be simulated, such as "starts a thread".
@@ -204,13 +265,12 @@ pub fn record_crash(node: NodeId) {
     };
 
     let problem = format!(
-        "{node} modifies `{path}` and then crashes, but an in-process simulation cannot discard \
-         unsynced writes to real files"
+        "{node} modifies `{path}` and then crashes, but a crash can discard unsynced writes only in \
+         the node's own directory"
     );
     let help = format!(
-        "{SERVER_HELP}\n\
-         help: alternatively, keep data on the simulated disk and log to stderr, or call \
-         `.disable(&[ChoiceKind::Crash])`"
+        "help: keep the files in `host.directory()` or `cx.directory()` and log to stderr, or call \
+         `.disable(&[ChoiceKind::Crash])`\n{SERVER_HELP}"
     );
     report_at(&stack, &problem, &help);
 }

@@ -21,7 +21,7 @@ pub mod features;
 pub mod missing_faults;
 pub mod observer;
 pub mod oracle;
-mod own_thread;
+pub mod own_thread;
 pub mod panics;
 pub mod prune;
 pub mod regression;

@@ -187,8 +187,13 @@ pub(crate) fn executing<T>(run: impl FnOnce() -> T) -> std::thread::Result<T> {
     let outcome = panic::catch_unwind(AssertUnwindSafe(run));
 
     IS_EXECUTING.set(false);
-    CURRENT_EXECUTION.store(0, Ordering::Relaxed);
+    end_execution();
     outcome
+}
+
+/// Tells the watchdog that no execution is running.
+pub(crate) fn end_execution() {
+    CURRENT_EXECUTION.store(0, Ordering::Relaxed);
 }
 
 /// Sets the choice to which the next panic is attributed.
@@ -224,8 +229,12 @@ fn hook(info: &PanicHookInfo<'_>) {
     let handlers = *lock(&HANDLERS);
     environment::record_panic(&info.to_string());
 
+    // The hook is not part of the node.
+    let is_excused = environment::excuses_panic();
+    let _real = environment::enter(None);
+
     match (handlers, Owner::current()) {
-        (_, Owner::System) if environment::excuses_panic() => {}
+        (_, Owner::System) if is_excused => {}
 
         (None, _) if !IS_EXECUTING.get() => print(info),
         (None, Owner::Modelfuzz) => print_bug(info),
@@ -264,10 +273,10 @@ fn record(info: &PanicHookInfo<'_>) {
 
 /// Saves the first panic, which the runner will never get to take.
 fn prepare_for_abort() {
-    let _scopes = (Owner::Modelfuzz.enter(), environment::enter(None));
+    let _scope = Owner::Modelfuzz.enter();
     let panic = take().expect("a panic has been recorded");
     let report = format!("{panic}note: a panic could not unwind, so the process aborts\n");
-    CURRENT_EXECUTION.store(0, Ordering::Relaxed);
+    end_execution();
 
     if let Some(last_words) = LAST_WORDS.take() {
         // SAFETY: `with_last_words` has not returned, or the pointer would be gone.

@@ -60,12 +60,17 @@ impl<'a> Runner<'a> {
         panics::take();
 
         // Warm up any statics that nodes initialise at startup, so that they do not affect the
-        // first execution. A panic here will recur in that execution.
+        // first execution. A panic here will recur in that execution, but a static's setup error will not.
         if runner.execution.profile().needs_new_threads {
-            let _ = runner.execute_on_new_thread(&mut |execution| {
+            let (outcome, _) = runner.execute_on_new_thread(&mut |execution| {
                 execution.reset_system();
                 Ok(())
             })?;
+            if let Ok(Err(failure)) = outcome
+                && failure.is_setup_error()
+            {
+                return Err(SetUpError::Options(failure.reason));
+            }
         }
         runner.check_doubtful_operations()?;
         Ok(runner)

@@ -76,7 +76,11 @@ impl<N: Node> Clock<N> {
     /// Advances the clock for a `tick` choice with a count from 1 to 8.
     pub(crate) fn tick(&mut self, count: u8) {
         let time = SHORTEST_TICK * 4_u32.pow(u32::from(count - 1));
-        self.now = self.now.saturating_add(time);
+        self.advance_to(self.now.saturating_add(time));
+    }
+
+    pub(crate) fn advance_to(&mut self, time: Duration) {
+        self.now = self.now.max(time);
         environment::set_time(self.now);
     }
 
@@ -111,8 +115,7 @@ impl<N: Node> Clock<N> {
     /// Removes a node's earliest timer and advances the clock to its deadline.
     pub(crate) fn take_next(&mut self, node: NodeId) -> Option<Handler<N>> {
         let (&timer, _) = self.timers.iter().find(|(_, (owner, _))| *owner == node)?;
-        self.now = self.now.max(timer.deadline);
-        environment::set_time(self.now);
+        self.advance_to(timer.deadline);
 
         self.timers.remove(&timer).map(|(_, handler)| handler)
     }

@@ -9,6 +9,7 @@ use super::callback::Callback;
 use super::calls::record_outcomes;
 use super::checks::Checks;
 use super::clock::Clock;
+use super::directories::{Directories, Loss};
 use super::disk::{DiskSlot, Persistent};
 use super::faults::{Faults, LastingFaults};
 use super::gaps::Gaps;
@@ -98,6 +99,11 @@ pub struct Cluster<N: Node> {
     /// The messages that the node sent in the current call. The vector is reused to avoid
     /// allocations.
     pub(crate) sent: Vec<(NodeId, N::Message, SendWhen)>,
+    pub(crate) directories: Option<Box<dyn Directories>>,
+    /// Whether a power failure must wait for the end of a step.
+    pub(crate) has_atomic_steps: bool,
+    /// The messages that nodes have sent in this choice, after their power had failed.
+    pub(crate) unsent: Vec<(NodeId, N::Message)>,
     pub(crate) workload: Workload,
     /// The first adapter error in this execution.
     pub(crate) mistake: Option<String>,
@@ -128,6 +134,9 @@ impl<N: Node> Cluster<N> {
             faults: Faults::default(),
             adversary: Adversary::new(&[], None),
             sent: Vec::new(),
+            directories: None,
+            has_atomic_steps: false,
+            unsent: Vec::new(),
             workload: Workload::default(),
             mistake: None,
             gaps: Gaps::default(),
@@ -239,10 +248,11 @@ impl<N: Node> Cluster<N> {
         trace: &mut Trace,
         act: impl FnOnce(&mut Option<N>, &mut Context<'_, N>),
     ) {
-        let nodes = self.size();
+        let (nodes, first_event) = (self.size(), trace.len());
         let host = &mut self.hosts[id.index()];
         let mut cx = Context {
             disk: &mut host.disk,
+            directories: self.directories.as_deref(),
             owner: self.hooks.owner,
             is_restarting: false,
             is_twin: host.is_twin,
@@ -265,10 +275,23 @@ impl<N: Node> Cluster<N> {
         if self.faults.has_slow_disks {
             host.disk.end_step();
         }
+
+        if self.is_up(id) && self.has_lost_power(id) {
+            trace.truncate(first_event);
+            self.hosts[id.index()].disk.lose_unsynced();
+
+            let nodes = self.size();
+            let sent = self.sent.drain(..).filter(|(to, ..)| to.0 < nodes);
+            self.unsent.extend(sent.map(|(to, message, _)| (to, message)));
+        }
     }
 
     /// Restarts a node from its disk.
     pub(crate) fn start_again(&mut self, id: NodeId, trace: &mut Trace) {
+        if let Some((directories, instance)) = self.directory_of(id) {
+            directories.restart(instance);
+        }
+
         let unsynced = self.hosts[id.index()].reported.unsynced.len();
         self.start(id, Trigger::Restart { unsynced }, trace);
     }
@@ -296,7 +319,16 @@ impl<N: Node> Cluster<N> {
 
     /// Crashes a node. Messages waiting for its disk are discarded, while those already sent stay
     /// in flight.
-    fn crash(&mut self, id: NodeId, unsynced: Unsynced, trace: &mut Trace) {
+    pub(crate) fn crash(&mut self, id: NodeId, unsynced: Unsynced, trace: &mut Trace) {
+        // Destructors would flush what a real crash loses.
+        if let Some((directories, instance)) = self.directory_of(id) {
+            let loss = match unsynced {
+                Unsynced::Lost => Loss::Everything,
+                Unsynced::Kept => Loss::Nothing,
+            };
+            directories.crash(instance, loss);
+        }
+
         let host = &mut self.hosts[id.index()];
         match unsynced {
             Unsynced::Lost => host.disk.lose_unsynced(),
@@ -522,7 +554,12 @@ impl<N: Node> System for Cluster<N> {
                 host.faults.end();
                 host.is_twin = false;
             }
+            self.unsent.clear();
         });
+
+        if let Some(directories) = &self.directories {
+            directories.reset();
+        }
     }
 
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
@@ -534,6 +571,7 @@ impl<N: Node> System for Cluster<N> {
             return Applied::Skipped;
         };
         self.announce_network_change(resolved, trace);
+        self.complete_power_failures(trace);
 
         if !self.workload.operations().is_empty() {
             record_outcomes(&mut self.workload, &trace[first_event..], &mut self.mistake);
@@ -548,7 +586,9 @@ impl<N: Node> System for Cluster<N> {
         } else {
             Faults::default()
         };
-        self.gaps.obligations(profile, faults, self.size())
+        let mut obligations = self.gaps.obligations(profile, faults, self.size());
+        obligations.extend(self.of_atomic_steps(profile));
+        obligations
     }
 
     fn setup_error(&self) -> Option<String> {
@@ -667,7 +707,7 @@ impl<N: Node> Cluster<N> {
         }
     }
 
-    fn crash_one(
+    pub(crate) fn crash_one(
         &mut self,
         node: NodeRef,
         unsynced: Unsynced,

@@ -72,7 +72,14 @@ impl<N: Node> Cluster<N> {
             choice,
             Choice::Crash { .. } | Choice::Restart { .. } | Choice::Partition { .. } | Choice::Heal
         );
-        if !self.hooks.has_kernel || !is_change {
+        if is_change {
+            self.announce_network(trace);
+        }
+    }
+
+    /// Tells each node which machines are reachable.
+    pub(crate) fn announce_network(&mut self, trace: &mut Trace) {
+        if !self.hooks.has_kernel {
             return;
         }
 

@@ -11,6 +11,7 @@ use std::sync::{LazyLock, Mutex};
 
 use super::byzantine::{self, Attack};
 use super::cluster::Cluster;
+use super::directories;
 use super::node::{Context, Node};
 use modelfuzz_core::schedule::fault::{Fault, FaultKind, FaultTable, Number};
 use modelfuzz_core::schedule::{Choice, ChoiceKind, NodeRef};
@@ -34,12 +35,16 @@ pub struct Faults {
     pub has_faulty_nodes: bool,
     /// Whether the adapter makes messages for them.
     pub can_forge: bool,
+    /// Whether nodes may have directories.
+    pub has_directories: bool,
+    /// A decision that this build of the nodes would ignore, so that a schedule cannot make it.
+    pub impossible_decision: Option<&'static str>,
 }
 
 impl Faults {
     /// Returns whether schedules have any fault beyond those of the network and crashes.
     pub fn is_any_enabled(self) -> bool {
-        self.has_slow_disks || !self.decisions.is_empty() || self.has_faulty_nodes
+        self.has_slow_disks || !self.decisions.is_empty() || self.has_faulty_nodes || self.has_directories
     }
 
     /// Builds the fault table, which is empty if no fault is enabled.
@@ -60,8 +65,9 @@ impl Faults {
             with_count("slow-disk", &[]),
             with_count("decide", self.decisions),
         ];
-        if self.has_faulty_nodes {
-            rows.extend(&byzantine::ROWS[..2 + usize::from(self.can_forge)]);
+        rows.extend(self.byzantine_rows());
+        if self.has_directories {
+            rows.extend(directories::ROWS);
         }
         let rows: &'static [FaultKind] = rows.leak();
 
@@ -71,6 +77,14 @@ impl Faults {
         tables.push(rows);
 
         FaultTable(rows)
+    }
+
+    fn byzantine_rows(self) -> &'static [FaultKind] {
+        if self.has_faulty_nodes {
+            &byzantine::ROWS[..2 + usize::from(self.can_forge)]
+        } else {
+            &[]
+        }
     }
 
     /// Returns the table for C and Go nodes, which declare their faults only once they are loaded.
@@ -188,6 +202,11 @@ impl<N: Node> Cluster<N> {
     }
 
     pub(crate) fn cause(&mut self, fault: Fault, trace: &mut Trace) -> Option<Choice> {
+        let after_byzantine = TWIN + self.faults.byzantine_rows().len() as u8;
+        if let Some(row) = fault.kind.checked_sub(after_byzantine).filter(|_| self.faults.has_directories) {
+            return self.fail_power(row, fault, trace);
+        }
+
         match (fault.kind, fault.variant) {
             (TWIN, 0) => self.attack(Attack::Twin, fault, trace),
             (RELAY, 0) => self.attack(Attack::Relay, fault, trace),
@@ -206,6 +225,9 @@ impl<N: Node> Cluster<N> {
             (SLOW_DISK, 0) if self.faults.has_slow_disks => lasting.early_inputs = count,
             (DECIDE, variant) => {
                 let name = *self.faults.decisions.get(usize::from(variant))?;
+                if self.faults.impossible_decision == Some(name) {
+                    return None;
+                }
                 lasting.decisions.retain(|known| *known != name);
                 lasting.decisions.extend((0..count).map(|_| name));
             }
@@ -222,7 +244,7 @@ impl<N: Node> Cluster<N> {
 
     /// Heals the partition and clears all ongoing faults.
     pub(crate) fn heal(&mut self) -> Option<Choice> {
-        let mut has_effect = self.network.heal();
+        let mut has_effect = self.network.heal() | self.cancel_power_failures();
         for host in &mut self.hosts {
             has_effect |= host.faults.end();
         }

@@ -8,6 +8,7 @@ use serde_core::Serialize;
 
 use super::callback;
 use super::clock::{Clock, Timer};
+use super::directories::Directories;
 use super::disk::{Disk, DiskSlot, Persistent};
 use super::faults::{Faults, LastingFaults};
 use modelfuzz_core::CheckError;
@@ -21,6 +22,7 @@ use modelfuzz_core::trace::{Event, Value};
 /// disk, set timers, emit events and respond to clients.
 pub struct Context<'a, N: Node> {
     pub(crate) disk: &'a mut DiskSlot,
+    pub(crate) directories: Option<&'a dyn Directories>,
     pub(crate) owner: Owner,
     pub(crate) is_restarting: bool,
     pub(crate) is_twin: bool,
@@ -90,6 +92,12 @@ impl<N: Node> Context<'_, N> {
     /// `tick` choice.
     pub fn now(&self) -> Duration {
         self.clock.now()
+    }
+
+    /// Advances the clock, because the node has blocked until this time.
+    #[doc(hidden)]
+    pub fn wait_until(&mut self, time: Duration) {
+        self.clock.advance_to(time);
     }
 
     /// Sets a timer that calls `handler` once, after at least `delay`.

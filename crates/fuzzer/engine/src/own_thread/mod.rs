@@ -4,14 +4,17 @@
 //! a new thread, they ask the operating system again, and the simulation answers.
 //!
 //! A panic that cannot unwind would abort the process. On Linux, such a thread is abandoned instead,
-//! and its caller carries on.
+//! and its caller carries on. So is a thread that [gives up](give_up).
 
 #[cfg(target_os = "linux")]
 mod abandon;
 
+use std::cell::Cell;
+use std::io::Write;
 use std::panic::resume_unwind;
 use std::sync::mpsc;
-use std::{io, thread};
+use std::time::Duration;
+use std::{io, process, thread};
 
 use modelfuzz_core::assertion::recording::Recorder;
 use modelfuzz_core::{Owner, environment};
@@ -21,6 +24,11 @@ use crate::panics;
 
 /// The usual size of the main thread's stack on Linux.
 const STACK_BYTES: usize = 8 << 20;
+
+thread_local! {
+    /// Tells the waiting caller that this thread will never return.
+    static CALLER: Cell<Option<mpsc::Sender<Failure>>> = const { Cell::new(None) };
+}
 
 /// A value that one thread lends to another thread while it waits for that thread.
 struct Lent<T>(T);
@@ -37,7 +45,7 @@ impl<T> Lent<T> {
 }
 
 /// Calls a function on a new thread and waits for the thread to exit. Returns a failure if the thread was
-/// abandoned, which only happens if the caller `may_abandon` it.
+/// abandoned. After a panic, that only happens if the caller `may_abandon` it.
 ///
 /// # Safety
 ///
@@ -50,6 +58,7 @@ pub(crate) unsafe fn run(
     let (function, owner) = (Lent(function), Owner::current());
     let (sender, abandoned) = mpsc::channel();
 
+    let caller = sender.clone();
     let abandon = move |panic| {
         let failure = environment::error().map_or(panic, Failure::from_setup_error);
         if may_abandon && cfg!(target_os = "linux") {
@@ -60,6 +69,7 @@ pub(crate) unsafe fn run(
     };
     let body = move || {
         let _assertions = Recorder::start();
+        CALLER.set(Some(caller));
         panics::with_last_words(&abandon, || owner.run(function.into_inner()));
     };
 
@@ -72,4 +82,28 @@ pub(crate) unsafe fn run(
     // This also waits for thread-local destructors.
     handle.join().unwrap_or_else(|panic| resume_unwind(panic));
     Ok(None)
+}
+
+/// Ends the execution with its setup error, although its thread is in a call that can neither return nor unwind.
+///
+/// # Panics
+///
+/// Panics if no error has been reported.
+pub fn give_up() -> ! {
+    let _real = environment::enter(None);
+    let error = environment::error().expect("the reason has been reported");
+    panics::end_execution();
+
+    // With `reuse_thread`, nobody else could report the error.
+    let Some(caller) = CALLER.take() else {
+        let _ = writeln!(io::stderr(), "error: {error}");
+        #[expect(clippy::disallowed_methods, reason = "the thread cannot return")]
+        process::exit(2);
+    };
+
+    let failure = Failure::from_setup_error(error);
+    caller.send(failure).expect("the caller is waiting");
+    loop {
+        thread::sleep(Duration::MAX);
+    }
 }

@@ -42,8 +42,12 @@ impl Cause {
                 | ChoiceKind::Reorder
                 | ChoiceKind::Partition => execution.nodes() > 1,
                 ChoiceKind::Fault(position) => {
-                    let needs_link = faults.0[usize::from(position)].number == Number::Receiver;
-                    is_drawn(position, faults, profile) && (!needs_link || execution.nodes() > 1)
+                    let row = faults.0[usize::from(position)];
+                    let needs_link = row.number == Number::Receiver;
+
+                    // For a library's node without files, these are ordinary crashes.
+                    let needs_files = matches!(row.role, Role::Crash { .. }) && execution.runtime != Runtime::Processes;
+                    is_drawn(position, faults, profile) && !needs_files && (!needs_link || execution.nodes() > 1)
                 }
                 _ => false,
             };

@@ -1,30 +1,59 @@
-//! Interposes libc's time and randomness functions, and detects new threads and file changes.
+//! Interposes the libc functions through which a node could observe or change the real machine.
 //!
 //! The linker prefers an executable's symbols to a shared library's, so `std` and every dependency
 //! call the functions below. They forward to libc unless the calling thread is running a node.
 
+pub(crate) mod clocks;
 #[allow(
     invalid_runtime_symbol_definitions,
     reason = "on Linux, the variadic mode of `open` is passed like an ordinary argument"
 )]
-mod files;
+pub(crate) mod files;
+mod processors;
+mod random;
 
-use std::ffi::{c_int, c_long, c_uint, c_void};
+use std::ffi::{c_int, c_long, c_void};
 use std::sync::atomic::{AtomicPtr, Ordering};
-use std::time::Duration;
 
 use modelfuzz_core::environment;
 
-/// The value of `SystemTime` at the start of an execution: 1 January 2026.
-const FIRST_DATE: Duration = Duration::from_secs(1_767_225_600);
+/// The function that a new thread runs.
+pub(crate) type Routine = extern "C" fn(*mut c_void) -> *mut c_void;
 
-/// The value of `Instant` at the start of an execution.
-const FIRST_INSTANT: Duration = Duration::from_secs(1_000_000);
+/// Defines a module whose `address` is that of a symbol, or null if the program lacks the symbol. Stable Rust has no
+/// attribute for this.
+macro_rules! weak {
+    ($module:ident, $symbol:expr) => {
+        mod $module {
+            std::arch::global_asm!(
+                concat!(".weak ", $symbol),
+                concat!(".pushsection .data.rel.ro.modelfuzz", $symbol, ",\"aw\""),
+                ".balign 8",
+                concat!(".globl modelfuzz", $symbol),
+                concat!(".hidden modelfuzz", $symbol),
+                concat!("modelfuzz", $symbol, ": .dc.a ", $symbol),
+                ".popsection",
+            );
+
+            unsafe extern "C" {
+                #[link_name = concat!("modelfuzz", $symbol)]
+                safe static ADDRESS: usize;
+            }
+
+            pub(super) fn address() -> *mut std::ffi::c_void {
+                std::ptr::with_exposed_provenance_mut(ADDRESS)
+            }
+        }
+    };
+}
+pub(crate) use weak;
 
 /// Interposes libc functions. Each body runs only in the simulated environment, and can return
 /// `None` to fall through to the original.
 macro_rules! replace {
     ($(fn $name:ident($($argument:ident: $type:ty),* $(,)?) -> $result:ty $body:block)*) => {$(
+        $crate::replaced::weak!($name, concat!("__interceptor_", stringify!($name)));
+
         #[unsafe(no_mangle)]
         unsafe extern "C" fn $name($($argument: $type),*) -> $result {
             use std::ffi::c_void;
@@ -40,7 +69,11 @@ macro_rules! replace {
                 return result;
             }
 
-            let original = $crate::replaced::original(&ORIGINAL, concat!(stringify!($name), "\0"));
+            // A sanitizer interposes the same functions, and must still see each new thread and each buffer.
+            let mut original = $name::address();
+            if original.is_null() {
+                original = $crate::replaced::original(&ORIGINAL, concat!(stringify!($name), "\0"));
+            }
             // SAFETY: the original has this signature, and the caller upholds its contract.
             unsafe { std::mem::transmute::<*mut c_void, Function>(original)($($argument),*) }
         }
@@ -49,26 +82,6 @@ macro_rules! replace {
 pub(crate) use replace;
 
 replace! {
-    fn clock_gettime(clock: libc::clockid_t, time: *mut libc::timespec) -> c_int {
-        let now = start_of(clock)?.saturating_add(environment::read_clock()?);
-
-        // SAFETY: the caller provides the memory for the result.
-        unsafe {
-            (*time).tv_sec = now.as_secs().try_into().unwrap_or(libc::time_t::MAX);
-            (*time).tv_nsec = now.subsec_nanos() as _;
-        }
-        Some(0)
-    }
-
-    fn getrandom(buffer: *mut c_void, length: usize, flags: c_uint) -> isize {
-        let mut source = environment::random_source(length);
-        for index in 0..length {
-            // SAFETY: the caller provides `length` bytes.
-            unsafe { buffer.cast::<u8>().add(index).write(source.byte()) };
-        }
-        Some(length as isize)
-    }
-
     // `rand` 0.8 seeds itself through `syscall`, and locks use it to wait. On Linux, variadic
     // integers are passed like ordinary arguments.
     fn syscall(
@@ -80,29 +93,32 @@ replace! {
         fifth: usize,
         sixth: usize,
     ) -> c_long {
-        #[cfg(feature = "tokio")]
-        if number == libc::SYS_futex {
-            // SAFETY: these are the arguments of the system call.
-            return unsafe { crate::tokio::futex(first.cast(), second as _, third as _, fourth as _) };
+        // SAFETY: the caller passes the arguments of the system call, which has the same contract as its function.
+        unsafe {
+            match number {
+                libc::SYS_futex => futex(first.cast(), second as _, third as _, fourth as _),
+                libc::SYS_getrandom => Some(libc::getrandom(first, second, 0) as c_long),
+                _ => {
+                    files::check_system_call(number, [first.addr(), second, third, fourth, fifth, sixth]);
+                    None
+                }
+            }
         }
-
-        if number != libc::SYS_getrandom {
-            return None;
-        }
-
-        // SAFETY: the system call has the same contract as the function.
-        Some(unsafe { getrandom(first, second, 0) } as c_long)
     }
 
-    // `std` calls this for every new thread. We leave `pthread_create` alone because sanitizers
-    // interpose it.
-    fn pthread_attr_setstacksize(attributes: *mut libc::pthread_attr_t, bytes: usize) -> c_int {
+    fn pthread_create(
+        thread: *mut libc::pthread_t,
+        attributes: *const libc::pthread_attr_t,
+        routine: Routine,
+        argument: *mut c_void,
+    ) -> c_int {
         #[cfg(feature = "tokio")]
-        if crate::tokio::take_expected_thread() {
-            return None;
+        // SAFETY: these are the arguments of the function.
+        if let Some(result) = unsafe { crate::tokio::start_thread(thread, attributes, routine, argument) } {
+            return Some(result);
         }
 
-        environment::report_unsupported("starts a thread");
+        environment::report_unsupported("starts a thread outside a tokio runtime");
         None
     }
 
@@ -118,16 +134,28 @@ replace! {
     }
 }
 
-/// Returns a clock's initial value, or `None` for CPU-time clocks.
-pub(crate) fn start_of(clock: libc::clockid_t) -> Option<Duration> {
-    match clock {
-        libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE => Some(FIRST_DATE),
-        libc::CLOCK_MONOTONIC
-        | libc::CLOCK_MONOTONIC_COARSE
-        | libc::CLOCK_MONOTONIC_RAW
-        | libc::CLOCK_BOOTTIME => Some(FIRST_INSTANT),
-        _ => None,
+/// # Safety
+///
+/// The arguments must be valid for the system call.
+#[cfg_attr(not(feature = "tokio"), expect(unused_variables))]
+unsafe fn futex(
+    word: *mut u32,
+    operation: c_int,
+    value: u32,
+    timeout: *const libc::timespec,
+) -> Option<c_long> {
+    #[cfg(feature = "tokio")]
+    // SAFETY: guaranteed by the caller.
+    if let Some(result) = unsafe { crate::tokio::futex(word, operation, value, timeout) } {
+        return Some(result);
     }
+
+    // The kernel would compare a simulated deadline with the real clock.
+    (operation & libc::FUTEX_CMD_MASK == libc::FUTEX_WAIT_BITSET && !timeout.is_null()).then(|| {
+        environment::report_unsupported("waits for a timeout outside a tokio runtime");
+        set_errno(libc::ETIMEDOUT);
+        -1
+    })
 }
 
 /// Looks up the original libc function. `name` must be NUL-terminated.
@@ -138,8 +166,16 @@ pub(crate) fn original(cache: &AtomicPtr<c_void>, name: &str) -> *mut c_void {
     if address.is_null() {
         assert!(name.ends_with('\0'), "{name} is not a C string");
 
-        // SAFETY: the name is NUL-terminated.
-        address = unsafe { libc::dlsym(libc::RTLD_NEXT, name.as_ptr().cast()) };
+        // SAFETY: the strings are NUL-terminated.
+        unsafe {
+            // Before version 2.36, glibc's `dlsym` returns an obsolete implementation of these.
+            if name.starts_with("pthread_cond_") {
+                address = libc::dlvsym(libc::RTLD_NEXT, name.as_ptr().cast(), c"GLIBC_2.3.2".as_ptr());
+            }
+            if address.is_null() {
+                address = libc::dlsym(libc::RTLD_NEXT, name.as_ptr().cast());
+            }
+        }
         assert!(!address.is_null(), "the C library has no function {name}");
         cache.store(address, Ordering::Relaxed);
     }

@@ -2,6 +2,7 @@
 
 mod byzantine;
 mod foreign;
+pub(crate) mod machines;
 pub(crate) mod rust;
 mod varying;
 
@@ -551,6 +552,7 @@ impl<N> Target for Simulation<N> {
         profile.required = self.required.clone();
         profile.waivers = self.waivers.clone();
         profile.disabled.kinds.extend(&self.disabled);
+        profile.disabled.faults = self.description.faults;
         profile.unused.extend(&self.unused);
         profile.liveness = Liveness {
             has_conditions: profile.liveness.has_conditions,

@@ -1,18 +1,19 @@
 //! Simulations whose nodes are written in Rust.
 
 use std::rc::Rc;
+use std::time::Duration;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::observation::declared;
 use modelfuzz_core::operation::{Operation, Operations};
 use modelfuzz_core::schedule::ChoiceKind;
 use modelfuzz_core::system::System;
-use modelfuzz_core::{Liveness, Options, Profile, TargetError};
+use modelfuzz_core::{Liveness, Options, Profile, TargetError, environment};
 use modelfuzz_simulator::{
     Checks, Cluster, ConditionResult, Context, Faults, Forge, Hooks, Links, Node, Start,
 };
 
-use super::{FromOptions, Nodes, Simulation, only_once};
+use super::{FromOptions, Nodes, Simulation, machines, only_once};
 
 /// Nodes of type `N`, with their operations and checks.
 pub(crate) struct RustNodes<N: Node> {
@@ -23,6 +24,7 @@ pub(crate) struct RustNodes<N: Node> {
     pub faults: Faults,
     pub faulty: Vec<NodeId>,
     pub forge: Option<Forge<N>>,
+    pub start_date: Option<Duration>,
     needs_new_threads: bool,
 }
 
@@ -43,6 +45,7 @@ impl<N: Node> RustNodes<N> {
             faults: Faults::default(),
             faulty: Vec::new(),
             forge: None,
+            start_date: None,
             needs_new_threads: true,
         }
     }
@@ -171,6 +174,10 @@ impl<N: Node + 'static> Nodes for RustNodes<N> {
             );
         }
 
+        if self.faults.has_directories && !self.needs_new_threads {
+            return Err("`directories` needs a new thread for each execution\nhelp: remove `.reuse_thread()`".into());
+        }
+
         let mut unused = Vec::new();
         if self.faults.is_any_enabled() {
             unused = self.faults.unused();
@@ -200,11 +207,22 @@ impl<N: Node + 'static> Nodes for RustNodes<N> {
     }
 
     fn start(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
-        let cluster = Cluster::new(options.nodes, (self.start)(options)?, (self.hooks)())?
+        let mut start = (self.start)(options)?;
+        if let Some(date) = self.start_date {
+            start = Rc::new(move |cx| {
+                environment::set_start_date(date);
+                start(cx)
+            });
+        }
+
+        let mut cluster = Cluster::new(options.nodes, start, (self.hooks)())?
             .with_operations(Operations::new(self.operations.clone())?)
             .with_faults(self.faults)
             .with_faulty_nodes(&self.faulty, self.forge.clone())
             .with_checks(self.checks.clone());
+        if self.faults.has_directories {
+            cluster = machines::with_directories(cluster, options)?;
+        }
         Ok(Box::new(cluster))
     }
 }

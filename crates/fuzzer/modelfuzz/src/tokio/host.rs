@@ -1,15 +1,17 @@
 //! The handle through which a node's tasks access the simulation.
 
 use std::fmt;
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use modelfuzz_simulator::callback;
+use modelfuzz_simulator::{Instance, callback};
 use serde_core::Serialize;
 use tokio::sync::Notify;
 
 use super::channel::Mailboxes;
 use super::decisions;
 use super::disk::Cache;
+use crate::replaced::files;
 use crate::{Event, NodeId, Options, Value};
 
 /// A handle to the simulated machine that a node runs on. Clone it to share it between tasks.
@@ -69,6 +71,19 @@ impl Host {
     /// Returns how many times this node has restarted in the current execution.
     pub fn restarts(&self) -> u64 {
         self.0.restarts
+    }
+
+    /// Returns this node's directory, which is empty at the start of an execution and survives restarts. A power failure
+    /// discards or tears whatever was not synced in it.
+    ///
+    /// ```ignore
+    /// let database = redb::Database::create(host.directory().join("data.redb"))?;
+    /// ```
+    pub fn directory(&self) -> PathBuf {
+        files::path(Instance {
+            node: self.id(),
+            is_twin: false,
+        })
     }
 
     /// Returns the run's options, such as the cluster size and the injected bug.

@@ -44,13 +44,12 @@
 //! is behind a trait, implement it with a [`Channel`] or [`Service`] so that reports show typed
 //! messages instead of raw bytes.
 //!
-//! Nodes can reach each other by the host names `n1`, `n2` and so on. `spawn_blocking` and
-//! `tokio::fs` run deterministically, but files are real, so a node that modifies them must not
-//! crash.
+//! Nodes can reach each other by the host names `n1`, `n2` and so on, and keep their files in [`Host::directory`]. Their
+//! threads and blocking tasks take turns.
 //!
-//! A crash drops all of a node's tasks, and a panic in any task counts as a failure.
+//! A crash stops all of a node's tasks and threads, and a panic in any of them counts as a failure. All nodes share one
+//! process, so **a `static` survives a crash**.
 
-mod blocking;
 mod channel;
 mod decisions;
 mod describe;
@@ -62,12 +61,14 @@ mod runtime;
 mod seed;
 mod simulation;
 mod sockets;
+mod switches;
+mod threads;
 
-pub(crate) use blocking::{futex, take_expected_thread};
 pub use channel::{Channel, Reply, Service};
 pub use error::{Error, Refused};
 pub use host::Host;
 pub use runtime::Runtime;
 pub use simulation::{AsyncSimulation, Tokio};
-pub(crate) use sockets::open_socket;
+pub(crate) use sockets::{open_socket, write_to_socket};
+pub(crate) use threads::{futex, start_thread, wait_for_disk, wake_runtime};
 pub use sockets::{address, node_at};

@@ -16,7 +16,9 @@ use super::channel::Envelope;
 use super::disk::{Cache, Contents};
 use super::error::ErrorKind;
 use super::runtime::Stop;
-use super::sockets::{self, Machine, Packet, Sockets};
+use super::sockets::{self, HostNames, Machine, Packet, Sockets};
+use super::switches::{self, Switch};
+use super::threads::Isolation;
 use super::{Error, Host, Runtime, decisions};
 use crate::{
     AdapterError, CheckError, Context, Node, NodeId, Options, Persistent, Request, TargetError,
@@ -65,6 +67,7 @@ type Outcome = (u64, Result<Value, Error>);
 pub(super) struct Functions {
     pub start: Box<dyn Fn(Host) -> Task<Handle>>,
     pub operations: RefCell<BTreeMap<String, Handler>>,
+    pub host_names: Rc<RefCell<HostNames>>,
 }
 
 /// The data that all nodes of a cluster share.
@@ -80,6 +83,8 @@ impl Settings {
     pub fn new(functions: &Rc<Functions>, options: &Options) -> Result<Settings, TargetError> {
         let seed = options.extra_or(RANDOM.name, "0");
         let invalid = |_| TargetError::invalid_value(RANDOM.name, seed, "a number from 0 to 15");
+
+        functions.host_names.borrow().check(options.nodes)?;
 
         Ok(Settings {
             seed: seed.parse().map_err(invalid)?,
@@ -102,6 +107,7 @@ pub(super) struct AsyncNode {
     functions: Rc<Functions>,
     /// The runtime, or `None` after a setup error.
     pub runtime: Option<Runtime>,
+    isolation: Option<Isolation>,
     sockets: Rc<RefCell<Sockets>>,
     /// The result of the node's start function.
     started: Rc<OnceCell<Result<Handle, Error>>>,
@@ -110,6 +116,7 @@ pub(super) struct AsyncNode {
     /// The timer for TCP timeouts and keepalive probes.
     tcp_timer: Option<Timer>,
     until_yield: Cell<usize>,
+    switch: Switch,
     /// Whether the schedule paused the node while tasks were still runnable.
     pub is_interrupted: bool,
     /// How many times a condition has failed to complete.
@@ -133,10 +140,12 @@ impl AsyncNode {
         }
 
         let options = Arc::clone(&settings.options);
-        let sockets = Sockets::new(id, cx.nodes(), restarts, Rc::clone(&settings.machines));
+        let mut sockets = Sockets::new(id, cx.nodes(), restarts, Rc::clone(&settings.machines));
+        sockets.host_names = Rc::clone(&settings.functions.host_names);
         let mut node = AsyncNode {
             host: Host::new(id, restarts, options, Cache::new(cx.disk())),
             functions: Rc::clone(&settings.functions),
+            isolation: runtime.as_ref().ok().map(|runtime| runtime.pool.isolate()),
             runtime: runtime.ok(),
             sockets: Rc::new(RefCell::new(sockets)),
             started: Rc::default(),
@@ -144,6 +153,7 @@ impl AsyncNode {
             timer: None,
             tcp_timer: None,
             until_yield: Cell::new(0),
+            switch: Switch::None,
             is_interrupted: false,
             stuck_conditions: Cell::new(0),
         };
@@ -157,6 +167,11 @@ impl AsyncNode {
     /// Returns the start function's value, once it has returned.
     pub fn handle(&self) -> Option<&Handle> {
         self.started.get()?.as_ref().ok()
+    }
+
+    /// Returns whether a thread is waiting for a slow sync. It may hold a lock that a condition needs.
+    pub fn is_stalled(&self) -> bool {
+        self.runtime.as_ref().is_some_and(|runtime| runtime.pool.is_stalled())
     }
 
     /// Runs the tasks at the time of the node's last input, so that no timer fires.
@@ -183,6 +198,7 @@ impl AsyncNode {
     /// Runs the tasks at the current cluster time, and sets a timer for their next wake-up.
     fn step(&mut self, cx: &mut Context<'_, Self>) {
         let Some(runtime) = &self.runtime else { return };
+        cx.wait_until(runtime.now.get());
         runtime.now.set(cx.now());
 
         for event in self.host.state().late_events.drain(..) {
@@ -198,9 +214,16 @@ impl AsyncNode {
             .begin_input(decisions::take_splits(cx));
         let interrupt = decisions::take_interrupt(cx);
         let polls = interrupt.unwrap_or(MAX_POLLS);
-        let stop = decisions::with_yield(cx, &self.until_yield, || self.run_tasks(polls));
+        if let Some(number) = decisions::take_slow_sync(cx) {
+            runtime.pool.stall_sync(number);
+        }
 
-        self.is_interrupted = stop == Stop::Busy && interrupt.is_some();
+        let mut switch = decisions::take_switch(cx).unwrap_or(self.switch);
+        let (stop, has_switched) = decisions::with_yield(cx, &self.until_yield, || switch.run(|| self.run_tasks(polls)));
+        cx.wait_until(runtime.now.get());
+
+        self.switch = switch;
+        self.is_interrupted = stop == Stop::Busy && (interrupt.is_some() || has_switched);
         self.pass_on_effects(cx);
 
         let delay = match stop {
@@ -321,7 +344,7 @@ impl AsyncNode {
 
     fn observable_state(&self) -> Option<Value> {
         // An interrupted task may have sent a message without having set its new state yet.
-        if self.is_interrupted {
+        if self.is_interrupted || self.is_stalled() {
             return None;
         }
         Some(self.host.state().reported.clone())
@@ -360,7 +383,7 @@ impl Node for AsyncNode {
 
         let outcomes = Rc::clone(&self.outcomes);
         let task = async move {
-            let outcome = call.await;
+            let outcome = switches::in_call(call).await;
             outcomes.borrow_mut().push((number, outcome));
         };
         self.spawn(task, cx);
@@ -413,6 +436,8 @@ impl Node for AsyncNode {
 impl Drop for AsyncNode {
     fn drop(&mut self) {
         let _sockets = sockets::enter(&self.sockets);
+
+        self.isolation = None;
 
         // The system's destructors may use the runtime and the sockets.
         if let Some(runtime) = &mut self.runtime {

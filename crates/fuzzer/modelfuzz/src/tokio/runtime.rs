@@ -2,7 +2,7 @@
 //!
 //! tokio calls `epoll_wait` after every task poll, with a timeout of 0 if more tasks are runnable,
 //! or else the time until the next timer. Our `epoll_wait` never blocks: it records the timeout and
-//! stops the run. It is also where blocking tasks get their turn.
+//! stops the run. It is also where the node's threads get their turn.
 
 use std::cell::{Cell, RefCell};
 use std::ffi::c_int;
@@ -16,11 +16,11 @@ use std::{fmt, io};
 use modelfuzz_core::environment::{self, Clock};
 use tokio::runtime::{LocalOptions, LocalRuntime};
 
-use super::blocking::{self, Pool};
-use super::{seed, sockets};
+use super::threads::{self, Pool};
+use super::{seed, sockets, switches};
 use crate::replaced::{replace, set_errno};
 
-/// How many polls a blocking task waits for if the async tasks never become idle.
+/// How many polls a thread waits for if the async tasks never become idle.
 const BLOCKING_INTERVAL: usize = 64;
 
 thread_local! {
@@ -52,8 +52,8 @@ replace! {
         capacity: c_int,
         milliseconds: c_int,
     ) -> c_int {
-        if blocking::own_pool().is_some() {
-            environment::report_unsupported("runs a second event loop in a blocking task");
+        if threads::is_node_thread() {
+            environment::report_unsupported("runs a second event loop on a thread of its own");
             set_errno(libc::EPERM);
             return Some(-1);
         }
@@ -73,6 +73,11 @@ impl Run {
     /// Records a call to `epoll_wait`. A negative timeout means that no timer is pending.
     fn record_wait(&mut self, milliseconds: c_int) {
         self.polls += 1;
+
+        if switches::is_made() {
+            self.stop = Some(Stop::Busy);
+            return self.waker.wake_by_ref();
+        }
 
         let mut is_idle = milliseconds != 0;
         if (is_idle || self.polls.is_multiple_of(BLOCKING_INTERVAL)) && self.pool.run_next() {
@@ -115,7 +120,7 @@ impl Run {
 pub struct Runtime {
     /// `None` once the runtime has shut down.
     inner: Option<LocalRuntime>,
-    pool: Arc<Pool>,
+    pub(super) pool: Arc<Pool>,
     pub(super) now: Cell<Duration>,
 }
 
@@ -134,6 +139,9 @@ impl Runtime {
 
         let mut builder = seed::builder()?;
         let pool = Pool::attach(&mut builder);
+        let _pool = pool.enter();
+        #[cfg(tokio_unstable)]
+        switches::attach(&mut builder);
 
         // Allow a run to stop after any poll, and let the task for a new input overtake runnable
         // tasks.
@@ -201,6 +209,9 @@ impl Runtime {
         }));
 
         RUN.set(None);
+
+        // Time passes while this thread is blocked.
+        self.now.set(threads::now());
         stop
     }
 

@@ -7,14 +7,16 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{self, Poll, Wake, Waker};
 
+use modelfuzz_core::obligation::{Need, Obligation};
 use modelfuzz_core::system::System;
 use modelfuzz_core::{Options, Profile, TargetError};
 
 use super::node::{AsyncNode, Functions, Handle, Handler, RANDOM, STUCK_CONDITION, Settings};
 use super::{Error, Host, decisions};
 use crate::simulation::Nodes;
+use crate::simulation::machines::parse_date;
 use crate::simulation::rust::RustNodes;
-use crate::{Cluster, ConditionResult, Operation, Request, Simulation, Value};
+use crate::{Cluster, ConditionResult, NodeId, Operation, Request, Simulation, Value};
 
 /// How many times a condition may wait for the nodes' tasks.
 const MAX_QUERIES: usize = 256;
@@ -40,6 +42,8 @@ impl AsyncNodes {
         );
         nodes.hooks = AsyncNode::hooks;
         nodes.faults.decisions = decisions::DECISIONS;
+        nodes.faults.impossible_decision = cfg!(not(tokio_unstable)).then_some(decisions::PREEMPT);
+        nodes.faults.has_directories = true;
 
         // Other checks cannot see a node until it has started, so they could pass vacuously.
         let name = "every node's start function returns";
@@ -54,6 +58,7 @@ impl Nodes for AsyncNodes {
         Ok(Profile {
             // An async node accepts every call once it has started.
             call_filter: None,
+            obligations: Vec::from_iter(cfg!(not(tokio_unstable)).then(no_preemption)),
             ..self.nodes.profile(options)?
         })
     }
@@ -61,6 +66,14 @@ impl Nodes for AsyncNodes {
     fn start(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         self.nodes.start(options)
     }
+}
+
+/// Tells the user what a build without tokio's hooks leaves out.
+fn no_preemption() -> Obligation {
+    let claim = "spawned tasks switch at locks and channels";
+    let help = "build with `--cfg tokio_unstable`: see docs/guides/async.md";
+    let obstacle = format!("races at ready locks and channels in spawned tasks are only explored if you {help}");
+    Obligation::new(decisions::PREEMPT, Need::Optional, claim, help).blocked_if(true, &obstacle)
 }
 
 impl<T: 'static> Simulation<Tokio<T>> {
@@ -81,6 +94,7 @@ impl<T: 'static> Simulation<Tokio<T>> {
                 Box::pin(async move { Ok(Rc::new(start(host).await?) as Handle) })
             }),
             operations: Default::default(),
+            host_names: Rc::default(),
         });
 
         let faults = nodes.nodes.faults.table();
@@ -132,6 +146,18 @@ pub trait AsyncSimulation<T> {
         name: &'static str,
         condition: impl AsyncFn(&[&T]) -> V + 'static,
     ) -> Self;
+
+    /// Gives a node a further host name, such as `replica-1.example.com`. Its first one is what `gethostname` returns.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the name is invalid or taken.
+    #[must_use]
+    fn host_name(self, node: NodeId, name: &str) -> Self;
+
+    /// Sets the day on which `SystemTime` starts, like [`Simulation::start_date`].
+    #[must_use]
+    fn start_date(self, date: &str) -> Self;
 }
 
 impl<T: 'static> AsyncSimulation<T> for Simulation<Tokio<T>> {
@@ -159,7 +185,12 @@ impl<T: 'static> AsyncSimulation<T> for Simulation<Tokio<T>> {
         condition: impl Fn(&[&T]) -> V + 'static,
     ) -> Self {
         let checks = &mut self.nodes_mut::<AsyncNodes>().nodes.checks;
-        checks.add_invariant(name, move |cluster| condition(&values(cluster)));
+        checks.add_invariant(name, move |cluster| {
+            if cluster.running().any(AsyncNode::is_stalled) {
+                return Ok(());
+            }
+            condition(&values(cluster)).violation().map_or(Ok(()), Err)
+        });
         self
     }
 
@@ -176,6 +207,19 @@ impl<T: 'static> AsyncSimulation<T> for Simulation<Tokio<T>> {
                 .violation()
                 .map_or(Ok(()), Err)
         });
+        self
+    }
+
+    #[track_caller]
+    fn host_name(mut self, node: NodeId, name: &str) -> Self {
+        let functions = &self.nodes_mut::<AsyncNodes>().functions;
+        functions.host_names.borrow_mut().add(node, name);
+        self
+    }
+
+    #[track_caller]
+    fn start_date(mut self, date: &str) -> Self {
+        self.nodes_mut::<AsyncNodes>().nodes.start_date = Some(parse_date(date));
         self
     }
 }
@@ -201,7 +245,7 @@ fn have_started(cluster: &Cluster<AsyncNode>) -> Result<(), String> {
         }
 
         // Later conditions run the tasks, so no other work may be pending.
-        if node.is_interrupted {
+        if node.is_interrupted || node.is_stalled() {
             return Err(format!("{id} still has runnable tasks"));
         }
     }

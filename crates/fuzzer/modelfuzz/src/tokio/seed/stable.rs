@@ -1,8 +1,5 @@
-//! Seeds the generator that `select!` uses to choose between ready branches.
-//!
-//! tokio derives the seed from a process-wide counter, and `Builder::rng_seed` requires
-//! `--cfg tokio_unstable`. To spare users that flag, this module locates the seed by comparing
-//! fresh builders, of which it is the only random part.
+//! Sets the seed without `--cfg tokio_unstable`. It is the only random part of a fresh builder, so comparing some of
+//! those locates it.
 
 use std::sync::LazyLock;
 use std::{io, thread};
@@ -24,8 +21,8 @@ static RANDOM_WORDS: LazyLock<Vec<usize>> = LazyLock::new(|| {
     positions.expect("a new builder does not panic")
 });
 
-/// Returns a current-thread runtime builder seeded from the simulation.
-pub(super) fn builder() -> io::Result<Builder> {
+/// Returns a builder in which each word of the seed has this value.
+pub(super) fn builder(seed: u32) -> io::Result<Builder> {
     if RANDOM_WORDS.len() < 2 {
         return Err(io::Error::other(
             "modelfuzz cannot set the seed of this version of tokio; please report the version",
@@ -33,8 +30,6 @@ pub(super) fn builder() -> io::Result<Builder> {
     }
 
     // All words get the same value, so the result does not depend on copies in the padding.
-    let seed = environment::random_source(size_of::<u32>()).bits() | 1;
-
     let mut builder = Builder::new_current_thread();
     for position in &*RANDOM_WORDS {
         // SAFETY: the word lies within the builder. All its bits vary, so it is not a pointer,

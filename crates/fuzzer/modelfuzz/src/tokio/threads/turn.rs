@@ -9,6 +9,7 @@ use modelfuzz_core::environment;
 use modelfuzz_engine::panics;
 use modelfuzz_simulator::callback;
 
+use crate::replaced::files;
 use crate::tokio::sockets;
 
 /// The right to run a node's code, along with all of the execution's thread-local state.
@@ -18,10 +19,11 @@ pub(super) struct Turn {
     callback: callback::ThreadState,
     panics: panics::ThreadState,
     sockets: sockets::ThreadState,
+    files: files::ThreadState,
 }
 
 // SAFETY: a thread that passes on its turn waits until the turn comes back, or exits. The `Rc` and
-// `RefCell` around the sockets are therefore never used concurrently.
+// `RefCell` around the sockets and files are therefore never used concurrently.
 unsafe impl Send for Turn {}
 
 impl Turn {
@@ -33,10 +35,12 @@ impl Turn {
             callback: callback::ThreadState::take(),
             panics: panics::ThreadState::take(),
             sockets: sockets::ThreadState::take(),
+            files: files::ThreadState::take(),
         }
     }
 
     pub fn begin(self) {
+        self.files.install();
         self.sockets.install();
         self.panics.install();
         self.callback.install();
