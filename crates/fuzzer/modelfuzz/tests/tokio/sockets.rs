@@ -1,5 +1,11 @@
 //! Tests for `tokio::net` sockets.
 
+mod buffers;
+mod messages;
+mod ports;
+mod statics;
+
+use std::fmt::Debug;
 use std::io::{self, IoSlice};
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -12,10 +18,26 @@ use tokio::net::{TcpListener, TcpSocket, TcpStream, UdpSocket, UnixDatagram, Uni
 use crate::tcp_failures::{FAST_KEEPALIVE, Setting, configure};
 use crate::{N1, N2, pair, replay, say, search, setup_error};
 
-/// Uses sockets on one machine, and returns all results.
-async fn use_loopback() -> io::Result<Vec<String>> {
-    let mut results = Vec::new();
-    let mut note = |result: &dyn std::fmt::Debug| results.push(format!("{result:?}"));
+/// Records a result for [`compare_with_kernel`].
+type Note<'a> = &'a mut dyn FnMut(&dyn Debug);
+
+/// Checks that a function notes the same results on real and on simulated loopback sockets.
+fn compare_with_kernel(scenario: impl AsyncFn(Note<'_>) -> io::Result<()> + Copy + 'static) {
+    let mut real = Vec::new();
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_io()
+        .build();
+    let mut note = |result: &dyn Debug| real.push(format!("n1: {result:?}"));
+    runtime.unwrap().block_on(scenario(&mut note)).unwrap();
+
+    let simulation = pair(async move |host| {
+        let mut note = |result: &dyn Debug| say(&host, format!("{result:?}"));
+        scenario(&mut note).await.unwrap();
+    });
+    assert_eq!(replay(&simulation.nodes(1), ""), real);
+}
+
+async fn use_loopback(note: Note<'_>) -> io::Result<()> {
     let mut buffer = [0; 4];
 
     let listener = TcpListener::bind("127.0.0.1:0").await?;
@@ -91,24 +113,12 @@ async fn use_loopback() -> io::Result<Vec<String>> {
         note(&(other.recv(&mut buffer).await, buffer));
     }
 
-    Ok(results)
+    Ok(())
 }
 
 #[test]
 fn sockets_match_the_real_kernel() {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_io()
-        .build();
-    let real = runtime.unwrap().block_on(use_loopback()).unwrap();
-
-    let simulation = pair(async |host| {
-        for result in use_loopback().await.unwrap() {
-            say(&host, result);
-        }
-    });
-
-    let expected = Vec::from_iter(real.iter().map(|result| format!("n1: {result}")));
-    assert_eq!(replay(&simulation.nodes(1), ""), expected);
+    compare_with_kernel(use_loopback);
 }
 
 #[test]
@@ -229,16 +239,4 @@ fn a_read_can_return_a_part_of_a_write() {
         Ok(())
     });
     modelfuzz::test(&simulation).expect_failure("a part");
-}
-
-#[test]
-fn an_endless_writer_is_a_setup_error() {
-    let simulation = pair(async |_| -> io::Result<()> {
-        let _listener = TcpListener::bind("0.0.0.0:7").await?;
-        let mut stream = TcpStream::connect("127.0.0.1:7").await?;
-        loop {
-            stream.write_all(&[0; 1024]).await?;
-        }
-    });
-    assert!(setup_error(&simulation).contains("until its buffer is full"));
 }

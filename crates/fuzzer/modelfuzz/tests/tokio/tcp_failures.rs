@@ -26,10 +26,10 @@ pub const FAST_KEEPALIVE: [Setting; 4] = [
     (IPPROTO_TCP, TCP_KEEPCNT, 3),
 ];
 
-const CONNECT: &str = "deliver n1->n2 1; deliver n2->n1 1";
-const KILL: &str = "crash n2 keep";
-const POWER_OFF: &str = "crash n2 lose";
-const PARTITION: &str = "partition {n2}";
+pub const CONNECT: &str = "deliver n1->n2 1; deliver n2->n1 1";
+pub const KILL: &str = "crash n2 keep";
+pub const POWER_OFF: &str = "crash n2 lose";
+pub const PARTITION: &str = "partition {n2}";
 
 pub fn configure(socket: &impl AsRawFd, settings: &[Setting]) -> io::Result<()> {
     for &(level, name, value) in settings {

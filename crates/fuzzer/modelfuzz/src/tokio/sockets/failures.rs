@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use super::tcp::{Content, Stream};
+use super::segment::{Content, Segment};
 use super::timers::Peer;
 use super::{Kind, Packet, SocketId, Sockets};
 use crate::NodeId;
@@ -43,7 +43,14 @@ impl Sockets {
 
     /// Handles a packet that the network has dropped, or whose receiver is down.
     pub fn lose(&mut self, packet: &Packet) {
-        let Packet::Tcp(segment) = packet else { return };
+        match packet {
+            Packet::Tcp(segment) => self.lose_segment(segment),
+            Packet::Udp(datagram) => self.lose_datagram(datagram),
+            Packet::PortUnreachable(_) => {}
+        }
+    }
+
+    fn lose_segment(&mut self, segment: &Segment) {
         let machines = self.machines.clone();
         let Some((id, stream)) = self.intact_stream(|stream| stream.carries(segment)) else {
             return;
@@ -51,6 +58,7 @@ impl Sockets {
 
         let is_sender = stream.is_client != segment.is_for_client;
         match machines[stream.peer.index()].get() {
+            Machine::PoweredOff if is_sender && !segment.content.is_numbered() => {}
             // One segment is enough to connect, or to provoke a reset.
             Machine::PoweredOff if is_sender => {
                 stream.to_retransmit.get_or_insert_with(|| segment.clone());
@@ -58,7 +66,7 @@ impl Sockets {
             Machine::Killed if is_sender && !segment.provokes_reset() => segment.acknowledge(),
             _ => {
                 stream.reset();
-                self.mark_broken(id);
+                self.signal_error(id);
             }
         }
     }
@@ -79,12 +87,16 @@ impl Sockets {
             }
 
             let stream = self.known_stream(id);
-            if stream.timers.retransmits_since.take().is_some() {
+            let was_waiting = stream.timers.retransmits_since.take().is_some();
+            if was_waiting {
                 stream.timers.restart_keepalive(now);
             }
+
             if let Some(segment) = stream.to_retransmit.take() {
                 let peer = stream.peer;
                 self.post(peer, Packet::Tcp(segment));
+            } else if was_waiting && stream.probes_window() {
+                self.send_segment(id, Content::WindowProbe);
             }
         }
     }
@@ -99,26 +111,27 @@ impl Sockets {
         for id in self.intact_streams() {
             let (options, peer) = (self.get(id).options, self.peer_state(id));
             let stream = self.known_stream(id);
-            let Some((error, time)) = stream.timers.fire(now, &options, peer) else {
+            let ending = stream.timers.fire(now, &options, peer);
+            let Some((error, time)) = ending.or_else(|| stream.fire_stall(now)) else {
                 continue;
             };
 
             stream.fail(error);
             stream.connection.forget(time);
-            self.mark_broken(id);
+            self.signal_error(id);
 
-            // The peer has come back after the last probe.
+            // The peer does not read, or has come back after the last probe.
             if error == libc::ETIMEDOUT && peer.is_reachable {
                 self.send_segment(id, Content::Reset);
             }
         }
     }
 
-    /// Starts the timers for unreachable peers. Returns the delay of the first timer that could break
-    /// a connection.
+    /// Starts the timers for unresponsive peers. Returns the delay of the first timer that could break
+    /// a connection or wake a sender.
     pub fn start_timers(&mut self) -> Option<Duration> {
         let now = self.now;
-        let mut deadlines = Vec::new();
+        let mut deadlines = Vec::from_iter(self.has_blocked_sender().then_some(now));
 
         for id in self.intact_streams() {
             let (options, peer) = (self.get(id).options, self.peer_state(id));
@@ -133,6 +146,7 @@ impl Sockets {
             if stream.timers.may_be_half_open {
                 deadlines.extend(stream.timers.deadline(&options, peer.has_accepted));
             }
+            deadlines.extend(stream.watch_stall(now, options.user_timeout()));
         }
 
         // A new option may have moved a deadline into the past. As on Linux, it fires a moment later.
@@ -140,7 +154,7 @@ impl Sockets {
         Some(delay.max(Duration::from_millis(1)))
     }
 
-    fn mark_broken(&mut self, id: SocketId) {
+    pub(super) fn signal_error(&mut self, id: SocketId) {
         self.changed.insert(id);
         self.has_new_error = true;
     }
@@ -164,9 +178,5 @@ impl Sockets {
             }
         }
         ids
-    }
-
-    fn known_stream(&mut self, id: SocketId) -> &mut Stream {
-        self.stream(id).expect("the socket is a stream")
     }
 }

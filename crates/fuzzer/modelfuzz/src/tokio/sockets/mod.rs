@@ -5,9 +5,13 @@
 
 mod address;
 mod failures;
+mod flow;
 mod functions;
 mod names;
 mod options;
+mod ports;
+mod segment;
+mod stream;
 mod tcp;
 mod timers;
 mod udp;
@@ -18,9 +22,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ffi::c_int;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
-
-use modelfuzz_core::environment;
 
 pub use address::{address, node_at};
 pub(super) use failures::Machine;
@@ -30,8 +33,9 @@ pub(super) use functions::{ThreadState, enter, write_events};
 use super::{decisions, describe};
 use crate::{NodeId, Value};
 use options::Options;
-use tcp::{Segment, Stream};
-use udp::Datagram;
+use segment::Segment;
+use stream::Stream;
+use udp::{Control, Datagram, Header, Udp};
 
 /// The first ephemeral port.
 const FIRST_FREE_PORT: u16 = 32768;
@@ -46,6 +50,8 @@ type SocketId = u64;
 pub(super) enum Packet {
     Udp(Datagram),
     Tcp(Segment),
+    /// The ICMP error for the datagram with this header.
+    PortUnreachable(Header),
 }
 
 impl Packet {
@@ -53,6 +59,9 @@ impl Packet {
         match self {
             Packet::Udp(datagram) => describe::from_bytes(&datagram.bytes),
             Packet::Tcp(segment) => segment.describe(),
+            Packet::PortUnreachable(header) => {
+                format!("port {} is unreachable", header.to.port()).into()
+            }
         }
     }
 }
@@ -71,7 +80,7 @@ struct Socket {
 }
 
 enum Kind {
-    Udp(VecDeque<Datagram>),
+    Udp(Udp),
     /// A TCP socket before `listen` or `connect`.
     NewTcp,
     /// A listening TCP socket and its accept queue.
@@ -82,6 +91,19 @@ enum Kind {
 impl Socket {
     fn is_udp(&self) -> bool {
         matches!(self.kind, Kind::Udp(_))
+    }
+
+    fn is_listener(&self) -> bool {
+        matches!(self.kind, Kind::Listener(_))
+    }
+
+    /// Returns the pending error, which Linux reports only once.
+    fn take_error(&mut self) -> Option<Errno> {
+        match &mut self.kind {
+            Kind::Udp(udp) => udp.error.take(),
+            Kind::Stream(stream) => stream.error.take(),
+            Kind::Listener(_) | Kind::NewTcp => None,
+        }
     }
 
     fn is_bound_to(&self, address: SocketAddr) -> bool {
@@ -100,8 +122,7 @@ impl Socket {
     /// Returns the flags for `epoll_wait`.
     fn readiness(&self) -> c_int {
         match &self.kind {
-            Kind::Udp(inbox) if inbox.is_empty() => libc::EPOLLOUT,
-            Kind::Udp(_) => libc::EPOLLIN | libc::EPOLLOUT,
+            Kind::Udp(udp) => udp.readiness(),
             Kind::Listener(waiting) if !waiting.is_empty() => libc::EPOLLIN,
             Kind::Listener(_) | Kind::NewTcp => 0,
             Kind::Stream(stream) => stream.readiness(),
@@ -112,13 +133,15 @@ impl Socket {
 pub(super) struct Sockets {
     node: NodeId,
     nodes: u8,
+    /// Lets other nodes see whether this life of the node has ended.
+    life: Arc<()>,
     /// The state of each machine, which all nodes share.
     machines: Rc<[Cell<Machine>]>,
     /// The machines that are powered off or behind a partition.
     unreachable: Vec<NodeId>,
     /// The time up to which the TCP timers have fired.
     now: Duration,
-    /// Whether a timer or a loss has broken a connection since the tasks last ran.
+    /// Whether a timer or a loss has given a socket an error since the tasks last ran.
     pub has_new_error: bool,
     by_id: BTreeMap<SocketId, Socket>,
     descriptors: BTreeMap<c_int, SocketId>,
@@ -130,8 +153,8 @@ pub(super) struct Sockets {
     yielded: Option<SocketId>,
     /// The number of upcoming writes to split in two.
     splits: usize,
-    /// The memory used by TCP writes since the last input, in bytes.
-    written: usize,
+    /// The memory that this node's datagrams take up on the link to each node, in bytes.
+    backlogs: Vec<Rc<Cell<usize>>>,
     pub outbox: Vec<(NodeId, Packet)>,
 }
 
@@ -142,6 +165,7 @@ impl Sockets {
         Sockets {
             node,
             nodes,
+            life: Arc::default(),
             machines,
             unreachable: Vec::new(),
             now: Duration::ZERO,
@@ -154,21 +178,22 @@ impl Sockets {
             changed: BTreeSet::new(),
             yielded: None,
             splits: 0,
-            written: 0,
+            backlogs: (0..nodes).map(|_| Rc::default()).collect(),
             outbox: Vec::new(),
         }
     }
 
     pub fn begin_input(&mut self, new_splits: usize) {
         self.splits += new_splits;
-        self.written = 0;
         self.has_new_error = false;
+        self.empty_send_buffers();
     }
 
     pub fn receive(&mut self, from: NodeId, packet: Packet) {
         match packet {
             Packet::Udp(datagram) => self.receive_datagram(from, datagram),
             Packet::Tcp(segment) => self.receive_segment(from, segment),
+            Packet::PortUnreachable(header) => self.refuse_sender(header),
         }
     }
 
@@ -222,97 +247,6 @@ impl Sockets {
         self.by_id.remove(&id);
     }
 
-    fn bind(&mut self, id: SocketId, mut address: SocketAddr) -> Result<(), Errno> {
-        if self.owner_of(address) != Some(self.node) {
-            return Err(libc::EADDRNOTAVAIL);
-        }
-        let is_localhost = !address.ip().is_unspecified() && node_at(address).is_none();
-        let has_fixed_port = address.port() != 0;
-        if !has_fixed_port {
-            address.set_port(self.free_port());
-        }
-
-        let Socket { is_v6, .. } = *self.get(id);
-        let is_udp = self.get(id).is_udp();
-        let other = self.find(|other| {
-            let is_alike = other.is_udp() == is_udp && other.is_v6 == is_v6;
-            is_alike && !matches!(other.kind, Kind::Stream(_)) && other.is_bound_to(address)
-        });
-        if other.is_some() {
-            return Err(libc::EADDRINUSE);
-        }
-
-        let socket = self.get(id);
-        socket.local = address;
-        socket.localhost_bind = (is_localhost && has_fixed_port).then(Backtrace::force_capture);
-        Ok(())
-    }
-
-    /// Reports an error if a peer's packet is undeliverable only because its receiver listens on
-    /// `localhost`. Such a setup works on one machine, so the outage would not be a real bug.
-    fn report_localhost_receiver(&self, from: NodeId, port: u16, is_udp: bool) {
-        if from == self.node {
-            return;
-        }
-
-        for socket in self.by_id.values() {
-            if let Some(stack) = &socket.localhost_bind
-                && socket.local.port() == port
-                && socket.is_udp() == is_udp
-            {
-                let (node, local) = (self.node, socket.local);
-                environment::report_at(
-                    stack,
-                    &format!("{from} cannot reach {node}, which listens only on {local}"),
-                    &format!("help: every node has its own `localhost`; bind to `0.0.0.0:{port}`"),
-                );
-            }
-        }
-    }
-
-    fn free_port(&mut self) -> u16 {
-        loop {
-            let port = self.next_port;
-            self.next_port = port.checked_add(1).unwrap_or(FIRST_FREE_PORT);
-
-            if self.find(|socket| socket.local.port() == port).is_none() {
-                return port;
-            }
-        }
-    }
-
-    fn ensure_port(&mut self, id: SocketId) {
-        if self.get(id).local.port() == 0 {
-            let port = self.free_port();
-            self.get(id).local.set_port(port);
-        }
-    }
-
-    /// Returns the address from which a socket sends to `to`.
-    fn source(&mut self, id: SocketId, to: SocketAddr) -> SocketAddr {
-        self.ensure_port(id);
-
-        let local = self.get(id).local;
-        if !local.ip().is_unspecified() {
-            local
-        } else if self.owner_of(to) == Some(self.node) {
-            SocketAddr::new(to.ip(), local.port())
-        } else {
-            address(self.node, local.port())
-        }
-    }
-
-    /// Returns the node that an address reaches from this node.
-    fn owner_of(&self, address: SocketAddr) -> Option<NodeId> {
-        match node_at(address) {
-            Some(node) => (node.0 < self.nodes).then_some(node),
-            None => {
-                let is_local = address.ip().is_loopback() || address.ip().is_unspecified();
-                is_local.then_some(self.node)
-            }
-        }
-    }
-
     fn connect(&mut self, id: SocketId, to: SocketAddr) -> Result<(), Errno> {
         let local = self.source(id, to);
 
@@ -329,32 +263,37 @@ impl Sockets {
         self.begin_connection(id, local, to)
     }
 
-    fn send(&mut self, id: SocketId, bytes: Vec<u8>, to: Option<SocketAddr>) -> Result<(), Errno> {
+    /// Sends a whole datagram or a part of a stream, and returns the number of bytes.
+    fn send(
+        &mut self,
+        id: SocketId,
+        parts: &[&[u8]],
+        to: Option<SocketAddr>,
+        control: Control,
+    ) -> Result<usize, Errno> {
         self.take_turn(id)?;
 
         if self.get(id).is_udp() {
-            self.send_datagram(id, bytes, to)
+            self.send_datagrams(id, &parts.concat(), to, control)
         } else {
-            self.write_stream(id, bytes)
+            self.write_stream(id, parts)
         }
     }
 
-    /// Returns a whole datagram or at most `limit` bytes of a stream, and the sender.
+    /// Returns a whole datagram with its header, or at most `limit` bytes of a stream.
     fn read(
         &mut self,
         id: SocketId,
         limit: usize,
         is_peek: bool,
-    ) -> Result<(Vec<u8>, SocketAddr), Errno> {
+    ) -> Result<(Vec<u8>, Option<Header>), Errno> {
         self.take_turn(id)?;
 
-        let socket = self.get(id);
-        let (bytes, from) = match (&mut socket.kind, socket.peer) {
-            (Kind::Udp(inbox), _) => udp::read(inbox, is_peek)?,
-            (Kind::Stream(stream), Some(peer)) => (stream.read(limit, is_peek)?, peer),
-            _ => return Err(libc::ENOTCONN),
-        };
-        Ok((bytes, socket.in_family(from)))
+        if let Kind::Udp(udp) = &mut self.get(id).kind {
+            let (bytes, header) = udp.read(is_peek)?;
+            return Ok((bytes, Some(header)));
+        }
+        Ok((self.read_stream(id, limit, is_peek)?, None))
     }
 
     fn post(&mut self, to: NodeId, packet: Packet) {

@@ -3,200 +3,19 @@
 //! A late message has the same effect as a retransmission. [`failures`](super::failures) handles
 //! the messages that never arrive.
 
-use std::cell::Cell;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::ffi::c_int;
 use std::net::SocketAddr;
 use std::rc::Rc;
-use std::time::Duration;
 
-use modelfuzz_core::environment;
+use super::segment::{Content, Segment};
+use super::stream::Stream;
+use super::{Errno, Kind, Packet, Socket, SocketId, Sockets};
+use crate::NodeId;
 
-use super::timers::Timers;
-use super::{Errno, Kind, Packet, SocketId, Sockets, describe};
-use crate::{NodeId, Value};
-
-/// The maximum number of bytes that a node may write per input. Buffers never fill up, so a loop
-/// that writes until it blocks would exhaust memory.
-const MAX_WRITTEN: usize = 8 << 20;
-
-/// The state that both ends of a connection share, in place of the packets that we do not simulate.
-#[derive(Default)]
-pub(super) struct Connection {
-    /// The number of acknowledged segments to the server, and to the client.
-    acknowledged: [Cell<u64>; 2],
-    /// The time at which one end vanished silently, in a power failure or a timeout.
-    pub forgotten_at: Cell<Option<Duration>>,
-}
-
-impl Connection {
-    pub fn forget(&self, now: Duration) {
-        self.forgotten_at.set(self.forgotten_at.get().or(Some(now)));
-    }
-}
-
-#[derive(Clone)]
-pub(in crate::tokio) struct Segment {
-    connection: Rc<Connection>,
-    pub(super) is_for_client: bool,
-    /// The sequence number, counted in segments per direction.
-    number: u64,
-    content: Content,
-}
-
-#[derive(Clone)]
-pub(super) enum Content {
-    Connect { from: SocketAddr, to: SocketAddr },
-    Accept,
-    Data(Vec<u8>),
-    Close,
-    Reset,
-}
-
-impl Segment {
-    /// Returns whether a machine answers with a reset if no process owns the connection.
-    pub(super) fn provokes_reset(&self) -> bool {
-        match self.content {
-            Content::Reset => false,
-            // After an orderly close, the kernel still expects the peer's FIN.
-            Content::Close => self.connection.forgotten_at.get().is_some(),
-            _ => true,
-        }
-    }
-
-    pub(super) fn acknowledge(&self) {
-        self.connection.acknowledged[usize::from(self.is_for_client)].update(|count| count + 1);
-    }
-
-    pub fn describe(&self) -> Value {
-        match &self.content {
-            Content::Connect { to, .. } => format!("connect to port {}", to.port()).into(),
-            Content::Accept => "accept the connection".into(),
-            Content::Data(bytes) => describe::from_bytes(bytes),
-            Content::Close => "close the connection".into(),
-            Content::Reset => "reset the connection".into(),
-        }
-    }
-}
-
-/// One end of a connection.
-pub(super) struct Stream {
-    pub connection: Rc<Connection>,
-    pub is_client: bool,
-    pub peer: NodeId,
-    pub timers: Timers,
-    /// The first segment that was lost because the peer was powered off.
-    pub to_retransmit: Option<Segment>,
-    sent: u64,
-    received: u64,
-    /// The segments that arrived out of order.
-    early: BTreeMap<u64, Content>,
-    inbox: VecDeque<u8>,
-    is_read_closed: bool,
-    is_write_closed: bool,
-    pub is_broken: bool,
-    /// Why the connection broke. As on Linux, the error is reported only once.
-    pub error: Option<Errno>,
-}
-
-impl Stream {
-    fn new(connection: Rc<Connection>, is_client: bool, peer: NodeId) -> Stream {
-        Stream {
-            connection,
-            is_client,
-            peer,
-            timers: Timers::default(),
-            to_retransmit: None,
-            sent: 0,
-            // The server has already received `Connect`.
-            received: u64::from(!is_client),
-            early: BTreeMap::new(),
-            inbox: VecDeque::new(),
-            is_read_closed: false,
-            is_write_closed: false,
-            is_broken: false,
-            error: None,
-        }
-    }
-
-    pub fn is_connected(&self) -> bool {
-        self.received > 0 && !self.is_broken
-    }
-
-    pub fn carries(&self, segment: &Segment) -> bool {
-        Rc::ptr_eq(&self.connection, &segment.connection)
-    }
-
-    pub fn awaits_acknowledgement(&self) -> bool {
-        let acknowledged = &self.connection.acknowledged[usize::from(!self.is_client)];
-        self.received == 0 || acknowledged.get() < self.sent
-    }
-
-    pub fn readiness(&self) -> c_int {
-        let mut flags = 0;
-        if self.is_connected() {
-            flags |= libc::EPOLLOUT;
-        }
-        if !self.inbox.is_empty() {
-            flags |= libc::EPOLLIN;
-        }
-        if self.is_read_closed {
-            flags |= libc::EPOLLIN | libc::EPOLLRDHUP;
-        }
-        if self.is_broken {
-            flags |= libc::EPOLLIN | libc::EPOLLOUT | libc::EPOLLHUP | libc::EPOLLERR;
-        }
-        flags
-    }
-
-    pub fn read(&mut self, limit: usize, is_peek: bool) -> Result<Vec<u8>, Errno> {
-        if self.inbox.is_empty() && !self.is_read_closed {
-            if let Some(error) = self.error.take() {
-                return Err(error);
-            }
-            if !self.is_broken {
-                return Err(libc::EAGAIN);
-            }
-        }
-
-        let length = limit.min(self.inbox.len());
-        let bytes = self.inbox.make_contiguous()[..length].to_vec();
-        if !is_peek {
-            self.inbox.drain(..length);
-        }
-        Ok(bytes)
-    }
-
-    fn receive(&mut self, segment: Segment) {
-        if let Content::Reset = segment.content {
-            return self.reset();
-        }
-
-        segment.acknowledge();
-        self.early.insert(segment.number, segment.content);
-        while let Some(content) = self.early.remove(&self.received) {
-            self.received += 1;
-            match content {
-                Content::Data(bytes) => self.inbox.extend(bytes),
-                Content::Close => self.is_read_closed = true,
-                _ => {}
-            }
-        }
-    }
-
-    pub fn reset(&mut self) {
-        self.fail(match self.received {
-            0 => libc::ECONNREFUSED,
-            _ if self.is_read_closed => libc::EPIPE,
-            _ => libc::ECONNRESET,
-        });
-    }
-
-    pub fn fail(&mut self, error: Errno) {
-        self.error = Some(error);
-        self.is_broken = true;
-    }
-}
+/// The number of segments in flight beyond which writes are merged. A buffer has room for millions
+/// of tiny writes, which no schedule could deliver one by one.
+const MAX_SEPARATE_SEGMENTS: u64 = 4096;
 
 impl Sockets {
     pub(super) fn intact_stream(
@@ -219,6 +38,10 @@ impl Sockets {
             Kind::Stream(stream) => Ok(stream),
             _ => Err(libc::ENOTCONN),
         }
+    }
+
+    pub(super) fn known_stream(&mut self, id: SocketId) -> &mut Stream {
+        self.stream(id).expect("the socket is a stream")
     }
 
     pub(super) fn listen(&mut self, id: SocketId) -> Result<(), Errno> {
@@ -250,34 +73,89 @@ impl Sockets {
         let peer = self.owner_of(to).ok_or(libc::EHOSTUNREACH)?;
 
         self.get(id).kind = Kind::Stream(Stream::new(Rc::default(), true, peer));
+        self.resize_buffers(id);
         self.send_segment(id, Content::Connect { from, to });
         Err(libc::EINPROGRESS)
     }
 
-    pub(super) fn write_stream(&mut self, id: SocketId, mut bytes: Vec<u8>) -> Result<(), Errno> {
-        let stream = self.stream(id)?;
-        if stream.is_broken || stream.is_write_closed {
-            return Err(stream.error.take().unwrap_or(libc::EPIPE));
-        }
-        if !stream.is_connected() {
-            return Err(libc::EAGAIN);
-        }
+    /// Writes as much as the buffers have room for, and returns the number of bytes.
+    pub(super) fn write_stream(&mut self, id: SocketId, parts: &[&[u8]]) -> Result<usize, Errno> {
+        let mut bytes = self.stream(id)?.admit(parts)?;
+        let length = bytes.len();
 
-        self.written += bytes.len() + size_of::<Segment>();
-        if self.written > MAX_WRITTEN {
-            environment::report_unsupported("writes to a connection until its buffer is full");
-            return Err(libc::EAGAIN);
-        }
-
-        if self.splits > 0 && bytes.len() > 1 {
+        if self.splits > 0 && length > 1 {
             self.splits -= 1;
-            let first_half = bytes.drain(..bytes.len() / 2).collect();
-            self.send_segment(id, Content::Data(first_half));
+            let second_half = bytes.split_off(length / 2);
+            self.send_data(id, std::mem::replace(&mut bytes, second_half));
         }
-        if !bytes.is_empty() {
-            self.send_segment(id, Content::Data(bytes));
+        if length > 0 {
+            self.send_data(id, bytes);
         }
-        Ok(())
+        Ok(length)
+    }
+
+    fn send_data(&mut self, id: SocketId, bytes: Vec<u8>) {
+        let stream = self.known_stream(id);
+        let flow = stream.outgoing();
+        let offset = flow.has_filled.get().then_some(flow.written.get());
+        flow.written.update(|written| written + bytes.len());
+
+        if stream.in_flight() >= MAX_SEPARATE_SEGMENTS
+            && let Some(last) = self.last_unsent_data(id)
+        {
+            last.extend(bytes);
+        } else {
+            self.send_segment(id, Content::Data { bytes, offset });
+        }
+    }
+
+    /// Returns the bytes of a stream's latest write, unless they have left this node.
+    fn last_unsent_data(&mut self, id: SocketId) -> Option<&mut Vec<u8>> {
+        let connection = Rc::clone(&self.known_stream(id).connection);
+
+        for (_, packet) in self.outbox.iter_mut().rev() {
+            if let Packet::Tcp(segment) = packet
+                && Rc::ptr_eq(&segment.connection, &connection)
+                && let Content::Data { bytes, .. } = &mut segment.content
+            {
+                return Some(bytes);
+            }
+        }
+        None
+    }
+
+    pub(super) fn read_stream(
+        &mut self,
+        id: SocketId,
+        limit: usize,
+        is_peek: bool,
+    ) -> Result<Vec<u8>, Errno> {
+        let bytes = self.stream(id)?.read(limit, is_peek)?;
+        self.update_window(id);
+        Ok(bytes)
+    }
+
+    /// Applies a socket's buffer sizes to its connection, if it has one.
+    pub(super) fn resize_buffers(&mut self, id: SocketId) {
+        let options = self.get(id).options;
+        let Ok(stream) = self.stream(id) else { return };
+        stream.outgoing().configure_writer(&options);
+        stream.incoming().configure_reader(&options);
+
+        // A larger buffer may have room for the writer at either end.
+        if std::mem::take(&mut stream.is_blocked) {
+            self.changed.insert(id);
+        }
+        self.update_window(id);
+    }
+
+    /// Wakes the peer if it waits for room that is now there.
+    fn update_window(&mut self, id: SocketId) {
+        let stream = self.known_stream(id);
+        if !stream.is_broken && stream.incoming().take_update() {
+            let read = stream.incoming().read.get();
+            self.send_segment(id, Content::WindowUpdate { read });
+        }
     }
 
     pub(super) fn shut_down(&mut self, id: SocketId, direction: c_int) -> Result<(), Errno> {
@@ -309,7 +187,7 @@ impl Sockets {
             }
             Kind::Stream(stream) if stream.is_connected() => {
                 // Linux resets a connection that is closed with unread data.
-                if resets_on_close || !stream.inbox.is_empty() {
+                if resets_on_close || stream.has_unread_data() {
                     self.send_segment(id, Content::Reset);
                 } else if !stream.is_write_closed {
                     self.send_segment(id, Content::Close);
@@ -321,14 +199,8 @@ impl Sockets {
 
     pub(super) fn send_segment(&mut self, id: SocketId, content: Content) {
         let now = self.now;
-        let stream = self.stream(id).expect("only streams send segments");
-        let segment = Segment {
-            connection: Rc::clone(&stream.connection),
-            is_for_client: !stream.is_client,
-            number: stream.sent,
-            content,
-        };
-        stream.sent += 1;
+        let stream = self.known_stream(id);
+        let segment = stream.next_segment(content);
 
         // Either an acknowledgement follows, or the retransmission timer takes over.
         stream.timers.restart_keepalive(now);
@@ -349,7 +221,7 @@ impl Sockets {
         }
 
         if let Content::Connect { from, to } = segment.content {
-            if let Some(listener) = self.listener_at(to) {
+            if let Some(listener) = self.find_receiver(from, to, Socket::is_listener) {
                 segment.acknowledge();
                 let stream = Stream::new(segment.connection, false, peer);
                 return self.add_connection(listener, stream, from, to);
@@ -369,10 +241,6 @@ impl Sockets {
         }
     }
 
-    fn listener_at(&self, address: SocketAddr) -> Option<SocketId> {
-        self.find(|socket| matches!(socket.kind, Kind::Listener(_)) && socket.is_bound_to(address))
-    }
-
     fn add_connection(
         &mut self,
         listener: SocketId,
@@ -385,6 +253,7 @@ impl Sockets {
         self.get(id).options = self.get(listener).options;
         self.get(id).local = to;
         self.get(id).peer = Some(from);
+        self.resize_buffers(id);
         self.send_segment(id, Content::Accept);
 
         if let Kind::Listener(waiting) = &mut self.get(listener).kind {

@@ -3,6 +3,7 @@
 //! Acknowledgements and probes are not sent over the simulated network, because they would crowd
 //! out the choices that matter. A reachable machine answers immediately, so only a partition or a
 //! power failure causes a timeout; a message that the schedule merely delays does not.
+//! The exception is `TCP_USER_TIMEOUT`, which also limits the wait for a peer that does not read.
 
 use std::ffi::c_int;
 use std::time::Duration;
@@ -18,6 +19,15 @@ pub(super) struct Timers {
     unanswered_probes: c_int,
     /// Whether the peer has been unreachable since it last answered a probe.
     pub may_be_half_open: bool,
+    /// The wait of a blocked writer that has set `TCP_USER_TIMEOUT`.
+    pub stall: Option<Stall>,
+}
+
+/// A writer gives up at the deadline, unless its peer has read more by then.
+#[derive(Clone, Copy)]
+pub(super) struct Stall {
+    pub deadline: Duration,
+    pub read: usize,
 }
 
 /// The state of the other end.
