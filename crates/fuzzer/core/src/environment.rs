@@ -19,6 +19,10 @@ const SEQUENCES: usize = 67;
 const SERVER_HELP: &str = "help: test the whole program in server mode, which simulates threads, \
     sockets and files: see docs/getting-started/server.md";
 
+/// The advice for nodes that share a connection or a client through a static.
+pub const STATIC_HELP: &str = "help: create a client for each node in its start function, or give \
+    each node its own process in server mode: see docs/getting-started/server.md";
+
 // These values must not have destructors, because a thread still calls libc during teardown.
 thread_local! {
     static CLOCK: Cell<Option<Clock>> = const { Cell::new(None) };
@@ -231,6 +235,18 @@ pub fn record_panic(message: &str) {
         || message.contains("only when running on the multi-threaded runtime");
     if is_in_runtime && is_refusal {
         report_unsupported("calls `block_in_place`");
+    }
+    record_error(message);
+}
+
+/// Reports an error if a node's error is tokio's way of rejecting a socket or timer whose runtime is gone.
+pub fn record_error(message: &str) {
+    let is_in_runtime = matches!(CLOCK.get(), Some(Clock::Own(_))) && !IGNORES_PANICS.get();
+
+    if is_in_runtime && message.contains("context was found, but it is being shutdown") {
+        let problem = "a node uses a socket or timer from before a crash or from an earlier \
+            execution, so the nodes share a static";
+        report_error(problem, STATIC_HELP);
     }
 }
 

@@ -3,6 +3,8 @@
 use std::any::Any;
 use std::fmt;
 
+use modelfuzz_core::environment;
+
 use crate::AdapterError;
 
 /// An error from a start function or an operation.
@@ -35,6 +37,7 @@ impl<E: fmt::Display + 'static> From<E> for Error {
 
         // With the alternate flag, `anyhow` includes the error's sources.
         let message = format!("{error:#}");
+        environment::record_error(&message);
         Error { kind, message }
     }
 }

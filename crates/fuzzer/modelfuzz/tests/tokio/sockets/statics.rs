@@ -6,6 +6,9 @@ use std::net::UdpSocket;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::sync::{Mutex, OnceLock};
 
+use modelfuzz::Simulation;
+use tokio::sync::OnceCell;
+
 use crate::{N1, pair, replay, say, setup_error};
 
 fn bind() -> UdpSocket {
@@ -74,4 +77,24 @@ fn a_file_may_reuse_the_descriptor_of_a_socket() {
         Ok(())
     });
     assert_eq!(replay(&writes.nodes(1), ""), ["n1: 3"]);
+}
+
+/// tokio refuses these sockets itself, without a system call.
+#[test]
+fn using_a_tokio_socket_from_an_earlier_execution_is_a_setup_error() {
+    static SOCKET: OnceCell<tokio::net::UdpSocket> = OnceCell::const_new();
+    let send = async || {
+        let bind = || tokio::net::UdpSocket::bind("0.0.0.0:7");
+        SOCKET
+            .get_or_try_init(bind)
+            .await?
+            .send_to(b"", "127.0.0.1:7")
+            .await
+    };
+
+    let panics = pair(async move |_| send().await.unwrap());
+    assert!(setup_error(&panics.nodes(1)).contains("the nodes share a static"));
+
+    let fails = Simulation::tokio("fails", async move |_| Ok(send().await?));
+    assert!(setup_error(&fails.nodes(1)).contains("the nodes share a static"));
 }

@@ -13,9 +13,6 @@ use modelfuzz_core::environment;
 use super::Sockets;
 use crate::NodeId;
 
-const HELP: &str = "help: create a client for each node in its start function, or give each node \
-    its own process in server mode: see docs/getting-started/server.md";
-
 /// The simulated socket that last had each descriptor, in any of the process's tests.
 static OWNERS: Mutex<BTreeMap<c_int, Owner>> = Mutex::new(BTreeMap::new());
 
@@ -46,7 +43,7 @@ impl Owner {
         let problem = format!(
             "{user} {action} a socket that {node} opened{when}, so the nodes share a static"
         );
-        environment::report_error(&problem, HELP);
+        environment::report_error(&problem, environment::STATIC_HELP);
     }
 }
 
