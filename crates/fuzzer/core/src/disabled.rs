@@ -97,7 +97,9 @@ impl Disabled {
         let is_disabled = |variant: &Variant| Variant::of(choice, self.faults) == Some(*variant);
         let is_crash = || matches!(self.faults.role_of(choice), Some(Role::Crash { .. }));
 
-        self.kinds.contains(&choice.kind()) || self.kinds.contains(&ChoiceKind::Crash) && is_crash() || self.variants.iter().any(is_disabled)
+        self.kinds.contains(&choice.kind())
+            || self.kinds.contains(&ChoiceKind::Crash) && is_crash()
+            || self.variants.iter().any(is_disabled)
     }
 
     /// Returns the choice if it is enabled, or else an enabled variant of it.

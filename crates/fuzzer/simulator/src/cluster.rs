@@ -282,7 +282,8 @@ impl<N: Node> Cluster<N> {
 
             let nodes = self.size();
             let sent = self.sent.drain(..).filter(|(to, ..)| to.0 < nodes);
-            self.unsent.extend(sent.map(|(to, message, _)| (to, message)));
+            self.unsent
+                .extend(sent.map(|(to, message, _)| (to, message)));
         }
     }
 

@@ -123,7 +123,11 @@ impl<N: Node> Cluster<N> {
     /// Gives the nodes directories. If their steps `are_atomic`, the power never fails during one.
     #[must_use]
     #[doc(hidden)]
-    pub fn with_directories(mut self, directories: Box<dyn Directories>, are_atomic: bool) -> Cluster<N> {
+    pub fn with_directories(
+        mut self,
+        directories: Box<dyn Directories>,
+        are_atomic: bool,
+    ) -> Cluster<N> {
         self.directories = Some(directories);
         self.has_atomic_steps = are_atomic;
         self
@@ -135,16 +139,24 @@ impl<N: Node> Cluster<N> {
         let is_twin = self.hosts[node.index()].is_twin;
 
         let instance = Instance { node, is_twin };
-        directories.exists(instance).then_some((directories, instance))
+        directories
+            .exists(instance)
+            .then_some((directories, instance))
     }
 
     /// Returns whether a node's directory has crashed. If the node is still up, none of its outputs count.
     pub(crate) fn has_lost_power(&self, id: NodeId) -> bool {
-        self.directory_of(id).is_some_and(|(directories, instance)| directories.is_frozen(instance))
+        self.directory_of(id)
+            .is_some_and(|(directories, instance)| directories.is_frozen(instance))
     }
 
     /// Applies one of the [`ROWS`]. Where it does not apply, it is an ordinary power failure.
-    pub(crate) fn fail_power(&mut self, row: u8, fault: Fault, trace: &mut Trace) -> Option<Choice> {
+    pub(crate) fn fail_power(
+        &mut self,
+        row: u8,
+        fault: Fault,
+        trace: &mut Trace,
+    ) -> Option<Choice> {
         let count = u8::try_from(fault.number).ok();
         let count = count.filter(|count| (1..=Choice::MAX_COUNT).contains(count))?;
         let plan = match (row, fault.variant) {
@@ -156,12 +168,17 @@ impl<N: Node> Cluster<N> {
         };
 
         // A plan for a node that is down interrupts its recovery.
-        let can_plan = |id| plan.is_some() && !self.has_atomic_steps && self.directory_of(id).is_some();
-        let id = fault.node.resolve(self.size(), |id| self.is_up(id) || can_plan(id))?;
+        let can_plan =
+            |id| plan.is_some() && !self.has_atomic_steps && self.directory_of(id).is_some();
+        let id = fault
+            .node
+            .resolve(self.size(), |id| self.is_up(id) || can_plan(id))?;
         let node = NodeRef::to(id);
 
         match self.directory_of(id) {
-            Some((directories, instance)) if can_plan(id) => drop(directories.plan_power_failure(instance, plan)),
+            Some((directories, instance)) if can_plan(id) => {
+                directories.plan_power_failure(instance, plan);
+            }
             Some((directories, instance)) if plan.is_none() => {
                 directories.crash(instance, Loss::Torn(count));
                 self.crash(id, Unsynced::Lost, trace);
@@ -184,7 +201,10 @@ impl<N: Node> Cluster<N> {
         }
 
         // A peer that learns of a loss may sync, and lose power too.
-        while let Some(id) = (0..self.size()).map(NodeId).find(|id| self.is_up(*id) && self.has_lost_power(*id)) {
+        while let Some(id) = (0..self.size())
+            .map(NodeId)
+            .find(|id| self.is_up(*id) && self.has_lost_power(*id))
+        {
             self.crash(id, Unsynced::Lost, trace);
             self.announce_network(trace);
 
@@ -204,7 +224,10 @@ impl<N: Node> Cluster<N> {
         let has_files = self.directories.as_ref().is_some_and(|it| it.were_used());
 
         (self.has_atomic_steps && crashes && has_files).then(|| {
-            let (claim, help) = ("the power fails during a sync", "add a test with only an API spec or invariants");
+            let (claim, help) = (
+                "the power fails during a sync",
+                "add a test with only an API spec or invariants",
+            );
             let obstacle = format!("a spec or an oracle needs the events of whole steps; {help}");
             let obligation = Obligation::new("crash-at", Need::Optional, claim, help);
             (obligation.blocked_if(true, &obstacle), false)
@@ -214,7 +237,8 @@ impl<N: Node> Cluster<N> {
     /// Cancels all planned power failures, and returns whether there were any.
     pub(crate) fn cancel_power_failures(&self) -> bool {
         let all = (0..self.size()).filter_map(|id| self.directory_of(NodeId(id)));
-        let cancelled = all.filter(|(directories, instance)| directories.plan_power_failure(*instance, None));
+        let cancelled =
+            all.filter(|(directories, instance)| directories.plan_power_failure(*instance, None));
         cancelled.count() > 0
     }
 }

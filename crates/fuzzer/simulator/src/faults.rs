@@ -44,7 +44,10 @@ pub struct Faults {
 impl Faults {
     /// Returns whether schedules have any fault beyond those of the network and crashes.
     pub fn is_any_enabled(self) -> bool {
-        self.has_slow_disks || !self.decisions.is_empty() || self.has_faulty_nodes || self.has_directories
+        self.has_slow_disks
+            || !self.decisions.is_empty()
+            || self.has_faulty_nodes
+            || self.has_directories
     }
 
     /// Builds the fault table, which is empty if no fault is enabled.
@@ -203,7 +206,11 @@ impl<N: Node> Cluster<N> {
 
     pub(crate) fn cause(&mut self, fault: Fault, trace: &mut Trace) -> Option<Choice> {
         let after_byzantine = TWIN + self.faults.byzantine_rows().len() as u8;
-        if let Some(row) = fault.kind.checked_sub(after_byzantine).filter(|_| self.faults.has_directories) {
+        if let Some(row) = fault
+            .kind
+            .checked_sub(after_byzantine)
+            .filter(|_| self.faults.has_directories)
+        {
             return self.fail_power(row, fault, trace);
         }
 

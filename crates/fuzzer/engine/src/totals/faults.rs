@@ -46,8 +46,11 @@ impl Cause {
                     let needs_link = row.number == Number::Receiver;
 
                     // For a library's node without files, these are ordinary crashes.
-                    let needs_files = matches!(row.role, Role::Crash { .. }) && execution.runtime != Runtime::Processes;
-                    is_drawn(position, faults, profile) && !needs_files && (!needs_link || execution.nodes() > 1)
+                    let needs_files = matches!(row.role, Role::Crash { .. })
+                        && execution.runtime != Runtime::Processes;
+                    is_drawn(position, faults, profile)
+                        && !needs_files
+                        && (!needs_link || execution.nodes() > 1)
                 }
                 _ => false,
             };

@@ -170,7 +170,11 @@ pub(crate) fn original(cache: &AtomicPtr<c_void>, name: &str) -> *mut c_void {
         unsafe {
             // Before version 2.36, glibc's `dlsym` returns an obsolete implementation of these.
             if name.starts_with("pthread_cond_") {
-                address = libc::dlvsym(libc::RTLD_NEXT, name.as_ptr().cast(), c"GLIBC_2.3.2".as_ptr());
+                address = libc::dlvsym(
+                    libc::RTLD_NEXT,
+                    name.as_ptr().cast(),
+                    c"GLIBC_2.3.2".as_ptr(),
+                );
             }
             if address.is_null() {
                 address = libc::dlsym(libc::RTLD_NEXT, name.as_ptr().cast());

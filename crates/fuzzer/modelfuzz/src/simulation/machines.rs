@@ -37,17 +37,26 @@ impl<N: Node + 'static> Simulation<N> {
 #[track_caller]
 pub(crate) fn parse_date(date: &str) -> Duration {
     let time = humantime::parse_rfc3339(&format!("{date}T00:00:00Z"));
-    match time.ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok()) {
+    match time
+        .ok()
+        .and_then(|time| time.duration_since(UNIX_EPOCH).ok())
+    {
         Some(time) if ("1980".."2100").contains(&date) => time,
-        _ => panic!("invalid start date `{date}`: expected a day from 1980 to 2099, such as `2030-01-31`"),
+        _ => panic!(
+            "invalid start date `{date}`: expected a day from 1980 to 2099, such as `2030-01-31`"
+        ),
     }
 }
 
-pub(super) fn with_directories<N: Node>(cluster: Cluster<N>, options: &Options) -> Result<Cluster<N>, TargetError> {
+pub(super) fn with_directories<N: Node>(
+    cluster: Cluster<N>,
+    options: &Options,
+) -> Result<Cluster<N>, TargetError> {
     use OracleKind::{Agreement, Commit, Durability, Leader, Quorum};
 
     // A step that is cut short may change the disk without reporting its events, which these checks would not forgive.
-    let reads_events = [Agreement, Quorum, Commit, Leader, Durability].map(|kind| options.oracles.has(kind));
+    let reads_events =
+        [Agreement, Quorum, Commit, Leader, Durability].map(|kind| options.oracles.has(kind));
     let are_atomic = options.model || reads_events.contains(&true);
 
     cfg_select! {

@@ -42,7 +42,12 @@ pub(super) fn take_splits<N: Node>(cx: &mut Context<'_, N>) -> usize {
 
 /// Consumes the `switch` and `preempt` decisions.
 pub(super) fn take_switch<N: Node>(cx: &mut Context<'_, N>) -> Option<Switch> {
-    let mut plan = |decision, tasks| Some(Switch::Planned(tasks, take_count(cx, decision).checked_sub(1)?));
+    let mut plan = |decision, tasks| {
+        Some(Switch::Planned(
+            tasks,
+            take_count(cx, decision).checked_sub(1)?,
+        ))
+    };
     plan(SWITCH, Tasks::Calls).or_else(|| plan(PREEMPT, Tasks::All))
 }
 

@@ -69,6 +69,6 @@ pub use error::{Error, Refused};
 pub use host::Host;
 pub use runtime::Runtime;
 pub use simulation::{AsyncSimulation, Tokio};
+pub use sockets::{address, node_at};
 pub(crate) use sockets::{open_socket, write_to_socket};
 pub(crate) use threads::{futex, start_thread, wait_for_disk, wake_runtime};
-pub use sockets::{address, node_at};

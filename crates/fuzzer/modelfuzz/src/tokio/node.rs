@@ -171,7 +171,9 @@ impl AsyncNode {
 
     /// Returns whether a thread is waiting for a slow sync. It may hold a lock that a condition needs.
     pub fn is_stalled(&self) -> bool {
-        self.runtime.as_ref().is_some_and(|runtime| runtime.pool.is_stalled())
+        self.runtime
+            .as_ref()
+            .is_some_and(|runtime| runtime.pool.is_stalled())
     }
 
     /// Runs the tasks at the time of the node's last input, so that no timer fires.
@@ -219,7 +221,9 @@ impl AsyncNode {
         }
 
         let mut switch = decisions::take_switch(cx).unwrap_or(self.switch);
-        let (stop, has_switched) = decisions::with_yield(cx, &self.until_yield, || switch.run(|| self.run_tasks(polls)));
+        let (stop, has_switched) = decisions::with_yield(cx, &self.until_yield, || {
+            switch.run(|| self.run_tasks(polls))
+        });
         cx.wait_until(runtime.now.get());
 
         self.switch = switch;

@@ -72,7 +72,9 @@ impl Nodes for AsyncNodes {
 fn no_preemption() -> Obligation {
     let claim = "spawned tasks switch at locks and channels";
     let help = "build with `--cfg tokio_unstable`: see docs/guides/async.md";
-    let obstacle = format!("races at ready locks and channels in spawned tasks are only explored if you {help}");
+    let obstacle = format!(
+        "races at ready locks and channels in spawned tasks are only explored if you {help}"
+    );
     Obligation::new(decisions::PREEMPT, Need::Optional, claim, help).blocked_if(true, &obstacle)
 }
 

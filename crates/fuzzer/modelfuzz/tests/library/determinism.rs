@@ -165,7 +165,10 @@ fn a_node_that_modifies_real_files_must_not_crash() {
         let Err(TestError::Setup(error)) = run(&simulation(source)) else {
             panic!("expected a setup error");
         };
-        assert!(error.contains("unsynced writes to real files"), "{error}");
+        assert!(
+            error.contains("only in the node's own directory"),
+            "{error}"
+        );
         assert!(error.contains("real_files_must_not_crash"), "{error}");
     }
 }

@@ -160,20 +160,12 @@ fn a_lock_that_other_tests_use_does_not_suspend_a_blocking_task() {
 
 #[test]
 fn unsupported_calls_are_setup_errors_that_name_their_caller() {
-    let endless = blocking(|_| {
-        loop {
-            thread::sleep(SECOND);
-        }
-    });
-    let own_thread = blocking(|_| thread::scope(|scope| drop(scope.spawn(|| {}))));
     let own_runtime = blocking(|_| {
         let runtime = Builder::new_current_thread().enable_all().build().unwrap();
         runtime.block_on(async { sleep(SECOND).await });
     });
 
     for (simulation, expected) in [
-        (endless, "keeps running after its node has stopped"),
-        (own_thread, "starts a thread"),
         (own_runtime, "server mode"),
         (
             pair(async |_| block_in_place(|| {})),
@@ -200,5 +192,5 @@ fn waiting_for_a_lock_that_a_sleeping_task_holds_is_a_setup_error() {
 
     let simulation = Simulation::tokio("sleeper", start)
         .invariant("the lock is intact", |locks| locks[0].lock().is_ok());
-    assert!(setup_error(&simulation).contains("a paused blocking task"));
+    assert!(setup_error(&simulation).contains("until a paused thread resumes"));
 }

@@ -4,13 +4,18 @@
 
 mod blocking;
 mod channels;
+mod files;
+mod machine;
 mod operations;
 mod service;
 mod slow_sync;
 mod sockets;
 mod state;
+mod statics;
+mod switches;
 mod tasks;
 mod tcp_failures;
+mod threads;
 
 use std::fmt::Display;
 

@@ -61,12 +61,12 @@ replace! {
         unsafe { change_names(&[(from, path)], || unlinkat(from, path, flags)) }
     }
 
-    fn write(descriptor: c_int, bytes: *mut c_void, length: usize) -> isize {
+    fn write(descriptor: c_int, bytes: *const c_void, length: usize) -> isize {
         #[cfg(feature = "tokio")]
         if length == size_of::<u64>() && crate::tokio::wake_runtime(descriptor) {
             return Some(length as isize);
         }
-        unsafe { write_parts(descriptor, &[iovec { iov_base: bytes, iov_len: length }], -1, 0) }
+        unsafe { write_parts(descriptor, &[iovec { iov_base: bytes.cast_mut(), iov_len: length }], -1, 0) }
     }
 
     fn writev(descriptor: c_int, parts: *const iovec, count: c_int) -> isize {

@@ -25,7 +25,11 @@ type Outcome<T> = Result<T, c_int>;
 /// # Safety
 ///
 /// The path must be a C string.
-pub(super) unsafe fn open_file(place: Place, flags: c_int, open: impl FnOnce(c_int) -> c_int) -> Option<c_int> {
+pub(super) unsafe fn open_file(
+    place: Place,
+    flags: c_int,
+    open: impl FnOnce(c_int) -> c_int,
+) -> Option<c_int> {
     // Older kernels refuse this flag on tmpfs, and it makes nothing durable.
     let open = || open(flags & !libc::O_DIRECT);
 
@@ -129,24 +133,37 @@ unsafe fn locate(files: &mut Files, place: Place) -> Option<(usize, Option<Name>
     let path = unsafe { path_of(place) };
 
     let mut ancestors = path.ancestors().enumerate().skip(1);
-    let (depth, status) = ancestors.find_map(|(depth, path)| Some((depth, status_at(place.0, path)?)))?;
+    let (depth, status) =
+        ancestors.find_map(|(depth, path)| Some((depth, status_at(place.0, path)?)))?;
 
     // The parent may have been created in a way that we do not see.
-    if files.directories.iter().all(|it| it.inode_of(&status).is_none()) {
+    if files
+        .directories
+        .iter()
+        .all(|it| it.inode_of(&status).is_none())
+    {
         for directory in &mut files.directories {
             report(directory.refresh_names());
         }
     }
 
     let (directory, parent) = files.find(&status)?;
-    let text = path.file_name().filter(|_| depth == 1 && directory.handles.contains_key(&parent));
+    let text = path
+        .file_name()
+        .filter(|_| depth == 1 && directory.handles.contains_key(&parent));
     let name = text.map(|text| Name {
         directory: parent,
         text: text.as_bytes().to_vec(),
     });
 
     let instance = directory.instance;
-    Some((files.directories.iter().position(|it| it.instance == instance)?, name))
+    Some((
+        files
+            .directories
+            .iter()
+            .position(|it| it.instance == instance)?,
+        name,
+    ))
 }
 
 /// Writes at an offset, or at the file's position if that is -1. The flags are those of `pwritev2`.
@@ -154,35 +171,53 @@ unsafe fn locate(files: &mut Files, place: Place) -> Option<(usize, Option<Name>
 /// # Safety
 ///
 /// Each part must be readable.
-pub(super) unsafe fn write_parts(descriptor: c_int, parts: &[iovec], offset: off64_t, flags: c_int) -> Option<isize> {
+pub(super) unsafe fn write_parts(
+    descriptor: c_int,
+    parts: &[iovec],
+    offset: off64_t,
+    flags: c_int,
+) -> Option<isize> {
     let status = status_of(descriptor).filter(is_regular)?;
     // SAFETY: this command has no argument.
     let mode = unsafe { libc::fcntl(descriptor, libc::F_GETFL) };
 
     let outcome = change_data(descriptor, &status, |directory, inode| {
         let mut position = match offset {
-            _ if mode & libc::O_APPEND != 0 || flags & libc::RWF_APPEND != 0 => status.st_size as off64_t,
+            _ if mode & libc::O_APPEND != 0 || flags & libc::RWF_APPEND != 0 => {
+                status.st_size as off64_t
+            }
             // SAFETY: the call only reads the position.
             -1 => unsafe { libc::lseek64(descriptor, 0, libc::SEEK_CUR) },
             _ => offset,
         } as u64;
 
         // SAFETY: guaranteed by the caller.
-        let call = || unsafe { libc::pwritev64v2(descriptor, parts.as_ptr(), parts.len() as c_int, offset, flags) };
+        let call = || unsafe {
+            libc::pwritev64v2(
+                descriptor,
+                parts.as_ptr(),
+                parts.len() as c_int,
+                offset,
+                flags,
+            )
+        };
         let written = checked(call)?;
 
         let mut rest = written as usize;
         for part in parts.iter().filter(|part| part.iov_len > 0) {
             let length = rest.min(part.iov_len);
             // SAFETY: the kernel has read these bytes.
-            directory.write(inode, position, unsafe { slice::from_raw_parts(part.iov_base.cast(), length) });
+            directory.write(inode, position, unsafe {
+                slice::from_raw_parts(part.iov_base.cast(), length)
+            });
             position += length as u64;
             rest -= length;
         }
         Ok(written)
     });
 
-    let is_synchronous = mode & libc::O_DSYNC != 0 || flags & (libc::RWF_DSYNC | libc::RWF_SYNC) != 0;
+    let is_synchronous =
+        mode & libc::O_DSYNC != 0 || flags & (libc::RWF_DSYNC | libc::RWF_SYNC) != 0;
     match outcome {
         Some(Ok(_)) if is_synchronous => drop(sync_file(descriptor)),
         // A log is only open for writing, or is standard output. The node can read any other file back.
@@ -232,7 +267,9 @@ fn checked<T: Copy + From<i8> + PartialEq>(call: impl FnOnce() -> T) -> Outcome<
     let code = error.raw_os_error().expect("the error comes from `errno`");
     match code {
         libc::ENOSPC | libc::EDQUOT => drop(report::<()>(Err(error))),
-        libc::EMFILE => environment::report_unsupported("runs out of file descriptors (see `ulimit -n`)"),
+        libc::EMFILE => {
+            environment::report_unsupported("runs out of file descriptors (see `ulimit -n`)")
+        }
         _ => {}
     }
     Err(code)
@@ -263,6 +300,7 @@ fn status_at(from: c_int, path: &Path) -> Option<libc::stat> {
     // SAFETY: all bits zero is a valid `stat`, and the path is a C string.
     unsafe {
         let mut status: libc::stat = std::mem::zeroed();
-        (libc::fstatat(from, path.as_ptr(), &raw mut status, libc::AT_EMPTY_PATH) == 0).then_some(status)
+        (libc::fstatat(from, path.as_ptr(), &raw mut status, libc::AT_EMPTY_PATH) == 0)
+            .then_some(status)
     }
 }

@@ -25,7 +25,12 @@ const CHUNK: u64 = 16 * PAGE;
 
 impl Directory {
     /// Catches up before a write or a truncation, if the file's size shows that we have missed one.
-    pub fn prepare_change(&mut self, inode: InodeId, descriptor: c_int, size: u64) -> io::Result<()> {
+    pub fn prepare_change(
+        &mut self,
+        inode: InodeId,
+        descriptor: c_int,
+        size: u64,
+    ) -> io::Result<()> {
         if !self.is_frozen && self.disk.content(inode).size() != size {
             self.compare(inode, &link_to(descriptor))?;
         }
@@ -48,7 +53,8 @@ impl Directory {
     /// failure loses as much as it can.
     pub fn set_time(&mut self, now: Duration) {
         let date = (environment::start_date() + now).as_nanos();
-        self.disk.set_time(START, date.try_into().unwrap_or(i64::MAX));
+        self.disk
+            .set_time(START, date.try_into().unwrap_or(i64::MAX));
     }
 
     /// Gives a real file the modification time that it has in the model.
@@ -119,7 +125,12 @@ impl Directory {
         !parts.is_empty()
     }
 
-    fn compare_pages(&mut self, inode: InodeId, file: &File, range: Range<u64>) -> io::Result<bool> {
+    fn compare_pages(
+        &mut self,
+        inode: InodeId,
+        file: &File,
+        range: Range<u64>,
+    ) -> io::Result<bool> {
         let mut buffer = vec![0; CHUNK.min(range.end - range.start) as usize];
         let mut differs = false;
 

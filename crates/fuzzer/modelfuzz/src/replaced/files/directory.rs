@@ -77,7 +77,9 @@ impl Directory {
 
     /// Adds an open file that no known call has created, if it belongs here.
     pub fn discover(&mut self, descriptor: c_int, status: &libc::stat) -> io::Result<()> {
-        if status.st_dev != self.device || !fs::read_link(link_to(descriptor))?.starts_with(&self.home) {
+        if status.st_dev != self.device
+            || !fs::read_link(link_to(descriptor))?.starts_with(&self.home)
+        {
             return Ok(());
         }
         if status.st_ino < self.first_inode {
@@ -91,7 +93,9 @@ impl Directory {
                 libc::S_IFDIR => Kind::directory(HOME),
                 _ => Kind::file(),
             };
-            let inode = self.disk.create(None, kind, status.st_mode & names::PERMISSIONS);
+            let inode = self
+                .disk
+                .create(None, kind, status.st_mode & names::PERMISSIONS);
             self.inodes.insert(status.st_ino, inode);
         }
         Ok(())
@@ -133,7 +137,9 @@ impl Directory {
             && let Err(error) = RawSyncs::watch()
         {
             environment::report_error(
-                &format!("a power failure could discard data that a raw system call has synced, because seccomp is unavailable: {error}"),
+                &format!(
+                    "a power failure could discard data that a raw system call has synced, because seccomp is unavailable: {error}"
+                ),
                 "help: run the test on a Linux kernel without an emulator, or call `.disable(&[ChoiceKind::Crash])`",
             );
         }

@@ -20,17 +20,17 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
+use modelfuzz_core::Owner;
 use modelfuzz_core::environment::{self, SERVER_HELP};
 use modelfuzz_core::node::NodeId;
-use modelfuzz_core::Owner;
 use modelfuzz_disk::InodeId;
 use modelfuzz_simulator::{Directories, Instance, Loss, callback};
 
-pub(super) use syncs::check_system_call;
 use directory::Directory;
 #[cfg(feature = "tokio")]
 pub(crate) use raw_syncs::RawSyncs;
 use root::Root;
+pub(super) use syncs::check_system_call;
 
 thread_local! {
     /// The directories of the execution that this thread is running.
@@ -75,7 +75,9 @@ pub(crate) fn path(instance: Instance) -> PathBuf {
     // A node that goes on without a directory fails, but the setup error takes precedence.
     let path = files.and_then(|files| report(files.borrow_mut().path(instance)));
     path.unwrap_or_else(|| {
-        environment::report_unsupported("asks for its directory on a thread of another node or test");
+        environment::report_unsupported(
+            "asks for its directory on a thread of another node or test",
+        );
         "/dev/null/unavailable".into()
     })
 }
@@ -112,7 +114,9 @@ impl Directories for Shared {
     }
 
     fn plan_power_failure(&self, instance: Instance, plan: Option<(u8, Loss)>) -> bool {
-        let earlier = self.with(instance, |it| std::mem::replace(&mut it.planned_failure, plan));
+        let earlier = self.with(instance, |it| {
+            std::mem::replace(&mut it.planned_failure, plan)
+        });
         earlier.flatten().is_some()
     }
 
@@ -131,7 +135,9 @@ impl Directories for Shared {
 
 impl Files {
     fn of(&mut self, instance: Instance) -> Option<&mut Directory> {
-        self.directories.iter_mut().find(|it| it.instance == instance)
+        self.directories
+            .iter_mut()
+            .find(|it| it.instance == instance)
     }
 
     fn path(&mut self, instance: Instance) -> io::Result<PathBuf> {
@@ -167,8 +173,16 @@ impl Files {
     }
 
     /// Like [`Files::find`], for an open file that may be new to the model.
-    fn find_open(&mut self, descriptor: c_int, status: &libc::stat) -> Option<(&mut Directory, InodeId)> {
-        if self.directories.iter().all(|it| it.inode_of(status).is_none()) {
+    fn find_open(
+        &mut self,
+        descriptor: c_int,
+        status: &libc::stat,
+    ) -> Option<(&mut Directory, InodeId)> {
+        if self
+            .directories
+            .iter()
+            .all(|it| it.inode_of(status).is_none())
+        {
             for directory in &mut self.directories {
                 report(directory.discover(descriptor, status));
             }
@@ -195,7 +209,10 @@ fn with_files<T>(function: impl FnOnce(&mut Files) -> Option<T>) -> Option<T> {
 fn report<T>(result: io::Result<T>) -> Option<T> {
     let report = |error: &io::Error| {
         environment::report_error(
-            &format!("cannot keep the nodes' directories in {}: {error}", root::MEMORY),
+            &format!(
+                "cannot keep the nodes' directories in {}: {error}",
+                root::MEMORY
+            ),
             "help: this must be a writable tmpfs with enough room; in Docker, raise `--shm-size`",
         );
     };
@@ -249,5 +266,8 @@ fn mappings(addresses: Range<usize>) -> io::Result<Vec<(Range<usize>, PathBuf)>>
         (range.start < addresses.end && addresses.start < range.end).then(|| (range, path.into()))
     };
     let maps = std::fs::read("/proc/self/maps")?;
-    Ok(maps.split(|byte| *byte == b'\n').filter_map(parse).collect())
+    Ok(maps
+        .split(|byte| *byte == b'\n')
+        .filter_map(parse)
+        .collect())
 }

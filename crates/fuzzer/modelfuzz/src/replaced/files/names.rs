@@ -68,7 +68,10 @@ impl Directory {
         }
 
         for (name, real) in entries {
-            set_modified(self.handles[&name.directory].as_raw_fd(), environment::start_date());
+            set_modified(
+                self.handles[&name.directory].as_raw_fd(),
+                environment::start_date(),
+            );
             if real.is_none() && self.disk.find(&name).is_some() {
                 self.disk.change(Change::Remove { name });
             }
@@ -77,7 +80,12 @@ impl Directory {
     }
 
     /// Makes a name refer to a real inode. Returns the names in it, if it is a new directory.
-    fn add_name(&mut self, name: &Name, real: &Metadata, entries: &[Entry]) -> io::Result<Vec<Name>> {
+    fn add_name(
+        &mut self,
+        name: &Name,
+        real: &Metadata,
+        entries: &[Entry],
+    ) -> io::Result<Vec<Name>> {
         let Some(&inode) = self.inodes.get(&real.ino()) else {
             return self.create_inode(name, real);
         };
@@ -87,8 +95,9 @@ impl Directory {
         }
 
         let in_model = |real: &Option<Metadata>| self.inodes.get(&real.as_ref()?.ino()).copied();
-        let source = (entries.iter())
-            .find(|(from, real)| self.disk.find(from) == Some(inode) && in_model(real) != Some(inode));
+        let source = (entries.iter()).find(|(from, real)| {
+            self.disk.find(from) == Some(inode) && in_model(real) != Some(inode)
+        });
 
         let to = name.clone();
         let change = match source {
@@ -114,7 +123,9 @@ impl Directory {
             _ => Kind::Pipe,
         };
 
-        let inode = self.disk.create(Some(name.clone()), kind, real.mode() & PERMISSIONS);
+        let inode = self
+            .disk
+            .create(Some(name.clone()), kind, real.mode() & PERMISSIONS);
         self.inodes.insert(real.ino(), inode);
         if !real.is_dir() {
             return Ok(Vec::new());
@@ -137,7 +148,10 @@ impl Directory {
 
     /// Lists the names that a directory has in the model or in reality.
     fn list(&self, directory: InodeId) -> io::Result<Vec<Name>> {
-        let known = self.disk.entries(directory).expect("only directories have handles");
+        let known = self
+            .disk
+            .entries(directory)
+            .expect("only directories have handles");
         let mut texts = Vec::from_iter(known.keys().cloned());
 
         for entry in fs::read_dir(link_to(self.handles[&directory].as_raw_fd()))? {
@@ -145,7 +159,10 @@ impl Directory {
         }
         texts.sort_unstable();
         texts.dedup();
-        Ok(texts.into_iter().map(|text| Name { directory, text }).collect())
+        Ok(texts
+            .into_iter()
+            .map(|text| Name { directory, text })
+            .collect())
     }
 
     fn path_of(&self, name: &Name) -> PathBuf {

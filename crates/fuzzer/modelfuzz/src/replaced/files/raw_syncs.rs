@@ -10,7 +10,9 @@ use std::ops::Range;
 use std::sync::OnceLock;
 use std::sync::atomic::AtomicPtr;
 
-use libc::{BPF_ABS, BPF_ALU, BPF_JEQ, BPF_JGE, BPF_JMP, BPF_JSET, BPF_LD, BPF_RET, BPF_SUB, BPF_W};
+use libc::{
+    BPF_ABS, BPF_ALU, BPF_JEQ, BPF_JGE, BPF_JMP, BPF_JSET, BPF_LD, BPF_RET, BPF_SUB, BPF_W,
+};
 use libc::{seccomp_data, sock_filter};
 use modelfuzz_core::environment::{self, SERVER_HELP};
 
@@ -29,7 +31,10 @@ const SYNCS: &[(c_long, Option<(usize, c_int)>)] = &[
     (libc::SYS_io_submit, None),
     (libc::SYS_io_uring_enter, None),
     (libc::SYS_msync, Some((2, libc::MS_SYNC))),
-    (libc::SYS_pwritev2, Some((5, libc::RWF_DSYNC | libc::RWF_SYNC))),
+    (
+        libc::SYS_pwritev2,
+        Some((5, libc::RWF_DSYNC | libc::RWF_SYNC)),
+    ),
     (libc::SYS_openat, Some((2, libc::O_DSYNC))),
     #[cfg(target_arch = "x86_64")]
     (libc::SYS_open, Some((1, libc::O_DSYNC))),
@@ -78,8 +83,19 @@ impl RawSyncs {
         let flags = libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
         // SAFETY: the kernel only reads the program.
         let result = unsafe {
-            libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1_usize, 0_usize, 0_usize, 0_usize);
-            libc::syscall(libc::SYS_seccomp, libc::SECCOMP_SET_MODE_FILTER, flags, &raw const program)
+            libc::prctl(
+                libc::PR_SET_NO_NEW_PRIVS,
+                1_usize,
+                0_usize,
+                0_usize,
+                0_usize,
+            );
+            libc::syscall(
+                libc::SYS_seccomp,
+                libc::SECCOMP_SET_MODE_FILTER,
+                flags,
+                &raw const program,
+            )
         };
         if result != 0 {
             return Err(io::Error::last_os_error());
@@ -120,7 +136,9 @@ fn handle_signal() {
 
 fn code_of_libc() -> io::Result<Range<usize>> {
     let function = original(&AtomicPtr::default(), "gnu_get_libc_version\0").addr();
-    let (code, _) = super::mappings(function..function + 1)?.pop().ok_or(io::ErrorKind::NotFound)?;
+    let (code, _) = super::mappings(function..function + 1)?
+        .pop()
+        .ok_or(io::ErrorKind::NotFound)?;
     Ok(code)
 }
 
@@ -133,14 +151,18 @@ fn compile(code: &Range<usize>) -> Vec<sock_filter> {
         k,
     };
     let load = |offset: usize| instruction(BPF_LD | BPF_W | BPF_ABS, offset as u32, 0, 0);
-    let jump = |test, value, if_true, if_false| instruction(BPF_JMP | test, value, if_true, if_false);
+    let jump =
+        |test, value, if_true, if_false| instruction(BPF_JMP | test, value, if_true, if_false);
     let finish = |action| instruction(BPF_RET, action, 0, 0);
 
     // The kernel caches the result for every call that the number alone decides.
     let mut program = vec![load(offset_of!(seccomp_data, nr))];
     for (index, (number, flag)) in SYNCS.iter().enumerate() {
         let (offset, bits) = match flag {
-            Some((argument, bits)) => (offset_of!(seccomp_data, args) + 8 * argument + LOW, *bits as u32),
+            Some((argument, bits)) => (
+                offset_of!(seccomp_data, args) + 8 * argument + LOW,
+                *bits as u32,
+            ),
             None => (offset_of!(seccomp_data, nr), u32::MAX),
         };
         let to_allow = 3 * (SYNCS.len() - 1 - index);

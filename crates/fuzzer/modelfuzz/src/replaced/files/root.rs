@@ -22,8 +22,12 @@ impl Root {
         let (parent, _) = match &*process {
             Some(known) => known,
             None => {
-                let path = create_numbered(Path::new(MEMORY), &format!("modelfuzz-{:07}-", process::id()))?;
-                let remover = remove_after_exit(&path).inspect_err(|_| drop(fs::remove_dir(&path)))?;
+                let path = create_numbered(
+                    Path::new(MEMORY),
+                    &format!("modelfuzz-{:07}-", process::id()),
+                )?;
+                let remover =
+                    remove_after_exit(&path).inspect_err(|_| drop(fs::remove_dir(&path)))?;
                 process.insert((path, remover))
             }
         };
@@ -58,7 +62,10 @@ fn create_numbered(parent: &Path, prefix: &str) -> io::Result<PathBuf> {
 /// libFuzzer's `_exit`.
 fn remove_after_exit(path: &Path) -> io::Result<Child> {
     Command::new("/bin/sh")
-        .args(["-c", r#"read -r line; rm -rf -- "$0" || { chmod -R u+rwX -- "$0"; rm -rf -- "$0"; }"#])
+        .args([
+            "-c",
+            r#"read -r line; rm -rf -- "$0" || { chmod -R u+rwX -- "$0"; rm -rf -- "$0"; }"#,
+        ])
         .arg(path)
         .env("PATH", "/usr/bin:/bin")
         .stdin(Stdio::piped())

@@ -40,7 +40,11 @@ pub(super) fn sync_mappings(address: usize, length: usize) {
         paths.dedup_by(|(_, one), (_, other)| one == other);
 
         // A file that has been removed cannot be opened, and need not be durable.
-        Some(Vec::from_iter(paths.into_iter().filter_map(|(_, path)| File::open(path).ok())))
+        Some(Vec::from_iter(
+            paths
+                .into_iter()
+                .filter_map(|(_, path)| File::open(path).ok()),
+        ))
     });
 
     for file in files.into_iter().flatten() {
@@ -52,7 +56,10 @@ pub(super) fn sync_mappings(address: usize, length: usize) {
 pub(super) fn sync_everything() -> Option<()> {
     let node = callback::running_node()?;
     with_files(|files| {
-        let directory = files.directories.iter_mut().find(|it| it.instance.node == node)?;
+        let directory = files
+            .directories
+            .iter_mut()
+            .find(|it| it.instance.node == node)?;
         report(directory.sync(None));
         Some(())
     })

@@ -17,7 +17,7 @@ mod timers;
 mod udp;
 
 use std::backtrace::Backtrace;
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ffi::c_int;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -27,8 +27,9 @@ use std::time::Duration;
 
 pub use address::{address, node_at};
 pub(super) use failures::Machine;
-pub(crate) use functions::open_socket;
 pub(super) use functions::{ThreadState, enter, write_events};
+pub(crate) use functions::{open_socket, write_to_socket};
+pub(super) use names::HostNames;
 
 use super::{decisions, describe};
 use crate::{NodeId, Value};
@@ -133,6 +134,7 @@ impl Socket {
 pub(super) struct Sockets {
     node: NodeId,
     nodes: u8,
+    pub host_names: Rc<RefCell<HostNames>>,
     /// Lets other nodes see whether this life of the node has ended.
     life: Arc<()>,
     /// The state of each machine, which all nodes share.
@@ -165,6 +167,7 @@ impl Sockets {
         Sockets {
             node,
             nodes,
+            host_names: Rc::default(),
             life: Arc::default(),
             machines,
             unreachable: Vec::new(),

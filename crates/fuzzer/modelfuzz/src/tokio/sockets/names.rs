@@ -19,7 +19,8 @@ impl HostNames {
     #[track_caller]
     pub fn add(&mut self, node: NodeId, name: &str) {
         let name = canonical(name);
-        let is_valid = |character: char| character.is_ascii_alphanumeric() || "-_.".contains(character);
+        let is_valid =
+            |character: char| character.is_ascii_alphanumeric() || "-_.".contains(character);
         assert!(
             !name.is_empty() && name.chars().all(is_valid),
             "invalid host name `{name}`: expected letters, digits, hyphens and dots, without a port"
@@ -45,7 +46,11 @@ impl HostNames {
             return Some(Ipv4Addr::LOCALHOST.into());
         }
 
-        let declared = self.0.iter().find(|(_, known)| known == name).map(|(node, _)| *node);
+        let declared = self
+            .0
+            .iter()
+            .find(|(_, known)| known == name)
+            .map(|(node, _)| *node);
         match declared.or_else(|| (0..nodes).map(NodeId).find(|node| node.to_string() == name)) {
             Some(node) => Some(address(node, 0).ip()),
             None => name.parse().ok(),

@@ -154,9 +154,15 @@ impl Pool {
                 break returned;
             }
 
-            blocked_seconds = if thread.is_asleep() { blocked_seconds + 1 } else { 0 };
+            blocked_seconds = if thread.is_asleep() {
+                blocked_seconds + 1
+            } else {
+                0
+            };
             if blocked_seconds == MAX_BLOCKED_SECONDS {
-                give_up("has a thread that blocks in the kernel, for example on a pipe or a semaphore");
+                give_up(
+                    "has a thread that blocks in the kernel, for example on a pipe or a semaphore",
+                );
             }
         };
 

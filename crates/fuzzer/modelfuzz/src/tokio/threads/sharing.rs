@@ -51,11 +51,18 @@ impl Drop for Waiter {
 pub(super) fn wake_thread(address: usize) -> bool {
     let _real = environment::enter(None);
     let waiters = lock(&WAITERS);
-    let pools = Vec::from_iter(waiters.range((address, 0)..(address + 1, 0)).map(|((_, pool), _)| *pool));
+    let pools = Vec::from_iter(
+        waiters
+            .range((address, 0)..(address + 1, 0))
+            .map(|((_, pool), _)| *pool),
+    );
     drop(waiters);
 
     for pool in &pools {
-        refuse_other(*pool, "wakes a thread that another node, or an earlier life of this one, has started");
+        refuse_other(
+            *pool,
+            "wakes a thread that another node, or an earlier life of this one, has started",
+        );
     }
     !pools.is_empty()
 }
@@ -72,14 +79,18 @@ pub(crate) fn wake_runtime(descriptor: c_int) -> bool {
     let _real = environment::enter(None);
     let pool = lock(&WAKERS).get(&descriptor).copied();
     if let Some(pool) = pool {
-        refuse_other(pool, "wakes another node's task, for example to use its pooled connection");
+        refuse_other(
+            pool,
+            "wakes another node's task, for example to use its pooled connection",
+        );
     }
     false
 }
 
 /// Reports an error unless the running node owns the pool. Conditions may wake any node.
 fn refuse_other(pool: u64, action: &str) {
-    if current_pool().is_some_and(|own| own.id != pool && !own.is_stopping.load(Ordering::Relaxed)) {
+    if current_pool().is_some_and(|own| own.id != pool && !own.is_stopping.load(Ordering::Relaxed))
+    {
         environment::report_error(
             &format!("a node {action}, so they share memory such as a `static`"),
             &format!("help: give each node its own client, pool or channel\n{SERVER_HELP}"),

@@ -59,7 +59,8 @@ pub(super) struct Worker {
 
 impl Worker {
     pub fn current() -> Option<Worker> {
-        let worker = |running: &RefCell<Option<Running>>| Some(running.borrow().as_ref()?.worker.clone());
+        let worker =
+            |running: &RefCell<Option<Running>>| Some(running.borrow().as_ref()?.worker.clone());
         RUNNING.try_with(worker).ok()?
     }
 
@@ -101,7 +102,8 @@ impl SignalStack {
             (stack.ss_flags == libc::SS_DISABLE).then_some(())?;
 
             let mut memory = Vec::<u8>::with_capacity(SIGNAL_STACK);
-            (stack.ss_sp, stack.ss_flags, stack.ss_size) = (memory.as_mut_ptr().cast(), 0, SIGNAL_STACK);
+            (stack.ss_sp, stack.ss_flags, stack.ss_size) =
+                (memory.as_mut_ptr().cast(), 0, SIGNAL_STACK);
             libc::sigaltstack(&raw const stack, null_mut());
             Some(SignalStack { _memory: memory })
         }

@@ -244,7 +244,9 @@ impl Worker {
 
     fn report_leak(&self, what: &str) {
         environment::report_error(
-            &format!("a thread keeps waiting after its node has stopped, and such threads have leaked {what}"),
+            &format!(
+                "a thread keeps waiting after its node has stopped, and such threads have leaked {what}"
+            ),
             &format!(
                 "help: make it return once the node is dropped, for example when a channel closes\n{SERVER_HELP}"
             ),
@@ -306,7 +308,9 @@ unsafe extern "C" fn exit_without_unwinding(result: *mut c_void) -> ! {
 
 #[cfg(not(any(target_arch = "x86_64", target_arch = "aarch64")))]
 unsafe fn exit_without_unwinding(_: *mut c_void) -> ! {
-    Worker::current().expect("only a node's thread exits").suspend_for_ever()
+    Worker::current()
+        .expect("only a node's thread exits")
+        .suspend_for_ever()
 }
 
 weak!(no_return, "__asan_handle_no_return");

@@ -104,7 +104,13 @@ impl Futex {
         loop {
             // SAFETY: the word and the timeout outlive the call.
             let result = unsafe {
-                libc::syscall(libc::SYS_futex, self.word, operation, self.expected, &timeout)
+                libc::syscall(
+                    libc::SYS_futex,
+                    self.word,
+                    operation,
+                    self.expected,
+                    &timeout,
+                )
             };
             if result == 0 || self.has_changed() {
                 return true;
@@ -188,7 +194,8 @@ pub(crate) fn wait_for_disk() {
     };
 
     let left = pool.until_stall.load(Ordering::Relaxed);
-    pool.until_stall.store(left.saturating_sub(1), Ordering::Relaxed);
+    pool.until_stall
+        .store(left.saturating_sub(1), Ordering::Relaxed);
     if left == 1 {
         block(Wait {
             is_for_disk: true,
@@ -210,7 +217,9 @@ pub(crate) unsafe fn futex(
 ) -> Option<c_long> {
     let clock = match operation & libc::FUTEX_CMD_MASK {
         libc::FUTEX_WAIT => None,
-        libc::FUTEX_WAIT_BITSET if operation & libc::FUTEX_CLOCK_REALTIME != 0 => Some(libc::CLOCK_REALTIME),
+        libc::FUTEX_WAIT_BITSET if operation & libc::FUTEX_CLOCK_REALTIME != 0 => {
+            Some(libc::CLOCK_REALTIME)
+        }
         libc::FUTEX_WAIT_BITSET => Some(libc::CLOCK_MONOTONIC),
         libc::FUTEX_WAKE | libc::FUTEX_WAKE_BITSET => {
             sharing::wake_thread(word.addr());
@@ -288,8 +297,12 @@ fn block_execution(wait: Wait) {
 
         if !wait.futex.is_some_and(Futex::wait_for_outside) {
             give_up(match pool {
-                Some(_) => "blocks its async tasks on a lock or channel that none of its threads releases",
-                None => "blocks a check or a handler on a lock or channel until a paused thread resumes",
+                Some(_) => {
+                    "blocks its async tasks on a lock or channel that none of its threads releases"
+                }
+                None => {
+                    "blocks a check or a handler on a lock or channel until a paused thread resumes"
+                }
             });
         }
     }

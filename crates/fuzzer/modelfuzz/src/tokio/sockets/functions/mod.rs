@@ -7,6 +7,8 @@ mod options;
 mod owners;
 mod transfer;
 
+pub(crate) use transfer::write_to_socket;
+
 use std::cell::RefCell;
 use std::ffi::c_int;
 use std::rc::Rc;

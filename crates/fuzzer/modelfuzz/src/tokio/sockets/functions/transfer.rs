@@ -26,11 +26,6 @@ replace! {
         unsafe { send_parts(descriptor, &[part(buffer, length)], flags, to, to_length) }
     }
 
-    fn writev(descriptor: c_int, parts: *const iovec, count: c_int) -> isize {
-        // SAFETY: the caller passes `count` buffers.
-        unsafe { send_parts(descriptor, slice(parts, count.try_into().ok()?), 0, null(), 0) }
-    }
-
     fn sendmsg(descriptor: c_int, header: *const msghdr, flags: c_int) -> isize {
         // SAFETY: the caller passes a valid header.
         call_with_flags(descriptor, flags, |sockets, id| unsafe { send_message(sockets, id, &*header) })
@@ -93,6 +88,16 @@ replace! {
             })
         })
     }
+}
+
+/// Emulates `writev`. Returns `None` if the descriptor is not one of the node's sockets.
+///
+/// # Safety
+///
+/// Each part must be readable.
+pub(crate) unsafe fn write_to_socket(descriptor: c_int, parts: &[iovec]) -> Option<isize> {
+    // SAFETY: guaranteed by the caller.
+    unsafe { send_parts(descriptor, parts, 0, null(), 0) }
 }
 
 /// Transfers a batch of messages, and returns their number. `transfer` returns a message's length,
