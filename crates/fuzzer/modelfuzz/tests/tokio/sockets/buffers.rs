@@ -92,7 +92,7 @@ fn buffers_match_the_real_kernel() {
         note(&(copy == data));
 
         // A blocked writer learns that its peer has closed.
-        let close = async move { server.readable().await };
+        let close = async move { server.peek(&mut [0]).await };
         let (result, _) = tokio::join!(client.write_all(&data), close);
         note(&result);
 
