@@ -26,10 +26,6 @@ const MAX_READS: u32 = 1 << 20;
 pub const SERVER_HELP: &str = "help: test the whole program in server mode, which simulates threads, \
     sockets and files: see docs/getting-started/server.md";
 
-/// The advice for nodes that share a connection or a client through a static.
-pub const STATIC_HELP: &str = "help: create a client for each node in its start function, or give \
-    each node its own process in server mode: see docs/getting-started/server.md";
-
 // These values must not have destructors, because a thread still calls libc during teardown.
 thread_local! {
     static CLOCK: Cell<Option<Clock>> = const { Cell::new(None) };
@@ -233,6 +229,14 @@ pub fn report_unsupported(action: &str) {
     report_error(&problem, SERVER_HELP);
 }
 
+/// Records something that separate processes could not do, such as "n2 uses n1's files".
+pub fn report_sharing(action: &str) {
+    report_error(
+        &format!("{action}, so the nodes share a static"),
+        &format!("help: create each node's clients, pools and files in its start function\n{SERVER_HELP}"),
+    );
+}
+
 /// Records a setup error with the caller's stack trace. This ends the execution without a verdict.
 pub fn report_error(problem: &str, help: &str) {
     let _real = enter(None);
@@ -304,9 +308,7 @@ pub fn record_error(message: &str) {
     let is_in_runtime = matches!(CLOCK.get(), Some(Clock::Own(_))) && !IGNORES_PANICS.get();
 
     if is_in_runtime && message.contains("context was found, but it is being shutdown") {
-        let problem = "a node uses a socket or timer from before a crash or from an earlier \
-            execution, so the nodes share a static";
-        report_error(problem, STATIC_HELP);
+        report_sharing("a node uses a socket or timer from before a crash or from an earlier execution");
     }
 }
 

@@ -599,6 +599,12 @@ impl<N: Node> System for Cluster<N> {
     fn pending(&self, links: &mut PendingLinks) {
         let _scope = Owner::Modelfuzz.enter();
         self.network.list_pending(links);
+
+        links.has_transfer = self.has_used_tcp
+            && links.iter().any(|link| {
+                let (from, to) = (link.from, link.to);
+                (self.network.head(Route { from, to })).is_some_and(self.hooks.is_transfer)
+            });
     }
 
     fn check(&mut self) -> Result<(), CheckError> {

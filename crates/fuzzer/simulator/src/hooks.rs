@@ -26,6 +26,8 @@ pub struct Hooks<N: Node> {
     pub can_duplicate: fn(&N::Message) -> bool,
     /// Returns whether a message is a TCP segment.
     pub is_tcp: fn(&N::Message) -> bool,
+    /// Returns whether a message belongs to a transfer that flow control has cut into pieces.
+    pub is_transfer: fn(&N::Message) -> bool,
     /// Notifies the sender and the receiver of a lost message.
     pub lost: fn(&mut N, &N::Message, &mut Context<'_, N>),
     /// Tells the node that a peer is about to restart.
@@ -45,6 +47,7 @@ impl<N: Node> Default for Hooks<N> {
             state: |node| Some(Value::from_serde(&node.state())),
             can_duplicate: |_| true,
             is_tcp: |_| false,
+            is_transfer: |_| false,
             lost: |_, _, _| {},
             peer_restarts: |_, _, _| {},
             network_changed: |_, _, _| {},

@@ -35,6 +35,8 @@ pub struct PendingLinks {
     /// Only the first `len` links are live. The rest are kept for their allocations.
     links: Vec<Pending>,
     len: usize,
+    /// Whether one of the next messages belongs to a transfer that flow control has cut into pieces.
+    pub has_transfer: bool,
 }
 
 impl PendingLinks {
@@ -63,6 +65,7 @@ impl PendingLinks {
 
     fn clear(&mut self) {
         self.len = 0;
+        self.has_transfer = false;
     }
 }
 

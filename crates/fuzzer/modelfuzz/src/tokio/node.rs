@@ -15,10 +15,10 @@ use modelfuzz_simulator::{Hooks, callback};
 use super::channel::Envelope;
 use super::disk::{Cache, Contents};
 use super::error::ErrorKind;
+use super::neighbours::Neighbours;
 use super::runtime::Stop;
 use super::sockets::{self, HostNames, Machine, Packet, Sockets};
 use super::switches::{self, Switch};
-use super::threads::Isolation;
 use super::{Error, Host, Runtime, decisions};
 use crate::{
     AdapterError, CheckError, Context, Node, NodeId, Options, Persistent, Request, TargetError,
@@ -77,6 +77,7 @@ pub(super) struct Settings {
     seed: u8,
     restarts: Vec<Cell<u64>>,
     machines: Rc<[Cell<Machine>]>,
+    neighbours: Rc<Neighbours>,
 }
 
 impl Settings {
@@ -92,6 +93,7 @@ impl Settings {
             options: Arc::new(options.clone()),
             restarts: vec![Cell::new(0); options.nodes.into()],
             machines: vec![Cell::new(Machine::Running); options.nodes.into()].into(),
+            neighbours: Rc::default(),
         })
     }
 }
@@ -107,7 +109,7 @@ pub(super) struct AsyncNode {
     functions: Rc<Functions>,
     /// The runtime, or `None` after a setup error.
     pub runtime: Option<Runtime>,
-    isolation: Option<Isolation>,
+    neighbours: Rc<Neighbours>,
     sockets: Rc<RefCell<Sockets>>,
     /// The result of the node's start function.
     started: Rc<OnceCell<Result<Handle, Error>>>,
@@ -135,8 +137,9 @@ impl AsyncNode {
 
         environment::set_seed(settings.seed);
         let runtime = Runtime::starting_at(cx.now());
-        if let Err(error) = &runtime {
-            cx.report_setup_error(format!("could not create the runtime for {id}: {error}"));
+        match &runtime {
+            Ok(runtime) => settings.neighbours.add(id, runtime.metrics()),
+            Err(error) => cx.report_setup_error(format!("could not create the runtime for {id}: {error}")),
         }
 
         let options = Arc::clone(&settings.options);
@@ -145,7 +148,7 @@ impl AsyncNode {
         let mut node = AsyncNode {
             host: Host::new(id, restarts, options, Cache::new(cx.disk())),
             functions: Rc::clone(&settings.functions),
-            isolation: runtime.as_ref().ok().map(|runtime| runtime.pool.isolate()),
+            neighbours: Rc::clone(&settings.neighbours),
             runtime: runtime.ok(),
             sockets: Rc::new(RefCell::new(sockets)),
             started: Rc::default(),
@@ -188,7 +191,8 @@ impl AsyncNode {
         let _sockets = sockets::enter(&self.sockets);
 
         loop {
-            let stop = runtime.run_until_stop(polls, pin!(async {}));
+            let run = || runtime.run_until_stop(polls, pin!(async {}));
+            let stop = self.neighbours.watch(self.host.id(), run);
 
             let has_yielded = self.host.end_yield() | self.sockets.borrow_mut().end_yield();
             if !has_yielded || stop == Stop::Busy {
@@ -309,6 +313,7 @@ impl AsyncNode {
             state: Self::observable_state,
             can_duplicate: Self::can_duplicate,
             is_tcp: |message| matches!(message, Message::Packet(Packet::Tcp(_))),
+            is_transfer: |message| matches!(message, Message::Packet(Packet::Tcp(it)) if it.is_transfer()),
             lost: Self::lost,
             peer_restarts: Self::peer_restarts,
             network_changed: Self::network_changed,
@@ -441,7 +446,7 @@ impl Drop for AsyncNode {
     fn drop(&mut self) {
         let _sockets = sockets::enter(&self.sockets);
 
-        self.isolation = None;
+        self.neighbours.remove(self.host.id());
 
         // The system's destructors may use the runtime and the sockets.
         if let Some(runtime) = &mut self.runtime {

@@ -14,7 +14,7 @@ use std::time::Duration;
 use std::{fmt, io};
 
 use modelfuzz_core::environment::{self, Clock};
-use tokio::runtime::{LocalOptions, LocalRuntime};
+use tokio::runtime::{LocalOptions, LocalRuntime, RuntimeMetrics};
 
 use super::threads::{self, Pool};
 use super::{seed, sockets, switches};
@@ -139,7 +139,6 @@ impl Runtime {
 
         let mut builder = seed::builder()?;
         let pool = Pool::attach(&mut builder);
-        let _pool = pool.enter();
         #[cfg(tokio_unstable)]
         switches::attach(&mut builder);
 
@@ -238,6 +237,10 @@ impl Runtime {
             // The default destructor would wait forever for a blocking task that does not return.
             inner.shutdown_background();
         });
+    }
+
+    pub(super) fn metrics(&self) -> RuntimeMetrics {
+        self.inner().metrics()
     }
 
     fn inner(&self) -> &LocalRuntime {

@@ -73,5 +73,5 @@ fn select_takes_the_same_branches_in_both_kinds_of_build() {
         }
         say(&host, branches);
     });
-    assert_eq!(replay(&simulation.nodes(1), ""), ["n1: ?"]);
+    assert_eq!(replay(&simulation.nodes(1), ""), ["n1: abbbbaaaabbbbaaa"]);
 }

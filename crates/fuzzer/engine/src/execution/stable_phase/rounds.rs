@@ -17,6 +17,10 @@ const MAX_BACKLOG: usize = 1000;
 /// even if nodes exchange messages forever.
 const DELIVERIES_PER_LINK: usize = 16;
 
+/// The number of further deliveries in a stage for transfers through full buffers. A timer that fired in the middle of
+/// one would make a fast network look slow.
+const TRANSFER_DELIVERIES: usize = 4096;
+
 /// The number of tick rounds between changes in clock speed.
 const EPOCH: usize = 32;
 
@@ -37,6 +41,8 @@ pub(super) struct Rounds {
     busy: usize,
     /// The number of rounds up to the last one with a delivery.
     heard: usize,
+    /// The number of deliveries during transfers, which do not count towards the limits.
+    transferred: usize,
     /// The hash of the spec's state, and the number of rounds after which it last changed.
     state: (u64, usize),
 }
@@ -212,14 +218,20 @@ impl StablePhase<'_> {
     }
 
     /// Returns whether messages remain that could be delivered.
-    fn deliver_until_quiet(&mut self, limit: usize) -> Result<bool, Failure> {
+    fn deliver_until_quiet(&mut self, mut limit: usize) -> Result<bool, Failure> {
         let nodes = usize::from(self.execution.nodes());
         for count in 0.. {
             // The link with the oldest message comes first, so each link gets its turn.
-            let links = self.links.read(&*self.execution.system);
+            self.links.read(&*self.execution.system);
+            let links = &self.links;
             let Some(oldest) = links.iter().min_by_key(|link| link.messages.first()) else {
                 break;
             };
+
+            if links.has_transfer && self.rounds.transferred < TRANSFER_DELIVERIES {
+                self.rounds.transferred += 1;
+                limit += 1;
+            }
 
             // Even in a livelock, a message gets once around the cluster and back.
             if count == limit || count >= 2 * nodes && self.exchange.is_all_that_remains(links) {

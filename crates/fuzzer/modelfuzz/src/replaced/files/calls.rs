@@ -62,10 +62,6 @@ replace! {
     }
 
     fn write(descriptor: c_int, bytes: *const c_void, length: usize) -> isize {
-        #[cfg(feature = "tokio")]
-        if length == size_of::<u64>() && crate::tokio::wake_runtime(descriptor) {
-            return Some(length as isize);
-        }
         unsafe { write_parts(descriptor, &[iovec { iov_base: bytes.cast_mut(), iov_len: length }], -1, 0) }
     }
 

@@ -83,7 +83,7 @@ impl Directory {
             return Ok(());
         }
         if status.st_ino < self.first_inode {
-            super::report_sharing(self.instance.node, "a file that an earlier life has opened");
+            environment::report_sharing("a node uses a file that an earlier life has opened");
         }
 
         self.refresh_names()?;

@@ -21,8 +21,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use modelfuzz_core::Owner;
-use modelfuzz_core::environment::{self, SERVER_HELP};
-use modelfuzz_core::node::NodeId;
+use modelfuzz_core::environment;
 use modelfuzz_disk::InodeId;
 use modelfuzz_simulator::{Directories, Instance, Loss, callback};
 
@@ -167,7 +166,7 @@ impl Files {
 
         let owner = found.0.instance.node;
         if let Some(node) = callback::running_node().filter(|node| *node != owner) {
-            report_sharing(node, &format!("{owner}'s files"));
+            environment::report_sharing(&format!("{node} uses {owner}'s files"));
         }
         Some(found)
     }
@@ -230,13 +229,6 @@ fn record_outside(path: &Path) {
 fn record_descriptor(descriptor: c_int) {
     let link = link_to(descriptor);
     record_outside(&std::fs::read_link(&link).unwrap_or(link));
-}
-
-fn report_sharing(node: NodeId, what: &str) {
-    environment::report_error(
-        &format!("{node} uses {what}, so they share memory such as a `static`"),
-        &format!("help: open each node's files in its start function\n{SERVER_HELP}"),
-    );
 }
 
 pub(super) fn status_of(descriptor: c_int) -> Option<libc::stat> {

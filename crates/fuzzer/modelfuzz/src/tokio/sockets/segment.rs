@@ -85,6 +85,11 @@ impl Segment {
         }
     }
 
+    /// Returns whether this belongs to a transfer that has filled the buffers.
+    pub fn is_transfer(&self) -> bool {
+        matches!(self.content, Content::Data { offset: Some(_), .. } | Content::WindowUpdate { .. })
+    }
+
     pub fn describe(&self) -> Value {
         match &self.content {
             Content::Connect { to, .. } => format!("connect to port {}", to.port()).into(),

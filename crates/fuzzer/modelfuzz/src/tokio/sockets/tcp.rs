@@ -17,6 +17,9 @@ use crate::NodeId;
 /// of tiny writes, which no schedule could deliver one by one.
 const MAX_SEPARATE_SEGMENTS: u64 = 4096;
 
+/// The initial size of a send buffer, from `tcp_wmem`. Linux can cut any longer write short.
+const INITIAL_SEND: usize = 16 << 10;
+
 impl Sockets {
     pub(super) fn intact_stream(
         &mut self,
@@ -87,6 +90,12 @@ impl Sockets {
             self.splits -= 1;
             let second_half = bytes.split_off(length / 2);
             self.send_data(id, std::mem::replace(&mut bytes, second_half));
+
+            // tokio waits for an event after a short write. A write that has filled the buffer is short already.
+            if length / 2 >= INITIAL_SEND && self.get(id).token.is_some() && !self.known_stream(id).is_blocked {
+                self.changed.insert(id);
+                return Ok(length / 2);
+            }
         }
         if length > 0 {
             self.send_data(id, bytes);

@@ -13,15 +13,13 @@ mod wait;
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
-use std::sync::atomic::{AtomicBool, AtomicI32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use modelfuzz_core::environment;
 use modelfuzz_engine::own_thread;
 
-pub(super) use sharing::Isolation;
-pub(crate) use sharing::wake_runtime;
 pub(crate) use start::start_thread;
 use start::{Thread, Worker};
 use turn::{Queue, Turn, lock};
@@ -47,8 +45,6 @@ pub(super) struct Pool {
     waiting: Mutex<VecDeque<Waiting>>,
     /// The turn that a thread hands back, and what it waits for unless it has ended.
     returned: Queue<(Turn, Option<Wait>)>,
-    /// The eventfd that wakes the runtime.
-    waker: AtomicI32,
     /// The number of syncs until one is slow, or 0.
     until_stall: AtomicU64,
     /// Whether the node has stopped, so that nothing counts any more.
@@ -83,7 +79,6 @@ impl Pool {
             new: Mutex::default(),
             waiting: Mutex::default(),
             returned: Queue::default(),
-            waker: AtomicI32::new(-1),
             until_stall: AtomicU64::new(0),
             is_stopping: AtomicBool::new(false),
             #[cfg(feature = "tracing")]

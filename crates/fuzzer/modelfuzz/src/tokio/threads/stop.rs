@@ -113,7 +113,6 @@ impl Pool {
     pub fn shut_down(self: &Arc<Pool>, shut_down_runtime: impl FnOnce()) {
         let _pool = self.enter();
         self.is_stopping.store(true, Ordering::Relaxed);
-        self.waker.store(c_int::MAX, Ordering::Relaxed);
         self.stall_sync(0);
 
         let assertions = recording::ThreadState::take();

@@ -6,7 +6,7 @@ use std::os::fd::AsRawFd;
 use std::time::Duration;
 
 use libc::{SO_RCVBUF, SO_SNDBUF, SOL_SOCKET};
-use modelfuzz::tokio::{AsyncSimulation, Tokio, address};
+use modelfuzz::tokio::{AsyncSimulation, Host, Tokio, address};
 use modelfuzz::{Operation, Simulation};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpSocket, TcpStream, UdpSocket};
@@ -235,6 +235,46 @@ fn default_buffers_hide_a_deadlock_as_on_linux() {
 #[test]
 fn a_large_transfer_through_small_buffers_passes() {
     search(&Exchange::Correct.cluster(SMALL, 9 << 20), 2).unwrap();
+}
+
+#[test]
+fn no_timer_fires_during_a_large_transfer_in_the_stable_phase() {
+    let start = async |host: Host| {
+        let listener = listen("0.0.0.0:7", SMALL)?;
+        tokio::spawn(async move {
+            while let Ok((mut stream, _)) = listener.accept().await {
+                tokio::spawn(async move { stream.read_to_end(&mut Vec::new()).await });
+            }
+        });
+        Ok(host.peers().next().unwrap())
+    };
+    let simulation = Simulation::tokio("transfer", start)
+    .operation(Operation::new("send"), async |peer, _| {
+        let mut stream = connect(address(*peer, 7), SMALL).await?;
+        let data = vec![0; 9 << 20];
+        Ok(tokio::time::timeout(Duration::from_secs(10), stream.write_all(&data)).await??)
+    });
+    search(&simulation.nodes(2).stable_calls(&["send"]).max_choices(4), 1).unwrap();
+}
+
+#[test]
+fn the_schedule_can_cut_a_long_write_short() {
+    let write = |length: usize| {
+        let simulation = pair(async move |host| -> io::Result<()> {
+            let _listener = listen("0.0.0.0:7", AUTOTUNED)?;
+            let mut stream = TcpStream::connect("localhost:7").await?;
+            tokio::time::sleep(Duration::from_secs(1)).await;
+
+            for _ in 0..2 {
+                say(&host, stream.write(&vec![0; length]).await?);
+            }
+            Ok(())
+        });
+        replay(&simulation.nodes(1), "decide n1 1 split; timeout n1")
+    };
+
+    assert_eq!(write(100), ["n1: 100", "n1: 100"]);
+    assert_eq!(write(40_000), ["n1: 20000", "n1: 40000"]);
 }
 
 /// n1 writes more than fits, and n2 reads after a second. Returns the result of the write.

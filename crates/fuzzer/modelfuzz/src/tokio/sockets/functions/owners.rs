@@ -40,10 +40,7 @@ impl Owner {
             " before a crash or in an earlier execution"
         };
 
-        let problem = format!(
-            "{user} {action} a socket that {node} opened{when}, so the nodes share a static"
-        );
-        environment::report_error(&problem, environment::STATIC_HELP);
+        environment::report_sharing(&format!("{user} {action} a socket that {node} opened{when}"));
     }
 }
 
