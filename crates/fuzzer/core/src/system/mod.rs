@@ -236,7 +236,7 @@ pub trait System {
     }
 
     /// Returns whether a library's nodes have used TCP since the last reset. One request then takes several
-    /// deliveries, so the schedulers and the minimiser also make [`Choice::Exchange`].
+    /// deliveries, which the minimiser joins into a [`Choice::Exchange`].
     fn has_used_tcp(&self) -> bool {
         false
     }

@@ -159,8 +159,10 @@ pub struct Execution {
     pub(crate) short_phase: Option<ShortPhase>,
     /// Interrupts the stable phase when it returns true.
     pub(crate) must_stop: Option<Box<dyn Fn() -> bool>>,
-    /// The number of choices applied so far, where each message of a delivery counts.
+    /// The number of choices applied so far, where each message of a delivery and each turn of an exchange counts.
     pub(crate) steps: u64,
+    /// A copy of [`System::has_used_tcp`], which outlives a system that panics.
+    has_used_tcp: bool,
 }
 
 impl Execution {
@@ -240,6 +242,7 @@ impl Execution {
             short_phase: None,
             must_stop: None,
             steps: 0,
+            has_used_tcp: false,
         })
     }
 
@@ -351,6 +354,11 @@ impl Execution {
     /// Returns the [work](crate::runner::Runner::work) of the current execution so far.
     pub(crate) fn work(&self) -> u64 {
         self.steps + START_WORK * u64::from(self.nodes())
+    }
+
+    /// Returns whether the nodes have [used TCP](System::has_used_tcp) in the last execution.
+    pub fn has_used_tcp(&self) -> bool {
+        self.has_used_tcp
     }
 
     /// Returns the target's operations.
@@ -480,6 +488,8 @@ impl Execution {
 
     /// Reports the time, the messages and the output.
     fn report_effects(&mut self, observer: &mut dyn Observer) {
+        self.has_used_tcp = self.system.has_used_tcp();
+
         observer.time(self.system.elapsed());
         for movement in self.system.take_movements() {
             observer.movement(&movement);

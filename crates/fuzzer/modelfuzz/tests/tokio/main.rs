@@ -4,6 +4,7 @@
 
 mod blocking;
 mod channels;
+mod exchanges;
 mod operations;
 mod service;
 mod slow_sync;

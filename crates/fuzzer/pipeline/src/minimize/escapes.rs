@@ -16,6 +16,10 @@ use crate::{Spent, default_work};
 /// A schedule with this many choices is quicker to read than to improve.
 const SHORT_ENOUGH: usize = 8;
 
+/// The same limit over TCP, where an execution starts servers and protocol stacks, and takes far longer than its
+/// work suggests.
+const SHORT_ENOUGH_OVER_TCP: usize = 16;
+
 /// The search for another route gets the usual work divided by this.
 const SEARCHES_IN_LIMIT: u64 = 12;
 
@@ -39,7 +43,13 @@ impl Shrinker<'_, '_, '_, '_> {
             executions: executions + executions / 4,
             work: work + work / 4,
         };
-        self.best.len() > SHORT_ENOUGH && !self.candidates.minimizer.budget.is_used_up(with_reserve)
+
+        let short_enough = if self.uses_tcp {
+            SHORT_ENOUGH_OVER_TCP
+        } else {
+            SHORT_ENOUGH
+        };
+        self.best.len() > short_enough && !self.candidates.minimizer.budget.is_used_up(with_reserve)
     }
 
     /// Looks for shorter ways to the failure, once the passes have found a local minimum.
@@ -58,7 +68,7 @@ impl Shrinker<'_, '_, '_, '_> {
     /// Applies the passes to another failing schedule, and keeps the smaller result.
     fn take_route(&mut self, start: Vec<Choice>) -> Result<(), Stop> {
         let previous = std::mem::replace(&mut self.best, start);
-        let result = self.repeat_passes();
+        let result = self.thin_out_traffic().and_then(|()| self.repeat_passes());
 
         if size(&previous, &self.format) < size(&self.best, &self.format) {
             self.best = previous;

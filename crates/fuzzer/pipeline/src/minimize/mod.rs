@@ -7,6 +7,7 @@
 mod candidates;
 mod causality;
 mod escapes;
+mod exchanges;
 mod normal_form;
 mod passes;
 mod shrinker;

@@ -26,6 +26,8 @@ pub(super) struct Shrinker<'c, 'm, 'a, 't> {
     pub signature: Signature,
     /// Whether the failure needs stable-phase choices that could not be added to the schedule.
     pub omits_stable_choices: bool,
+    /// Whether the nodes have used TCP, so that deliveries should become exchanges.
+    pub uses_tcp: bool,
     /// Hashes of all candidates so far.
     pub tried: Set<u128>,
     pub max_choices_for_pairs: usize,
@@ -52,13 +54,13 @@ impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
         schedule: Schedule,
         failed: &FailedRun,
     ) -> Self {
+        // With an executor, the runner's system has not seen this schedule, and must not run it.
+        let execution = candidates.minimizer.runner.execution();
+        let has_run_here = candidates.minimizer.executor.is_none();
+
         Shrinker {
-            format: candidates
-                .minimizer
-                .runner
-                .execution()
-                .text_format()
-                .clone(),
+            format: execution.text_format().clone(),
+            uses_tcp: has_run_here && execution.has_used_tcp(),
             candidates,
             omits_stable_choices: failed.needs_stable_phase(&schedule.0),
             best: schedule.0,
@@ -82,6 +84,7 @@ impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
 
         self.attempt(failed.done)?;
         self.attempt(causality::cone(&self.best))?;
+        self.thin_out_traffic()?;
 
         if self.can_escape() {
             self.max_choices_for_pairs = MAX_CHOICES_FOR_EARLY_PAIRS;
@@ -99,6 +102,7 @@ impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
     /// Repeats all passes until none makes progress.
     pub fn repeat_passes(&mut self) -> Result<(), Stop> {
         let passes = [
+            Self::join_exchanges,
             Self::remove_runs,
             Self::merge_counts,
             Self::remove_pairs,

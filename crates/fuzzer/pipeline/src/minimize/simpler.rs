@@ -36,6 +36,10 @@ pub(super) fn simpler(choice: Choice, faults: FaultTable, operations: &Operation
             node,
             unsynced: Unsynced::Lost,
         }),
+        Choice::Exchange { link, turns: 1 } => choices.push(Choice::Deliver {
+            link,
+            count: Choice::MAX_COUNT,
+        }),
         Choice::Fault(fault) => return simpler_than_fault(fault, faults),
         Choice::Configure(configuration) => {
             choices.extend(configuration.simpler().into_iter().map(Choice::Configure));
