@@ -233,7 +233,9 @@ pub fn report_unsupported(action: &str) {
 pub fn report_sharing(action: &str) {
     report_error(
         &format!("{action}, so the nodes share a static"),
-        &format!("help: create each node's clients, pools and files in its start function\n{SERVER_HELP}"),
+        &format!(
+            "help: create each node's clients, pools and files in its start function\n{SERVER_HELP}"
+        ),
     );
 }
 
@@ -308,7 +310,9 @@ pub fn record_error(message: &str) {
     let is_in_runtime = matches!(CLOCK.get(), Some(Clock::Own(_))) && !IGNORES_PANICS.get();
 
     if is_in_runtime && message.contains("context was found, but it is being shutdown") {
-        report_sharing("a node uses a socket or timer from before a crash or from an earlier execution");
+        report_sharing(
+            "a node uses a socket or timer from before a crash or from an earlier execution",
+        );
     }
 }
 

@@ -139,7 +139,9 @@ impl AsyncNode {
         let runtime = Runtime::starting_at(cx.now());
         match &runtime {
             Ok(runtime) => settings.neighbours.add(id, runtime.metrics()),
-            Err(error) => cx.report_setup_error(format!("could not create the runtime for {id}: {error}")),
+            Err(error) => {
+                cx.report_setup_error(format!("could not create the runtime for {id}: {error}"))
+            }
         }
 
         let options = Arc::clone(&settings.options);

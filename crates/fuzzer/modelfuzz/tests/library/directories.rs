@@ -83,7 +83,9 @@ fn a_directory_needs_the_right_setup() {
 
 #[test]
 fn a_run_says_that_an_oracle_rules_out_power_failures_during_syncs() {
-    let simulation = counter(true).directories().observe(&["leader"], |_, _| Ok(()));
+    let simulation = counter(true)
+        .directories()
+        .observe(&["leader"], |_, _| Ok(()));
     let text = search(&simulation).unwrap_err().to_string();
     assert!(text.contains("`crash-at` was not checked"), "{text}");
 }

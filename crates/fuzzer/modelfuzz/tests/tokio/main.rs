@@ -4,6 +4,7 @@
 
 mod blocking;
 mod channels;
+mod exchanges;
 mod files;
 mod machine;
 mod operations;

@@ -87,7 +87,13 @@ impl Segment {
 
     /// Returns whether this belongs to a transfer that has filled the buffers.
     pub fn is_transfer(&self) -> bool {
-        matches!(self.content, Content::Data { offset: Some(_), .. } | Content::WindowUpdate { .. })
+        matches!(
+            self.content,
+            Content::Data {
+                offset: Some(_),
+                ..
+            } | Content::WindowUpdate { .. }
+        )
     }
 
     pub fn describe(&self) -> Value {

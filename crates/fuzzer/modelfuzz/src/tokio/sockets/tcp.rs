@@ -92,7 +92,10 @@ impl Sockets {
             self.send_data(id, std::mem::replace(&mut bytes, second_half));
 
             // tokio waits for an event after a short write. A write that has filled the buffer is short already.
-            if length / 2 >= INITIAL_SEND && self.get(id).token.is_some() && !self.known_stream(id).is_blocked {
+            if length / 2 >= INITIAL_SEND
+                && self.get(id).token.is_some()
+                && !self.known_stream(id).is_blocked
+            {
                 self.changed.insert(id);
                 return Ok(length / 2);
             }

@@ -9,8 +9,8 @@ use std::sync::atomic::Ordering;
 
 use modelfuzz_core::environment;
 
-use super::turn::lock;
 use super::current_pool;
+use super::turn::lock;
 
 /// The number of threads that wait at each address, by pool.
 static WAITERS: Mutex<BTreeMap<(usize, u64), usize>> = Mutex::new(BTreeMap::new());
@@ -56,7 +56,9 @@ pub(super) fn wake_thread(address: usize) -> bool {
     // Conditions may wake any node.
     let own = current_pool().filter(|own| !own.is_stopping.load(Ordering::Relaxed));
     if own.is_some_and(|own| pools.iter().any(|pool| *pool != own.id)) {
-        environment::report_sharing("a node wakes a thread that another node or an earlier life has started");
+        environment::report_sharing(
+            "a node wakes a thread that another node or an earlier life has started",
+        );
     }
     !pools.is_empty()
 }

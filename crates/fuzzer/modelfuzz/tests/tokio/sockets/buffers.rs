@@ -248,13 +248,17 @@ fn no_timer_fires_during_a_large_transfer_in_the_stable_phase() {
         });
         Ok(host.peers().next().unwrap())
     };
-    let simulation = Simulation::tokio("transfer", start)
-    .operation(Operation::new("send"), async |peer, _| {
-        let mut stream = connect(address(*peer, 7), SMALL).await?;
-        let data = vec![0; 9 << 20];
-        Ok(tokio::time::timeout(Duration::from_secs(10), stream.write_all(&data)).await??)
-    });
-    search(&simulation.nodes(2).stable_calls(&["send"]).max_choices(4), 1).unwrap();
+    let simulation =
+        Simulation::tokio("transfer", start).operation(Operation::new("send"), async |peer, _| {
+            let mut stream = connect(address(*peer, 7), SMALL).await?;
+            let data = vec![0; 9 << 20];
+            Ok(tokio::time::timeout(Duration::from_secs(10), stream.write_all(&data)).await??)
+        });
+    search(
+        &simulation.nodes(2).stable_calls(&["send"]).max_choices(4),
+        1,
+    )
+    .unwrap();
 }
 
 #[test]

@@ -40,7 +40,9 @@ impl Owner {
             " before a crash or in an earlier execution"
         };
 
-        environment::report_sharing(&format!("{user} {action} a socket that {node} opened{when}"));
+        environment::report_sharing(&format!(
+            "{user} {action} a socket that {node} opened{when}"
+        ));
     }
 }
 
