@@ -43,6 +43,7 @@ mod target_files;
 mod template;
 #[cfg(test)]
 mod tests;
+mod tokio_hooks;
 mod write;
 
 use std::path::{Path, PathBuf};
@@ -143,6 +144,9 @@ fn run_in(directory: &Path, args: &NewArgs, console: &mut Console<'_>) -> Ended 
     }
     if target.system == System::Rust {
         dependencies::update(&destination, &mut changes)?;
+    }
+    if target.system == System::Rust && is_new {
+        tokio_hooks::enable(&destination, &mut changes)?;
     }
 
     let written = changes.apply()?;

@@ -9,7 +9,7 @@ use super::paths::relative;
 use super::source::Source;
 use super::state::StateOutline;
 use super::target_files::{System, TargetFiles};
-use super::{archive, dependencies, mapping};
+use super::{archive, dependencies, mapping, tokio_hooks};
 
 pub struct Summary<'a> {
     pub target: &'a TargetFiles<'a>,
@@ -43,6 +43,16 @@ impl Summary<'_> {
                 out,
                 "note: `[profile.dev.package]` optimises modelfuzz in your tests, so their first \
                  build takes a few minutes; existing entries are unchanged"
+            )?;
+        }
+        if self
+            .written
+            .contains(&tokio_hooks::path(self.target.destination))
+        {
+            writeln!(
+                out,
+                "note: `build.rustflags` now enables `tokio_unstable` in all builds, so that schedules \
+                 can switch tasks; cargo-fuzz needs that flag in RUSTFLAGS"
             )?;
         }
         if self.is_new && self.target.system != System::Rust && self.target.shares_profile() {

@@ -125,3 +125,35 @@ fn the_fuzz_package_gets_the_features_of_the_library() {
     let fuzz = project.read("fuzz/Cargo.toml");
     assert!(fuzz.contains(r#"["libfuzzer", "tokio"]"#), "{fuzz}");
 }
+
+#[test]
+fn a_project_with_tokio_gets_its_unstable_hooks() {
+    let package = format!("{PACKAGE}[dependencies]\ntokio = '1'\n");
+
+    for (before, after) in [
+        (None, r#"rustflags = ["--cfg=tokio_unstable"]"#),
+        (
+            Some("[build]\nrustflags = ['-g']"),
+            r#"['-g', "--cfg=tokio_unstable"]"#,
+        ),
+        (
+            Some("[build]\nrustflags = '-g'"),
+            r#""-g --cfg=tokio_unstable""#,
+        ),
+        (
+            Some("[build]\nrustflags = ['--cfg', 'tokio_unstable']"),
+            "['--cfg', 'tokio_unstable']",
+        ),
+    ] {
+        let mut files = vec![("Cargo.toml", package.as_str())];
+        files.extend(before.map(|text| (".cargo/config.toml", text)));
+        let project = Project::with(&files);
+        project.run("lock").unwrap();
+
+        let config = project.read(".cargo/config.toml");
+        assert!(config.contains(after), "{config}");
+    }
+
+    let project = Project::with(&[("Cargo.toml", PACKAGE)]);
+    assert!(!project.run("lock").unwrap().contains("tokio_unstable"));
+}

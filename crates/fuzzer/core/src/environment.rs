@@ -242,7 +242,9 @@ pub fn report_sharing(action: &str) {
 /// Records a setup error with the caller's stack trace. This ends the execution without a verdict.
 pub fn report_error(problem: &str, help: &str) {
     let _real = enter(None);
-    report_at(&Backtrace::force_capture(), problem, help);
+    if ERROR.with_borrow(Option::is_none) {
+        report_at(&Backtrace::force_capture(), problem, help);
+    }
 }
 
 /// Like [`report_error`], but blames an earlier call.

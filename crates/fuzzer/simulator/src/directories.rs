@@ -10,12 +10,12 @@
 
 use std::path::PathBuf;
 
-use modelfuzz_core::Profile;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::obligation::{Need, Obligation};
 use modelfuzz_core::schedule::fault::{Fault, FaultKind, Number, Role};
 use modelfuzz_core::schedule::{Choice, ChoiceKind, NodeRef, Rng, Unsynced};
 use modelfuzz_core::trace::Trace;
+use modelfuzz_core::{Profile, environment};
 
 use super::cluster::Cluster;
 use super::node::{Context, Node};
@@ -109,7 +109,10 @@ impl<N: Node> Context<'_, N> {
     /// Enable this with `Simulation::directories`, or the run will stop without a verdict.
     pub fn directory(&mut self) -> PathBuf {
         let Some(directories) = self.directories else {
-            self.report_setup_error("a node asks for its directory, but has none\nhelp: call `.directories()` on the simulation");
+            environment::report_error(
+                "a node asks for its directory, but has none",
+                "help: call `.directories()` on the simulation",
+            );
             return "/dev/null/unavailable".into();
         };
         directories.path(Instance {

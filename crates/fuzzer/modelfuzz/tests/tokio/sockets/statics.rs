@@ -31,7 +31,7 @@ fn using_the_socket_of_another_node_is_a_setup_error() {
         error.contains("n2 uses a socket that n1 opened, so the nodes share a static"),
         "{error}"
     );
-    assert!(error.contains("a client for each node"), "{error}");
+    assert!(error.contains("each node's clients"), "{error}");
 }
 
 #[test]
