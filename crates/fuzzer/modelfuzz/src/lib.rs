@@ -56,7 +56,7 @@
 //! For nodes written in C or Go, use [`Simulation::foreign`] instead of implementing `Node`.
 //!
 //! On Linux, `HashMap`, `rand`, `Instant` and `SystemTime` behave identically every time a schedule
-//! runs. Your code must not spawn threads or keep state in global variables.
+//! runs. Your code must not keep state in global variables, and only async nodes may start threads.
 //!
 //! # Checking against a spec
 //!
@@ -79,8 +79,8 @@
 //! # libc interposition
 //!
 //! On Linux with glibc, this crate defines its own `clock_gettime`, `getrandom`, `syscall`, `socket`,
-//! `pthread_attr_setstacksize` and file functions such as `open` in every binary that links it. The
-//! `tokio` feature adds functions for sockets, host names and sleeping. They forward to libc unless
+//! `pthread_create` and file functions such as `open` in every binary that links it. The
+//! `tokio` feature adds functions for sockets, host names, locks and sleeping. They forward to libc unless
 //! the calling thread is running a simulated node, so your other tests are unaffected.
 //!
 //! There is no switch to disable this, because reproducible failures depend on it. Use modelfuzz as a
