@@ -13,7 +13,10 @@ use services::{Error, Node};
 
 /// A crash cannot unwind this thread, so modelfuzz has to end it.
 fn wait_for_ever() {
-    let (lock, condition) = (Mutex::new(()), Condvar::new());
+    // A thread that waits on its own stack would be suspended instead.
+    let condition = black_box(Box::new(Condvar::new()));
+
+    let lock = Mutex::new(());
     let guard = lock.lock().expect("no other thread has the lock");
     drop(condition.wait_while(guard, |()| true));
 }

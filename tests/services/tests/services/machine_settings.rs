@@ -69,8 +69,8 @@ fn a_certificate_for_a_later_day_passes_with_a_start_date() {
     assert_passes(&tls_from_2030().start_date("2030-01-31"), 20);
 }
 
-/// DashMap chooses its number of shards from the number of CPUs, once per process. No other test may
-/// use it, because a first use outside a node would see the real machine.
+/// DashMap chooses its number of shards from the number of CPUs, once per process. No test may use
+/// it outside a node, where it would see the real machine.
 #[test]
 fn the_order_of_a_dashmap_is_that_of_a_machine_with_one_cpu() {
     const SHARDS_FOR_ONE_CPU: usize = 4;
