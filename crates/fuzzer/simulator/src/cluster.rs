@@ -542,6 +542,10 @@ impl<N: Node> System for Cluster<N> {
             self.probe_handlers();
         }
 
+        if let Some(directories) = &self.directories {
+            directories.freeze();
+        }
+
         // Dropping a message or timer can also run the system's code.
         self.hooks.owner.run(|| {
             self.network.reset();

@@ -46,6 +46,9 @@ pub(crate) const ROWS: [FaultKind; 2] = [
 
 /// The directories of a cluster's nodes. The `modelfuzz` crate implements them, because that takes interposition.
 pub trait Directories {
+    /// Stops tracking changes, because the execution has ended.
+    fn freeze(&self);
+
     /// Removes all directories. The calling thread runs the next execution.
     fn reset(&self);
 

@@ -12,7 +12,7 @@ use std::slice;
 
 use libc::{AT_FDCWD, iovec, mode_t, off_t, off64_t};
 
-use super::changes::{change_names, open_file, open_stream, resize, write_parts};
+use super::changes::{change_names, map, open_file, open_stream, resize, write_parts};
 use super::syncs::{refuse_process, sync_everything, sync_file, sync_mappings};
 use crate::replaced::{replace, set_errno};
 
@@ -100,6 +100,17 @@ replace! {
 
     fn ftruncate64(descriptor: c_int, size: off64_t) -> c_int {
         resize(descriptor, size.try_into().ok()?, || unsafe { ftruncate64(descriptor, size) })
+    }
+
+    fn mmap(at: *mut c_void, length: usize, access: c_int, flags: c_int, descriptor: c_int, offset: off_t) -> *mut c_void {
+        unsafe { mmap64(at, length, access, flags, descriptor, offset as off64_t).into() }
+    }
+
+    fn mmap64(at: *mut c_void, length: usize, access: c_int, flags: c_int, descriptor: c_int, offset: off64_t) -> *mut c_void {
+        if flags & libc::MAP_SHARED != 0 {
+            map(descriptor);
+        }
+        None
     }
 
     fn fsync(descriptor: c_int) -> c_int {

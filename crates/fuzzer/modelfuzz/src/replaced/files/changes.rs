@@ -87,7 +87,11 @@ fn opened(descriptor: c_int, flags: c_int) {
         if flags & libc::O_DSYNC != 0 {
             directory.synchronous.insert(inode);
         }
-        directory.stamp(inode, descriptor);
+
+        // The time of any other file may be the only sign of a write that we have not seen.
+        if status.st_size == 0 && directory.disk.content(inode).size() == 0 {
+            directory.stamp(inode, descriptor);
+        }
         Some(())
     });
 
@@ -240,6 +244,15 @@ pub(super) fn resize(descriptor: c_int, size: u64, call: impl FnOnce() -> c_int)
     outcome.map(finish)
 }
 
+/// Notes that a file is about to get a shared mapping.
+pub(super) fn map(descriptor: c_int) {
+    with_files(|files| {
+        let status = status_of(descriptor).filter(is_regular)?;
+        let (directory, inode) = files.find_open(descriptor, &status)?;
+        Some(directory.mapped.insert(inode))
+    });
+}
+
 fn change_data<T>(
     descriptor: c_int,
     status: &libc::stat,
@@ -247,7 +260,7 @@ fn change_data<T>(
 ) -> Option<Outcome<T>> {
     with_files(|files| {
         let (directory, inode) = files.find_open(descriptor, status)?;
-        report(directory.prepare_change(inode, descriptor, status.st_size as u64));
+        report(directory.prepare_change(inode, descriptor, status));
 
         let outcome = change(directory, inode);
         directory.stamp(inode, descriptor);

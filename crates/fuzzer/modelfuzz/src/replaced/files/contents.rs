@@ -1,10 +1,11 @@
 //! Keeps the data in the model equal to that in the real files.
 //!
 //! Each write that we see becomes one change, so that a power failure can fall between two of them. Mappings, stdio and
-//! raw system calls bypass us, so a sync and a crash also compare the pages.
+//! raw system calls bypass us, so we also compare the pages of a file that is mapped, or whose modification time is not the
+//! one that we have set.
 
 use std::ffi::{OsStr, c_int};
-use std::fs::File;
+use std::fs::{self, File};
 use std::io;
 use std::ops::Range;
 use std::os::fd::AsRawFd;
@@ -24,17 +25,25 @@ use super::names::{PERMISSIONS, set_modified};
 const CHUNK: u64 = 16 * PAGE;
 
 impl Directory {
-    /// Catches up before a write or a truncation, if the file's size shows that we have missed one.
+    /// Catches up before a write or a truncation, if we have missed one.
     pub fn prepare_change(
         &mut self,
         inode: InodeId,
         descriptor: c_int,
-        size: u64,
+        real: &libc::stat,
     ) -> io::Result<()> {
-        if !self.is_frozen && self.disk.content(inode).size() != size {
+        let modified = nanoseconds(real.st_mtime as i64, real.st_mtime_nsec as i64);
+        if !self.is_frozen && !self.has_seen_writes(inode, real.st_size as u64, modified) {
             self.compare(inode, &link_to(descriptor))?;
         }
         Ok(())
+    }
+
+    fn has_seen_writes(&self, inode: InodeId, size: u64, modified: i64) -> bool {
+        (
+            self.disk.content(inode).size(),
+            self.disk.inode(inode).modified,
+        ) == (size, modified)
     }
 
     pub fn write(&mut self, inode: InodeId, offset: u64, bytes: &[u8]) {
@@ -89,27 +98,42 @@ impl Directory {
         if !matches!(self.disk.inode(inode).kind, Kind::File { .. }) {
             return Ok(false);
         }
-        let file = File::open(path)?;
-        let real = file.metadata()?;
+        let real = fs::metadata(path)?;
 
         let mode = real.mode() & PERMISSIONS;
         if mode != self.disk.inode(inode).mode {
             self.disk.change(Change::SetMode { inode, mode });
         }
 
+        let time = nanoseconds(real.mtime(), real.mtime_nsec());
+        if self.has_seen_writes(inode, real.len(), time) && !self.mapped.contains(&inode) {
+            return Ok(false);
+        }
+
+        let file = File::open(path)?;
+        let differs = self.compare_data(inode, &file, real.len())?;
+        if differs {
+            self.stamp(inode, file.as_raw_fd());
+        } else if time != self.disk.inode(inode).modified {
+            self.disk.change(Change::SetTime { inode, time });
+        }
+        Ok(differs)
+    }
+
+    fn compare_data(&mut self, inode: InodeId, file: &File, size: u64) -> io::Result<bool> {
         // Appended data must come before the new size, or a torn file could end in zeros.
         let old_size = self.disk.content(inode).size();
-        self.resize(inode, old_size.min(real.len()));
+        self.resize(inode, old_size.min(size));
 
-        let mut differs = old_size != real.len();
+        let mut differs = old_size != size;
         let mut end = 0;
-        while end < real.len() {
-            let data = next_data(&file, end, real.len());
+        while end < size {
+            let data = next_data(file, end, size);
             differs |= self.clear(inode, end..data.start);
-            differs |= self.compare_pages(inode, &file, data.clone())?;
+            differs |= self.compare_pages(inode, file, data.clone())?;
             end = data.end;
         }
-        self.resize(inode, real.len());
+        self.resize(inode, size);
         Ok(differs)
     }
 
@@ -147,6 +171,12 @@ impl Directory {
         }
         Ok(differs)
     }
+}
+
+fn nanoseconds(seconds: i64, fraction: i64) -> i64 {
+    seconds
+        .saturating_mul(1_000_000_000)
+        .saturating_add(fraction)
 }
 
 /// Returns the first range at or after `offset` that is not a hole, or an empty one at the end of the file. It starts at a

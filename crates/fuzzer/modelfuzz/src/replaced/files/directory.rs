@@ -33,6 +33,8 @@ pub(super) struct Directory {
     pub(super) handles: BTreeMap<InodeId, File>,
     /// The files that have been opened with `O_DSYNC`.
     pub synchronous: BTreeSet<InodeId>,
+    /// The files that have been mapped, so that they can change without a trace.
+    pub mapped: BTreeSet<InodeId>,
     /// The number of the sync during which the power fails, counting from 1, and what is lost.
     pub planned_failure: Option<(u8, Loss)>,
     /// Whether the node has crashed, so that the model ignores whatever its code still does.
@@ -55,6 +57,7 @@ impl Directory {
             inodes: BTreeMap::new(),
             handles: BTreeMap::new(),
             synchronous: BTreeSet::new(),
+            mapped: BTreeSet::new(),
             planned_failure: None,
             is_frozen: false,
         };
@@ -163,6 +166,7 @@ impl Directory {
         self.inodes.clear();
         self.handles.clear();
         self.synchronous.clear();
+        self.mapped.clear();
         self.is_frozen = false;
 
         fs::remove_dir_all(&self.home)?;

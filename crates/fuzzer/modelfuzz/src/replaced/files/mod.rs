@@ -92,6 +92,12 @@ impl Shared {
 }
 
 impl Directories for Shared {
+    fn freeze(&self) {
+        for directory in &mut self.0.borrow_mut().directories {
+            (directory.is_frozen, directory.planned_failure) = (true, None);
+        }
+    }
+
     fn reset(&self) {
         let _real = environment::enter(None);
         for directory in self.0.borrow_mut().directories.drain(..) {

@@ -22,7 +22,7 @@ use crate::replaced::original;
 const LOW: usize = if cfg!(target_endian = "little") { 0 } else { 4 };
 const HIGH: usize = 4 - LOW;
 
-/// The calls that can sync. Some need a flag in the argument with this index.
+/// The calls that can sync, or that hide the data of later syncs. Some need a flag in the argument with this index.
 const SYNCS: &[(c_long, Option<(usize, c_int)>)] = &[
     (libc::SYS_fsync, None),
     (libc::SYS_fdatasync, None),
@@ -35,6 +35,8 @@ const SYNCS: &[(c_long, Option<(usize, c_int)>)] = &[
         libc::SYS_pwritev2,
         Some((5, libc::RWF_DSYNC | libc::RWF_SYNC)),
     ),
+    #[cfg(target_pointer_width = "64")]
+    (libc::SYS_mmap, Some((3, libc::MAP_SHARED))),
     (libc::SYS_openat, Some((2, libc::O_DSYNC))),
     #[cfg(target_arch = "x86_64")]
     (libc::SYS_open, Some((1, libc::O_DSYNC))),
@@ -113,7 +115,7 @@ pub(super) fn is_sync(number: c_long, arguments: [usize; 6]) -> bool {
 /// Reports a call whose effect on the disk is unknown.
 pub(super) fn refuse() {
     environment::report_error(
-        "a node syncs a file with a raw system call or io_uring, so modelfuzz cannot tell what is durable",
+        "a node syncs or maps a file with a raw system call or io_uring, so modelfuzz cannot tell what is durable",
         &format!(
             "help: for `rustix`, enable its `use-libc` feature or pass `--cfg rustix_use_libc` in RUSTFLAGS\n{SERVER_HELP}"
         ),

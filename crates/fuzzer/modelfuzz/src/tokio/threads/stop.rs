@@ -12,6 +12,7 @@
 use std::backtrace::Backtrace;
 use std::collections::BTreeMap;
 use std::ffi::{c_int, c_void};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::ptr::null_mut;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
@@ -116,7 +117,7 @@ impl Pool {
         self.stall_sync(0);
 
         let assertions = recording::ThreadState::take();
-        environment::ignore_panics(shut_down_runtime);
+        while_panicking(|| environment::ignore_panics(shut_down_runtime));
         environment::ignore_panics(|| {
             repeat(|| self.run_next() || self.expire_timeout());
 
@@ -176,6 +177,25 @@ impl Pool {
         let origin = waiting.thread.origin.as_ref();
         origin.is_some_and(|origin| origin.is_first(self))
     }
+}
+
+/// Calls a function that does not panic, while `thread::panicking` is true. The destructors of storage engines then skip
+/// their clean shutdown, which can take longer than the whole execution, and whose results we would discard.
+fn while_panicking(function: impl FnOnce()) {
+    struct OnDrop<F: FnOnce()>(Option<F>);
+
+    impl<F: FnOnce()> Drop for OnDrop<F> {
+        fn drop(&mut self) {
+            self.0.take().expect("a value is dropped once")();
+        }
+    }
+
+    let _ = catch_unwind(AssertUnwindSafe(|| {
+        let _guard = OnDrop(Some(function));
+        if cfg!(panic = "unwind") {
+            resume_unwind(Box::new(()));
+        }
+    }));
 }
 
 /// Calls a function until it returns `false`, at most [`MAX_TURNS`] times.
