@@ -1,7 +1,7 @@
 //! Sends a disk between the controller and a loader, as a delta against the previous transfer.
 //!
 //! ```
-//! use modelfuzz_loader::disk::{Disk, Kind, Transfer};
+//! use modelfuzz_disk::{Disk, Kind, Transfer};
 //!
 //! let (mut sender, mut receiver) = (Transfer::default(), Transfer::default());
 //! let mut disk = Disk::default();

@@ -52,15 +52,15 @@ impl Drop for Logger {
     }
 }
 
-fn simulation(script: Script) -> Simulation<Logger> {
+fn simulation(target: &str, script: Script) -> Simulation<Logger> {
     Simulation::new("logger", move |cx| Logger::start(&script, cx))
         .nodes(1)
-        .events_from_tracing("spec")
+        .events_from_tracing(target)
 }
 
-fn with_spec(script: Script) -> Simulation<Logger> {
+fn with_spec(target: &str, script: Script) -> Simulation<Logger> {
     let files = SpecFiles::new([("Roles.tla", SPEC)], "Roles.tla", ("Roles.cfg", CONFIG));
-    simulation(script)
+    simulation(target, script)
         .spec(files)
         .ignore_events(&["Start", "Stop", "Crash"])
 }
@@ -74,13 +74,13 @@ fn lacks_events() -> bool {
         return false;
     }
 
-    let result = modelfuzz::test(&simulation(|_| ())).try_run();
+    let result = modelfuzz::test(&simulation("spec", |_| ())).try_run();
     assert!(matches!(result, Err(TestError::Setup(text)) if text.contains("max_level_off")));
     true
 }
 
 fn start(script: Script) -> Box<dyn System> {
-    let simulation = simulation(script);
+    let simulation = simulation("spec", script);
     simulation
         .system(&simulation.defaults())
         .expect("the options are valid")
@@ -135,12 +135,13 @@ fn the_spec_checks_the_events() {
         return;
     }
 
-    modelfuzz::test(&with_spec(|_| elect("Leader")))
+    modelfuzz::test(&with_spec("spec", |_| elect("Leader")))
         .runs(10)
         .run();
-    modelfuzz::test(&with_spec(|_| elect("None"))).expect_failure("Elect needs role = Leader");
+    modelfuzz::test(&with_spec("spec", |_| elect("None")))
+        .expect_failure("Elect needs role = Leader");
 
-    let misspelled = with_spec(|_| elect("None")).events_from_tracing("specs");
+    let misspelled = with_spec("specs", |_| elect("None"));
     let result = modelfuzz::test(&misspelled).runs(10).try_run();
     assert!(matches!(result, Err(TestError::Unknown(text)) if text.contains("`conformance/step`")));
 }
