@@ -32,7 +32,7 @@ impl Directory {
         descriptor: c_int,
         real: &libc::stat,
     ) -> io::Result<()> {
-        let modified = nanoseconds(real.st_mtime as i64, real.st_mtime_nsec as i64);
+        let modified = nanoseconds(real.st_mtime, real.st_mtime_nsec);
         if !self.is_frozen && !self.has_seen_writes(inode, real.st_size as u64, modified) {
             self.compare(inode, &link_to(descriptor))?;
         }
