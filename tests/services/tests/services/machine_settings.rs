@@ -27,6 +27,10 @@ async fn serve(listener: TcpListener, acceptor: TlsAcceptor) {
 }
 
 async fn start(certificate: &Certificate) -> Result<TlsConnector, Error> {
+    #[expect(
+        deprecated,
+        reason = "quinn 0.11.2 needs ring, so another provider would only add to the build"
+    )]
     let provider = Arc::new(ring::default_provider());
 
     let server = ServerConfig::builder_with_provider(provider.clone())

@@ -1,4 +1,6 @@
 //! Tests of async nodes that use published crates.
+//!
+//! Run cargo in `tests/services`, so that it finds the flag in `.cargo/config.toml`.
 
 mod certificate;
 mod common;

@@ -58,6 +58,5 @@ fn the_assertion_is_found() {
         .disable(&[ChoiceKind::Crash])
         .max_choices(100);
 
-    let test = modelfuzz::test(&simulation).runs(200);
-    test.expect_failure("mtud.rs:392");
+    modelfuzz::test(&simulation).expect_failure("mtud.rs:392");
 }

@@ -16,8 +16,7 @@ fn counter(open: Open, serve: fn(Counter) -> Node, commit: Commit) -> Simulation
 #[track_caller]
 fn assert_loses_increments(open: Open, serve: fn(Counter) -> Node) {
     let simulation = counter(open, serve, Commit::Unsynced);
-    let test = modelfuzz::test(&simulation).runs(100);
-    test.expect_failure("linearizability");
+    modelfuzz::test(&simulation).expect_failure("linearizability");
 }
 
 /// Returns schedules with each variant of `tear`, and with a power failure in each of eight syncs.

@@ -56,16 +56,14 @@ fn store(peers: Peers, bug: Option<Bug>) -> Simulation<Tokio<Arc<Replica>>> {
 #[track_caller]
 fn assert_finds_missing_sync(peers: Peers) {
     let simulation = store(peers, Some(Bug::NoSync)).max_choices(100);
-    let test = modelfuzz::test(&simulation).runs(200);
-    test.expect_failure("linearizability");
+    modelfuzz::test(&simulation).expect_failure("linearizability");
 }
 
 #[track_caller]
 fn assert_finds_missing_write_back(peers: Peers) {
     // The bug needs no crash, and recovering a database is slow.
     let simulation = store(peers, Some(Bug::NoWriteBack)).disable(&[ChoiceKind::Crash]);
-    let test = modelfuzz::test(&simulation).runs(300);
-    test.expect_failure("linearizability");
+    modelfuzz::test(&simulation).expect_failure("linearizability");
 }
 
 #[test]
