@@ -227,9 +227,15 @@ fn report<T>(result: io::Result<T>) -> Option<T> {
 /// Records that the running node changes a file outside its directory, on which a simulated crash has no effect.
 fn record_outside(path: &Path) {
     let is_device = path.starts_with("/dev") && !path.starts_with(root::MEMORY);
-    if let Some(node) = callback::running_node().filter(|_| !is_device) {
+    if let Some(node) = callback::running_node().filter(|_| !is_device && !is_frozen(path)) {
         environment::record_file_change(node, &path.to_string_lossy());
     }
+}
+
+/// Returns whether a path leads into the directory of a crashed node, where the model knows no new subdirectory.
+fn is_frozen(path: &Path) -> bool {
+    let contains = |it: &Directory| it.is_frozen && path.starts_with(it.path());
+    with_files(|files| Some(files.directories.iter().any(contains))) == Some(true)
 }
 
 fn record_descriptor(descriptor: c_int) {
