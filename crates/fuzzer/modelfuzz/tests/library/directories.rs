@@ -1,6 +1,7 @@
 //! Sans-I/O nodes with real files. The tests of async nodes cover the disk model itself.
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
+#![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;

@@ -292,10 +292,10 @@ fn destructors_and_leaked_locks_do_not_reach_the_next_life() {
     );
 }
 
+type Count = Arc<Mutex<(PathBuf, u64)>>;
+
 /// A counter whose calls save it on a blocking thread.
-fn counter(
-    store: fn(&Path, &str) -> io::Result<()>,
-) -> Simulation<Tokio<Arc<Mutex<(PathBuf, u64)>>>> {
+fn counter(store: fn(&Path, &str) -> io::Result<()>) -> Simulation<Tokio<Count>> {
     let start = async |host: Host| {
         let path = host.directory().join("count");
         let text = tokio::fs::read_to_string(&path).await.unwrap_or_default();

@@ -29,7 +29,7 @@ fn a_global_pool_is_refused() {
         let (reply, done) = oneshot::channel();
         let new_pool = || {
             let (sender, inbox) = mpsc::channel::<oneshot::Sender<()>>();
-            thread::spawn(move || inbox.iter().map(|reply| reply.send(())).count());
+            thread::spawn(move || inbox.iter().for_each(|reply| _ = reply.send(())));
             sender
         };
         pool.lock()
