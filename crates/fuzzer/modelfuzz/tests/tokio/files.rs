@@ -241,6 +241,21 @@ fn the_power_can_fail_during_a_sync() {
 }
 
 #[test]
+fn subdirectories_from_after_the_power_failure_are_lost() {
+    let nested: Change = |at| {
+        File::open(at)?.sync_all()?;
+        fs::create_dir_all(at.join("b/c"))?;
+
+        let parent = File::open(at.join("b"))?;
+        // SAFETY: the name is a C string.
+        let result = unsafe { libc::mkdirat(parent.as_raw_fd(), c"d".as_ptr(), 0o700) };
+        assert_eq!(result, 0);
+        save(at.join("b/d/e"), "new")
+    };
+    assert_eq!(after(nested, "crash-at n1 1 lose; timeout n1"), "a=old");
+}
+
+#[test]
 fn a_node_says_nothing_after_its_power_has_failed() {
     let simulation = pair(async |host| {
         let channel = host.channel::<()>();

@@ -13,7 +13,7 @@ use modelfuzz_simulator::callback;
 
 use super::directory::Directory;
 use super::syncs::sync_file;
-use super::{Files, record_descriptor, record_outside, report, status_of, with_files};
+use super::{Files, link_to, record_descriptor, record_outside, report, status_of, with_files};
 use crate::replaced::set_errno;
 
 /// A directory's descriptor, and a C string with a path that may start from there.
@@ -121,8 +121,10 @@ pub(super) unsafe fn change_names(places: &[Place], call: impl FnOnce() -> c_int
     });
 
     if outcome.is_none() {
+        let place = *places.last()?;
+        let base = std::fs::read_link(link_to(place.0)).unwrap_or_default();
         // SAFETY: guaranteed by the caller.
-        record_outside(unsafe { path_of(*places.last()?) });
+        record_outside(&base.join(unsafe { path_of(place) }));
     }
     outcome.map(finish)
 }

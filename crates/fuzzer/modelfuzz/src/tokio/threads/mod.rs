@@ -6,6 +6,7 @@
 
 mod pthread;
 mod sharing;
+mod stack;
 mod start;
 mod stop;
 mod turn;

@@ -23,8 +23,8 @@ use modelfuzz_core::environment::{self, Clock, SERVER_HELP};
 
 use super::start::Worker;
 use super::turn::{Turn, lock};
-use super::{Pool, Waiting};
-use crate::replaced::{replace, weak};
+use super::{Pool, Waiting, stack};
+use crate::replaced::replace;
 
 /// The number of turns in each of the first two stages. Threads may wake each other for ever.
 const MAX_TURNS: usize = 1000;
@@ -36,8 +36,7 @@ const MAX_TIMEOUTS: usize = 4;
 const MAX_SUSPENDED: usize = 4096;
 const MAX_LEAKED_KIB: u64 = 1 << 20;
 
-/// The number of threads that have exited without their destructors, and that are suspended for ever.
-static EXITED: AtomicUsize = AtomicUsize::new(0);
+/// The number of threads that are suspended for ever.
 static SUSPENDED: AtomicUsize = AtomicUsize::new(0);
 
 /// What becomes of a thread whose node has stopped.
@@ -213,7 +212,8 @@ impl Worker {
         let order = lock(&self.thread.fate).order.take()?;
 
         // `parking_lot` links a waiting thread's variables into a global table, so they must stay where they are.
-        let is_linked = order == Order::Exit && futex.is_some_and(is_in_own_stack);
+        let is_linked =
+            order == Order::Exit && futex.is_some_and(|it| stack::bounds().contains(&it));
         Some(if is_linked { Order::Suspend } else { order })
     }
 
@@ -232,17 +232,12 @@ impl Worker {
 
     /// Ends the thread without unwinding. Its thread-local destructors still run, and hand back the turn.
     pub(super) fn exit(self) -> ! {
-        EXITED.fetch_add(1, Ordering::Relaxed);
         self.check_resources();
         drop(self);
+        stack::abandon();
 
-        // SAFETY: the sanitizer's function takes no arguments. Only threads that never run again could refer to
-        // the stack, because the node has been dropped.
-        unsafe {
-            let forget_frames: Option<extern "C" fn()> = mem::transmute(no_return::address());
-            forget_frames.inspect(|function| function());
-            exit_without_unwinding(null_mut())
-        }
+        // SAFETY: only threads that never run again could refer to the stack, because the node has been dropped.
+        unsafe { exit_without_unwinding(null_mut()) }
     }
 
     /// Ends the search with an explanation, before the leaks would make a node fail.
@@ -271,22 +266,6 @@ impl Worker {
             ),
         );
     }
-}
-
-/// Returns whether an address is in the calling thread's stack, which includes its thread-local variables.
-fn is_in_own_stack(address: usize) -> bool {
-    let (mut start, mut size) = (null_mut(), 0);
-
-    // SAFETY: the first call initialises the attributes.
-    unsafe {
-        let mut attributes: libc::pthread_attr_t = mem::zeroed();
-        if libc::pthread_getattr_np(libc::pthread_self(), &raw mut attributes) != 0 {
-            return true;
-        }
-        libc::pthread_attr_getstack(&raw const attributes, &raw mut start, &raw mut size);
-        libc::pthread_attr_destroy(&raw mut attributes);
-    }
-    (start.addr()..start.addr() + size).contains(&address)
 }
 
 fn resident_kib() -> Option<u64> {
@@ -330,14 +309,6 @@ unsafe fn exit_without_unwinding(_: *mut c_void) -> ! {
     Worker::current()
         .expect("only a node's thread exits")
         .suspend_for_ever()
-}
-
-weak!(no_return, "__asan_handle_no_return");
-
-/// LeakSanitizer calls this. It would blame the system for what an exited thread has owned.
-#[unsafe(no_mangle)]
-extern "C" fn __lsan_is_turned_off() -> c_int {
-    (EXITED.load(Ordering::Relaxed) > 0).into()
 }
 
 replace! {
