@@ -227,9 +227,9 @@ mod tests {
     }
 
     #[test]
-    fn the_library_has_at_most_23_files() {
+    fn the_library_has_at_most_24_files() {
         let paths: Vec<String> = files().into_iter().map(|(path, _)| path).collect();
-        assert!(paths.len() <= 23, "{paths:?}");
+        assert!(paths.len() <= 24, "{paths:?}");
     }
 
     /// The shared build script replaces the crates' own, so those must do nothing else.
@@ -237,10 +237,11 @@ mod tests {
     fn all_build_scripts_are_alike() {
         let expected = source(&format!("{LIBRARY}/build.rs")).unwrap();
 
-        // The assertion crate's script is empty, and only permits a `links` key.
+        // The assertion crate's script is empty, and only permits a `links` key. The disk's also serves the loader,
+        // which is not vendored.
         for directory in manifests()
             .keys()
-            .filter(|name| *name != "crates/fuzzer/assert")
+            .filter(|name| !["crates/fuzzer/assert", "crates/fuzzer/disk"].contains(&name.as_str()))
         {
             if let Some(script) = source(&format!("{directory}/build.rs")) {
                 assert_eq!(script, expected, "{directory}");

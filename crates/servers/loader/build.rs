@@ -9,6 +9,7 @@
 )]
 
 use std::env;
+use std::fs::{self, File};
 use std::path::PathBuf;
 use std::process::Command;
 
@@ -26,10 +27,17 @@ fn main() {
     let disk = env::var("DEP_MODELFUZZ_DISK_SOURCES").expect("the disk's build script has run");
     println!("cargo:rerun-if-changed={disk}");
 
+    // A vendored crate cannot have attributes, so the disk's root gets this one here.
+    let root = out.join("disk.rs");
+    let text = fs::read_to_string(format!("{disk}/lib.rs")).expect("the disk has a root");
+    fs::write(&root, format!("#![no_std] {text}")).expect("OUT_DIR is writable");
+
     let library = out.join("libmodelfuzz_disk.rlib");
     let mut rustc = compiler(&target);
     rustc
-        .arg(format!("{disk}/lib.rs"))
+        .current_dir(&disk)
+        .stdin(File::open(root).expect("the file has just been written"))
+        .arg("-")
         .args(["--crate-type=rlib", "--crate-name=modelfuzz_disk", "-o"])
         .arg(&library);
     run(&mut rustc);

@@ -287,13 +287,9 @@ fn a_corpus_may_contain_any_file() {
         directory.write(&format!("corpus/{name}"), bytes);
     }
 
-    assert_eq!(
-        directory
-            .canary("-runs=10 -reload=0 corpus", SUCCESS)
-            .statistics()
-            .executions,
-        10
-    );
+    // An obligation without evidence can add an execution.
+    let output = directory.canary("-runs=10 -reload=0 corpus", SUCCESS);
+    assert!(output.statistics().executions >= 10, "{output:#?}");
 }
 
 #[test]

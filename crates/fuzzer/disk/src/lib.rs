@@ -22,9 +22,6 @@
 //!
 //! The servers' loader compiles this crate without Cargo and without the standard library, so it cannot have dependencies.
 
-#![cfg_attr(not(test), no_std)]
-#![forbid(unsafe_code)]
-
 extern crate alloc;
 
 mod content;

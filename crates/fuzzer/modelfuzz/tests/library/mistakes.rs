@@ -266,7 +266,7 @@ fn a_file_that_the_test_has_opened_would_survive_a_crash() {
     };
     check(
         Simulation::new("log", start),
-        "cannot discard unsynced writes",
+        "only in the node's own directory",
     );
 }
 
