@@ -5,7 +5,7 @@ use modelfuzz::tokio::Tokio;
 use services::Node;
 use services::stores::{Commit, Counter, Open, fjall, redb, sqlite};
 
-use crate::common::{assert_passes, assert_schedules_pass};
+use crate::common::{assert_fails_with, assert_passes, assert_schedules_pass};
 
 fn counter(open: Open, serve: fn(Counter) -> Node, commit: Commit) -> Simulation<Tokio<Node>> {
     services::simulation("counter", move |host| {
@@ -79,4 +79,26 @@ fn a_missing_sync_in_fjall_is_found() {
 #[test]
 fn fjall_with_syncs_passes() {
     assert_is_durable(fjall::open, Node::with_blocking_tasks);
+}
+
+/// Opens the store in the first call, because no power failure interrupts `start`. See FINDINGS.md.
+#[track_caller]
+fn assert_creation_is_not_atomic(open: Open, error: &str) {
+    let simulation = services::simulation("creation", move |host| {
+        let (directory, mut counter) = (host.directory(), None);
+        Ok(Node::with_blocking_tasks(Box::new(move || {
+            counter.get_or_insert_with(|| open(&directory, Commit::Synced).unwrap())()
+        })))
+    });
+    assert_fails_with(&simulation, 1000, "panic", error);
+}
+
+#[test]
+fn an_interrupted_creation_of_redb_is_found() {
+    assert_creation_is_not_atomic(redb::open, "magic number mismatch");
+}
+
+#[test]
+fn an_interrupted_creation_of_fjall_is_found() {
+    assert_creation_is_not_atomic(fjall::open, "AlreadyExists");
 }
