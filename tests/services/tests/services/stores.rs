@@ -81,7 +81,7 @@ fn fjall_with_syncs_passes() {
     assert_is_durable(fjall::open, Node::with_blocking_tasks);
 }
 
-/// Opens the store in the first call, because no power failure interrupts `start`. See FINDINGS.md.
+/// Opens the store in the first call, because no power failure interrupts the first `start`. See FINDINGS.md.
 #[track_caller]
 fn assert_creation_is_not_atomic(open: Open, error: &str) {
     let simulation = services::simulation("creation", move |host| {
