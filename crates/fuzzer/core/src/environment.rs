@@ -32,6 +32,7 @@ thread_local! {
     static HAS_READ_CLOCK: Cell<bool> = const { Cell::new(false) };
     static READS: Cell<u32> = const { Cell::new(0) };
     static DATE: Cell<Duration> = const { Cell::new(DEFAULT_DATE) };
+    static CALLS: Cell<u32> = const { Cell::new(0) };
     static SEED: Cell<u8> = const { Cell::new(0) };
     static DRAWS: RefCell<[u32; SEQUENCES]> = const { RefCell::new([0; SEQUENCES]) };
     static IGNORES_PANICS: Cell<bool> = const { Cell::new(false) };
@@ -52,6 +53,7 @@ pub struct ThreadState {
     clock: Option<Clock>,
     has_read_clock: bool,
     date: Duration,
+    calls: u32,
     seed: u8,
     draws: [u32; SEQUENCES],
     ignores_panics: bool,
@@ -66,6 +68,7 @@ impl ThreadState {
             clock: CLOCK.take(),
             has_read_clock: HAS_READ_CLOCK.take(),
             date: DATE.get(),
+            calls: CALLS.get(),
             seed: SEED.take(),
             draws: DRAWS.replace([0; SEQUENCES]),
             ignores_panics: IGNORES_PANICS.take(),
@@ -80,6 +83,7 @@ impl ThreadState {
         HAS_READ_CLOCK.set(self.has_read_clock);
         READS.set(0);
         DATE.set(self.date);
+        CALLS.set(self.calls);
         SEED.set(self.seed);
         DRAWS.set(self.draws);
         IGNORES_PANICS.set(self.ignores_panics);
@@ -134,6 +138,7 @@ pub fn reset() {
     ERROR.set(None);
     FILE_CHANGES.take();
     DATE.set(DEFAULT_DATE);
+    CALLS.set(0);
     SEED.set(0);
     DRAWS.set([0; SEQUENCES]);
 }
@@ -156,20 +161,38 @@ pub fn wait_until(time: Duration) {
 
 /// Reads the clock for the code under test. Code that spins until the time changes gets a setup error, and a clock
 /// that runs, so that it returns.
+#[inline]
 pub fn read_clock_for_node() -> Option<Duration> {
     let now = read_clock()?;
 
     READS.set(READS.get().saturating_add(1));
-    let excess = READS.get().saturating_sub(MAX_READS);
+    Some(match READS.get().saturating_sub(MAX_READS) {
+        0 => now,
+        excess => read_while_spinning(now, excess),
+    })
+}
+
+#[cold]
+fn read_while_spinning(now: Duration, excess: u32) -> Duration {
     if excess == 1 {
         report_unsupported("spins until the clock advances, as `quanta` does to calibrate itself");
     }
-    Some(now.saturating_add(Duration::from_millis(excess.into())))
+    now.saturating_add(Duration::from_millis(excess.into()))
 }
 
 /// Returns the time from the Unix epoch to the start of the execution.
 pub fn start_date() -> Duration {
     DATE.get()
+}
+
+/// Returns what `SystemTime` adds to the time since the start of the execution.
+pub fn date_offset() -> Duration {
+    DATE.get() + Duration::from_micros(CALLS.get().into())
+}
+
+/// Advances `SystemTime` by a microsecond. No real call takes less, so successive calls must not get the same timestamp.
+pub fn begin_call() {
+    CALLS.set(CALLS.get() + 1);
 }
 
 /// Sets the [start date](start_date) for the rest of this execution.
@@ -178,6 +201,7 @@ pub fn set_start_date(date: Duration) {
 }
 
 /// Returns the time since the start of the execution, or `None` in the real environment.
+#[inline]
 pub fn read_clock() -> Option<Duration> {
     match CLOCK.get()? {
         Clock::Cluster(now) => {

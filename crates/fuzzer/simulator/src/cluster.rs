@@ -276,7 +276,7 @@ impl<N: Node> Cluster<N> {
             host.disk.end_step();
         }
 
-        if self.is_up(id) && self.has_lost_power(id) {
+        if self.early_crash(id).is_some() {
             trace.truncate(first_event);
             self.hosts[id.index()].disk.lose_unsynced();
 
@@ -576,7 +576,7 @@ impl<N: Node> System for Cluster<N> {
             return Applied::Skipped;
         };
         self.announce_network_change(resolved, trace);
-        self.complete_power_failures(trace);
+        self.complete_early_crashes(trace);
 
         if !self.workload.operations().is_empty() {
             record_outcomes(&mut self.workload, &trace[first_event..], &mut self.mistake);

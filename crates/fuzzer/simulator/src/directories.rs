@@ -1,8 +1,9 @@
-//! The nodes' directories, and the power failures that only files can suffer.
+//! The nodes' directories, and the crashes that only files can suffer.
 //!
 //! ```text
 //! tear n1 3             n1 loses power, and its disk keeps the third possible part of what was not synced
 //! crash-at n1 2 tear    that happens at the start of n1's second sync from now
+//! crash-at n1 1 keep    only the process dies there, so its next life reads data that is not durable
 //! ```
 //!
 //! A handler cannot be stopped half-way. After a `crash-at`, it therefore runs on with a frozen disk, its outputs are
@@ -33,11 +34,11 @@ pub(crate) const ROWS: [FaultKind; 2] = [
     },
     FaultKind {
         number: Number::Count,
-        variants: &["lose", "tear"],
+        variants: &["lose", "tear", "keep"],
         role: Role::Crash {
             weight: Role::ORDINARY_WEIGHT / 2,
             is_delayed: true,
-            counts_as: &[Unsynced::Lost, Unsynced::Lost],
+            counts_as: &[Unsynced::Lost, Unsynced::Lost, Unsynced::Kept],
         },
         draw: draw_crash_at,
         ..FaultKind::new("crash-at")
@@ -61,11 +62,11 @@ pub trait Directories {
     /// Returns whether any node has asked for its directory, in any execution.
     fn were_used(&self) -> bool;
 
-    /// Makes the power fail at the start of a sync, counting from 1. Returns whether there was an earlier plan.
-    fn plan_power_failure(&self, instance: Instance, plan: Option<(u8, Loss)>) -> bool;
+    /// Makes the node crash at the start of a sync, counting from 1. Returns whether there was an earlier plan.
+    fn plan_crash(&self, instance: Instance, plan: Option<(u8, Loss)>) -> bool;
 
-    /// Returns whether the directory has crashed, so that further changes will be undone.
-    fn is_frozen(&self, instance: Instance) -> bool;
+    /// Returns how the directory has crashed, if it has. Further changes will then be undone.
+    fn loss(&self, instance: Instance) -> Option<Loss>;
 
     /// Freezes the directory, unless it is frozen already.
     fn crash(&self, instance: Instance, loss: Loss);
@@ -92,6 +93,15 @@ pub enum Loss {
     Everything,
     /// Some are lost. The number selects which.
     Torn(u8),
+}
+
+impl Loss {
+    fn unsynced(self) -> Unsynced {
+        match self {
+            Loss::Nothing => Unsynced::Kept,
+            Loss::Everything | Loss::Torn(_) => Unsynced::Lost,
+        }
+    }
 }
 
 /// Most steps sync only once or twice, and most syncs serve a call.
@@ -126,7 +136,7 @@ impl<N: Node> Context<'_, N> {
 }
 
 impl<N: Node> Cluster<N> {
-    /// Gives the nodes directories. If their steps `are_atomic`, the power never fails during one.
+    /// Gives the nodes directories. If their steps `are_atomic`, no node crashes during one.
     #[must_use]
     #[doc(hidden)]
     pub fn with_directories(
@@ -150,14 +160,14 @@ impl<N: Node> Cluster<N> {
             .then_some((directories, instance))
     }
 
-    /// Returns whether a node's directory has crashed. If the node is still up, none of its outputs count.
-    pub(crate) fn has_lost_power(&self, id: NodeId) -> bool {
-        self.directory_of(id)
-            .is_some_and(|(directories, instance)| directories.is_frozen(instance))
+    /// Returns how a running node's directory has crashed, if it has. None of the node's outputs count any more.
+    pub(crate) fn early_crash(&self, id: NodeId) -> Option<Loss> {
+        let (directories, instance) = self.directory_of(id).filter(|_| self.is_up(id))?;
+        directories.loss(instance)
     }
 
-    /// Applies one of the [`ROWS`]. Where it does not apply, it is an ordinary power failure.
-    pub(crate) fn fail_power(
+    /// Applies one of the [`ROWS`]. Where it does not apply, it is an ordinary crash.
+    pub(crate) fn crash_directory(
         &mut self,
         row: u8,
         fault: Fault,
@@ -170,6 +180,7 @@ impl<N: Node> Cluster<N> {
             (1, 0) => Some((count, Loss::Everything)),
             // The number of unsynced changes varies the result further.
             (1, 1) => Some((count, Loss::Torn(count))),
+            (1, 2) => Some((count, Loss::Nothing)),
             _ => return None,
         };
 
@@ -183,14 +194,17 @@ impl<N: Node> Cluster<N> {
 
         match self.directory_of(id) {
             Some((directories, instance)) if can_plan(id) => {
-                directories.plan_power_failure(instance, plan);
+                directories.plan_crash(instance, plan);
             }
             Some((directories, instance)) if plan.is_none() => {
                 directories.crash(instance, Loss::Torn(count));
                 self.crash(id, Unsynced::Lost, trace);
                 self.announce_network(trace);
             }
-            _ => return self.crash_one(node, Unsynced::Lost, trace),
+            _ => {
+                let unsynced = plan.map_or(Unsynced::Lost, |(_, loss)| loss.unsynced());
+                return self.crash_one(node, unsynced, trace);
+            }
         }
 
         Some(Choice::Fault(Fault {
@@ -200,18 +214,18 @@ impl<N: Node> Cluster<N> {
         }))
     }
 
-    /// Crashes the nodes whose power has failed during a choice.
-    pub(crate) fn complete_power_failures(&mut self, trace: &mut Trace) {
+    /// Crashes the nodes whose directories have crashed during a choice.
+    pub(crate) fn complete_early_crashes(&mut self, trace: &mut Trace) {
         if self.directories.is_none() {
             return;
         }
 
-        // A peer that learns of a loss may sync, and lose power too.
-        while let Some(id) = (0..self.size())
+        // A peer that learns of a loss may sync, and crash too.
+        while let Some((id, loss)) = (0..self.size())
             .map(NodeId)
-            .find(|id| self.is_up(*id) && self.has_lost_power(*id))
+            .find_map(|id| Some((id, self.early_crash(id)?)))
         {
-            self.crash(id, Unsynced::Lost, trace);
+            self.crash(id, loss.unsynced(), trace);
             self.announce_network(trace);
 
             // The sender has forgotten a connection that it has closed, so nothing else would ever break that.
@@ -231,7 +245,7 @@ impl<N: Node> Cluster<N> {
 
         (self.has_atomic_steps && crashes && has_files).then(|| {
             let (claim, help) = (
-                "the power fails during a sync",
+                "a node crashes during a sync",
                 "add a test with only an API spec or invariants",
             );
             let obstacle = format!("a spec or an oracle needs the events of whole steps; {help}");
@@ -240,11 +254,11 @@ impl<N: Node> Cluster<N> {
         })
     }
 
-    /// Cancels all planned power failures, and returns whether there were any.
-    pub(crate) fn cancel_power_failures(&self) -> bool {
+    /// Cancels all planned crashes, and returns whether there were any.
+    pub(crate) fn cancel_planned_crashes(&self) -> bool {
         let all = (0..self.size()).filter_map(|id| self.directory_of(NodeId(id)));
         let cancelled =
-            all.filter(|(directories, instance)| directories.plan_power_failure(*instance, None));
+            all.filter(|(directories, instance)| directories.plan_crash(*instance, None));
         cancelled.count() > 0
     }
 }

@@ -211,7 +211,7 @@ impl<N: Node> Cluster<N> {
             .checked_sub(after_byzantine)
             .filter(|_| self.faults.has_directories)
         {
-            return self.fail_power(row, fault, trace);
+            return self.crash_directory(row, fault, trace);
         }
 
         match (fault.kind, fault.variant) {
@@ -251,7 +251,7 @@ impl<N: Node> Cluster<N> {
 
     /// Heals the partition and clears all ongoing faults.
     pub(crate) fn heal(&mut self) -> Option<Choice> {
-        let mut has_effect = self.network.heal() | self.cancel_power_failures();
+        let mut has_effect = self.network.heal() | self.cancel_planned_crashes();
         for host in &mut self.hosts {
             has_effect |= host.faults.end();
         }

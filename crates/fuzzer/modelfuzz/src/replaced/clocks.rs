@@ -53,11 +53,11 @@ fn read(clock: clockid_t) -> Option<Duration> {
     Some(start_of(clock)?.saturating_add(environment::read_clock_for_node()?))
 }
 
-/// Returns a clock's initial value, or `None` if the clock belongs to a device or to another process or thread.
+/// Returns what a clock adds to the simulated time, or `None` if the clock belongs to a device or to another process or thread.
 pub(crate) fn start_of(clock: clockid_t) -> Option<Duration> {
     match clock {
         libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE | libc::CLOCK_TAI => {
-            Some(environment::start_date())
+            Some(environment::date_offset())
         }
         libc::CLOCK_MONOTONIC
         | libc::CLOCK_MONOTONIC_COARSE

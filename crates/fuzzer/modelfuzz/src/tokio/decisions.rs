@@ -46,6 +46,7 @@ pub(super) fn take_switch<N: Node>(cx: &mut Context<'_, N>) -> Option<Switch> {
         Some(Switch::Planned(
             tasks,
             take_count(cx, decision).checked_sub(1)?,
+            0,
         ))
     };
     plan(SWITCH, Tasks::Calls).or_else(|| plan(PREEMPT, Tasks::All))

@@ -390,6 +390,7 @@ impl Node for AsyncNode {
     fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
         let handle = Rc::clone(self.handle().expect("the node has accepted the call"));
         let number = request.number();
+        environment::begin_call();
         let call = self.functions.operations.borrow()[request.name()](handle, request);
 
         let outcomes = Rc::clone(&self.outcomes);

@@ -13,6 +13,10 @@ use tokio::task::{Id, coop};
 /// The number of polls for which a task gets no budget after a switch, so that the others can get ahead.
 const HELD_POLLS: usize = 32;
 
+/// The number of polls in a row that may leave the budget as it was. `io::copy` does that for ever if it gets one unit,
+/// because it holds that while it asks for a second.
+const MAX_IDLE_POLLS: usize = 16;
+
 /// More than tokio's budget. An unconstrained task has no limit.
 const MAX_BUDGET: usize = 256;
 
@@ -32,8 +36,8 @@ pub(super) enum Tasks {
 #[derive(Clone, Copy)]
 pub(super) enum Switch {
     None,
-    /// The task that is running after this many further operations yields.
-    Planned(Tasks, usize),
+    /// The task that is running after this many further operations yields. The second number counts idle polls.
+    Planned(Tasks, usize, usize),
     /// A task has just yielded. The node pauses, so that another input can come first.
     Made(Tasks, Id),
     /// The task gets no budget for this many further polls.
@@ -82,7 +86,7 @@ pub(super) fn attach(builder: &mut tokio::runtime::Builder) {
 
 fn before_poll(hook: Tasks, task: Id) {
     match CURRENT.get() {
-        Switch::Planned(tasks, operations) if tasks == hook => limit_budget(operations),
+        Switch::Planned(tasks, operations, _) if tasks == hook => limit_budget(operations),
         Switch::Held(tasks, held, polls) if (tasks, held) == (hook, task) => {
             limit_budget(0);
             CURRENT.set(match polls {
@@ -95,12 +99,14 @@ fn before_poll(hook: Tasks, task: Id) {
 }
 
 fn after_poll(hook: Tasks, task: Id) {
-    if let Switch::Planned(tasks, _) = CURRENT.get()
+    if let Switch::Planned(tasks, operations, idle) = CURRENT.get()
         && tasks == hook
     {
         CURRENT.set(match budget() {
             0 => Switch::Made(tasks, task),
-            operations => Switch::Planned(tasks, operations),
+            left if left < operations => Switch::Planned(tasks, left, 0),
+            _ if idle < MAX_IDLE_POLLS => Switch::Planned(tasks, operations, idle + 1),
+            _ => Switch::Made(tasks, task),
         });
     }
 }
@@ -116,7 +122,10 @@ fn budget() -> usize {
 }
 
 fn limit_budget(limit: usize) {
-    for unit in (limit..budget()).map_while(|_| take_unit()) {
+    // Counting is slow, and a held task gets here in each poll.
+    let available = if limit == 0 { MAX_BUDGET } else { budget() };
+
+    for unit in (limit..available).map_while(|_| take_unit()) {
         unit.made_progress();
     }
 }

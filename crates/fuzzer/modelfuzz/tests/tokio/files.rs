@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use modelfuzz::tokio::{AsyncSimulation, Host, Tokio};
-use modelfuzz::{ApiSpec, ChoiceKind, Operation, Simulation};
+use modelfuzz::{ApiSpec, ChoiceKind, Domain, Operation, Simulation};
 use tokio::task::spawn_blocking;
 
 use crate::{N1, pair, replay, say, search, setup_error};
@@ -253,6 +253,50 @@ fn subdirectories_from_after_the_power_failure_are_lost() {
         save(at.join("b/d/e"), "new")
     };
     assert_eq!(after(nested, "crash-at n1 1 lose; timeout n1"), "a=old");
+}
+
+#[test]
+fn a_process_can_die_between_a_write_and_its_sync() {
+    let change: Change = |at| save(at.join("b"), "1").and(save(at.join("c"), "2"));
+    let kill = "crash-at n1 1 keep; timeout n1";
+
+    assert_eq!(after(change, kill), "a=old b=1");
+    assert_eq!(
+        after(change, &format!("{kill}; restart n1; crash n1 lose")),
+        "a=old"
+    );
+}
+
+#[test]
+fn the_search_finds_a_recovery_that_serves_unsynced_data() {
+    let register = |syncs_on_start: bool| {
+        let start = async move |host: Host| {
+            let path = host.directory().join("log");
+            let log = File::options().create(true).append(true).open(&path)?;
+            if syncs_on_start || host.restarts() == 0 {
+                log.sync_all()?;
+            }
+            Ok((log, path))
+        };
+        let write = Operation::new("write").with("value", Domain::Fresh);
+
+        Simulation::tokio("recovery", start)
+            .nodes(1)
+            .operation(write, async |(log, _), call| {
+                let line = format!("{}\n", call.argument::<u64>("value")?);
+                (&*log).write_all(line.as_bytes())?;
+                Ok(log.sync_all()?)
+            })
+            .operation(Operation::new("read"), async |(_, path), _| {
+                let text = fs::read_to_string(path)?;
+                Ok(text.lines().last().map(|line| line.parse::<u64>().unwrap()))
+            })
+            .api(ApiSpec::built_in("Register"))
+            .max_choices(40)
+    };
+
+    modelfuzz::test(&register(false)).expect_failure("linearizability");
+    modelfuzz::test(&register(true)).runs(100).run();
 }
 
 #[test]

@@ -5,8 +5,8 @@ use std::io::Read;
 use std::ptr::null_mut;
 use std::time::UNIX_EPOCH;
 
-use modelfuzz::NodeId;
 use modelfuzz::tokio::AsyncSimulation;
+use modelfuzz::{NodeId, Operation, Simulation};
 use tokio::net::lookup_host;
 
 use crate::{N1, N2, pair, replay, say, setup_error};
@@ -42,6 +42,27 @@ fn all_wall_clocks_start_on_the_same_date() {
     assert_eq!(
         replay(&simulation, ""),
         ["n1: 1896048000 1896048000 1896048000s"]
+    );
+}
+
+#[test]
+fn successive_calls_get_different_timestamps() {
+    let simulation = Simulation::tokio("stamps", async |host| Ok(host)).operation(
+        Operation::new("stamp"),
+        async |host, _| {
+            say(host, format!("{:?}", UNIX_EPOCH.elapsed()?));
+            Ok(())
+        },
+    );
+
+    let lines = replay(&simulation, "call n1 stamp; call n2 stamp");
+    assert!(
+        lines.contains(&"n1: 1767225600.000001s".to_owned()),
+        "{lines:?}"
+    );
+    assert!(
+        lines.contains(&"n2: 1767225600.000002s".to_owned()),
+        "{lines:?}"
     );
 }
 

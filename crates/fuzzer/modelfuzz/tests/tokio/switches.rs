@@ -1,9 +1,10 @@
-//! Races across locks and channels that are ready. `.ci/daily tokio-unstable` also runs these tests with tokio's hooks.
+//! Races across locks and channels that are ready. `.ci/daily tokio-unstable` also runs all async tests with tokio's hooks.
 
 use std::sync::Arc;
 
 use modelfuzz::tokio::{AsyncSimulation, Tokio};
 use modelfuzz::{ApiSpec, ChoiceKind, Operation, Simulation};
+use tokio::io::{self, AsyncReadExt};
 use tokio::sync::Mutex;
 
 use crate::{pair, replay, say, search};
@@ -44,6 +45,28 @@ fn a_call_can_be_overtaken_between_two_locks() {
 
     modelfuzz::test(&counter(racy)).expect_failure("linearizability");
     search(&counter(correct), 200).unwrap();
+}
+
+#[test]
+fn a_switch_does_not_starve_an_operation_that_needs_two_units_at_once() {
+    let simulation = Simulation::tokio("copy", async |host| Ok(host))
+        .nodes(1)
+        .operation(Operation::new("copy"), async |host, _| {
+            let length = io::copy(&mut io::repeat(0).take(3), &mut io::sink()).await?;
+            say(host, format!("copied {length}"));
+            Ok(())
+        });
+
+    for count in 1..=4 {
+        let lines = replay(
+            &simulation,
+            &format!("decide n1 {count} switch; call n1 copy; timeout n1"),
+        );
+        assert!(
+            lines.contains(&"n1: copied 3".to_owned()),
+            "{count}: {lines:?}"
+        );
+    }
 }
 
 #[test]

@@ -33,7 +33,7 @@ impl Directory {
         real: &libc::stat,
     ) -> io::Result<()> {
         let modified = nanoseconds(real.st_mtime, real.st_mtime_nsec);
-        if !self.is_frozen && !self.has_seen_writes(inode, real.st_size as u64, modified) {
+        if !self.is_frozen() && !self.has_seen_writes(inode, real.st_size as u64, modified) {
             self.compare(inode, &link_to(descriptor))?;
         }
         Ok(())
@@ -47,13 +47,13 @@ impl Directory {
     }
 
     pub fn write(&mut self, inode: InodeId, offset: u64, bytes: &[u8]) {
-        if !self.is_frozen {
+        if !self.is_frozen() {
             self.disk.write(inode, offset, bytes);
         }
     }
 
     pub fn resize(&mut self, inode: InodeId, size: u64) {
-        if !self.is_frozen && self.disk.content(inode).size() != size {
+        if !self.is_frozen() && self.disk.content(inode).size() != size {
             self.disk.change(Change::Resize { inode, size });
         }
     }
@@ -61,14 +61,14 @@ impl Directory {
     /// Tells the model the time since the start of the execution. It never writes back by itself, so that a power
     /// failure loses as much as it can.
     pub fn set_time(&mut self, now: Duration) {
-        let date = (environment::start_date() + now).as_nanos();
+        let date = (environment::date_offset() + now).as_nanos();
         self.disk
             .set_time(START, date.try_into().unwrap_or(i64::MAX));
     }
 
     /// Gives a real file the modification time that it has in the model.
     pub fn stamp(&self, inode: InodeId, descriptor: c_int) {
-        if !self.is_frozen {
+        if !self.is_frozen() {
             set_modified(descriptor, self.modified(inode));
         }
     }

@@ -35,10 +35,10 @@ pub(super) struct Directory {
     pub synchronous: BTreeSet<InodeId>,
     /// The files that have been mapped, so that they can change without a trace.
     pub mapped: BTreeSet<InodeId>,
-    /// The number of the sync during which the power fails, counting from 1, and what is lost.
-    pub planned_failure: Option<(u8, Loss)>,
-    /// Whether the node has crashed, so that the model ignores whatever its code still does.
-    pub is_frozen: bool,
+    /// The number of the sync during which the node crashes, counting from 1, and what is lost.
+    pub planned_crash: Option<(u8, Loss)>,
+    /// How the node has crashed, if it has. The model then ignores whatever its code still does.
+    pub loss: Option<Loss>,
 }
 
 impl Directory {
@@ -58,8 +58,8 @@ impl Directory {
             handles: BTreeMap::new(),
             synchronous: BTreeSet::new(),
             mapped: BTreeSet::new(),
-            planned_failure: None,
-            is_frozen: false,
+            planned_crash: None,
+            loss: None,
         };
         directory.build()?;
         Ok(directory)
@@ -67,6 +67,10 @@ impl Directory {
 
     pub fn path(&self) -> PathBuf {
         self.home.join(DATA)
+    }
+
+    pub fn is_frozen(&self) -> bool {
+        self.loss.is_some()
     }
 
     pub fn remove(self) -> io::Result<()> {
@@ -104,15 +108,15 @@ impl Directory {
         Ok(())
     }
 
-    /// Makes a file or directory durable, or everything if there is none, unless the power fails first.
+    /// Makes a file or directory durable, or everything if there is none, unless the node crashes first.
     pub fn sync(&mut self, target: Option<(InodeId, &Path)>) -> io::Result<()> {
-        if let Some((syncs, loss)) = self.planned_failure {
+        if let Some((syncs, loss)) = self.planned_crash {
             if syncs == 1 {
                 return self.crash(loss);
             }
-            self.planned_failure = Some((syncs - 1, loss));
+            self.planned_crash = Some((syncs - 1, loss));
         }
-        if self.is_frozen {
+        if self.is_frozen() {
             return Ok(());
         }
 
@@ -131,8 +135,8 @@ impl Directory {
     }
 
     pub fn crash(&mut self, loss: Loss) -> io::Result<()> {
-        self.planned_failure = None;
-        if self.is_frozen {
+        self.planned_crash = None;
+        if self.is_frozen() {
             return Ok(());
         }
 
@@ -157,7 +161,7 @@ impl Directory {
             Loss::Everything => self.disk.lose_power(),
             Loss::Torn(variant) => self.disk.tear(variant),
         }
-        self.is_frozen = true;
+        self.loss = Some(loss);
         Ok(())
     }
 
@@ -167,7 +171,7 @@ impl Directory {
         self.handles.clear();
         self.synchronous.clear();
         self.mapped.clear();
-        self.is_frozen = false;
+        self.loss = None;
 
         fs::remove_dir_all(&self.home)?;
         self.build()

@@ -66,6 +66,12 @@ pub(crate) fn new() -> Box<dyn Directories> {
     Box::new(Shared::default())
 }
 
+/// Returns whether any node in the running execution has a directory.
+#[cfg(feature = "tokio")]
+pub(crate) fn exist() -> bool {
+    with_files(|_| Some(())).is_some()
+}
+
 /// Returns a node's directory in the running execution.
 pub(crate) fn path(instance: Instance) -> PathBuf {
     let _scopes = (environment::enter(None), Owner::Modelfuzz.enter());
@@ -94,7 +100,7 @@ impl Shared {
 impl Directories for Shared {
     fn freeze(&self) {
         for directory in &mut self.0.borrow_mut().directories {
-            (directory.is_frozen, directory.planned_failure) = (true, None);
+            (directory.loss, directory.planned_crash) = (Some(Loss::Nothing), None);
         }
     }
 
@@ -111,22 +117,22 @@ impl Directories for Shared {
     }
 
     fn exists(&self, instance: Instance) -> bool {
-        self.with(instance, |_| ()).is_some()
+        self.0.borrow_mut().of(instance).is_some()
     }
 
     fn were_used(&self) -> bool {
         self.0.borrow().root.is_some()
     }
 
-    fn plan_power_failure(&self, instance: Instance, plan: Option<(u8, Loss)>) -> bool {
+    fn plan_crash(&self, instance: Instance, plan: Option<(u8, Loss)>) -> bool {
         let earlier = self.with(instance, |it| {
-            std::mem::replace(&mut it.planned_failure, plan)
+            std::mem::replace(&mut it.planned_crash, plan)
         });
         earlier.flatten().is_some()
     }
 
-    fn is_frozen(&self, instance: Instance) -> bool {
-        self.with(instance, |it| it.is_frozen) == Some(true)
+    fn loss(&self, instance: Instance) -> Option<Loss> {
+        self.0.borrow_mut().of(instance)?.loss
     }
 
     fn crash(&self, instance: Instance, loss: Loss) {
@@ -234,7 +240,7 @@ fn record_outside(path: &Path) {
 
 /// Returns whether a path leads into the directory of a crashed node, where the model knows no new subdirectory.
 fn is_frozen(path: &Path) -> bool {
-    let contains = |it: &Directory| it.is_frozen && path.starts_with(it.path());
+    let contains = |it: &Directory| it.is_frozen() && path.starts_with(it.path());
     with_files(|files| Some(files.directories.iter().any(contains))) == Some(true)
 }
 

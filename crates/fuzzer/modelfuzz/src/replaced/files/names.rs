@@ -30,7 +30,7 @@ type Entry = (Name, Option<Metadata>);
 impl Directory {
     /// Catches up with all changes that we have not seen.
     pub fn refresh_names(&mut self) -> io::Result<()> {
-        if self.is_frozen {
+        if self.is_frozen() {
             return Ok(());
         }
 
@@ -45,7 +45,7 @@ impl Directory {
 
     /// Catches up with a change to these names.
     pub fn update_names(&mut self, names: Vec<Name>) -> io::Result<()> {
-        if self.is_frozen {
+        if self.is_frozen() {
             return Ok(());
         }
 

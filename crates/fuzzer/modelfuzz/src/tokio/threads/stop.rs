@@ -24,7 +24,7 @@ use modelfuzz_core::environment::{self, Clock, SERVER_HELP};
 use super::start::Worker;
 use super::turn::{Turn, lock};
 use super::{Pool, Waiting, stack};
-use crate::replaced::replace;
+use crate::replaced::{files, replace};
 
 /// The number of turns in each of the first two stages. Threads may wake each other for ever.
 const MAX_TURNS: usize = 1000;
@@ -116,7 +116,11 @@ impl Pool {
         self.stall_sync(0);
 
         let assertions = recording::ThreadState::take();
-        while_panicking(|| environment::ignore_panics(shut_down_runtime));
+        if files::exist() {
+            while_panicking(|| environment::ignore_panics(shut_down_runtime));
+        } else {
+            environment::ignore_panics(shut_down_runtime);
+        }
         environment::ignore_panics(|| {
             repeat(|| self.run_next() || self.expire_timeout());
 

@@ -123,7 +123,7 @@ replace! {
         with_sockets(|sockets| {
             let Some(&id) = sockets.descriptors.get(&descriptor) else {
                 if action == libc::EPOLL_CTL_ADD && !owners::refuses_use(sockets, descriptor) {
-                    environment::report_unsupported("waits for a pipe, a process or a cloned socket");
+                    environment::report_unsupported("starts a second I/O runtime, or waits for a pipe, a process or a cloned socket");
                 }
                 return None;
             };
