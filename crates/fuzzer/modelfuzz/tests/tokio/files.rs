@@ -163,10 +163,16 @@ fn a_power_failure_loses_what_was_not_synced_and_a_kill_does_not() {
 
 #[test]
 fn every_kind_of_sync_makes_data_durable() {
-    let changes: [Change; 8] = [
+    let changes: [Change; 9] = [
         |at| save(at.join("a"), "new"),
         |at| fs::write(at.join("a"), "new").and(File::open(at.join("a"))?.sync_data()),
         |at| open(at, libc::O_DSYNC)?.write_all(b"new"),
+        |at| {
+            let file = open(at, libc::O_DSYNC)?;
+            // SAFETY: the text has three bytes.
+            unsafe { libc::syscall(libc::SYS_write, file.as_raw_fd(), c"new".as_ptr(), 3_usize) };
+            Ok(())
+        },
         |at| write_mapped(at, libc::MS_SYNC),
         |at| write_stream(at, true),
         |at| replace(at, true).and(File::open(at)?.sync_all()),
@@ -247,10 +253,13 @@ fn subdirectories_from_after_the_power_failure_are_lost() {
         fs::create_dir_all(at.join("b/c"))?;
 
         let parent = File::open(at.join("b"))?;
+        save(at.join("b/d"), "new")?;
         // SAFETY: the name is a C string.
-        let result = unsafe { libc::mkdirat(parent.as_raw_fd(), c"d".as_ptr(), 0o700) };
-        assert_eq!(result, 0);
-        save(at.join("b/d/e"), "new")
+        assert_eq!(
+            unsafe { libc::unlinkat(parent.as_raw_fd(), c"d".as_ptr(), 0) },
+            0
+        );
+        Ok(())
     };
     assert_eq!(after(nested, "crash-at n1 1 lose; timeout n1"), "a=old");
 }
