@@ -6,6 +6,7 @@ use std::fs;
 use std::panic::catch_unwind;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 
 thread_local! {
     /// The directory to copy at each sync, and the copies so far.
@@ -121,4 +122,39 @@ fn a_power_failure_during_a_repair_corrupts_redb_2() {
 
     assert!(keeps_its_keys(&repair[0]) && keeps_its_keys(&repair[1]));
     assert!(!keeps_its_keys(&directory));
+}
+
+#[tokio::test]
+async fn a_load_from_disk_undoes_an_insert_in_foyer() {
+    use foyer::{BlockEngineConfig, DeviceBuilder, FsDeviceBuilder, HybridCacheBuilder};
+
+    let directory = tempfile::tempdir().unwrap();
+    let device = FsDeviceBuilder::new(directory.path()).with_capacity(256 << 20);
+    let engine = BlockEngineConfig::new(device.build().unwrap());
+    let builder = HybridCacheBuilder::<u64, u64>::new().memory(1000).storage();
+    let cache = builder.with_engine_config(engine).build().await.unwrap();
+
+    // This is a race, which a single try can miss.
+    for key in 0..1000 {
+        cache.insert(key, 1);
+        cache.memory().evict_all();
+        cache.storage().wait().await;
+
+        let overwrite = async {
+            tokio::task::yield_now().await;
+            cache.insert(key, 2);
+        };
+        let _ = tokio::join!(cache.get(&key), overwrite);
+
+        tokio::time::sleep(Duration::from_millis(10)).await;
+        if cache
+            .get(&key)
+            .await
+            .unwrap()
+            .is_some_and(|entry| *entry.value() == 1)
+        {
+            return;
+        }
+    }
+    panic!("every key has its new value");
 }
