@@ -216,7 +216,7 @@ impl<N: Node> Cluster<N> {
 
     /// Crashes the nodes whose directories have crashed during a choice.
     pub(crate) fn complete_early_crashes(&mut self, trace: &mut Trace) {
-        if self.directories.is_none() {
+        if !self.directories.as_ref().is_some_and(|it| it.were_used()) {
             return;
         }
 

@@ -178,6 +178,13 @@ impl<N: Node> Context<'_, N> {
             .map(|position| decisions.remove(position))
             .is_some()
     }
+
+    /// Asks for all decisions at once, and returns whether [`decide`](Context::decide) would grant any.
+    #[doc(hidden)]
+    pub fn has_decisions(&mut self) -> bool {
+        *self.asked = u64::MAX;
+        !self.faults.decisions.is_empty()
+    }
 }
 
 impl<N: Node> Cluster<N> {

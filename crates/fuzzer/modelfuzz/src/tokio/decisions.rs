@@ -75,7 +75,9 @@ pub(super) fn with_yield<N: Node, T>(
 }
 
 fn take_count<N: Node>(cx: &mut Context<'_, N>, decision: &str) -> usize {
-    (0..).take_while(|_| cx.decide(decision)).count()
+    (0..)
+        .take_while(|_| cx.has_decisions() && cx.decide(decision))
+        .count()
 }
 
 /// Counts a network operation, and returns whether the task must yield to all other tasks.

@@ -276,10 +276,10 @@ impl Sockets {
     ) -> Result<usize, Errno> {
         self.take_turn(id)?;
 
-        if self.get(id).is_udp() {
-            self.send_datagrams(id, &parts.concat(), to, control)
-        } else {
-            self.write_stream(id, parts)
+        match parts {
+            _ if !self.get(id).is_udp() => self.write_stream(id, parts),
+            [bytes] => self.send_datagrams(id, bytes, to, control),
+            _ => self.send_datagrams(id, &parts.concat(), to, control),
         }
     }
 

@@ -47,17 +47,18 @@ impl Sockets {
         to: SocketAddr,
         has_protocol: fn(&Socket) -> bool,
     ) -> Option<SocketId> {
-        let mut group = Vec::from_iter(self.by_id.iter().filter(|(_, socket)| {
+        let receivers = self.by_id.iter().filter(|(_, socket)| {
             has_protocol(socket)
                 && socket.is_bound_to(to)
                 && socket.peer.is_none_or(|peer| peer == from)
-        }));
-        let (id, first) = *group.first()?;
+        });
+        let (id, first) = receivers.clone().next()?;
         if first.options.reuse_port == 0 {
             return Some(*id);
         }
 
         // Only the closest matches share the traffic.
+        let mut group = Vec::from_iter(receivers);
         let closeness = |socket: &Socket| {
             let has_family = socket.is_v6 == to.is_ipv6();
             (

@@ -119,14 +119,18 @@ fn charge(bytes: &[u8]) -> usize {
 }
 
 /// Splits a write as `UDP_SEGMENT` does. A size of 0 turns that off.
-fn split(bytes: &[u8], segment_size: usize) -> Result<Vec<&[u8]>, Errno> {
-    if segment_size == 0 || bytes.is_empty() {
-        return Ok(vec![bytes]);
-    }
-    if bytes.len() > segment_size * MAX_SEGMENTS {
+fn split(bytes: &[u8], segment_size: usize) -> Result<impl Iterator<Item = &[u8]>, Errno> {
+    let size = if segment_size == 0 {
+        MAX_BYTES
+    } else {
+        segment_size
+    };
+    if bytes.len() > size * MAX_SEGMENTS {
         return Err(libc::EINVAL);
     }
-    Ok(bytes.chunks(segment_size).collect())
+
+    // An empty datagram has no chunk.
+    Ok(bytes.chunks(size).chain(bytes.is_empty().then_some(bytes)))
 }
 
 impl Sockets {

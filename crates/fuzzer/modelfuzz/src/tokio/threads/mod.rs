@@ -15,7 +15,7 @@ mod wait;
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use modelfuzz_core::environment;
@@ -40,6 +40,8 @@ thread_local! {
 pub(super) struct Pool {
     /// Differs from that of every other pool in the process.
     id: u64,
+    /// Whether any thread has been started. Most nodes have none, and need not take the locks below in every poll.
+    has_threads: AtomicBool,
     /// The threads that have been started since the last turn began.
     new: Mutex<Vec<Waiting>>,
     /// The other threads, starting with the one that has waited longest.
@@ -77,6 +79,7 @@ impl Pool {
 
         let pool = Arc::new(Pool {
             id: NEXT_ID.fetch_add(1, Ordering::Relaxed),
+            has_threads: AtomicBool::new(false),
             new: Mutex::default(),
             waiting: Mutex::default(),
             returned: Queue::default(),
@@ -117,8 +120,10 @@ impl Pool {
     }
 
     fn next_deadline(&self) -> Option<Duration> {
-        let waiting = lock(&self.waiting);
-        waiting.iter().filter_map(|it| it.wait.deadline).min()
+        self.waiting()?
+            .iter()
+            .filter_map(|it| it.wait.deadline)
+            .min()
     }
 
     /// Makes the sync with this number slow, counting from 1, unless the runtime's own thread makes it.
@@ -128,12 +133,19 @@ impl Pool {
 
     /// Returns whether a thread is waiting for a slow sync.
     pub fn is_stalled(&self) -> bool {
-        lock(&self.waiting).iter().any(|it| it.wait.is_for_disk)
+        self.waiting()
+            .is_some_and(|all| all.iter().any(|it| it.wait.is_for_disk))
+    }
+
+    fn waiting(&self) -> Option<MutexGuard<'_, VecDeque<Waiting>>> {
+        self.has_threads
+            .load(Ordering::Relaxed)
+            .then(|| lock(&self.waiting))
     }
 
     /// Removes the first thread that satisfies a condition.
     fn take(&self, condition: impl FnMut(&Waiting) -> bool) -> Option<Waiting> {
-        let mut waiting = lock(&self.waiting);
+        let mut waiting = self.waiting()?;
         waiting.extend(lock(&self.new).drain(..));
 
         let position = waiting.iter().position(condition)?;

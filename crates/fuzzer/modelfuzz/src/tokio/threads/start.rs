@@ -178,6 +178,7 @@ pub(crate) unsafe fn start_thread(
     }
 
     let wait = Wait::until(Duration::ZERO);
+    pool.has_threads.store(true, Ordering::Relaxed);
     lock(&pool.new).push(Waiting { wait, thread });
     Some(0)
 }

@@ -180,19 +180,22 @@ unsafe fn send_message(
     id: SocketId,
     header: &msghdr,
 ) -> Result<isize, Errno> {
-    let mut parts = Vec::new();
     // SAFETY: the caller guarantees this.
-    let control = unsafe {
-        for part in slice(header.msg_iov, header.msg_iovlen) {
-            parts.push(slice(part.iov_base.cast(), part.iov_len));
-        }
-        control::decode(slice(header.msg_control.cast(), header.msg_controllen))?
+    let (parts, control): (&[&[u8]], _) = unsafe {
+        let bytes = |part: &iovec| slice(part.iov_base.cast(), part.iov_len);
+        (
+            match slice(header.msg_iov, header.msg_iovlen) {
+                [part] => &[bytes(part)],
+                parts => &Vec::from_iter(parts.iter().map(bytes)),
+            },
+            control::decode(slice(header.msg_control.cast(), header.msg_controllen))?,
+        )
     };
 
     let has_address = !header.msg_name.is_null() && header.msg_namelen > 0;
     // SAFETY: the caller guarantees this.
     let to = has_address.then(|| unsafe { address::read(header.msg_name.cast()) });
-    Ok(sockets.send(id, &parts, to.transpose()?, control)? as isize)
+    Ok(sockets.send(id, parts, to.transpose()?, control)? as isize)
 }
 
 /// # Safety
