@@ -8,7 +8,8 @@ use std::future::poll_fn;
 use std::pin::pin;
 use std::task::{Context, Poll, Waker};
 
-use tokio::task::{Id, coop};
+use tokio::task::Id;
+use tokio::task::coop::{self, RestoreOnPending};
 
 /// The number of polls for which a task gets no budget after a switch, so that the others can get ahead.
 const HELD_POLLS: usize = 32;
@@ -23,6 +24,9 @@ const MAX_BUDGET: usize = 256;
 thread_local! {
     /// The state of the node whose tasks are running.
     static CURRENT: Cell<Switch> = const { Cell::new(Switch::None) };
+
+    /// The last unit of some earlier budget. Dropping it sets the running task's budget to 1.
+    static LAST_UNIT: Cell<Option<RestoreOnPending>> = const { Cell::new(None) };
 }
 
 /// The tasks whose operations count.
@@ -113,24 +117,38 @@ fn after_poll(hook: Tasks, task: Id) {
 
 /// Returns what is left of the running task's budget.
 fn budget() -> usize {
-    let mut units = Vec::from_iter((0..MAX_BUDGET).map_while(|_| take_unit()));
+    let mut units = take_all();
     let count = units.len();
 
-    // Each one restores the budget that it has found.
     while units.pop().is_some() {}
     count
 }
 
 fn limit_budget(limit: usize) {
-    // Counting is slow, and a held task gets here in each poll.
-    let available = if limit == 0 { MAX_BUDGET } else { budget() };
-
-    for unit in (limit..available).map_while(|_| take_unit()) {
-        unit.made_progress();
+    // A held task gets here in each poll, and taking all units is slow.
+    if limit == 0
+        && let Some(last) = LAST_UNIT.take()
+    {
+        drop(last);
+        return LAST_UNIT.set(take_unit());
     }
+
+    let mut units = take_all();
+    if limit == 0 {
+        LAST_UNIT.set(units.pop());
+    }
+    for _ in 0..limit {
+        units.pop();
+    }
+    units.iter().for_each(RestoreOnPending::made_progress);
 }
 
-fn take_unit() -> Option<coop::RestoreOnPending> {
+/// Takes the whole budget. Dropping a unit restores the budget that it has found, unless it has made progress.
+fn take_all() -> Vec<RestoreOnPending> {
+    Vec::from_iter((0..MAX_BUDGET).map_while(|_| take_unit()))
+}
+
+fn take_unit() -> Option<RestoreOnPending> {
     // Asking in vain would schedule a wake-up.
     coop::has_budget_remaining().then_some(())?;
 
