@@ -43,7 +43,7 @@ mod target_files;
 mod template;
 #[cfg(test)]
 mod tests;
-mod tokio_hooks;
+mod tokio;
 mod write;
 
 use std::path::{Path, PathBuf};
@@ -146,7 +146,7 @@ fn run_in(directory: &Path, args: &NewArgs, console: &mut Console<'_>) -> Ended 
         dependencies::update(&destination, &mut changes)?;
     }
     if target.system == System::Rust && is_new {
-        tokio_hooks::enable(&destination, &mut changes)?;
+        tokio::configure(&destination, &mut changes)?;
     }
 
     let written = changes.apply()?;

@@ -84,11 +84,16 @@ pub fn optimize_library_in_tests(manifest: &mut DocumentMut) -> Result<(), Strin
     }
 
     for package in SHARED {
-        let mut settings = InlineTable::from_iter([("opt-level", 2)]);
-        settings.insert("debug", false.into());
-        set_if_missing(manifest, &packages, package, settings)?;
+        optimize_shared(manifest, package)?;
     }
     Ok(())
+}
+
+/// Optimises a package that the user's code may also use, so it keeps its assertions.
+pub fn optimize_shared(manifest: &mut DocumentMut, package: &str) -> Result<(), String> {
+    let mut settings = InlineTable::from_iter([("opt-level", 2)]);
+    settings.insert("debug", false.into());
+    set_if_missing(manifest, &["profile", "dev", "package"], package, settings).map(drop)
 }
 
 /// Declares a test in the manifest if automatic test discovery is off.

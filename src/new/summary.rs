@@ -9,7 +9,7 @@ use super::paths::relative;
 use super::source::Source;
 use super::state::StateOutline;
 use super::target_files::{System, TargetFiles};
-use super::{archive, dependencies, mapping, tokio_hooks};
+use super::{archive, dependencies, mapping, tokio};
 
 pub struct Summary<'a> {
     pub target: &'a TargetFiles<'a>,
@@ -47,7 +47,7 @@ impl Summary<'_> {
         }
         if self
             .written
-            .contains(&tokio_hooks::path(self.target.destination))
+            .contains(&tokio::config_path(self.target.destination))
         {
             writeln!(
                 out,

@@ -127,7 +127,7 @@ fn the_fuzz_package_gets_the_features_of_the_library() {
 }
 
 #[test]
-fn a_project_with_tokio_gets_its_unstable_hooks() {
+fn a_project_with_tokio_optimises_it_and_gets_its_unstable_hooks() {
     let package = format!("{PACKAGE}[dependencies]\ntokio = '1'\n");
 
     for (before, after) in [
@@ -152,8 +152,14 @@ fn a_project_with_tokio_gets_its_unstable_hooks() {
 
         let config = project.read(".cargo/config.toml");
         assert!(config.contains(after), "{config}");
+        assert!(
+            project
+                .read("Cargo.toml")
+                .contains("tokio = { opt-level = 2")
+        );
     }
 
     let project = Project::with(&[("Cargo.toml", PACKAGE)]);
     assert!(!project.run("lock").unwrap().contains("tokio_unstable"));
+    assert!(!project.read("Cargo.toml").contains("tokio"));
 }

@@ -1,4 +1,4 @@
-//! Enables tokio's unstable hooks, with which schedules can switch tasks that the code spawns itself.
+//! The build settings of a project that uses tokio.
 
 use std::path::PathBuf;
 
@@ -7,12 +7,12 @@ use toml_edit::{Array, DocumentMut, value};
 
 use super::changes::{Changes, exists};
 use super::destination::Destination;
-use super::package::table;
+use super::package::{optimize_shared, table};
 
 const FLAG: &str = "--cfg=tokio_unstable";
 
 /// Returns the Cargo configuration file that applies to the whole project.
-pub fn path(destination: &Destination) -> PathBuf {
+pub fn config_path(destination: &Destination) -> PathBuf {
     // Cargo prefers the older name.
     let older = destination.top().join(".cargo/config");
     if exists(&older) {
@@ -22,15 +22,18 @@ pub fn path(destination: &Destination) -> PathBuf {
     }
 }
 
-/// Adds the flag if the tests can import tokio.
-pub fn enable(destination: &Destination, changes: &mut Changes) -> Result<(), CommandError> {
+/// If the tests can import tokio, optimises it and enables the hooks with which schedules switch spawned tasks.
+pub fn configure(destination: &Destination, changes: &mut Changes) -> Result<(), CommandError> {
     // The fuzz package has a copy of each dependency, wherever the project declares it.
     let fuzz = changes.manifest(&destination.fuzz().join("Cargo.toml"));
     if fuzz.is_some_and(|fuzz| {
         fuzz.get("dependencies")
             .is_some_and(|all| all.get("tokio").is_some())
     }) {
-        changes.edit_manifest(path(destination), "", add_flag)?;
+        changes.edit_manifest(config_path(destination), "", add_flag)?;
+
+        let top = destination.top().join("Cargo.toml");
+        changes.edit_manifest(top, "", |manifest| optimize_shared(manifest, "tokio"))?;
     }
     Ok(())
 }
