@@ -305,7 +305,7 @@ fn the_search_finds_a_recovery_that_serves_unsynced_data() {
     };
 
     modelfuzz::test(&register(false)).expect_failure("linearizability");
-    modelfuzz::test(&register(true)).runs(100).run();
+    search(&register(true), 100).unwrap();
 }
 
 #[test]

@@ -39,10 +39,10 @@ pub(super) fn abandon() {
     let _real = environment::enter(None);
 
     // SAFETY: these are the signatures in the sanitizers' headers. The second function accepts any address.
-    let (forget_frames, ignore): (Option<extern "C" fn()>, Option<extern "C" fn(usize)>) = unsafe {
+    let (forget_frames, ignore) = unsafe {
         (
-            transmute(no_return::address()),
-            transmute(ignore_object::address()),
+            transmute::<*mut c_void, Option<extern "C" fn()>>(no_return::address()),
+            transmute::<*mut c_void, Option<extern "C" fn(usize)>>(ignore_object::address()),
         )
     };
 
@@ -82,10 +82,10 @@ fn fake_frame_at(address: usize) -> Option<Range<usize>> {
     type Find = extern "C" fn(*mut c_void, usize, &mut usize, &mut usize) -> usize;
 
     // SAFETY: these are the signatures in the sanitizer's header.
-    let (current, find): (Option<extern "C" fn() -> *mut c_void>, Option<Find>) = unsafe {
+    let (current, find) = unsafe {
         (
-            transmute(fake_stack::address()),
-            transmute(fake_frame::address()),
+            transmute::<*mut c_void, Option<extern "C" fn() -> *mut c_void>>(fake_stack::address()),
+            transmute::<*mut c_void, Option<Find>>(fake_frame::address()),
         )
     };
 
