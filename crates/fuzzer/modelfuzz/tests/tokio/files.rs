@@ -255,10 +255,8 @@ fn subdirectories_from_after_the_power_failure_are_lost() {
         let parent = File::open(at.join("b"))?;
         save(at.join("b/d"), "new")?;
         // SAFETY: the name is a C string.
-        assert_eq!(
-            unsafe { libc::unlinkat(parent.as_raw_fd(), c"d".as_ptr(), 0) },
-            0
-        );
+        let result = unsafe { libc::unlinkat(parent.as_raw_fd(), c"d".as_ptr(), 0) };
+        assert_eq!(result, 0);
         Ok(())
     };
     assert_eq!(after(nested, "crash-at n1 1 lose; timeout n1"), "a=old");
