@@ -67,7 +67,6 @@ pub(crate) fn new() -> Box<dyn Directories> {
 }
 
 /// Returns whether any node in the running execution has a directory.
-#[cfg(feature = "tokio")]
 pub(crate) fn exist() -> bool {
     with_files(|_| Some(())).is_some()
 }

@@ -7,7 +7,9 @@ use std::os::fd::AsRawFd;
 use modelfuzz_core::environment;
 use modelfuzz_simulator::callback;
 
-use super::{link_to, mappings, raw_syncs, record_descriptor, report, root, status_of, with_files};
+use super::{
+    exist, link_to, mappings, raw_syncs, record_descriptor, report, root, status_of, with_files,
+};
 
 /// Returns `None` for a file outside the nodes' directories.
 pub(super) fn sync_file(descriptor: c_int) -> Option<c_int> {
@@ -67,16 +69,12 @@ pub(super) fn sync_everything() -> Option<()> {
 
 /// Checks a call of libc's `syscall`, which the filter for raw syncs lets through.
 pub(in crate::replaced) fn check_system_call(number: c_long, arguments: [usize; 6]) {
-    if raw_syncs::is_sync(number, arguments) && has_directories() {
+    if raw_syncs::is_sync(number, arguments) && exist() {
         raw_syncs::refuse();
     }
 }
 
 /// Reports an error, unless no node has a directory.
 pub(super) fn refuse_process() -> Option<()> {
-    has_directories().then(|| environment::report_unsupported("starts a process"))
-}
-
-fn has_directories() -> bool {
-    with_files(|_| Some(())).is_some()
+    exist().then(|| environment::report_unsupported("starts a process"))
 }
