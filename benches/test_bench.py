@@ -353,7 +353,7 @@ def test_each_stored_server_failure_is_replayed():
         listed |= {f"targets/servers/{target}/findings/{name}.txt" for name in entries}
 
     for file in project.ROOT.glob("targets/servers/*/findings/*.txt"):
-        # .ci/redisraft replays its own.
+        # .ci/steps/redisraft replays its own.
         if "redisraft_server" not in file.parts:
             assert str(file.relative_to(project.ROOT)) in listed
 

@@ -1,4 +1,4 @@
-//! Tests of `modelfuzz new --ci`. The `.ci/workflows` script checks the same files with actionlint,
+//! Tests of `modelfuzz new --ci`. The `.ci/steps/workflows` script checks the same files with actionlint,
 //! and builds a target with them.
 
 #![cfg(test)]

@@ -8,25 +8,8 @@ permissions:
   contents: read
 jobs:
   check:
-    name: ${{ matrix.name }}
-    strategy:
-      fail-fast: false
-      matrix:
-        # .ci/test_steps.py checks that these jobs cover all steps of .ci/run.
-        include:
-          - name: lint
-            command: .ci/run setup lint scripts package book
-          - name: tests
-            command: .ci/run setup tests schedules workflows readme
-          # These steps are too slow for .ci/run, but on their own machines they delay nothing.
-          - name: documents
-            command: .ci/daily setup documents
-          - name: servers
-            command: .ci/daily setup installed servers
-          - name: other-builds
-            command: .ci/daily setup tracing && .ci/weekly go-runtime automerge
     runs-on: ubuntu-latest
-    # The stored server failures need Debian 12's package versions. Some tests create namespaces.
+    # .ci/setup installs Debian 12's packages. Some tests create namespaces.
     container:
       image: rust:1-bookworm
       options: --init --security-opt seccomp=unconfined --security-opt apparmor=unconfined
@@ -48,10 +31,10 @@ jobs:
             target/debug
             target/release
             target/tools
-          key: ${{ matrix.name }}-${{ steps.rust.outputs.version }}-${{ hashFiles('Cargo.lock', 'Cargo.toml', '.ci/setup') }}
-      - run: ${{ matrix.command }}
+          key: check-${{ steps.rust.outputs.version }}-${{ hashFiles('Cargo.lock', 'Cargo.toml', '.ci/setup') }}
+      - run: .ci/run
       - if: always()
         uses: actions/upload-artifact@v7
         with:
-          name: step-times-${{ matrix.name }}-${{ github.run_attempt }}
+          name: step-times-${{ github.run_attempt }}
           path: target/step-times

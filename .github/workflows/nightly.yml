@@ -1,6 +1,7 @@
-# Fuzzes the targets in .ci/fuzz-targets.toml every night. Each campaign is cached, and its report
-# and failures are artifacts. The containers use Debian 12's server packages.
-name: Nightly fuzzing
+# Runs .ci/daily, checks advisories and public specs, and fuzzes the targets in .ci/data/fuzz-targets.toml.
+# Each campaign is cached, and its report and failures are artifacts. The containers use Debian 12's
+# server packages.
+name: Nightly checks and fuzzing
 on:
   schedule:
     - cron: "17 2 * * *"

@@ -32,7 +32,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
         with:
-          # .ci/semver needs the previous release.
+          # .ci/steps/semver needs the previous release.
           fetch-depth: 0
       - run: git config --global --add safe.directory '*'
       - uses: ./.github/actions/compilers

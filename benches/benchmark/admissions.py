@@ -71,7 +71,7 @@ def run(args: argparse.Namespace) -> bool:
 
 def nightly_options(target: str) -> list[str]:
     """Returns the options that get a target past its known bugs."""
-    entries = read_toml(".ci/fuzz-targets.toml")["fuzz"]
+    entries = read_toml(".ci/data/fuzz-targets.toml")["fuzz"]
     libraries = [name for name, entry in entries.items() if "cluster" not in entry]
     if target not in libraries:
         raise Error(f"unknown target '{target}': expected one of {', '.join(libraries)}")

@@ -59,7 +59,7 @@ def prepare(bug: Bug, binaries: Path | None) -> Program:
     """Returns the program for the version a bug affects, building it unless given a directory."""
     if bug.spec:
         repository, path = bug.spec
-        spec = Path(run([".ci/checkout", repository]), path)
+        spec = Path(run([".ci/lib/checkout", repository]), path)
         bug = replace(bug, options=[f"--spec={spec}", *bug.options])
 
     if bug.canaries:

@@ -54,7 +54,7 @@ def run(args: argparse.Namespace) -> bool:
 
     rows = []
     for system, spec in specs.items():
-        paths = [Path(project.run([".ci/checkout", spec[0]]), spec[1])] if spec else []
+        paths = [Path(project.run([".ci/lib/checkout", spec[0]]), spec[1])] if spec else []
         output = project.run([binary, system, *paths, args.runs])
         print(output, file=sys.stderr)
 

@@ -2,7 +2,7 @@
 
   bench.py throughput raft_rs etcd --limit=60
 
-The names and their options come from .ci/fuzz-targets.toml. Each target runs once from an empty
+The names and their options come from .ci/data/fuzz-targets.toml. Each target runs once from an empty
 corpus, and restarts after a failure. The time includes starting it.
 """
 
@@ -26,7 +26,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(args: argparse.Namespace) -> bool:
-    entries = project.select(read_toml(".ci/fuzz-targets.toml")["fuzz"], args.names)
+    entries = project.select(read_toml(".ci/data/fuzz-targets.toml")["fuzz"], args.names)
     rows = [measure(endless_search(name, entry), args) for name, entry in entries.items()]
 
     print_table(["Target", "Executions", "Executions per CPU-second"], rows)

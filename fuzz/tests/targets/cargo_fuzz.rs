@@ -1,4 +1,4 @@
-//! What cargo-fuzz and ClusterFuzz expect from a target. `.ci/cargo-fuzz` runs the real tools.
+//! What cargo-fuzz and ClusterFuzz expect from a target. `.ci/steps/cargo-fuzz` runs the real tools.
 
 use crate::runner::{
     CRASH, Directory, FAILING_SCHEDULE, FAILURE, Output, SUCCESS, USAGE, binary, bytes,

@@ -1,4 +1,4 @@
-//! The libFuzzer modes that cargo-fuzz and fuzzing services use. `.ci/crash-states` adds ClusterFuzz's own parsers.
+//! The libFuzzer modes that cargo-fuzz and fuzzing services use. `.ci/lib/crash-states` adds ClusterFuzz's own parsers.
 
 use crate::runner::{CRASH, Directory, FAILING_SCHEDULE, SUCCESS, UNKNOWN, USAGE, bytes};
 

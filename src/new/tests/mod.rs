@@ -1,4 +1,4 @@
-//! Tests of `new`. The tutorial and `.ci/installed` also compile and run the generated projects.
+//! Tests of `new`. The tutorial and `.ci/steps/installed` also compile and run the generated projects.
 
 mod dependencies;
 mod generated_code;

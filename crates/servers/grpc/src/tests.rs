@@ -1,4 +1,4 @@
-//! Plays the server's side of a connection. `.ci/servers` tests the client against etcd.
+//! Plays the server's side of a connection. `.ci/steps/servers` tests the client against etcd.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! A counter in an embedded store. `.ci/services` runs this target with AddressSanitizer.
+//! A counter in an embedded store. `.ci/steps/services` runs this target with AddressSanitizer.
 
 use std::hint::black_box;
 use std::mem;

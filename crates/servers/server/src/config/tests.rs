@@ -82,7 +82,7 @@ fn all_cluster_files_in_the_repository_load() {
 
     let mut files = repository_files("toml");
     files.retain(|(_, text)| text.contains("[server]") || text.contains("extends ="));
-    // .ci/servers tests the files that need an import.
+    // .ci/steps/servers tests the files that need an import.
     files.retain(|(path, text)| !(path.clone() + text).contains("imported.toml"));
     assert!(files.len() > 50, "only {} files", files.len());
 

@@ -1,4 +1,4 @@
-//! Tests that a server is never blamed for a host resource limit. `.ci/old-kernel` tests the limits
+//! Tests that a server is never blamed for a host resource limit. `.ci/steps/old-kernel` tests the limits
 //! that only root can set.
 
 use std::process::Command;
