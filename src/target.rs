@@ -12,7 +12,8 @@ use crate::project::{
 };
 use crate::{Ended, built_in};
 
-const PROJECT_TARGETS: &str = "\
+/// The last paragraph of the help of every subcommand that takes a target.
+pub const PROJECT_TARGETS: &str = "\
 Targets in your project can add options and change these defaults. Once a target
 has been built, put its name before `--help` to see them.";
 

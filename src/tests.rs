@@ -1,43 +1,10 @@
-//! Tests of the help and the completions, and the generator of `docs/reference/cli.md`.
+//! Tests of the help and the completions.
 
-use std::path::Path;
+mod reference;
 
 use modelfuzz_runner::{Settings, help, parse_options};
 
 use super::*;
-
-const REFERENCE_HEADER: &str = "\
-# Command-line reference
-
-<!-- Generated from the help. To update: UPDATE_STORIES=1 cargo test -p modelfuzz-cli reference -->
-";
-
-fn reference_section(title: &str, command: &mut clap::Command) -> String {
-    let help = command.render_long_help().to_string();
-    let lines = Vec::from_iter(help.lines().map(str::trim_end));
-    format!("\n## `{title}`\n\n```text\n{}\n```\n", lines.join("\n"))
-}
-
-#[test]
-#[expect(clippy::disallowed_methods, reason = "a variable requests the update")]
-fn the_reference_page_is_up_to_date() {
-    let mut root = command_line();
-    root.build();
-
-    let mut page = REFERENCE_HEADER.to_owned() + &reference_section("modelfuzz", &mut root);
-    for command in root.get_subcommands_mut() {
-        if command.get_name() != "help" {
-            page += &reference_section(&format!("modelfuzz {command}"), command);
-        }
-    }
-
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/reference/cli.md");
-    if std::env::var_os("UPDATE_STORIES").is_some() {
-        std::fs::write(&path, &page).unwrap();
-    }
-    let is_current = std::fs::read_to_string(&path).unwrap() == page;
-    assert!(is_current, "{path:?} is stale; rerun with UPDATE_STORIES=1");
-}
 
 #[test]
 fn passing_an_advertised_default_changes_nothing() {
