@@ -21,6 +21,9 @@ const MARKER: &str =
 /// The top-level tables, in the order in which a cluster file usually lists them.
 const TABLES: &str = "server roles bootstrap client faults time check known_failures arguments grammar operations status";
 
+/// An array whose tables the page has already described under `bootstrap.requests`.
+const REPEATED_TABLES: &str = "operations.NAME.request";
+
 impl Serialize for Milliseconds {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_str(self)
@@ -78,7 +81,12 @@ fn type_name(schema: &Json) -> String {
         return Vec::from_iter(alternatives.iter().map(type_name)).join(" or ");
     }
     if let Some(values) = schema["enum"].as_array() {
-        return Vec::from_iter(values.iter().map(|value| format!("`{value}`"))).join(" or ");
+        let values = values.iter().filter(|value| !value.is_null());
+        let values = Vec::from_iter(values.map(|value| format!("`{value}`")));
+        return match values.split_last().unwrap() {
+            (only, []) => only.clone(),
+            (last, others) => format!("{} or {last}", others.join(", ")),
+        };
     }
     if let Some(value) = schema.get("const") {
         return format!("`{value}`");
@@ -112,18 +120,21 @@ fn describe_key(prefix: &str, name: &str, table: &Json) -> String {
 
     let required = keyword(table, "required").and_then(Json::as_array);
     let default = match schema.get("default") {
-        _ if required.is_some_and(|names| names.contains(&json!(name))) => {
-            "none (required)".to_owned()
-        }
-        Some(value) => format!("`{value}`"),
-        None => "none".to_owned(),
+        _ if required.is_some_and(|names| names.contains(&json!(name))) => "; required".to_owned(),
+        Some(value) => format!("; default `{value}`"),
+        None => String::new(),
     };
 
-    let mut text = format!(
-        "\n### `{key}`\n\n{description}\n\n- Type: {}\n- Default: {default}\n- Example: {example}\n",
-        type_name(schema)
-    );
-    if let Some(element) = keyword(schema, "items") {
+    // The example of a boolean is only the opposite of its default.
+    let kind = type_name(schema);
+    let mut text = format!("\n**`{key}`** ({kind}{default})\\\n{description}\n");
+    if kind != "boolean" {
+        text += &format!("Example: {example}\n");
+    }
+
+    if let Some(element) = keyword(schema, "items")
+        && key != REPEATED_TABLES
+    {
         for (name, _) in properties(element) {
             text += &describe_key(&format!("{key}[]."), name, element);
         }

@@ -40,9 +40,8 @@ pub(crate) struct ClusterFile {
     #[cfg_attr(test, schemars(with = "Option<shapes::Names>"))]
     extends: Option<toml::Value>,
 
-    /// The number of nodes, which are named n1, n2 and so on. If omitted, it is the number of
-    /// servers in `roles`, and without any, `--nodes` decides. Otherwise, a different `--nodes` is
-    /// an error.
+    /// The number of nodes, named n1, n2 and so on. A different `--nodes` is an error. If omitted,
+    /// it is the number of servers in `roles`, or else `--nodes`.
     ///
     /// Example: `nodes = 5`
     #[cfg_attr(test, schemars(range(min = 1, max = super::MAX_NODES)))]
@@ -167,9 +166,9 @@ pub(crate) struct Server {
     /// Example: `upgrade_command = ["{here}/v2/server", "--port={port}"]`
     pub upgrade_command: Vec<String>,
 
-    /// The container image to run instead of the host's programs: an OCI image layout, a
-    /// `docker save` archive or an unpacked root directory. The path is relative to the cluster
-    /// file. `PATH:TAG` selects one of several images.
+    /// The container image to run instead of the host's programs: the path of an OCI image layout,
+    /// a `docker save` archive or an unpacked root directory. `PATH:TAG` selects one of several
+    /// images.
     ///
     /// Example: `image = "images/etcd.tar"`
     pub image: Option<String>,
@@ -208,14 +207,14 @@ pub(crate) struct Server {
     /// Example: `environment.GOMAXPROCS = "2"`
     pub environment: BTreeMap<String, String>,
 
-    /// Files and directories to copy to every node. Each key is a destination, either absolute or
-    /// in the data directory, and its value is a source path relative to the cluster file. Node
-    /// placeholders are expanded in text files, except after a `$`.
+    /// Files and directories to copy to every node. Each key is a destination, absolute or in the
+    /// data directory, and its value is the source. Node placeholders are expanded in text files,
+    /// except after a `$`.
     ///
     /// Example: `files."server.conf" = "template.conf"`
     pub files: BTreeMap<String, String>,
 
-    /// Whether `files` are copied as they are, without expanding placeholders.
+    /// Whether `files` are copied without expanding placeholders.
     ///
     /// Example: `literal_files = true`
     pub literal_files: bool,
@@ -411,7 +410,7 @@ pub(crate) struct Client {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields, expecting = "a table")]
 pub(crate) struct Faults {
-    /// Optional faults to inject in addition to the default ones.
+    /// Faults to inject besides the default ones.
     ///
     /// Example: `enable = ["crash-at", "tear", "clock-jump"]`
     #[cfg_attr(test, schemars(extend("items" = { "enum": super::fault_names() })))]
@@ -541,8 +540,8 @@ pub(crate) struct Check {
     /// Example: `stable_calls = ["enqueue", "drain"]`
     pub stable_calls: Option<Vec<String>>,
 
-    /// How many rounds of eight ticks the cluster is expected to need for each goal of the stable
-    /// phase. Set it if your servers recover slowly.
+    /// How many rounds of eight ticks each goal of the stable phase should need. Set it if your
+    /// servers recover slowly.
     ///
     /// Example: `stable_rounds = 5`
     pub stable_rounds: Option<NonZeroUsize>,

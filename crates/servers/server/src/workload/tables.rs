@@ -19,8 +19,9 @@ pub(crate) type Entries = BTreeMap<String, Entry>;
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct OperationTable {
-    /// The request, or a sequence of requests that share a connection. Omit it if a client program
-    /// implements the operation. A request that starts with `$` is a shell command.
+    /// The request, or a sequence of requests that share a connection. These can have `send` and
+    /// `save`, as in `bootstrap.requests`. A request that starts with `$` is a shell command. Omit
+    /// the key if a client program implements the operation.
     ///
     /// Example: `request = "SET {key} {value}"`
     #[cfg_attr(test, schemars(with = "Option<shapes::Requests>"))]
@@ -143,8 +144,8 @@ pub(crate) struct StepTable {
     /// Example: `send = "n1 CLUSTER MYID"`
     pub send: String,
 
-    /// The values to save from the reply. Each has a name, which later requests can use as a
-    /// placeholder, and a jq filter.
+    /// Placeholders for later requests, each with a jq filter that extracts its value from the
+    /// reply.
     ///
     /// Example: `save = { unseal_key = ".keys[0]", token = ".root_token" }`
     #[serde(default)]
