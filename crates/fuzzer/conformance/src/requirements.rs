@@ -10,6 +10,7 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_tla::fast::StateRef;
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::{Condition, EvalError, Evaluator, ExprId, Fairness, Formula, Requirement};
+use smallvec::SmallVec;
 
 use super::frontier::CheckedState;
 use super::stepper::Stepper;
@@ -70,7 +71,7 @@ impl Path {
     /// Replaces the path with the inferred steps that led to a state. A later report may have ruled
     /// out the previous explanation, including its initial state.
     pub fn follow(&mut self, last: &CheckedState) {
-        let mut new = Vec::new();
+        let mut new = SmallVec::<StateRef, 4>::new();
         let mut shared = 0;
         let mut next = last.last_step;
         while let Some(step) = next.map(|index| self.steps[index]) {

@@ -190,9 +190,9 @@ impl Converted {
         };
 
         match self.contents {
-            None => Value::str(name),
+            None => Value::Str(name.into()),
             Some(Value::Record(mut fields)) if fields.iter().all(|(field, _)| field != TYPE) => {
-                fields.insert(0, (TYPE.into(), Value::str(name)));
+                fields.insert(0, (TYPE.into(), Value::Str(name.into())));
                 Value::Record(fields)
             }
             Some(value) => Value::record([(TYPE, Value::str(name)), (VALUE, value)]),
@@ -283,7 +283,7 @@ impl Serializer for Converter {
     }
 
     fn serialize_none(self) -> Outcome {
-        plain(Value::constant("Nil"))
+        plain(Value::NIL)
     }
 
     fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Outcome {
@@ -366,9 +366,10 @@ impl Serializer for Converter {
         _: &'static str,
         _: u32,
         variant: &'static str,
-        _: usize,
+        len: usize,
     ) -> Result<Fields, Error> {
-        Ok(Fields(Name::Variant(variant), Vec::new()))
+        // A value gets one more field for the variant's name.
+        Ok(Fields(Name::Variant(variant), Vec::with_capacity(len + 1)))
     }
 }
 

@@ -102,13 +102,18 @@ pub struct Message {
 impl StateReport {
     /// Wraps the report in a [`STATE_EVENT`].
     pub fn into_event(self) -> Event {
-        let mut event = Event::new(STATE_EVENT);
-        if let [only] = &self.nodes[..] {
-            event = event.with("i", only.node.clone());
+        let fields = match &self.nodes[..] {
+            [only] => vec![("i".into(), only.node.clone())],
+            _ => Vec::new(),
+        };
+        Event {
+            name: STATE_EVENT.into(),
+            fields,
+            after_sync: false,
+            location: None,
+            node: None,
+            report: Some(Arc::new(self)),
         }
-
-        event.report = Some(Arc::new(self));
-        event
     }
 }
 

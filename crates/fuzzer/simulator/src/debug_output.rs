@@ -3,6 +3,7 @@
 use std::fmt::{self, Debug, Write};
 use std::str::Chars;
 
+use modelfuzz_core::interned::intern;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::{MAX_DEBUG_BYTES, OMITTED};
 use modelfuzz_core::trace::Value;
@@ -13,15 +14,22 @@ const MAX_DEPTH: usize = 32;
 /// The number of characters that are read of an output that is too long. Most of the rest is a payload.
 const MAX_FIRST_FIELDS: usize = 1024;
 
+/// The room to start with, which saves growing the text and the records of most messages.
+const USUAL_BYTES: usize = 256;
+const USUAL_FIELDS: usize = 8;
+
 /// Parses the output of `#[derive(Debug)]`. Any other output becomes a string.
 ///
 /// A payload would take a hundred times its size as a value. If the output is too long, the result is therefore a record
 /// of its first fields, with an [`OMITTED`] field for the rest.
 pub fn from_debug(message: &dyn Debug) -> Value {
-    let mut output = Limited(String::new());
+    let mut output = Limited(String::with_capacity(USUAL_BYTES));
     let is_complete = write!(output, "{message:?}").is_ok();
 
     let text = output.0;
+    if let Ok(number) = text.parse() {
+        return Value::Int(number);
+    }
     if !is_complete {
         let start = String::from_iter(text.chars().take(MAX_FIRST_FIELDS));
         return Parser { rest: &start }.first_fields();
@@ -76,9 +84,7 @@ impl<'a> Parser<'a> {
             "true" => Value::Bool(true),
             "false" => Value::Bool(false),
             "None" => Value::NIL,
-            _ => word
-                .parse()
-                .map_or_else(|_| word.to_owned().into(), Value::Int),
+            _ => word.parse().map_or_else(|_| Value::str(word), Value::Int),
         })
     }
 
@@ -103,11 +109,12 @@ impl<'a> Parser<'a> {
 
     /// Parses the rest of a struct.
     fn fields(&mut self, name: &str, depth: usize) -> Option<Value> {
-        let mut fields = vec![("type".into(), Value::str(name))];
+        let mut fields = Vec::with_capacity(USUAL_FIELDS);
+        fields.push(("type".into(), Value::str(name)));
         while !self.skip("}") {
-            let field = self.word()?.to_owned();
+            let field = intern(self.word()?);
             if self.skip(":") {
-                fields.push((field.into(), self.value(depth)?));
+                fields.push((field, self.value(depth)?));
             }
             self.skip(",");
         }
@@ -155,16 +162,19 @@ impl<'a> Parser<'a> {
 
     /// Parses a name, a number, or a token such as `127.0.1.1:7000`.
     fn word(&mut self) -> Option<&'a str> {
-        let mut words = self.rest.split([' ', ',', '(', ')', '[', ']', '{', '}']);
-        let word = words.next()?.trim_end_matches(':');
+        let is_delimiter =
+            |byte| matches!(byte, b' ' | b',' | b'(' | b')' | b'[' | b']' | b'{' | b'}');
+        let end = self.rest.bytes().position(is_delimiter);
+        let word = self.rest[..end.unwrap_or(self.rest.len())].trim_end_matches(':');
 
         self.rest = &self.rest[word.len()..];
         (!word.is_empty()).then_some(word)
     }
 
     /// Skips whitespace, then `token` if it comes next.
+    #[inline]
     fn skip(&mut self, token: &str) -> bool {
-        self.rest = self.rest.trim_start();
+        self.rest = self.rest.trim_ascii_start();
 
         let rest = self.rest.strip_prefix(token);
         self.rest = rest.unwrap_or(self.rest);

@@ -128,7 +128,7 @@ impl Search<'_, '_> {
 
             self.context
                 .read(part, self.candidates[0].state, |comparer, word| {
-                    for difference in comparer.differences(value, word) {
+                    for difference in comparer.unlabelled_differences(value, word) {
                         values.extend(difference.field.map(Value::str));
                         values.extend(
                             difference

@@ -13,6 +13,7 @@ use modelfuzz_tla::Spec;
 use modelfuzz_tla::fast::{FastEvaluator, Kind, Word};
 use modelfuzz_tla::hash::{Map, Set};
 use modelfuzz_tla::value::Value as Tla;
+use smallvec::SmallVec;
 
 /// The distance between a collection and a value of another kind.
 const WRONG_KIND: u64 = 1 << 20;
@@ -124,14 +125,23 @@ pub(super) struct Comparer<'a> {
 
 impl Comparer<'_> {
     /// Returns whether the [distance](Comparer::distance) is zero.
+    #[inline]
     pub fn matches(self, reported: &Value, word: Word) -> bool {
-        // Among many messages, a number rules out most without comparing any field name.
-        let is_missing = |number| !self.evaluator.parts(word).contains(&number);
-        if self.required_numbers(reported).any(is_missing) {
-            return false;
+        match reported {
+            Value::Int(number) if let Some(other) = word.to_int() => *number == other,
+            Value::Node(node) => self.is_node(word, *node),
+            _ => self.matches_other(reported, word),
         }
+    }
 
+    fn matches_other(self, reported: &Value, word: Word) -> bool {
+        let parts = self.evaluator.parts(word);
         match (reported, self.evaluator.kind(word)) {
+            (Value::Record(fields), Kind::Record) => self.matches_record(reported, fields, word),
+            (Value::Seq(items), Kind::Seq) => {
+                let mut pairs = items.iter().zip(parts);
+                items.len() == parts.len() && pairs.all(|(item, part)| self.matches(item, *part))
+            }
             (Value::Seq(items) | Value::Set(items), Kind::Set) => self.matches_set(items, word),
             (Value::Seq(_) | Value::Set(_) | Value::Record(_), _) => {
                 let mut is_match = true;
@@ -143,7 +153,49 @@ impl Comparer<'_> {
                 });
                 has_parts && is_match
             }
-            _ => self.distance(reported, word) == 0,
+            _ => self.measure(reported, word) == 0,
+        }
+    }
+
+    fn matches_record(self, reported: &Value, fields: &[(Text, Value)], record: Word) -> bool {
+        // Among many messages, a number rules out most without looking up any field name.
+        let parts = self.evaluator.parts(record);
+        if (self.required_numbers(reported)).any(|number| !parts.contains(&number)) {
+            return false;
+        }
+
+        let is_equal = |(name, value): &(Text, Value)| {
+            let part = self.field(record, name);
+            part.is_some_and(|part| self.matches(value, part))
+        };
+        fields.iter().all(is_equal)
+            && self
+                .lost_keys(fields, fields.len(), record)
+                .next()
+                .is_none()
+    }
+
+    /// Returns a test like [`Comparer::matches`] that is faster for many values, such as all messages.
+    pub fn sieve(self, reported: &Value) -> impl FnMut(Word) -> bool {
+        let mut last_shape = None;
+        let mut numbers: Option<SmallVec<(usize, Word), 8>> = None;
+
+        move |word| {
+            let Some(shape) = self.evaluator.shape_of(word) else {
+                return self.matches(reported, word);
+            };
+
+            // In a sorted set, records with the same fields are neighbours.
+            if last_shape.replace(shape) != Some(shape) {
+                let locate =
+                    |(name, number)| Some((self.evaluator.field_position(shape, name)?, number));
+                numbers = self.numbers_by_name(reported).map(locate).collect();
+            }
+
+            let parts = self.evaluator.parts(word);
+            let has_all =
+                |numbers: &[(usize, Word)]| numbers.iter().all(|(at, it)| parts[*at] == *it);
+            numbers.as_deref().is_some_and(has_all) && self.matches(reported, word)
         }
     }
 
@@ -160,6 +212,14 @@ impl Comparer<'_> {
 
     /// Measures how much two values differ. Zero means that they match.
     pub fn distance(self, reported: &Value, word: Word) -> u64 {
+        // Most fields of a report are unchanged.
+        if self.matches(reported, word) {
+            return 0;
+        }
+        self.measure(reported, word)
+    }
+
+    fn measure(self, reported: &Value, word: Word) -> u64 {
         let is_equal = match reported {
             Value::Int(number) if self.names.is_log && self.evaluator.text(word).is_some() => {
                 self.evaluator.text(word) == Some(&number.to_string())
@@ -170,7 +230,7 @@ impl Comparer<'_> {
                     && self.evaluator.text(word).is_none() =>
             {
                 let number = text.parse().expect("the guard has parsed it");
-                return self.distance(&Value::Int(number), word);
+                return self.measure(&Value::Int(number), word);
             }
             Value::Int(number) => match word.to_int() {
                 Some(other) => return number.abs_diff(other),
@@ -186,7 +246,7 @@ impl Comparer<'_> {
                 }
             },
             Value::Bool(truth) => word == Word::bool(*truth),
-            Value::Node(node) => self.node(word) == Some(*node),
+            Value::Node(node) => self.is_node(word, *node),
             Value::Constant(_) if *reported == Value::NIL => {
                 self.names.nulls.contains(&self.evaluator.fingerprint(word))
             }
@@ -234,13 +294,26 @@ impl Comparer<'_> {
     /// Lists the innermost parts that do not match.
     pub fn differences(self, reported: &Value, word: Word) -> Vec<Difference<'_>> {
         let mut found = Vec::new();
-        self.add_differences("", Key::Element, Some(reported), Some(word), &mut found);
+        self.add_differences(
+            Some(""),
+            Key::Element,
+            Some(reported),
+            Some(word),
+            &mut found,
+        );
+        found
+    }
+
+    /// Like [`Comparer::differences`], but leaves the paths empty, which is much faster.
+    pub fn unlabelled_differences(self, reported: &Value, word: Word) -> Vec<Difference<'_>> {
+        let mut found = Vec::new();
+        self.add_differences(None, Key::Element, Some(reported), Some(word), &mut found);
         found
     }
 
     fn add_differences<'v>(
         self,
-        outer: &str,
+        outer: Option<&str>,
         key: Key<'v>,
         reported: Option<&'v Value>,
         spec: Option<Word>,
@@ -251,22 +324,23 @@ impl Comparer<'_> {
             return;
         }
 
-        let (path, field, key) = match key {
-            Key::Spec(key) => (
-                format!("{outer}[{}]", self.evaluator.value(key)),
-                None,
-                None,
-            ),
-            Key::Reported(key) => (format!("{outer}[{key}]"), None, Some(key)),
-            Key::Field(name) => (format!("{outer}.{name}"), Some(name), None),
-            Key::Element => (outer.to_owned(), None, None),
+        let path = outer.map(|outer| match key {
+            Key::Spec(key) => format!("{outer}[{}]", self.evaluator.value(key)),
+            Key::Reported(key) => format!("{outer}[{key}]"),
+            Key::Field(name) => format!("{outer}.{name}"),
+            Key::Element => outer.to_owned(),
+        });
+        let (field, key) = match key {
+            Key::Reported(key) => (None, Some(key)),
+            Key::Field(name) => (Some(name), None),
+            Key::Spec(_) | Key::Element => (None, None),
         };
 
         let mut descend =
-            |key, reported, spec| self.add_differences(&path, key, reported, spec, found);
+            |key, reported, spec| self.add_differences(path.as_deref(), key, reported, spec, found);
         if !both.is_some_and(|(reported, spec)| self.align(reported, spec, &mut descend)) {
             found.push(Difference {
-                path,
+                path: path.unwrap_or_default(),
                 field,
                 key,
                 reported,
@@ -286,14 +360,30 @@ impl Comparer<'_> {
         Some(NodeId(index as u8))
     }
 
+    #[inline]
+    fn is_node(self, word: Word, node: NodeId) -> bool {
+        self.names.nodes.get(node.index()) == Some(&Some(self.evaluator.fingerprint(word)))
+    }
+
     /// Applies a function to a reported key.
     pub fn entry(self, function: Word, key: &Value) -> Option<Word> {
+        // The nodes are usually in order.
+        if let Value::Node(node) = key
+            && let Some(own) = self.evaluator.keys(function).get(node.index())
+            && self.is_node(*own, *node)
+        {
+            return Some(self.evaluator.parts(function)[node.index()]);
+        }
+
         let at = self.position(function, |other| self.matches(key, other))?;
         Some(self.evaluator.parts(function)[at])
     }
 
     pub fn field(self, record: Word, name: &str) -> Option<Word> {
-        let at = self.position(record, |key| self.evaluator.text(key) == Some(name))?;
+        let at = match self.evaluator.shape_of(record) {
+            Some(shape) => self.evaluator.field_position(shape, name)?,
+            None => self.position(record, |key| self.evaluator.text(key) == Some(name))?,
+        };
         Some(self.evaluator.parts(record)[at])
     }
 
@@ -423,12 +513,16 @@ impl Comparer<'_> {
 
     /// Lists the numbers among a reported record's fields, which any matching value has among its parts.
     fn required_numbers(self, reported: &Value) -> impl Iterator<Item = Word> {
+        self.numbers_by_name(reported).map(|(_, number)| number)
+    }
+
+    fn numbers_by_name(self, reported: &Value) -> impl Iterator<Item = (&str, Word)> {
         let fields = match reported {
             Value::Record(fields) if !self.names.is_log => &fields[..],
             _ => &[],
         };
-        fields.iter().filter_map(|(_, value)| match value {
-            Value::Int(number) => Word::int(*number),
+        fields.iter().filter_map(|(name, value)| match value {
+            Value::Int(number) => Some((&**name, Word::int(*number)?)),
             _ => None,
         })
     }
@@ -476,31 +570,47 @@ impl Comparer<'_> {
         visit: &mut Visitor<'_, 'v>,
     ) {
         let parts = self.evaluator.parts(word);
-        let is_key = |name: &str, key: Word| match self.evaluator.name(key) {
+
+        let mut found = 0;
+        for (name, value) in fields {
+            let at = match self.evaluator.shape_of(word) {
+                Some(shape) => self.evaluator.field_position(shape, name),
+                None => self.position(word, |key| self.is_key(name, key)),
+            };
+            found += usize::from(at.is_some());
+            visit(Key::Field(name), Some(value), at.map(|at| parts[at]));
+        }
+
+        for (key, part) in self.lost_keys(fields, found, word) {
+            visit(Key::Spec(key), None, Some(part));
+        }
+    }
+
+    /// Lists the entries that are missing from `fields`, of which a function has `found`. A struct may omit record
+    /// fields, but a map that lacks a key has lost an entry.
+    fn lost_keys(
+        self,
+        fields: &[(Text, Value)],
+        found: usize,
+        function: Word,
+    ) -> impl Iterator<Item = (Word, Word)> {
+        let parts = self.evaluator.parts(function);
+        let unchecked = if found == parts.len() { 0 } else { parts.len() };
+
+        let entries = (0..unchecked).map(move |at| (self.evaluator.key(function, at), parts[at]));
+        entries.filter(move |(key, _)| {
+            let name = self.evaluator.text(*key);
+            let is_free = found > 0 && name.is_some_and(|name| self.names.fields.contains(name));
+            !is_free && !fields.iter().any(|(name, _)| self.is_key(name, *key))
+        })
+    }
+
+    fn is_key(self, name: &str, key: Word) -> bool {
+        match self.evaluator.name(key) {
             Some(text) => text == name,
             // JSON has only strings as keys.
             None => {
                 key.to_int().is_some_and(|key| name.parse() == Ok(key)) || self.has_name(key, name)
-            }
-        };
-
-        let mut found = 0;
-        for (name, value) in fields {
-            let at = self.position(word, |key| is_key(name, key));
-            found += usize::from(at.is_some());
-            visit(Key::Field(name), Some(value), at.map(|at| parts[at]));
-        }
-        if found == parts.len() {
-            return;
-        }
-
-        // A struct may omit record fields, but a map that lacks a key has lost an entry.
-        for (at, part) in parts.iter().enumerate() {
-            let key = self.evaluator.key(word, at);
-            let name = self.evaluator.text(key);
-            let is_free = found > 0 && name.is_some_and(|name| self.names.fields.contains(name));
-            if !is_free && !fields.iter().any(|(name, _)| is_key(name, key)) {
-                visit(Key::Spec(key), None, Some(*part));
             }
         }
     }

@@ -9,6 +9,7 @@ use modelfuzz_core::state::{Exception, Trigger};
 use modelfuzz_tla::fast::{FastEvaluator, Kind, StateRef, Word};
 use modelfuzz_tla::value::Value as Tla;
 use modelfuzz_tla::{ActionId, EvalError};
+use smallvec::SmallVec;
 
 use super::actions::Arguments;
 use super::fate::Fate;
@@ -37,7 +38,7 @@ pub(super) struct Evaluation<'e> {
 }
 
 /// The successors of an [`Evaluation`], each with what is known about its step.
-type Steps = Vec<(StateRef, StepKind)>;
+type Steps = SmallVec<(StateRef, StepKind), 4>;
 
 impl Search<'_, '_> {
     /// Returns the set of messages that the next step may choose.
@@ -121,7 +122,7 @@ impl Search<'_, '_> {
 
         let before = self.candidates[candidate].state;
         let successors = self.context.step(action, before, &arguments.0)?;
-        let mut steps = Vec::from_iter(successors.into_iter().map(|state| (state, kind)));
+        let mut steps = Steps::from_iter(successors.into_iter().map(|state| (state, kind)));
 
         if let Some(network) = network
             && !steps.is_empty()

@@ -5,23 +5,19 @@ use std::rc::Rc;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::{StateReport, Trigger};
 use modelfuzz_core::trace::{Text, Value};
-use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word, bit};
-use modelfuzz_tla::hash::mix;
+use modelfuzz_tla::fast::{StateRef, Word, bit};
+use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::level::Level;
-use modelfuzz_tla::value::Value as Tla;
 use modelfuzz_tla::{EvalError, ExprId, Spec, nearest};
 
+use super::Context;
 use super::actions::relevant_variables;
 use super::compare::{Comparer, is_collection};
 use super::large_numbers::{is_opaque, quote_large_numbers};
 use super::locality::Locality;
 use super::outbox::Outbox;
-use super::{Context, Matcher};
 use crate::failure::Failure;
 use crate::failures;
-
-/// The number of values of state functions that are kept.
-const MAX_CACHED_VALUES: usize = 256;
 
 /// A variable, or a state function such as `lastIndex == [i \in Server |-> Len(log[i])]`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -264,49 +260,54 @@ impl Context<'_> {
         Ok(Observable::Operator(id))
     }
 
-    /// Passes a part's value to `read`. The value is valid only during the call.
+    /// Passes a part's value to `read`.
     pub fn read<T>(
         &mut self,
         part: &Part,
         state: StateRef,
         read: impl FnOnce(Comparer<'_>, Word) -> T,
     ) -> Result<T, EvalError> {
-        let (names, spec) = (&self.matcher.names, &*self.spec);
-        let select = |evaluator: &FastEvaluator, whole| {
-            let comparer = Comparer {
-                names,
-                spec,
-                evaluator,
-            };
-            let entry = part.is_entry.then(|| comparer.entry(whole, &part.node));
+        let value = self.value_of(part, state)?;
+        Ok(read(self.comparer(), value))
+    }
 
-            // If the spec has removed the node's entry, the mismatch shows what is left.
-            read(comparer, entry.flatten().unwrap_or(whole))
+    /// Returns a part's value, which is valid until the memory is truncated.
+    pub fn value_of(&mut self, part: &Part, state: StateRef) -> Result<Word, EvalError> {
+        let whole = match part.observable {
+            Observable::Variable(index)
+                if let whole = self.evaluator.values(state)[index]
+                    && !is_opaque(self.evaluator, whole) =>
+            {
+                whole
+            }
+            _ => self.derived_value(part, state)?,
         };
 
-        let value = match part.observable {
-            Observable::Variable(index) => {
-                let whole = self.evaluator.values(state)[index];
-                if !is_opaque(self.evaluator, whole) {
-                    return Ok(select(self.evaluator, whole));
-                }
-                self.evaluator.value(whole)
-            }
-            Observable::Operator(id) => {
-                self.matcher
-                    .operator_value(spec, self.evaluator, id, state)?
-            }
-        };
+        // If the spec has removed the node's entry, the mismatch shows what is left.
+        let entry = part
+            .is_entry
+            .then(|| self.comparer().entry(whole, &part.node));
+        Ok(entry.flatten().unwrap_or(whole))
+    }
 
-        let size = self.evaluator.size();
-        let mut whole = self.evaluator.add(&value);
-        if is_opaque(self.evaluator, whole) {
-            whole = self.evaluator.add(&quote_large_numbers(&value));
+    /// Returns the value of a state function, or that of a variable with large numbers.
+    fn derived_value(&mut self, part: &Part, state: StateRef) -> Result<Word, EvalError> {
+        let key = self.hash_variables(state, part.reads, stable64(part.name.as_bytes()));
+        if let Some(known) = self.evaluator.cached(key) {
+            return Ok(known);
         }
 
-        let result = select(self.evaluator, whole);
-        self.evaluator.truncate(size);
-        Ok(result)
+        let mut whole = match part.observable {
+            Observable::Variable(index) => self.evaluator.values(state)[index],
+            Observable::Operator(id) => self.evaluator.eval_and_keep(self.spec, id, state)?,
+        };
+        if is_opaque(self.evaluator, whole) {
+            let quoted = quote_large_numbers(&self.evaluator.value(whole));
+            whole = self.evaluator.add(&quoted);
+        }
+
+        self.evaluator.cache(key, whole);
+        Ok(whole)
     }
 }
 
@@ -330,35 +331,6 @@ fn has_same_keys(comparer: Comparer<'_>, value: &Value, function: Word) -> bool 
     let mut keys = fields.iter().map(|(key, _)| Value::Str(key.clone()));
     fields.len() == comparer.evaluator.parts(function).len()
         && keys.all(|key| comparer.entry(function, &key).is_some())
-}
-
-impl Matcher {
-    /// Evaluates a state function, unless it was recently evaluated for the same variable values.
-    fn operator_value(
-        &self,
-        spec: &Spec,
-        evaluator: &mut FastEvaluator,
-        id: ExprId,
-        state: StateRef,
-    ) -> Result<Tla, EvalError> {
-        let inputs = spec
-            .reads(id)
-            .iter()
-            .map(|variable| evaluator.fingerprint(evaluator.values(state)[*variable]));
-        let key = (id, inputs.fold(0, mix));
-
-        let mut values = self.operator_values.borrow_mut();
-        if let Some(value) = values.get(&key) {
-            return Ok(value.clone());
-        }
-        if values.len() == MAX_CACHED_VALUES {
-            values.clear();
-        }
-
-        let value = evaluator.eval(spec, id, state, FastEvaluator::value)?;
-        values.insert(key, value.clone());
-        Ok(value)
-    }
 }
 
 pub(crate) fn find_variable(spec: &Spec, name: &str) -> Option<usize> {

@@ -17,7 +17,7 @@ use super::exceptions::suggest_acceptance;
 use super::fields::{Reported, variable_names};
 use super::goal::{Goal, MAX_SENT};
 use super::hints::Hint;
-use super::history::{Belief, Entry, History, Hypothesis, Path};
+use super::history::{Belief, Entry, History, Hypotheses, Hypothesis, Path};
 use super::limits::differing_variables;
 use super::search::{Effort, Search};
 use super::suspects::Focus;
@@ -360,7 +360,7 @@ impl StateFollower<'_> {
         self.admit_forgeries(&mut history.belief, report)?;
 
         let mut after = Belief {
-            states: Vec::new(),
+            states: Hypotheses::new(),
             reported: self.resolve(history, report)?,
             unsent: history.belief.unsent.clone(),
             ..history.belief
@@ -463,8 +463,8 @@ impl StateFollower<'_> {
         paths: Vec<Path>,
         report: &StateReport,
         observer: &mut dyn StepObserver,
-    ) -> Result<Vec<Hypothesis>, Failure> {
-        let mut states = Vec::new();
+    ) -> Result<Hypotheses, Failure> {
+        let mut states = Hypotheses::new();
         for path in paths {
             let from = before.states[path.source].checked.clone();
             let observer = if states.is_empty() {

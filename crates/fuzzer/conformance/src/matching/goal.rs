@@ -30,9 +30,9 @@ pub(super) struct Goal<'a> {
     /// The steps that must be taken, in order.
     pub hints: &'a [Hint],
     /// The values to reach.
-    pub fields: Vec<(&'a Part, &'a Value)>,
+    pub fields: SmallVec<(&'a Part, &'a Value), 16>,
     /// The parts that belong to other nodes, which no step may change.
-    pub locked: Vec<&'a Part>,
+    pub locked: SmallVec<&'a Part, 32>,
     /// The messages that the spec must send. Empty if there is no message variable.
     pub sent: &'a [Message],
     /// The messages that were received, lost or duplicated.
@@ -179,13 +179,13 @@ impl<'a> Goal<'a> {
         hints: &'a [Hint],
         focus: &'a Focus,
     ) -> Goal<'a> {
-        let mut fields = Vec::with_capacity(reported.parts.len());
+        let mut fields: SmallVec<(&Part, &Value), _> = SmallVec::new();
         for state in &report.nodes {
             let parts = reported.parts.iter().filter(|part| part.node == state.node);
             fields.extend(parts.zip(state.fields.iter().map(|(_, value)| value)));
         }
 
-        let mut locked = Vec::with_capacity(reported.parts.len());
+        let mut locked = SmallVec::new();
         for part in &reported.parts {
             let has_acted = report.nodes.iter().any(|state| state.node == part.node);
             let is_shared = || {
@@ -297,10 +297,11 @@ impl<'a> Goal<'a> {
     ) {
         let network = context.matcher.network.expect("messages are compared");
         let comparer = context.comparer();
-        let find = |message| {
+        let find = |message: &'a Message| {
+            let mut matches = comparer.sieve(&message.content);
             packets
                 .iter()
-                .filter(move |packet| packet.matches(comparer, message))
+                .filter(move |packet| packet.is_on_route(message) && matches(packet.content))
         };
 
         // A route has no direction, so the packet that a node has received would otherwise

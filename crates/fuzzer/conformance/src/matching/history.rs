@@ -9,6 +9,7 @@ use modelfuzz_core::state::{StateReport, Trigger};
 use modelfuzz_core::trace::Value;
 use modelfuzz_tla::fast::StateRef;
 use modelfuzz_tla::hash::Map;
+use smallvec::SmallVec;
 
 use super::fate::Fate;
 use super::fields::{Part, Reported};
@@ -33,6 +34,9 @@ pub(super) struct Hypothesis {
     pub omitted: Rc<Vec<Omission>>,
 }
 
+/// There is nearly always just one.
+pub(super) type Hypotheses = SmallVec<Hypothesis, 1>;
+
 impl Hypothesis {
     pub fn new(checked: &CheckedState) -> Hypothesis {
         Hypothesis {
@@ -47,7 +51,7 @@ impl Hypothesis {
 /// The spec states that explain the reports up to some point.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Belief {
-    pub states: Vec<Hypothesis>,
+    pub states: Hypotheses,
     pub reported: Rc<Reported>,
     /// If a limit has discarded some states, the variables in which they differed.
     pub discarded: Option<u64>,
@@ -109,7 +113,7 @@ pub struct History {
 pub(super) struct Path {
     /// The index of the state in the belief.
     pub source: usize,
-    pub steps: Vec<(Rc<str>, StateRef)>,
+    pub steps: SmallVec<(Rc<str>, StateRef), 2>,
     pub variant: u64,
     pub held: u64,
     pub omitted: Rc<Vec<Omission>>,

@@ -65,17 +65,20 @@ fn has_changed(
     before: StateRef,
     after: StateRef,
 ) -> Result<bool, EvalError> {
+    let (old, new) = (
+        context.value_of(part, before)?,
+        context.value_of(part, after)?,
+    );
+    if old == new || context.evaluator.fingerprint(old) == context.evaluator.fingerprint(new) {
+        return Ok(false);
+    }
+
     let mut last = None;
     if part.omits_fields {
         last = history.iter().rev().find_map(|entry| entry.value(part));
     }
 
     // All values that match the last report look the same.
-    let mut read = |state| {
-        context.read(part, state, |comparer, word| {
-            let is_match = last.is_some_and(|last| comparer.matches(last, word));
-            (!is_match).then(|| comparer.evaluator.fingerprint(word))
-        })
-    };
-    Ok(read(before)? != read(after)?)
+    let comparer = context.comparer();
+    Ok(!last.is_some_and(|last| comparer.matches(last, old) && comparer.matches(last, new)))
 }

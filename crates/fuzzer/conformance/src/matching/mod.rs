@@ -222,8 +222,6 @@ pub struct Matcher {
     forgeries: RefCell<BTreeMap<u64, Forgery<Value>>>,
     /// The state functions that reports have named.
     operators: RefCell<Map<Text, ExprId>>,
-    /// Their recent values, by a hash of the variables that they read.
-    operator_values: RefCell<Map<(ExprId, u64), Value>>,
     network: Option<Network>,
     /// The variables that are outboxes, unless they are reported.
     outboxes: u64,
@@ -314,7 +312,6 @@ impl Matcher {
             sent_records: Vec::new(),
             forgeries: RefCell::default(),
             operators: RefCell::default(),
-            operator_values: RefCell::default(),
             network,
             outboxes: 0,
             program_counter,

@@ -101,7 +101,7 @@ impl<'a, 'm> Search<'a, 'm> {
             goal,
             history,
             effort,
-            candidates: Vec::with_capacity(8),
+            candidates: Vec::with_capacity(2),
             seen: Map::default(),
             tasks: BinaryHeap::new(),
             matches: Vec::new(),
@@ -120,7 +120,7 @@ impl<'a, 'm> Search<'a, 'm> {
 
     /// Returns the indices of the candidates that explain the report, the most likely one first.
     pub fn run(&mut self, sources: &[Hypothesis]) -> Result<Vec<usize>, EvalError> {
-        let mut starts = Vec::with_capacity(sources.len());
+        let mut starts = SmallVec::<Candidate<'a>, 1>::new();
         for source in sources.iter().enumerate() {
             let mut start = self.goal.start(self.context, source, self.effort)?;
             if self.goal.fault == Some(FaultAction::Loss) {

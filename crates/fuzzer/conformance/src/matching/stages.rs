@@ -6,6 +6,7 @@ use modelfuzz_core::state::{FaultAction, Trigger};
 use modelfuzz_tla::fast::Word;
 use modelfuzz_tla::hash::mix;
 use modelfuzz_tla::{ActionId, EvalError};
+use smallvec::SmallVec;
 
 use super::actions::{Action, Arguments};
 use super::deliveries::{Evaluation, Inbox};
@@ -366,7 +367,7 @@ impl Search<'_, '_> {
         let successors = self.informed_steps(evaluation, stage.inbox())?;
 
         let mut added = Added::Nothing;
-        let mut readings: Vec<(u128, usize, u64)> = Vec::new();
+        let mut readings = SmallVec::<(u128, usize, u64), 4>::new();
         for (state, kind) in successors {
             if self.is_exhausted() {
                 self.gave_up = true;

@@ -82,10 +82,10 @@ impl Reader {
         }
         self.version += 1;
 
-        let is_changed = |index: usize| changed.contains(Some(NodeId(index as u8)));
-        let nodes = Vec::from_iter((0..self.nodes.len()).filter(|it| is_changed(*it)));
-        for index in &nodes {
-            self.nodes[*index].clear();
+        let is_changed = |index: &usize| changed.contains(Some(NodeId(*index as u8)));
+        let nodes = (0..self.nodes.len()).filter(is_changed);
+        for index in nodes.clone() {
+            self.nodes[index].clear();
         }
         if changed.contains(None) {
             self.global.clear();
@@ -101,8 +101,8 @@ impl Reader {
                     }
                 }
             }
-            for index in &nodes {
-                self.nodes[*index].add_conflicts(&self.global, state.evaluator());
+            for index in nodes.clone() {
+                self.nodes[index].add_conflicts(&self.global, state.evaluator());
             }
         }
 
@@ -143,7 +143,9 @@ impl Reader {
     }
 
     /// Takes the magnitudes that may have changed since the last call.
-    pub fn take_magnitudes(&mut self) -> impl Iterator<Item = Magnitude> {
-        self.state.iter_mut().flat_map(StateReader::take_magnitudes)
+    pub fn take_magnitudes(&mut self, take: impl FnMut(Magnitude)) {
+        if let Some(state) = &mut self.state {
+            state.take_magnitudes(take);
+        }
     }
 }

@@ -165,18 +165,19 @@ impl StateReader {
         changed
     }
 
-    /// Returns the magnitudes in the pieces that have changed since the last call.
-    pub fn take_magnitudes(&mut self) -> Vec<Magnitude> {
-        let mut magnitudes = Vec::new();
+    /// Takes the magnitudes in the pieces that have changed since the last call.
+    pub fn take_magnitudes(&mut self, mut take: impl FnMut(Magnitude)) {
         for piece in &mut self.pieces {
             if !std::mem::take(&mut piece.is_new) {
                 continue;
             }
 
-            magnitudes.extend(&piece.sizes);
+            for size in &piece.sizes {
+                take(*size);
+            }
             for scalar in &piece.scalars {
                 if let Content::Number(value, _) = scalar.content {
-                    magnitudes.push(Magnitude {
+                    take(Magnitude {
                         quantity: scalar.path,
                         node: scalar.node,
                         value,
@@ -184,7 +185,6 @@ impl StateReader {
                 }
             }
         }
-        magnitudes
     }
 
     /// Returns the scalars of all variables but the one with this index.

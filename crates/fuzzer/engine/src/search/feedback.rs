@@ -243,11 +243,11 @@ impl Feedback {
                     add(view, None, Some(VIEW));
                 }
                 if self.counts_states {
-                    for magnitude in self.extractor.reader.take_magnitudes() {
+                    self.extractor.reader.take_magnitudes(|magnitude| {
                         corpus.add(Feature::from_hash(magnitude.hash()), length);
                         self.abstractions
                             .add_magnitude(magnitude, run.half(length), archive);
-                    }
+                    });
                 }
             });
 

@@ -24,6 +24,7 @@ impl Changes {
 
 /// Returns the bit of a variable in a set of variables. Variable 63 and all later ones share the
 /// last bit.
+#[inline]
 pub fn bit(variable: usize) -> u64 {
     1 << variable.min(63)
 }

@@ -277,6 +277,17 @@ pub enum Op {
     },
 
     // Loops.
+    /// Skips a loop whose result is cached. `number` is an index in [`Code::loops`].
+    Reuse {
+        to: Reg,
+        number: u32,
+        then: Label,
+    },
+    /// Caches the result of a loop that was not skipped.
+    Cache {
+        value: Reg,
+        number: u32,
+    },
     Start {
         iter: Reg,
         set: Reg,
@@ -391,6 +402,25 @@ pub struct Field {
     pub positions: Vec<Option<u16>>,
 }
 
+/// A loop whose result is cached.
+pub struct Loop {
+    /// The registers that determine the result.
+    pub inputs: Box<[Reg]>,
+    /// Their hash and the machine's remaining steps, while the loop runs.
+    pub key: Option<u64>,
+    pub steps: u64,
+}
+
+impl Loop {
+    pub fn new(inputs: Box<[Reg]>) -> Loop {
+        Loop {
+            inputs,
+            key: None,
+            steps: 0,
+        }
+    }
+}
+
 /// A recursive operator.
 #[derive(Clone, Copy, Default)]
 pub struct Unit {
@@ -407,6 +437,7 @@ pub struct Code {
     pub fields: Vec<Field>,
     pub functions: Vec<Standard>,
     pub units: Vec<Unit>,
+    pub loops: Vec<Loop>,
     /// A name for each part of the next-state relation.
     pub names: Vec<Rc<str>>,
 }
@@ -419,6 +450,7 @@ impl Default for Code {
             fields: Vec::new(),
             functions: Vec::new(),
             units: Vec::new(),
+            loops: Vec::new(),
             names: Vec::new(),
         }
     }
@@ -439,6 +471,7 @@ impl Op {
             | Op::IfInDomain { then, .. }
             | Op::IfSubset { then, .. }
             | Op::Recall { then, .. }
+            | Op::Reuse { then, .. }
             | Op::IfInInterval { then, .. }
             | Op::Unless { then, .. }
             | Op::IfEmpty { then, .. }

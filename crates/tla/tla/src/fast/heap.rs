@@ -97,6 +97,7 @@ impl Heap {
     }
 
     /// Returns the number of words in the heap.
+    #[inline]
     pub fn len(&self) -> usize {
         self.words.len()
     }
@@ -110,6 +111,12 @@ impl Heap {
     #[inline]
     pub fn truncate(&mut self, len: usize) {
         self.words.truncate(len);
+    }
+
+    /// Returns whether a word still refers to a value with this fingerprint, whatever was discarded since.
+    #[inline]
+    pub fn still_has(&self, value: Word, fingerprint: u64) -> bool {
+        !value.is_placed() || self.words.get(value.place()) == Some(&Word(fingerprint))
     }
 
     /// Adds words without a header, such as the variables of a state. Returns their offset.
@@ -243,6 +250,7 @@ impl Heap {
     }
 
     /// Returns the type of a value if it is a model value with a type.
+    #[inline]
     pub fn model_type(&self, value: Word) -> Option<u8> {
         if value.tag() != tag::MODEL {
             return None;
@@ -251,16 +259,19 @@ impl Heap {
     }
 
     /// Returns an element's contribution to its set's fingerprint.
+    #[inline]
     pub fn set_term(&self, element: Word) -> u64 {
         fingerprint::element(self.fingerprint(element))
     }
 
     /// Returns an item's contribution to its sequence's fingerprint. `at` is zero-based.
+    #[inline]
     pub fn seq_term(&self, at: usize, element: Word) -> u64 {
         fingerprint::at(at as u64 + 1, self.fingerprint(element))
     }
 
     /// Returns an entry's contribution to its function's or record's fingerprint.
+    #[inline]
     pub fn entry_term(&self, key: Word, value: Word) -> u64 {
         fingerprint::entry(self.fingerprint(key), self.fingerprint(value))
     }
@@ -372,6 +383,12 @@ impl Heap {
             names,
         });
         self.shapes.len() as u32 - 1
+    }
+
+    /// Returns the fingerprints of a shape's field names.
+    #[inline]
+    pub fn field_fingerprints(&self, shape: u32) -> &[u64] {
+        self.shapes[shape as usize].shape.hashes()
     }
 
     /// Returns a shape's field names, in the same order as the values.

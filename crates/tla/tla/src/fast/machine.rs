@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use super::cache::Cache;
 use super::code::{BACKTRACK, Code, Field, Form, Label, Op, Reg};
 use super::collections::Position;
 use super::control::Control;
@@ -22,6 +23,7 @@ pub struct Machine {
     pub heap: Heap,
     pub control: Control,
     pub scratch: Scratch,
+    pub cache: Cache,
     /// The evaluation's remaining budget of loop iterations and calls.
     pub steps: u64,
     /// The number of variables.
@@ -36,6 +38,7 @@ impl Machine {
             heap: Heap::default(),
             control: Control::default(),
             scratch: Scratch::default(),
+            cache: Cache::default(),
             steps: 0,
             variables,
         }
@@ -94,6 +97,7 @@ impl Machine {
             heap,
             control,
             scratch,
+            cache,
             steps,
             variables,
         } = self;
@@ -102,6 +106,7 @@ impl Machine {
             fields,
             functions,
             units,
+            loops,
             ..
         } = code;
 
@@ -161,6 +166,16 @@ impl Machine {
                     then,
                 } => {
                     if heap.has_element(r[set], r[element])? == is {
+                        pc = jump(then);
+                    }
+                }
+                Op::IfInDomain {
+                    is,
+                    element,
+                    function,
+                    then,
+                } => {
+                    if is_in_domain(heap, r[function], r[element])? == is {
                         pc = jump(then);
                     }
                 }
@@ -239,6 +254,16 @@ impl Machine {
                     }
                 }
                 Op::Push(value) => scratch.items.push(r[value]),
+                Op::Reuse { to, number, then } => {
+                    let site = (number, &mut loops[number as usize]);
+                    if let Some(known) = cache.begin_loop(site, r, heap, steps) {
+                        r[to] = known;
+                        pc = jump(then);
+                    }
+                }
+                Op::Cache { value, number } => {
+                    cache.end_loop(&loops[number as usize], r[value], heap, *steps);
+                }
 
                 // Actions.
                 Op::Assign { variable, value } => {
@@ -310,8 +335,7 @@ impl Machine {
                 Op::EndAttempt => control.end_attempt(),
 
                 // Rare operations are in other functions, which keeps this loop small.
-                Op::IfInDomain { .. }
-                | Op::IfSubset { .. }
+                Op::IfSubset { .. }
                 | Op::IfInInterval { .. }
                 | Op::IfEmpty { .. }
                 | Op::IfAssigned { .. } => {
@@ -382,6 +406,16 @@ fn apply(heap: &Heap, function: Word, key: Word) -> Option<Word> {
         Position::At(at) => heap.item(function, at),
         Position::Outside => None,
     }
+}
+
+/// Returns `key \in DOMAIN function`. Specs ask this to tell the kinds of records apart.
+#[inline(always)]
+fn is_in_domain(heap: &Heap, function: Word, key: Word) -> Option<bool> {
+    if function.tag() == tag::RECORD {
+        let mut names = heap.field_names(heap.head(function).0 as u32).iter();
+        return Some(names.any(|name| *name == key));
+    }
+    Some(matches!(heap.position_of(function, key)?, Position::At(_)))
 }
 
 /// Assigns a primed variable, or compares the value if the variable is already assigned.

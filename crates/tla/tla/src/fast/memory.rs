@@ -6,9 +6,9 @@ use super::heap::Heap;
 use super::machine::Machine;
 use super::word::tag;
 use super::{FastEvaluator, Kind, StateRef, Word};
-use crate::hash::Map;
+use crate::hash::{Map, stable64};
 use crate::state::State;
-use crate::value::{Shape, Symbol, Value};
+use crate::value::{Shape, Symbol, Value, fingerprint};
 
 /// Copies states out of one evaluator. Like the originals, the copies share their common parts.
 #[derive(Debug, Default)]
@@ -58,11 +58,14 @@ impl FastEvaluator {
         let size = size.max(self.machine.heap.kept().0);
         self.machine.heap.truncate(size);
         self.exported.take_if(|(state, _)| state.0 as usize >= size);
-        self.intermediate
-            .retain(|state, _| (*state as usize) < size);
+        if !self.intermediate.is_empty() {
+            self.intermediate
+                .retain(|state, _| (*state as usize) < size);
+        }
     }
 
     /// Returns the memory size in 8-byte words.
+    #[inline]
     pub fn size(&self) -> usize {
         self.machine.heap.len()
     }
@@ -167,6 +170,20 @@ impl FastEvaluator {
     #[inline]
     pub fn key(&self, function: Word, at: usize) -> Word {
         self.machine.heap.key(function, at)
+    }
+
+    /// Returns a number that two records share if they have the same fields, or `None` for other values.
+    #[inline]
+    pub fn shape_of(&self, record: Word) -> Option<u32> {
+        (record.tag() == tag::RECORD).then(|| self.machine.heap.head(record).0 as u32)
+    }
+
+    /// Returns the position of a field in the [parts](FastEvaluator::parts) of the records with a shape.
+    #[inline]
+    pub fn field_position(&self, shape: u32, name: &str) -> Option<usize> {
+        let wanted = fingerprint::of_string(stable64(name.as_bytes()));
+        let names = self.machine.heap.field_fingerprints(shape);
+        names.iter().position(|name| *name == wanted)
     }
 
     /// Returns the domain of a [`Kind::Function`] in ascending order, or nothing for other values.

@@ -11,6 +11,7 @@
 //! A function in this module *gives up* by returning `None`. Any spec can cause this. An invalid
 //! register, label or heap offset is a bug in modelfuzz and causes a panic.
 
+mod cache;
 mod changes;
 mod code;
 mod collections;
@@ -460,26 +461,27 @@ impl FastEvaluator {
         read: impl FnOnce(&FastEvaluator, Word) -> T,
     ) -> Result<T, EvalError> {
         let len = self.machine.heap.len();
-        let value = match self.try_eval(expr, state) {
-            Some(value) => {
-                if self.is_compared {
-                    let state = self.last_exported(state);
-                    let complete = self.complete.eval(spec, expr, &state);
-                    compare_values(spec, expr, &self.value(value), &complete)?;
-                }
-                value
-            }
-            None => {
-                self.give_up();
-                let state = self.last_exported(state);
-                let value = self.complete.eval(spec, expr, &state)?;
-                self.machine.heap.import(&value)
-            }
-        };
+        let value = self.eval_word(spec, expr, state)?;
 
         let result = read(self, value);
         self.machine.heap.truncate(len);
         Ok(result)
+    }
+
+    fn eval_word(&mut self, spec: &Spec, expr: ExprId, state: StateRef) -> Result<Word, EvalError> {
+        let Some(value) = self.try_eval(expr, state) else {
+            self.give_up();
+            let state = self.last_exported(state);
+            let value = self.complete.eval(spec, expr, &state)?;
+            return Ok(self.machine.heap.import(&value));
+        };
+
+        if self.is_compared {
+            let state = self.last_exported(state);
+            let complete = self.complete.eval(spec, expr, &state);
+            compare_values(spec, expr, &self.value(value), &complete)?;
+        }
+        Ok(value)
     }
 
     /// Returns a copy of a state for the complete evaluator. The last copy is cached.

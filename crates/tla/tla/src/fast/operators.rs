@@ -1,7 +1,6 @@
 //! Operators that create values.
 
 use super::code::{Label, Op};
-use super::collections::Position;
 use super::heap::Heap;
 use super::loops::has_more;
 use super::memos::Memos;
@@ -32,15 +31,6 @@ pub struct Scratch {
 #[inline(never)]
 pub fn jumps(op: &Op, r: &Registers, heap: &Heap) -> Option<Option<Label>> {
     let (holds, then) = match *op {
-        Op::IfInDomain {
-            is,
-            element,
-            function,
-            then,
-        } => {
-            let position = heap.position_of(r[function], r[element])?;
-            (matches!(position, Position::At(_)) == is, then)
-        }
         Op::IfSubset { is, a, b, then } => (heap.is_subset(r[a], r[b])? == is, then),
         Op::IfInInterval {
             is,

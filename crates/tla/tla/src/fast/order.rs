@@ -187,6 +187,7 @@ impl Heap {
     }
 
     /// Returns an element of a function's domain.
+    #[inline]
     pub fn key(&self, function: Word, at: usize) -> Word {
         match function.tag() {
             tag::RECORD => self.field_names(self.head(function).0 as u32)[at],

@@ -103,17 +103,13 @@ impl Round {
             return None;
         }
 
-        let mut is_in_group = [false; 1 << u8::BITS];
-        for node in &self.group {
-            is_in_group[node.index()] = true;
-        }
-
-        pending
+        let links = pending
             .iter()
-            .filter(|link| is_in_group[link.from.index()] && is_in_group[link.to.index()])
+            .filter(|link| self.group.contains(&link.from) && self.group.contains(&link.to))
             .filter(|link| !self.stopped.contains(&(link.from, link.to)))
-            .filter(|link| self.skipped(link) < link.messages.len())
-            .min_by_key(|link| link.messages[self.skipped(link)])
+            .filter_map(|link| Some((link, link.messages.get(self.skipped(link))?)));
+        let (oldest, _) = links.min_by_key(|(_, number)| **number)?;
+        Some(oldest)
     }
 }
 

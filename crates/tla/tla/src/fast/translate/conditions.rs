@@ -119,8 +119,14 @@ impl<'a> Translator<'a> {
                     self.emit(Op::Jump(then));
                 }
             }
-            Kind::All(bind) => self.quantifier(false, bind, is, then),
-            Kind::Exists(bind) => self.quantifier(true, bind, is, then),
+            Kind::All(bind) | Kind::Exists(bind) => {
+                let value = self.temporary(1);
+                if self.cached_loop_to(expr, value) {
+                    self.emit(Op::If { is, value, then });
+                } else {
+                    self.quantifier(matches!(expr.kind, Kind::Exists(_)), bind, is, then);
+                }
+            }
             _ => self.membership(expr, is, then),
         }
     }

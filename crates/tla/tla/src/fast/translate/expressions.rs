@@ -62,6 +62,10 @@ impl<'a> Translator<'a> {
     }
 
     fn compute(&mut self, expr: &'a Expr, to: Reg) {
+        if self.cached_loop_to(expr, to) {
+            return;
+        }
+
         match &expr.kind {
             Kind::Const(_)
             | Kind::Var(_)

@@ -1,6 +1,7 @@
 //! Translates the complete evaluator's code into operations.
 
 mod actions;
+mod cached;
 mod conditions;
 mod expressions;
 mod facts;
@@ -144,6 +145,7 @@ pub struct Translator<'a> {
     most: usize,
     /// Whether the current expression or action needs too many registers.
     is_full: bool,
+    is_in_cached_loop: bool,
     known: Map<DelayedKey, Label>,
     delayed: Vec<Delayed<'a>>,
     units: Map<u32, u16>,
@@ -180,6 +182,7 @@ impl<'a> Translator<'a> {
             highest: 0,
             most: 0,
             is_full: false,
+            is_in_cached_loop: false,
             known: Map::default(),
             delayed: Vec::new(),
             units: Map::default(),
@@ -249,12 +252,13 @@ impl<'a> Translator<'a> {
         kept: usize,
         mut translate: impl FnMut(&mut Self),
     ) -> Option<Label> {
-        let start = self.code.ops.len();
+        let (start, loops) = (self.code.ops.len(), self.code.loops.len());
         self.shared.clear();
 
         // The first pass only counts the uses of names. The second pass replaces its code.
         for is_counted in [false, true] {
             self.code.ops.truncate(start);
+            self.code.loops.truncate(loops);
             self.facts.start_pass(is_counted);
             self.known.clear();
 
