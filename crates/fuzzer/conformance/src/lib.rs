@@ -37,6 +37,7 @@ mod describe;
 mod diagnostics;
 mod error;
 mod event_fields;
+mod event_layout;
 mod events;
 pub mod failure;
 pub mod failures;

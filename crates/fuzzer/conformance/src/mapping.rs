@@ -5,7 +5,7 @@ use std::rc::Rc;
 use super::literal_cache::LiteralCache;
 use super::{MappingError, ModelValues};
 use modelfuzz_bridge::{convert, node_value};
-use modelfuzz_core::trace::{Event, OBSERVATION, Text, Value};
+use modelfuzz_core::trace::{Event, OBSERVATION, Text, Value, same_text};
 use modelfuzz_tla::cold_sort;
 use modelfuzz_tla::fast::{FastEvaluator, Word};
 use modelfuzz_tla::hash::Map;
@@ -149,13 +149,8 @@ impl RecordNames {
     fn is_of(&self, fields: &[(Text, Value)]) -> bool {
         // Most records differ in their last fields.
         let mut pairs = self.names.iter().zip(fields).rev();
-        self.names.len() == fields.len() && pairs.all(|(known, (name, _))| same(known, name))
+        self.names.len() == fields.len() && pairs.all(|(known, (name, _))| same_text(known, name))
     }
-}
-
-/// Compares names. Most are the same string literal, so comparing the addresses is usually enough.
-fn same(a: &Text, b: &Text) -> bool {
-    (a.as_ptr() == b.as_ptr() && a.len() == b.len()) || a == b
 }
 
 impl Converter {

@@ -439,7 +439,7 @@ fn must_last(formula: &Formula, value: bool, is_in_eventually: bool) -> bool {
     }
 }
 
-/// Lists the conditions on states in a requirement, except those of fairness conditions.
+/// Lists the conditions on states in a requirement.
 pub(super) fn conditions(requirement: &Requirement) -> Vec<ExprId> {
     let mut found = Vec::new();
     let mut formulas = vec![&requirement.formula];
@@ -447,7 +447,8 @@ pub(super) fn conditions(requirement: &Requirement) -> Vec<ExprId> {
     while let Some(formula) = formulas.pop() {
         match formula {
             Formula::Condition(condition) if !condition.is_step => found.push(condition.code),
-            Formula::Bool(_) | Formula::Condition(_) | Formula::Fairness(_) => {}
+            Formula::Bool(_) | Formula::Condition(_) => {}
+            Formula::Fairness(fairness) => formulas.push(&fairness.enabled),
             Formula::Not(inner) | Formula::Always(inner) | Formula::Eventually(inner) => {
                 formulas.push(inner);
             }

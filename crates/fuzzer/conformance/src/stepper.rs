@@ -4,11 +4,12 @@ use std::rc::Rc;
 
 use modelfuzz_core::Options;
 use modelfuzz_core::state::StateReport;
-use modelfuzz_core::trace::Event;
+use modelfuzz_core::trace::{Event, Value};
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
 use modelfuzz_tla::{ActionId, LoadError, Spec};
 
 use super::event_fields::FieldRules;
+use super::event_layout::Layout;
 use super::frontier::{CheckedState, Frontier, InternalSteps};
 use super::invariant_checker::InvariantChecker;
 use super::literal_cache::LiteralCache;
@@ -50,6 +51,8 @@ pub(super) struct Stepper {
     pub mapping: Mapping,
     /// Caches [`Stepper::find_action`] by event name.
     found_actions: LiteralCache<Option<usize>>,
+    /// The layout of each action's last event, if its fields have passed their checks.
+    layouts: Vec<Option<Layout>>,
     pub converter: Converter,
     pub field_rules: Option<FieldRules>,
     /// The arguments of the current action.
@@ -90,6 +93,7 @@ impl Stepper {
             records_path: false,
             mapping,
             found_actions: LiteralCache::default(),
+            layouts: Vec::new(),
             converter: Converter::default(),
             field_rules: None,
             args: Vec::new(),
@@ -107,6 +111,7 @@ impl Stepper {
         self.path.clear();
         self.rejected = None;
         self.evaluator.reset();
+        self.evaluator.clear_cache();
 
         for position in 0..self.initial.len() {
             let state = self.initial[position];
@@ -155,17 +160,36 @@ impl Stepper {
 
     /// Converts an event's fields to its action's arguments.
     pub fn read_arguments(&mut self, event: &Event, action: usize) -> Result<(), MappingError> {
+        let parameters = &self.mapping.action(action).params;
+        let known = self.layouts.get_mut(action).and_then(Option::take);
+        let (layout, is_checked) = match known.filter(|layout| layout.is_of(event)) {
+            Some(layout) => (layout, true),
+            None => {
+                let layout = Layout::new(event, parameters);
+                (layout.map_err(|it| missing_field(event, it))?, false)
+            }
+        };
+
         self.args.clear();
-        for param in &self.mapping.action(action).params {
-            let value = event
-                .field(param)
-                .ok_or_else(|| missing_field(event, param))?;
+        let mut has_string = false;
+        for position in &layout.arguments {
+            let (_, value) = &event.fields[*position];
             let word = self
                 .converter
                 .convert(value, &self.spec, &mut self.evaluator)?;
             self.args.push(word);
+            has_string |= matches!(value, Value::Str(_));
         }
-        self.check_fields(event, &self.mapping.action(action).params)
+
+        // Only a string's type depends on more than the layout, because it may name a model value.
+        if !is_checked || has_string {
+            self.check_fields(event, parameters)?;
+        }
+
+        self.layouts
+            .resize(self.layouts.len().max(action + 1), None);
+        self.layouts[action] = Some(layout);
+        Ok(())
     }
 
     /// Like [`Stepper::read_arguments`], for an event that must be a step. Returns the action's code.

@@ -223,6 +223,12 @@ pub fn has_read_clock() -> bool {
     HAS_READ_CLOCK.get()
 }
 
+/// Returns whether a read of the clock would change the result of [`has_read_clock`].
+#[inline]
+pub fn notices_next_read() -> bool {
+    matches!(CLOCK.get(), Some(Clock::Cluster(_))) && !HAS_READ_CLOCK.get()
+}
+
 /// Reseeds the random streams for the rest of this execution.
 pub fn set_seed(seed: u8) {
     SEED.set(seed);

@@ -184,11 +184,15 @@ enum Name {
 }
 
 impl Converted {
+    #[cfg_attr(not(fuzzing), inline(always))]
     fn into_value(self) -> Value {
-        let Name::Variant(name) = self.name else {
-            return self.contents.unwrap_or(Value::Seq(Vec::new()));
-        };
+        match self.name {
+            Name::Variant(name) => self.into_variant(name),
+            _ => self.contents.unwrap_or(Value::Seq(Vec::new())),
+        }
+    }
 
+    fn into_variant(self, name: &'static str) -> Value {
         match self.contents {
             None => Value::Str(name.into()),
             Some(Value::Record(mut fields)) if fields.iter().all(|(field, _)| field != TYPE) => {
@@ -202,6 +206,7 @@ impl Converted {
 
 type Outcome = Result<Converted, Error>;
 
+#[inline]
 fn named(name: Name, contents: Option<Value>) -> Outcome {
     Ok(Converted { name, contents })
 }
@@ -238,7 +243,8 @@ struct Converter;
 /// Defines the methods for types that convert to [`Value`] with `From`.
 macro_rules! serialize_plain {
     ($($method:ident: $type:ty),*) => {
-        $(fn $method(self, value: $type) -> Outcome {
+        $(#[cfg_attr(not(fuzzing), inline)]
+        fn $method(self, value: $type) -> Outcome {
             plain(value)
         })*
     };
@@ -331,12 +337,12 @@ impl Serializer for Converter {
         named(Name::Variant(variant), Some(part(value)?))
     }
 
-    fn serialize_seq(self, _: Option<usize>) -> Result<Items, Error> {
-        Ok(Items(Name::None, Vec::new()))
+    fn serialize_seq(self, len: Option<usize>) -> Result<Items, Error> {
+        Ok(Items(Name::None, Vec::with_capacity(len.unwrap_or(0))))
     }
 
-    fn serialize_tuple(self, _: usize) -> Result<Items, Error> {
-        Ok(Items(Name::None, Vec::new()))
+    fn serialize_tuple(self, len: usize) -> Result<Items, Error> {
+        self.serialize_seq(Some(len))
     }
 
     fn serialize_tuple_struct(self, name: &'static str, _: usize) -> Result<Items, Error> {
@@ -378,6 +384,7 @@ struct Items(Name, Vec<Value>);
 
 impl Items {
     // This is not generic, so cargo-fuzz does not instrument it as part of the user's crate.
+    #[cfg_attr(not(fuzzing), inline(always))]
     fn push(&mut self, item: Outcome) -> Result<(), Error> {
         self.1.push(item?.into_value());
         Ok(())
@@ -411,6 +418,7 @@ serialize_items!(SerializeTupleVariant, serialize_field);
 struct Fields(Name, Vec<(Text, Value)>);
 
 impl Fields {
+    #[cfg_attr(not(fuzzing), inline(always))]
     fn push(&mut self, name: &'static str, value: Outcome) -> Result<(), Error> {
         self.1.push((name.into(), value?.into_value()));
         Ok(())

@@ -272,6 +272,7 @@ macro_rules! from_integers {
         /// Converts an integer. Values that do not fit in an `i64` become strings, so that they
         /// stay distinct.
         impl From<$type> for Value {
+            #[inline]
             fn from(number: $type) -> Value {
                 match TryInto::<i64>::try_into(number).ok() {
                     Some(number) => Value::Int(number),
@@ -287,8 +288,9 @@ from_integers!(
 );
 
 /// Compares names, with a fast path for the common case of identical addresses.
+#[doc(hidden)]
 #[inline]
-fn same_text(a: &Text, b: &Text) -> bool {
+pub fn same_text(a: &Text, b: &Text) -> bool {
     a.len() == b.len() && (std::ptr::eq(a.as_ptr(), b.as_ptr()) || a == b)
 }
 

@@ -26,8 +26,16 @@ const PROBE_MANIFEST: &str = "[package]\nname = 'probe'\nedition = '2024'\n[work
 /// This program compiles only if rustc has read the flags file.
 const PROBE_PROGRAM: &str = "#[cfg(modelfuzz_uninstrumented)]\nfn main() {}\n";
 
+/// These packages take longer to optimise than all the others, and do almost no work during a search.
+const UNOPTIMISED: [&str; 4] = [
+    "modelfuzz-report",
+    "modelfuzz-runner",
+    "modelfuzz-syntax",
+    "modelfuzz-test",
+];
+
 /// Turns off edge coverage, comparison hooks, AddressSanitizer's checks and debug assertions for
-/// the crate being built. Generic code is still instrumented where the user's crates instantiate it.
+/// the crate being built, and lowers its optimisation level. Generic code is still instrumented where the user's crates instantiate it.
 ///
 /// Also sets `cfg(sanitized)` if the program links a sanitizer, because `cfg(sanitize)` is unstable.
 ///
@@ -64,6 +72,13 @@ fn overrides(rustflags: &str) -> String {
         "-Cdebug-assertions=off",
         "-Cdebuginfo=0",
     ];
+
+    // Level 3 takes longer to compile, and gains little.
+    if UNOPTIMISED.contains(&&*variable("CARGO_PKG_NAME")) {
+        lines.push("-Copt-level=0");
+    } else if variable("OPT_LEVEL") == "3" {
+        lines.push("-Copt-level=2");
+    }
 
     // The other sanitizers report false errors unless all code is instrumented.
     if rustflags.contains("sanitizer=address") {

@@ -41,6 +41,21 @@ macro_rules! define_callbacks {
                 $crate::callbacks::exit_immediately(code)
             }
 
+            // The simulator is generic, so cargo-fuzz traces its comparisons as part of this crate, and only libFuzzer's
+            // own mutator has a use for them. These local symbols take the place of its hooks in this object file.
+            #[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
+            mod comparisons {
+                ::std::arch::global_asm!(
+                    ".pushsection .text.modelfuzz_comparisons,\"ax\"",
+                    ".balign 4",
+                    ".irp hook, cmp1, cmp2, cmp4, cmp8, const_cmp1, const_cmp2, const_cmp4, const_cmp8, switch",
+                    "__sanitizer_cov_trace_\\hook:",
+                    ".endr",
+                    "ret",
+                    ".popsection",
+                );
+            }
+
             // `libfuzzer-sys` refers to this symbol.
             #[unsafe(no_mangle)]
             #[allow(improper_ctypes_definitions, reason = "Rust is on both sides")]

@@ -34,7 +34,8 @@ macro_rules! push_line {
 mod arguments;
 #[cfg_attr(not(target_os = "linux"), allow(unused))]
 pub mod bugs;
-#[cfg(target_os = "linux")]
+// Only the CLI starts campaigns, so cargo-fuzz need not compile them.
+#[cfg(all(target_os = "linux", not(fuzzing)))]
 mod campaign;
 mod cargo_fuzz;
 mod causality;
@@ -164,8 +165,13 @@ fn parse_and_execute(
         #[cfg(target_os = "linux")]
         TargetCommand::Minimize(args) => minimize::run(target, &args, console),
         TargetCommand::Causality(args) => causality::run(target, &args, console),
-        #[cfg(target_os = "linux")]
+        #[cfg(all(target_os = "linux", not(fuzzing)))]
         TargetCommand::Campaign(args) => campaign::run(target, &args, console),
+        #[cfg(all(target_os = "linux", fuzzing))]
+        TargetCommand::Campaign(_) => Err(CommandError::usage(format!(
+            "cargo-fuzz's build has no campaigns; run 'modelfuzz campaign {}' instead",
+            target.name()
+        ))),
         TargetCommand::Coverage(args) => coverage::run(target, &args, console),
         TargetCommand::Merge(args) => merge::run(target, &args, console),
         #[cfg(target_os = "linux")]

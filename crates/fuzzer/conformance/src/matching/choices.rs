@@ -1,5 +1,6 @@
 //! Narrows what an action may choose: its node, and its values from infinite sets.
 
+use std::borrow::Cow;
 use std::convert::Infallible;
 
 use modelfuzz_bridge::convert_or;
@@ -93,9 +94,7 @@ impl Search<'_, '_> {
 
         let mut subsets = Vec::new();
         for set in &action.disjunct.footprint.open_sets {
-            let elements = values
-                .iter()
-                .filter(|value| matches!(set.contains(value), Ok(true)));
+            let elements = values.iter().filter(|value| set.has_element(value));
             subsets.push(
                 self.context
                     .evaluator
@@ -118,7 +117,7 @@ impl Search<'_, '_> {
             if let Value::Int(_) | Value::Str(_) = value
                 && part.reads & (action.writes | action.disjunct.footprint.tested) != 0
             {
-                values.push((*value).clone());
+                values.push(Cow::Borrowed(*value));
             }
 
             // A client's value may reach any field, through a message or a hidden variable.
@@ -129,23 +128,17 @@ impl Search<'_, '_> {
             self.context
                 .read(part, self.candidates[0].state, |comparer, word| {
                     for difference in comparer.unlabelled_differences(value, word) {
-                        values.extend(difference.field.map(Value::str));
-                        values.extend(
-                            difference
-                                .reported
-                                .into_iter()
-                                .chain(difference.key)
-                                .cloned(),
-                        );
+                        let reported = difference.reported.into_iter().chain(difference.key);
+                        values.extend(difference.field.map(Value::str).map(Cow::Owned));
+                        values.extend(reported.map(Cow::Borrowed));
                         replaced.extend(difference.spec.map(|word| comparer.evaluator.value(word)));
 
                         // In `x' = x + n`, the chosen value is the amount of the change.
                         if let (Some(Value::Int(new)), Some(old)) =
                             (difference.reported, difference.spec.and_then(Word::to_int))
                         {
-                            values.extend(
-                                [new.saturating_sub(old), old.saturating_sub(*new)].map(Value::Int),
-                            );
+                            let amounts = [new.saturating_sub(old), old.saturating_sub(*new)];
+                            values.extend(amounts.map(Value::Int).map(Cow::Owned));
                         }
                     }
                 })?;
@@ -155,22 +148,23 @@ impl Search<'_, '_> {
             || action.disjunct.footprint.tested & self.context.matcher.message_bit() != 0
         {
             for message in self.goal.report.sent.iter().chain(self.goal.inputs) {
-                values.push(message.content.clone());
+                values.push(Cow::Borrowed(&message.content));
             }
         }
         for (_, value) in self.goal.hints.iter().flat_map(|hint| &hint.event.fields) {
-            values.push(value.clone());
+            values.push(Cow::Borrowed(value));
+        }
+
+        let mut parts = Vec::new();
+        for value in &replaced {
+            add_parts(value, &mut parts);
         }
 
         // No set contains an undefined constant, but one may contain the values around it.
         let placeholder = |_| Ok::<_, Infallible>(Disjunct::any());
-        let converted = values
-            .iter()
-            .flat_map(|value| convert_or(value, self.context.spec, placeholder));
-
-        let mut parts = Vec::new();
-        for value in converted.chain(replaced) {
-            add_parts(&value, &mut parts);
+        for value in &values {
+            let Ok(converted) = convert_or(value, self.context.spec, placeholder);
+            add_parts(&converted, &mut parts);
         }
         Ok(parts)
     }

@@ -15,6 +15,8 @@ use modelfuzz_tla::hash::{Map, Set};
 use modelfuzz_tla::value::Value as Tla;
 use smallvec::SmallVec;
 
+use crate::literal_cache::LiteralCache;
+
 /// The distance between a collection and a value of another kind.
 const WRONG_KIND: u64 = 1 << 20;
 
@@ -40,6 +42,8 @@ pub(super) struct Names {
     constants: RefCell<Map<String, Option<u64>>>,
     /// Caches [`Names::meanings`].
     meanings: RefCell<Map<String, Tla>>,
+    /// Caches [`Comparer::field_position`] for the last shape in which each name was looked up.
+    positions: RefCell<LiteralCache<(u32, Option<usize>)>>,
     /// The field names of the spec's records.
     pub fields: Set<String>,
     /// Whether the values come from a log, whose syntax may not distinguish `7` from `"7"`.
@@ -56,6 +60,7 @@ impl Names {
             nulls: nulls.map(|null| null.fingerprint()).collect(),
             constants: RefCell::default(),
             meanings: RefCell::default(),
+            positions: RefCell::default(),
             fields: spec.field_names().map(ToString::to_string).collect(),
             is_log,
         }
@@ -81,6 +86,11 @@ impl Names {
             known.insert(name.to_owned(), meanings.clone());
         }
         Some(meanings)
+    }
+
+    /// Empties the cache that belongs to one evaluator.
+    pub fn forget_shapes(&mut self) {
+        self.positions = RefCell::default();
     }
 
     pub fn node_count(&self) -> usize {
@@ -125,11 +135,12 @@ pub(super) struct Comparer<'a> {
 
 impl Comparer<'_> {
     /// Returns whether the [distance](Comparer::distance) is zero.
-    #[inline]
+    #[inline(always)]
     pub fn matches(self, reported: &Value, word: Word) -> bool {
         match reported {
             Value::Int(number) if let Some(other) = word.to_int() => *number == other,
             Value::Node(node) => self.is_node(word, *node),
+            Value::Str(text) if self.evaluator.name(word) == Some(text) => true,
             _ => self.matches_other(reported, word),
         }
     }
@@ -137,7 +148,9 @@ impl Comparer<'_> {
     fn matches_other(self, reported: &Value, word: Word) -> bool {
         let parts = self.evaluator.parts(word);
         match (reported, self.evaluator.kind(word)) {
-            (Value::Record(fields), Kind::Record) => self.matches_record(reported, fields, word),
+            (Value::Record(fields), _) if let Some(shape) = self.evaluator.shape_of(word) => {
+                self.matches_record(fields, word, shape)
+            }
             (Value::Seq(items), Kind::Seq) => {
                 let mut pairs = items.iter().zip(parts);
                 items.len() == parts.len() && pairs.all(|(item, part)| self.matches(item, *part))
@@ -157,57 +170,64 @@ impl Comparer<'_> {
         }
     }
 
-    fn matches_record(self, reported: &Value, fields: &[(Text, Value)], record: Word) -> bool {
-        // Among many messages, a number rules out most without looking up any field name.
+    fn matches_record(self, fields: &[(Text, Value)], record: Word, shape: u32) -> bool {
         let parts = self.evaluator.parts(record);
-        if (self.required_numbers(reported)).any(|number| !parts.contains(&number)) {
-            return false;
+        for (name, value) in fields {
+            let at = self.field_position(shape, name);
+            if !at.is_some_and(|at| self.matches(value, parts[at])) {
+                return false;
+            }
         }
-
-        let is_equal = |(name, value): &(Text, Value)| {
-            let part = self.field(record, name);
-            part.is_some_and(|part| self.matches(value, part))
-        };
-        fields.iter().all(is_equal)
-            && self
+        fields.len() == parts.len()
+            || self
                 .lost_keys(fields, fields.len(), record)
                 .next()
                 .is_none()
     }
 
-    /// Returns a test like [`Comparer::matches`] that is faster for many values, such as all messages.
-    pub fn sieve(self, reported: &Value) -> impl FnMut(Word) -> bool {
-        let mut last_shape = None;
-        let mut numbers: Option<SmallVec<(usize, Word), 8>> = None;
+    /// Returns false if a value lacks a number that it would need to match. That rules out most of many messages.
+    #[inline]
+    pub fn has_numbers_of(self, reported: &Value, word: Word) -> bool {
+        let parts = self.evaluator.parts(word);
+        (self.required_numbers(reported)).all(|number| parts.contains(&number))
+    }
 
-        move |word| {
-            let Some(shape) = self.evaluator.shape_of(word) else {
-                return self.matches(reported, word);
-            };
-
-            // In a sorted set, records with the same fields are neighbours.
-            if last_shape.replace(shape) != Some(shape) {
-                let locate =
-                    |(name, number)| Some((self.evaluator.field_position(shape, name)?, number));
-                numbers = self.numbers_by_name(reported).map(locate).collect();
-            }
-
-            let parts = self.evaluator.parts(word);
-            let has_all =
-                |numbers: &[(usize, Word)]| numbers.iter().all(|(at, it)| parts[*at] == *it);
-            numbers.as_deref().is_some_and(has_all) && self.matches(reported, word)
+    /// Returns where the records with a shape have a field.
+    #[inline]
+    pub fn field_position(self, shape: u32, name: &Text) -> Option<usize> {
+        let mut positions = self.names.positions.borrow_mut();
+        if let Some((known, at)) = positions.get(name)
+            && known == shape
+        {
+            return at;
         }
+
+        let at = self.evaluator.field_position(shape, name);
+        positions.insert(name, (shape, at));
+        at
     }
 
     fn matches_set(self, items: &[Value], set: Word) -> bool {
         let elements = self.evaluator.parts(set);
+        if items.is_empty() || elements.is_empty() {
+            return items.len() == elements.len();
+        }
+
         let has_element = |item| elements.iter().any(|element| self.matches(item, *element));
         let has_item = |element: &Word| items.iter().any(|item| self.matches(item, *element));
 
         // Both lists are often sorted.
         let mut pairs = items.iter().zip(elements);
-        (items.len() == elements.len() && pairs.all(|(item, element)| self.matches(item, *element)))
-            || (elements.iter().all(has_item) && items.iter().all(has_element))
+        if items.len() == elements.len()
+            && pairs.all(|(item, element)| self.matches(item, *element))
+        {
+            return true;
+        }
+
+        match count_unshared_numbers(items, elements) {
+            Some(count) => count == 0,
+            None => elements.iter().all(has_item) && items.iter().all(has_element),
+        }
     }
 
     /// Measures how much two values differ. Zero means that they match.
@@ -262,6 +282,13 @@ impl Comparer<'_> {
     }
 
     fn distance_of_parts(self, reported: &Value, word: Word) -> u64 {
+        if let (Value::Seq(items) | Value::Set(items), Kind::Set) =
+            (reported, self.evaluator.kind(word))
+            && let Some(count) = count_unshared_numbers(items, self.evaluator.parts(word))
+        {
+            return count as u64;
+        }
+
         let mut sum = 0_u64;
         let has_parts = self.align(reported, word, &mut |_, reported, word| {
             let distance = match reported
@@ -516,13 +543,13 @@ impl Comparer<'_> {
         self.numbers_by_name(reported).map(|(_, number)| number)
     }
 
-    fn numbers_by_name(self, reported: &Value) -> impl Iterator<Item = (&str, Word)> {
+    pub fn numbers_by_name(self, reported: &Value) -> impl Iterator<Item = (&Text, Word)> {
         let fields = match reported {
             Value::Record(fields) if !self.names.is_log => &fields[..],
             _ => &[],
         };
         fields.iter().filter_map(|(name, value)| match value {
-            Value::Int(number) => Some((&**name, Word::int(*number)?)),
+            Value::Int(number) => Some((name, Word::int(*number)?)),
             _ => None,
         })
     }
@@ -574,7 +601,7 @@ impl Comparer<'_> {
         let mut found = 0;
         for (name, value) in fields {
             let at = match self.evaluator.shape_of(word) {
-                Some(shape) => self.evaluator.field_position(shape, name),
+                Some(shape) => self.field_position(shape, name),
                 None => self.position(word, |key| self.is_key(name, key)),
             };
             found += usize::from(at.is_some());
@@ -639,6 +666,26 @@ impl Comparer<'_> {
         }
         true
     }
+}
+
+/// Counts the items and the elements that the other list lacks, if all of them are numbers. Comparing all pairs would
+/// take quadratic time.
+fn count_unshared_numbers(items: &[Value], elements: &[Word]) -> Option<usize> {
+    // A set is sorted by kind, so its ends show whether it has only numbers.
+    elements.first()?.to_int().and(elements.last()?.to_int())?;
+
+    let mut is_shared = SmallVec::<bool, 128>::from_iter(elements.iter().map(|_| false));
+    let mut unshared = 0;
+    for item in items {
+        let Value::Int(number) = item else {
+            return None;
+        };
+        match elements.binary_search_by_key(&Some(*number), |it| it.to_int()) {
+            Ok(at) => is_shared[at] = true,
+            Err(_) => unshared += 1,
+        }
+    }
+    Some(unshared + is_shared.iter().filter(|it| !**it).count())
 }
 
 fn as_pair(value: &Value) -> Option<(&Value, &Value)> {

@@ -6,7 +6,7 @@
 //! more, in a state without the other messages, and must take the same step there.
 
 use modelfuzz_core::state::{Exception, Trigger};
-use modelfuzz_tla::fast::{FastEvaluator, Kind, StateRef, Word};
+use modelfuzz_tla::fast::{Kind, StateRef, Word};
 use modelfuzz_tla::value::Value as Tla;
 use modelfuzz_tla::{ActionId, EvalError};
 use smallvec::SmallVec;
@@ -14,7 +14,7 @@ use smallvec::SmallVec;
 use super::actions::Arguments;
 use super::fate::Fate;
 use super::goal::{Candidate, Sequel};
-use super::network::{Network, Packet};
+use super::network::{Keep, Network, Packet};
 use super::omissions::Addressee;
 use super::rating::StepKind;
 use super::search::Search;
@@ -117,7 +117,8 @@ impl Search<'_, '_> {
         kind.uses_earlier = kind.chooses_message && scope == Inbox::WithEarlier;
 
         // Without a node and its input, nothing says which messages the step could have used.
-        let is_known = self.goal.actor.is_some() && self.goal.report.trigger != Trigger::Unknown;
+        let is_known =
+            self.goal.actor.is_some() && !matches!(self.goal.report.trigger, Trigger::Unknown);
         let network = self.context.matcher.network.filter(|_| is_known);
 
         let before = self.candidates[candidate].state;
@@ -234,9 +235,9 @@ impl Search<'_, '_> {
         packets: &[Packet],
     ) -> Vec<StateRef> {
         let candidate = &self.candidates[evaluation.candidate];
-        let keep = |evaluator: &FastEvaluator, packet: Packet| {
-            (candidate.loopback.iter()).any(|own| evaluator.same(*own, packet.content))
-                || packets.iter().any(|it| it.is_same(evaluator, &packet))
+        let keep = Keep {
+            packets,
+            contents: &candidate.loopback,
         };
         let state = network.restrict(self.context, candidate.state, &keep);
 

@@ -100,7 +100,7 @@ impl Fate {
         }
 
         // After a crash, the node may recover an input from its disk.
-        if report.waiting == Waiting::No && report.trigger != Trigger::Crash {
+        if report.waiting == Waiting::No && !matches!(report.trigger, Trigger::Crash) {
             for node in report.nodes.iter().filter_map(|state| state.node.to_node()) {
                 self.waiting.set(node, false);
             }

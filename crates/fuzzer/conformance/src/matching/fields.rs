@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::{StateReport, Trigger};
-use modelfuzz_core::trace::{Text, Value};
+use modelfuzz_core::trace::{Text, Value, same_text};
 use modelfuzz_tla::fast::{StateRef, Word, bit};
 use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::level::Level;
@@ -41,6 +41,14 @@ pub(super) struct Part {
 }
 
 impl Part {
+    #[inline]
+    pub fn belongs_to(&self, node: &Value) -> bool {
+        match (&self.node, node) {
+            (Value::Node(own), Value::Node(other)) => own == other,
+            (own, other) => own == other,
+        }
+    }
+
     /// Returns an expression for the part, such as `log[n2]`.
     pub fn label(&self) -> String {
         if self.is_entry {
@@ -78,10 +86,13 @@ impl Reported {
     /// Returns whether each node in a report has the same fields as last time.
     fn has_same_fields(&self, report: &StateReport) -> bool {
         report.nodes.iter().all(|state| {
-            let known = self.parts.iter().filter(|part| part.node == state.node);
-            known
-                .map(|part| &part.name)
-                .eq(state.fields.iter().map(|(name, _)| name))
+            let mut known = self
+                .parts
+                .iter()
+                .filter(|part| part.belongs_to(&state.node));
+            let mut names = state.fields.iter().map(|(name, _)| name);
+            names.all(|name| known.next().is_some_and(|part| same_text(&part.name, name)))
+                && known.next().is_none()
         })
     }
 }

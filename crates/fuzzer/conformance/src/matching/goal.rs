@@ -12,7 +12,7 @@ use smallvec::SmallVec;
 use super::fields::{Part, Reported};
 use super::hints::Hint;
 use super::history::Hypothesis;
-use super::network::Packet;
+use super::network::{Packet, find_packets};
 use super::omissions::Omission;
 use super::outbox::Staged;
 use super::search::Effort;
@@ -181,13 +181,19 @@ impl<'a> Goal<'a> {
     ) -> Goal<'a> {
         let mut fields: SmallVec<(&Part, &Value), _> = SmallVec::new();
         for state in &report.nodes {
-            let parts = reported.parts.iter().filter(|part| part.node == state.node);
+            let parts = reported
+                .parts
+                .iter()
+                .filter(|part| part.belongs_to(&state.node));
             fields.extend(parts.zip(state.fields.iter().map(|(_, value)| value)));
         }
 
         let mut locked = SmallVec::new();
         for part in &reported.parts {
-            let has_acted = report.nodes.iter().any(|state| state.node == part.node);
+            let has_acted = report
+                .nodes
+                .iter()
+                .any(|state| part.belongs_to(&state.node));
             let is_shared = || {
                 !part.is_entry
                     && fields
@@ -297,12 +303,7 @@ impl<'a> Goal<'a> {
     ) {
         let network = context.matcher.network.expect("messages are compared");
         let comparer = context.comparer();
-        let find = |message: &'a Message| {
-            let mut matches = comparer.sieve(&message.content);
-            packets
-                .iter()
-                .filter(move |packet| packet.is_on_route(message) && matches(packet.content))
-        };
+        let find = |message| find_packets(comparer, packets, message);
 
         // A route has no direction, so the packet that a node has received would otherwise
         // also pass for the one that it forwards.

@@ -12,7 +12,7 @@
 //! | --- | --- |
 //! | following an execution | `follower`, `history`, `goal`, `search`, `stages`, `rating` |
 //! | the rule for states | `fields`, `compare`, `large_numbers`, `locks` |
-//! | the rule for sends | `network`, `omissions`, `outbox`, `unsent` |
+//! | the rule for sends | `network`, `sieve`, `omissions`, `outbox`, `unsent` |
 //! | the rules for deliveries and losses | `deliveries`, `fate`, `at_once`, `handled`, `exceptions` |
 //! | the rules for faulty nodes and urgent actions | `faulty`, `urgent` |
 //! | choosing the steps to try | `actions`, `choices`, `locality`, `patterns`, `hints` |
@@ -78,6 +78,7 @@ mod patterns;
 mod rating;
 mod remote_reads;
 mod search;
+mod sieve;
 mod stages;
 mod suspects;
 mod unsent;
@@ -170,6 +171,7 @@ impl LazyMatcher {
             return;
         };
         matcher.words = Words::new(stepper, self.nodes);
+        matcher.names.forget_shapes();
 
         let actions = matcher.actions.iter().chain(&matcher.relaxed);
         let actions = actions.map(|action| action.disjunct.id);

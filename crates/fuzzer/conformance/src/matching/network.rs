@@ -16,6 +16,7 @@ use smallvec::SmallVec;
 
 use super::Context;
 use super::compare::Comparer;
+use super::sieve::Sieve;
 
 /// The maximum number of message variables.
 const MAX_VARIABLES: usize = 8;
@@ -74,11 +75,15 @@ impl Packet {
             && evaluator.same(self.content, other.content)
     }
 
+    #[inline]
     pub fn matches(&self, comparer: Comparer<'_>, message: &Message) -> bool {
-        self.is_on_route(message) && comparer.matches(&message.content, self.content)
+        self.is_on_route(message)
+            && comparer.has_numbers_of(&message.content, self.content)
+            && comparer.matches(&message.content, self.content)
     }
 
     /// Specs index their containers by sender, by receiver, or by both in either order.
+    #[inline]
     pub fn is_on_route(&self, message: &Message) -> bool {
         let ends = [message.from, message.to];
         match self.route {
@@ -89,6 +94,23 @@ impl Packet {
     }
 }
 
+/// Lists the packets that match a message. A set may hold every message that was ever sent.
+pub(super) fn find_packets<'p>(
+    comparer: Comparer<'p>,
+    packets: &'p [Packet],
+    message: &'p Message,
+) -> impl Iterator<Item = &'p Packet> {
+    let mut sieve = Sieve::new(comparer, &message.content);
+    let mut rest = packets.iter();
+    std::iter::from_fn(move || {
+        rest.find(|packet| {
+            packet.is_on_route(message)
+                && sieve.admits(packet.content)
+                && comparer.matches(&message.content, packet.content)
+        })
+    })
+}
+
 /// What a step did to the message variables.
 #[derive(Debug, Default)]
 pub(super) struct Traffic {
@@ -96,8 +118,21 @@ pub(super) struct Traffic {
     pub removed: Vec<Packet>,
 }
 
-/// Decides whether a message stays in a state.
-pub(super) type Keep<'k> = dyn Fn(&FastEvaluator, Packet) -> bool + 'k;
+/// The messages that stay in a state.
+pub(super) struct Keep<'k> {
+    pub packets: &'k [Packet],
+    /// These stay in any container.
+    pub contents: &'k [Word],
+}
+
+impl Keep<'_> {
+    /// Lists the messages that may stay in a container.
+    fn contents_at(&self, cursor: Cursor) -> impl Iterator<Item = Word> {
+        let is_here = move |it: &&Packet| (it.route, it.place) == (cursor.route, cursor.place);
+        let here = self.packets.iter().filter(is_here).map(|it| it.content);
+        here.chain(self.contents.iter().copied())
+    }
+}
 
 /// The position of a value in a message variable.
 #[derive(Clone, Copy)]
@@ -258,7 +293,7 @@ impl Network {
         traffic.added
     }
 
-    /// Returns a state without the messages that `keep` rejects. A slot then has its initial content.
+    /// Returns a state with only the messages to `keep`. A slot then has its initial content.
     pub fn restrict(
         self,
         context: &mut Context<'_>,
@@ -309,20 +344,28 @@ impl Network {
         cursor: Cursor,
         keep: &Keep<'_>,
     ) -> Word {
-        let is_kept = |content: &Word| keep(evaluator, cursor.packet(*content, false));
+        let is_kept = |content: &Word| {
+            keep.contents_at(cursor)
+                .any(|it| evaluator.same(it, *content))
+        };
         if self.has_slots {
             return if is_kept(&whole) { whole } else { initial };
         }
 
         let (kind, parts) = (evaluator.kind(whole), evaluator.parts(whole));
-        if let Kind::Set | Kind::Seq = kind {
-            let kept = SmallVec::<Word, 8>::from_iter(parts.iter().copied().filter(is_kept));
-            let smaller = match kind {
-                _ if kept.len() == parts.len() => Some(whole),
-                Kind::Set => evaluator.add_set(&kept),
-                _ => evaluator.add_seq(&kept),
+        if kind == Kind::Set {
+            // A set may hold every message that was ever sent, and few of them stay.
+            let has = |it: &Word| {
+                parts
+                    .binary_search_by(|part| evaluator.order(*part, *it))
+                    .is_ok()
             };
-            return smaller.expect("the value has not grown");
+            let kept = SmallVec::<Word, 8>::from_iter(keep.contents_at(cursor).filter(has));
+            return evaluator.add_set(&kept).expect("the value has not grown");
+        }
+        if kind == Kind::Seq {
+            let kept = SmallVec::<Word, 8>::from_iter(parts.iter().copied().filter(is_kept));
+            return evaluator.add_seq(&kept).expect("the value has not grown");
         }
 
         let bag = (0..parts.len()).map(|at| (evaluator.key(whole, at), parts[at]));
@@ -387,8 +430,13 @@ impl Network {
             packets.extend((0..copies).map(|_| cursor.packet(content, is_queued)));
         };
 
-        let old = old.map_or_else(Contents::default, |old| self.contents(evaluator, old));
         let new = self.contents(evaluator, new);
+        if old.is_none() && new.counts.is_empty() {
+            let packets = new.messages.iter().map(|it| cursor.packet(*it, is_queued));
+            return traffic.added.extend(packets);
+        }
+
+        let old = old.map_or_else(Contents::default, |old| self.contents(evaluator, old));
         let (mut at_old, mut at_new) = (0, 0);
         loop {
             let unchanged = old.common_run(at_old, &new, at_new);

@@ -319,7 +319,7 @@ impl Search<'_, '_> {
         }
 
         match action.fault {
-            _ if self.goal.report.trigger == Trigger::Unknown => true,
+            _ if let Trigger::Unknown = self.goal.report.trigger => true,
             None if self.awaits_node_fault(candidate) => true,
             None => matches!(self.goal.fault, None | Some(FaultAction::Restart)),
             fault => fault == self.goal.fault && candidate.unhandled > 0,

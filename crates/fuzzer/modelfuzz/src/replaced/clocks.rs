@@ -6,7 +6,7 @@ use std::time::Duration;
 use libc::{clockid_t, time_t, timespec, timeval};
 use modelfuzz_core::environment;
 
-use super::replace;
+use super::{allocator, replace};
 
 /// The value of `Instant` at the start of an execution.
 const FIRST_INSTANT: Duration = Duration::from_secs(1_000_000);
@@ -50,7 +50,13 @@ replace! {
 }
 
 fn read(clock: clockid_t) -> Option<Duration> {
-    Some(start_of(clock)?.saturating_add(environment::read_clock_for_node()?))
+    let start = start_of(clock)?;
+    let elapsed = if allocator::is_reading() {
+        environment::read_clock_unnoticed()
+    } else {
+        environment::read_clock_for_node()
+    };
+    Some(start.saturating_add(elapsed?))
 }
 
 /// Returns what a clock adds to the simulated time, or `None` if the clock belongs to a device or to another process or thread.

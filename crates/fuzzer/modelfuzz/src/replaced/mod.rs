@@ -3,6 +3,7 @@
 //! The linker prefers an executable's symbols to a shared library's, so `std` and every dependency
 //! call the functions below. They forward to libc unless the calling thread is running a node.
 
+pub(crate) mod allocator;
 pub(crate) mod clocks;
 #[allow(
     invalid_runtime_symbol_definitions,

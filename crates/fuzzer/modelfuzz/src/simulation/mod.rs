@@ -569,6 +569,13 @@ impl<N> Target for Simulation<N> {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        #[cfg(all(
+            target_os = "linux",
+            target_env = "gnu",
+            not(target_feature = "crt-static")
+        ))]
+        crate::replaced::allocator::learn();
+
         let system = self.start(options)?;
         self.check_injected_bug()?;
 

@@ -110,6 +110,8 @@ impl Resolver {
             .expect("the root module is resolved");
 
         for member in scope.names.into_list() {
+            let position = self.out.positions.entry(member.name.clone());
+            position.or_insert(self.out.visible.len());
             self.out.visible.push((member.name, member.entity));
         }
         self.out.checked = scope.assumptions;

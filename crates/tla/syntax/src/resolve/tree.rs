@@ -6,6 +6,7 @@
 
 use std::rc::Rc;
 
+use crate::hash::Map;
 use crate::source::Span;
 
 /// The index of a definition in [`Resolved::defs`].
@@ -44,6 +45,8 @@ pub struct Resolved {
     pub modules: Vec<Rc<str>>,
     /// The names visible in the root module, in order.
     pub visible: Vec<(Rc<str>, Entity)>,
+    /// The position of each name in `visible`.
+    pub(super) positions: Map<Rc<str>, usize>,
     /// The constants and variables declared in the root module and the modules it extends, in
     /// order.
     pub root_decls: Vec<DeclId>,
@@ -555,10 +558,7 @@ pub enum LetDef {
 impl Resolved {
     /// Returns the meaning of a name in the root module.
     pub fn entity(&self, name: &str) -> Option<&Entity> {
-        self.visible
-            .iter()
-            .find(|(seen, _)| **seen == *name)
-            .map(|(_, entity)| entity)
+        Some(&self.visible[*self.positions.get(name)?].1)
     }
 
     /// Returns a constant or variable of this tree.

@@ -30,9 +30,10 @@ Set == $S:jo
 Unrolled == [_k \in 1..3 |-> <<$F:jk, $B:jk, $I:jok>>]
 Step(_i) == $A:joi /\ UNCHANGED <<s, q, r>>
 Next == Step($I) \/ \E _k \in {1, 2} : Step($I:k)
+Enabled == ENABLED Next
 ====";
 
-const EXPRESSIONS: [&str; 4] = ["Integer", "Boolean", "Set", "Unrolled"];
+const EXPRESSIONS: [&str; 5] = ["Integer", "Boolean", "Set", "Unrolled", "Enabled"];
 
 /// Evaluation counts. A fallback to the complete evaluator compares nothing.
 #[derive(Debug, Default)]

@@ -3,8 +3,9 @@
 //! Specs often derive a value from a long log, as in `CHOOSE k \in 1..Len(log) : IsLastChange(k)`, and need it far
 //! more often than the log changes.
 
-use super::code::{Loop, Reg};
+use super::code::Cached;
 use super::heap::Heap;
+use super::machine::apply;
 use super::registers::Registers;
 use super::word::{Word, tag};
 use super::{FastEvaluator, StateRef};
@@ -15,9 +16,6 @@ use crate::spec::Spec;
 
 /// The number of results. A new one replaces whichever has its slot.
 const SLOTS: usize = 1 << 10;
-
-/// A loop with fewer iterations is not worth a slot.
-const MIN_ITERATIONS: u64 = 3;
 
 /// The number of words beyond which a kept value is separated from what its evaluation has left behind.
 const MAX_GARBAGE: usize = 1 << 12;
@@ -59,16 +57,16 @@ impl Cache {
         }
     }
 
-    /// Returns the result of a loop if it is known. Otherwise the loop runs, until [`Cache::end_loop`].
+    /// Returns the result of an expression if it is known. Otherwise it is evaluated, until [`Cache::end`].
     #[inline(never)]
-    pub fn begin_loop(
+    pub fn begin(
         &self,
-        (number, site): (u32, &mut Loop),
+        site: &mut Cached,
         registers: &Registers,
         heap: &Heap,
         steps: &mut u64,
     ) -> Option<Word> {
-        site.key = key_of(number, &site.inputs, registers, heap);
+        site.key = key_of(site, registers, heap);
         site.steps = *steps;
 
         let slot = self.get(site.key?, heap)?;
@@ -77,18 +75,22 @@ impl Cache {
     }
 
     #[inline(never)]
-    pub fn end_loop(&mut self, site: &Loop, value: Word, heap: &Heap, steps: u64) {
+    pub fn end(&mut self, site: &Cached, value: Word, heap: &Heap, steps: u64) {
         let iterations = site.steps - steps;
-        if let Some(key) = site.key.filter(|_| iterations >= MIN_ITERATIONS) {
+        if let Some(key) = site.key.filter(|_| iterations >= site.min_iterations) {
             self.insert(key, value, iterations, heap);
         }
     }
 }
 
-/// Hashes the inputs of a loop, unless one of them has no reliable fingerprint.
-fn key_of(number: u32, inputs: &[Reg], registers: &Registers, heap: &Heap) -> Option<u64> {
-    let mut key = u64::from(number);
-    for value in inputs.iter().map(|input| registers[*input]) {
+/// Hashes the inputs of an expression, unless one of them has no reliable fingerprint.
+fn key_of(site: &Cached, registers: &Registers, heap: &Heap) -> Option<u64> {
+    let mut key = site.hash;
+    for (whole, entry) in &site.inputs {
+        let value = match entry {
+            Some(entry) => apply(heap, registers[*whole], registers[*entry])?,
+            None => registers[*whole],
+        };
         if value.is_none() || value.tag() == tag::FOREIGN {
             return None;
         }
@@ -125,6 +127,12 @@ impl FastEvaluator {
     pub fn cached(&self, key: u64) -> Option<Word> {
         let slot = self.machine.cache.get(key, &self.machine.heap)?;
         Some(slot.value)
+    }
+
+    /// Forgets all results. A hit saves memory, so call this wherever a limit on the [size](FastEvaluator::size) must
+    /// not depend on earlier evaluations.
+    pub fn clear_cache(&mut self) {
+        self.machine.cache.0.fill(Slot::default());
     }
 
     /// Caches a value under a hash of everything that it depends on.

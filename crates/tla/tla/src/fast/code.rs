@@ -276,18 +276,20 @@ pub enum Op {
         value: Reg,
     },
 
-    // Loops.
-    /// Skips a loop whose result is cached. `number` is an index in [`Code::loops`].
+    // The cache. `number` is an index in [`Code::cached`].
+    /// Skips an expression whose result is cached.
     Reuse {
         to: Reg,
         number: u32,
         then: Label,
     },
-    /// Caches the result of a loop that was not skipped.
+    /// Caches the result of an expression that was not skipped.
     Cache {
         value: Reg,
         number: u32,
     },
+
+    // Loops.
     Start {
         iter: Reg,
         set: Reg,
@@ -402,19 +404,26 @@ pub struct Field {
     pub positions: Vec<Option<u16>>,
 }
 
-/// A loop whose result is cached.
-pub struct Loop {
-    /// The registers that determine the result.
-    pub inputs: Box<[Reg]>,
-    /// Their hash and the machine's remaining steps, while the loop runs.
+/// A value that an expression reads: that of a register, or one entry of it, as in `log[i]`.
+pub type Input = (Reg, Option<Reg>);
+
+/// An expression whose result is cached if it takes at least `min_iterations`.
+pub struct Cached {
+    /// Identifies the expression as a function of its inputs.
+    pub hash: u64,
+    pub inputs: Box<[Input]>,
+    pub min_iterations: u64,
+    /// The hash of the inputs, and the machine's remaining steps, when the evaluation began.
     pub key: Option<u64>,
     pub steps: u64,
 }
 
-impl Loop {
-    pub fn new(inputs: Box<[Reg]>) -> Loop {
-        Loop {
+impl Cached {
+    pub fn new(hash: u64, inputs: Box<[Input]>, min_iterations: u64) -> Cached {
+        Cached {
+            hash,
             inputs,
+            min_iterations,
             key: None,
             steps: 0,
         }
@@ -437,7 +446,7 @@ pub struct Code {
     pub fields: Vec<Field>,
     pub functions: Vec<Standard>,
     pub units: Vec<Unit>,
-    pub loops: Vec<Loop>,
+    pub cached: Vec<Cached>,
     /// A name for each part of the next-state relation.
     pub names: Vec<Rc<str>>,
 }
@@ -450,7 +459,7 @@ impl Default for Code {
             fields: Vec::new(),
             functions: Vec::new(),
             units: Vec::new(),
-            loops: Vec::new(),
+            cached: Vec::new(),
             names: Vec::new(),
         }
     }

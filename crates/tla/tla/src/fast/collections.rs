@@ -6,7 +6,7 @@ use super::word::{Word, tag};
 use crate::value::Symbol;
 
 /// Up to this many elements, a linear search for a fingerprint is faster than a binary search.
-const MAX_LINEAR_SEARCH: usize = 256;
+const MAX_LINEAR_SEARCH: usize = 64;
 
 /// An argument's position in a function's domain.
 pub enum Position {

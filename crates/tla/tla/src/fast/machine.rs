@@ -106,7 +106,7 @@ impl Machine {
             fields,
             functions,
             units,
-            loops,
+            cached,
             ..
         } = code;
 
@@ -254,15 +254,17 @@ impl Machine {
                     }
                 }
                 Op::Push(value) => scratch.items.push(r[value]),
+
+                // The cache.
                 Op::Reuse { to, number, then } => {
-                    let site = (number, &mut loops[number as usize]);
-                    if let Some(known) = cache.begin_loop(site, r, heap, steps) {
+                    let site = &mut cached[number as usize];
+                    if let Some(known) = cache.begin(site, r, heap, steps) {
                         r[to] = known;
                         pc = jump(then);
                     }
                 }
                 Op::Cache { value, number } => {
-                    cache.end_loop(&loops[number as usize], r[value], heap, *steps);
+                    cache.end(&cached[number as usize], r[value], heap, *steps);
                 }
 
                 // Actions.
@@ -390,7 +392,7 @@ fn find_field(heap: &Heap, shape: usize, field: &mut Field) -> Option<usize> {
 
 /// Returns the value of a function for an argument.
 #[inline(always)]
-fn apply(heap: &Heap, function: Word, key: Word) -> Option<Word> {
+pub fn apply(heap: &Heap, function: Word, key: Word) -> Option<Word> {
     if function.tag() == tag::SEQ {
         let index = usize::try_from(key.to_int()?).ok()?;
         return heap.item(function, index.checked_sub(1)?);

@@ -418,8 +418,13 @@ impl FastEvaluator {
     fn try_eval(&mut self, expr: ExprId, state: StateRef) -> Option<Word> {
         let entry = self.expressions.get(&expr.0)?;
         self.machine.start(state, entry.window);
-        self.machine.run(entry.start)?;
-        Some(self.machine.registers[entry.result])
+        let has_successor = self.machine.run(entry.start)?;
+
+        let Some(result) = entry.result else {
+            self.machine.clear();
+            return Some(Word::bool(has_successor));
+        };
+        Some(self.machine.registers[result])
     }
 
     /// Returns whether a predicate is true in a state.

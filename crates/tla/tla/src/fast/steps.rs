@@ -77,6 +77,9 @@ impl FastEvaluator {
         after: StateRef,
     ) -> Option<bool> {
         let entry = self.expressions.get(&condition.0)?;
+        // `ENABLED` would assign the primed variables itself.
+        let result = entry.result?;
+
         let machine = &mut self.machine;
         machine.start(before, entry.window);
         machine.steps = MAX_STEPS;
@@ -89,6 +92,6 @@ impl FastEvaluator {
         );
 
         machine.run(entry.start)?;
-        machine.registers[entry.result].to_bool()
+        machine.registers[result].to_bool()
     }
 }

@@ -15,7 +15,7 @@ use super::heap::Heap;
 use super::registers::{COUNT, Registers};
 use super::word::Word;
 use crate::cold_sort;
-use crate::compile::ir::{self, Action, Expr, Program, Site, UnitId};
+use crate::compile::ir::{self, Action, Expr, Kind, Program, Site, UnitId};
 use crate::hash::Map;
 use crate::value::Value;
 use facts::Facts;
@@ -71,8 +71,8 @@ struct Recursive {
 /// A translated expression or action.
 pub struct Entry {
     pub start: Label,
-    /// The result register.
-    pub result: Reg,
+    /// The result register, or `None` for an action. The result of `ENABLED A` is whether `A` has a successor.
+    pub result: Option<Reg>,
     /// The argument registers.
     pub params: Box<[Reg]>,
     /// The first register and the number of registers that the code changes.
@@ -146,6 +146,8 @@ pub struct Translator<'a> {
     /// Whether the current expression or action needs too many registers.
     is_full: bool,
     is_in_cached_loop: bool,
+    /// Whether the whole expression is a function, as the views and the state functions that nodes report are.
+    is_state_function: bool,
     known: Map<DelayedKey, Label>,
     delayed: Vec<Delayed<'a>>,
     units: Map<u32, u16>,
@@ -183,6 +185,7 @@ impl<'a> Translator<'a> {
             most: 0,
             is_full: false,
             is_in_cached_loop: false,
+            is_state_function: false,
             known: Map::default(),
             delayed: Vec::new(),
             units: Map::default(),
@@ -194,24 +197,36 @@ impl<'a> Translator<'a> {
 
     /// Translates an expression. Returns `None` if it needs too many registers.
     pub fn expression(&mut self, entry: &'a ir::Entry<Expr>) -> Option<Entry> {
+        if let Kind::Enabled(action, 0) = &entry.code.kind {
+            let start = self.action_code(entry.frame, action)?;
+            return Some(self.entry(start, None, &[]));
+        }
+
         let mut result = 0;
+        self.is_state_function =
+            matches!(self.program.resolve(&entry.code).kind, Kind::Function(_));
         let start = self.region(entry.frame, KEPT_REGISTERS, |translator| {
             result = translator.value(&entry.code);
             translator.emit(Op::Halt);
-        })?;
-        Some(self.entry(start, result, &[]))
+        });
+        self.is_state_function = false;
+        Some(self.entry(start?, Some(result), &[]))
     }
 
     /// Translates an action. Returns `None` if it needs too many registers.
     pub fn action(&mut self, entry: &'a ir::Entry<Action>) -> Option<Entry> {
-        let start = self.region(entry.frame, KEPT_REGISTERS, |translator| {
-            translator.step(&entry.code);
-            translator.emit(Op::Found);
-        })?;
-        Some(self.entry(start, 0, &entry.params))
+        let start = self.action_code(entry.frame, &entry.code)?;
+        Some(self.entry(start, None, &entry.params))
     }
 
-    fn entry(&self, start: Label, result: Reg, params: &[u32]) -> Entry {
+    fn action_code(&mut self, slots: usize, action: &'a Action) -> Option<Label> {
+        self.region(slots, KEPT_REGISTERS, |translator| {
+            translator.step(action);
+            translator.emit(Op::Found);
+        })
+    }
+
+    fn entry(&self, start: Label, result: Option<Reg>, params: &[u32]) -> Entry {
         let first = self.slot_register(0);
         let window = (first, (self.highest - usize::from(first)) as u16);
         Entry {
@@ -252,13 +267,13 @@ impl<'a> Translator<'a> {
         kept: usize,
         mut translate: impl FnMut(&mut Self),
     ) -> Option<Label> {
-        let (start, loops) = (self.code.ops.len(), self.code.loops.len());
+        let (start, cached) = (self.code.ops.len(), self.code.cached.len());
         self.shared.clear();
 
         // The first pass only counts the uses of names. The second pass replaces its code.
         for is_counted in [false, true] {
             self.code.ops.truncate(start);
-            self.code.loops.truncate(loops);
+            self.code.cached.truncate(cached);
             self.facts.start_pass(is_counted);
             self.known.clear();
 

@@ -56,7 +56,7 @@ impl<'a> Translator<'a> {
         let items = self.temporary(elements.len());
         let mut item = items;
         self.copies(&bind.binders, &constants, &mut |translator, _, _| {
-            translator.value_to(&bind.body, item);
+            translator.entry_to(&bind.body, item);
             item += 1;
         });
 

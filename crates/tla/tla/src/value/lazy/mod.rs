@@ -261,6 +261,14 @@ impl Lazy {
 }
 
 impl Value {
+    /// Like [`Value::contains`], but false instead of an error, which takes long to describe.
+    pub fn has_element(&self, value: &Value) -> bool {
+        match self {
+            Value::Lazy(lazy) => matches!(lazy.0.kind.contains(value), Ok(Some(true))),
+            _ => matches!(self.contains(value), Ok(true)),
+        }
+    }
+
     /// Returns `Nat`.
     pub fn naturals() -> Value {
         Lazy::with_depth(1, Kind::Naturals)
