@@ -264,7 +264,8 @@ static inline void mf_field(mf_words *w, uint32_t name) {
     mf_put(w, name);
 }
 
-/* Starts a state record. Write each field with mf_field and a value, then call mf_end. */
+/* Starts a state record. Write each field with mf_field and a value, then call mf_end.
+ * A node that owns no spec variables passes 0 as the number of fields. */
 static inline size_t mf_state(mf_words *w, uint8_t node, uint32_t fields) {
     size_t begun = mf_begin(w, MF_STATE, node, 0);
     mf_fields(w, fields);
@@ -295,7 +296,10 @@ static inline size_t mf_outcome(mf_words *w, enum mf_record kind, uint8_t node, 
 /* ---- Assertions (usable from any source file in the system under test) ---- */
 
 /* An assertion's name must be a string literal. The code after an assertion runs whether or not it
- * holds. Outside modelfuzz, the macros do not evaluate their conditions. */
+ * holds. Outside modelfuzz, the macros do not evaluate their conditions.
+ *
+ * Assertions are reported only from the thread that calls mf_apply. Those in mf_create and
+ * mf_destroy are checked only on an unused cluster, and a violation there is a setup error. */
 
 /* Fails the execution if the condition is false. */
 #define MF_ALWAYS(condition, name) MF_EVALUATE(MF_CLAIM_ALWAYS, condition, name)

@@ -79,6 +79,9 @@ impl From<ApiSpec> for Api {
 }
 
 /// A TLA+ spec that describes each client operation as an action.
+///
+/// A module of your own shadows the built-in spec of the same name. To check an API spec with TLC,
+/// make every action assign `result'`, and add a `Next` that calls the actions with a few values.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ApiSpec {

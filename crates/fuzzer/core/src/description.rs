@@ -102,7 +102,8 @@ impl TargetOption {
     /// Creates an option whose value is chosen by each schedule, so that a single run explores all
     /// of them.
     ///
-    /// List the simplest value first. Values may contain letters, digits and hyphens.
+    /// List the simplest value first, because the search often varies only a few options and leaves
+    /// the others at their first values. Values may contain letters, digits and hyphens.
     ///
     /// The default is `any`. Passing a specific value pins the option for every execution.
     ///
@@ -168,6 +169,8 @@ impl TargetOption {
     }
 
     /// Marks the option as one that can make the checks more permissive.
+    ///
+    /// When cargo-fuzz runs a single input, such an option is not restored from the input's text file.
     #[must_use]
     pub const fn weakening_checks(mut self) -> Self {
         self.weakens_checks = true;

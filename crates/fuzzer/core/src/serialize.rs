@@ -85,6 +85,7 @@ impl Event {
     ///
     /// Fields are converted with [`Value::from_serde`], and unnamed data goes in a field called
     /// `value`. If the type has no name, as with a number or a map, the event is called `Event`.
+    /// Do not put `#[serde(tag = ...)]` on the enum, or every event will be named after the enum itself.
     ///
     /// # Panics
     ///

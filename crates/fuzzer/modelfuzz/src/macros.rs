@@ -41,7 +41,8 @@ fn file_name(path: &str) -> &str {
 /// ```
 ///
 /// The simulation is created on the first call and reused afterwards. A failure aborts the process,
-/// and a setup error terminates it with exit code 2.
+/// which libFuzzer reports as a `deadly signal`, and a setup error terminates it with exit code 2.
+/// `cargo fuzz fmt` decodes only the raw bytes, so it may mention nodes that do not exist.
 ///
 /// This function relies on libFuzzer's byte-level mutators. Prefer
 /// [`fuzz_target!`](crate::fuzz_target), which finds bugs much faster and provides subcommands such

@@ -314,6 +314,8 @@ pub trait Node: Sized {
     /// The default reads the message's `Debug` output, so `Vote { term: 2 }` becomes
     /// `[type |-> "Vote", term |-> 2]`. [`Value::from_serde`] is faster, and can rename the fields
     /// to those of the spec.
+    ///
+    /// If the `Debug` output exceeds 64 KiB, the default keeps only the message's first fields.
     fn describe(message: &Self::Message) -> Value {
         super::from_debug(message)
     }
@@ -339,7 +341,8 @@ pub trait Node: Sized {
     ///
     /// The default, `None`, reports no state. If some nodes report their state, all
     /// must, and none may stop. A node that owns no variables returns a struct without fields, such as
-    /// `struct Client {}`.
+    /// `struct Client {}`. The other nodes must then report all variables, or the verdict is unknown
+    /// until you waive `conformance/state/NODE`.
     fn state(&self) -> impl Serialize {
         None::<()>
     }
@@ -349,6 +352,9 @@ pub trait Node: Sized {
     ///
     /// Return several values if the code batches what the spec sends one by one, or none if the spec
     /// does not model the message. Record fields that you omit may have any value.
+    ///
+    /// Include the sender and receiver if the spec's messages have them. Otherwise, the index of a
+    /// per-node container may stand for either end of the link.
     fn spec_messages(from: NodeId, to: NodeId, message: &Self::Message) -> Vec<Value> {
         let _ = (from, to);
         vec![Self::describe(message)]

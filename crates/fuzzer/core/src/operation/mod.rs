@@ -176,6 +176,9 @@ impl Operation {
     }
 
     /// Adds an argument whose values are drawn from a domain.
+    ///
+    /// A call has ten bytes for its arguments. Most take one, but an earlier result takes two and a
+    /// fresh value takes none.
     #[must_use]
     pub fn with(mut self, name: impl Into<Text>, range: Domain) -> Operation {
         self.arguments.push((name.into(), range));

@@ -54,6 +54,7 @@ impl Request {
     }
 
     /// Returns an argument as an integer, a `bool`, a `String`, a [`NodeId`] or a [`Value`].
+    /// Ask for an `Option` to read `Nil` as `None`.
     ///
     /// # Errors
     ///

@@ -1,5 +1,7 @@
 ------------------------------ MODULE AtLeastOnce ------------------------------
 \* A queue that delivers messages in order, but may redeliver them later.
+\* A dequeue with an unknown outcome may have consumed a message, so report a
+\* definite failure if the client is certain that it acknowledged nothing.
 EXTENDS Sequences
 CONSTANT Nil
 VARIABLES waiting, delivered, result

@@ -1,5 +1,7 @@
 --------------------------------- MODULE Queue ---------------------------------
 \* An initially empty FIFO queue.
+\* A dequeue with an unknown outcome may have consumed a message, so report a
+\* definite failure if the client is certain that it acknowledged nothing.
 EXTENDS Sequences
 CONSTANT Nil
 VARIABLES queue, result

@@ -4,7 +4,7 @@
 \*
 \* A record is [key |-> 0, offset |-> 5, value |-> 7]. Offsets may have gaps, and a
 \* read may end early. A final read contains every record acknowledged or read
-\* before it began.
+\* before it began. Consumers must read only committed records.
 EXTENDS Integers, Sequences, TLC
 LOCAL INSTANCE FiniteSetsExt
 CONSTANT Nil

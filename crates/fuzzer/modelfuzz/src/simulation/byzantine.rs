@@ -22,6 +22,10 @@ impl<N: Node + 'static> Simulation<N> {
     /// Its events, state, results, assertions and panics are ignored. Conditions see only the correct nodes, and these
     /// must make progress without it. Its messages enter the spec's [message variables](Simulation::message_variable)
     /// when a correct node receives them.
+    ///
+    /// The spec cannot use a message that nobody sent: its message sets start empty even if `Init` allows any subset, and
+    /// the actions that only faulty nodes take are ignored. `modelfuzz new` writes this call if the spec has a constant
+    /// such as `Faulty`.
     pub fn faulty(mut self, nodes: &[NodeId]) -> Self {
         self.matching.faulty.extend(nodes);
         self.rust_nodes().faulty.extend(nodes);

@@ -260,6 +260,9 @@ impl<N> Simulation<N> {
     /// [`Node::spec_messages`](crate::Node::spec_messages) translates their messages.
     ///
     /// Call this once for each variable, if the spec has several. They must then hold sets.
+    ///
+    /// A quorum in `\E S \in SUBSET msgs` is not enumerated if a larger one would also do, unless a reported
+    /// variable records the choice or the report has events.
     pub fn message_variable(mut self, name: &'static str) -> Self {
         if !self.matching.message_variables.contains(&name) {
             self.matching.message_variables.push(name);
@@ -286,6 +289,9 @@ impl<N> Simulation<N> {
     /// ```ignore
     /// simulation.buffered_messages(&["Promise"])
     /// ```
+    ///
+    /// Use this if an action counts a quorum of replies, or if the code ignores messages that would change
+    /// only unreported variables.
     ///
     /// By default, a message counts as handled at its delivery if that fits the node's state, and otherwise
     /// as lost. A kind is the value of the spec message's `type` field, or `"message"` if it has none.
@@ -326,6 +332,9 @@ impl<N> Simulation<N> {
     /// could explain a bug, such as a node that forgets its vote. Conventional names such as `Crash`,
     /// `Restart`, `DropMessage` and `DuplicateMessage` need no declaration. A name that the next-state
     /// relation lacks is a setup error.
+    ///
+    /// For PlusCal, the name may be a label or one of its branches, as in `rloop:476`. A node that
+    /// recovers all its state still conforms to a spec whose restart action loses some.
     pub fn fault_action(mut self, fault: FaultAction, name: &'static str) -> Self {
         self.matching.fault_actions.push((fault, name));
         self

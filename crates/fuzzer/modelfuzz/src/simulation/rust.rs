@@ -111,7 +111,7 @@ impl<N: Node + 'static> Simulation<N> {
     /// Every schedule is followed by a stable phase, in which modelfuzz restarts crashed nodes,
     /// heals the network, and then delivers messages and fires timers in order until all of these
     /// conditions hold at once. A condition may well be false at first, so return the result
-    /// instead of asserting it.
+    /// instead of asserting it. It need not stay true, and is not checked during a tolerated outage.
     pub fn after_healing<V: ConditionResult>(
         mut self,
         name: &'static str,
@@ -151,6 +151,9 @@ impl<N: Node + 'static> Simulation<N> {
     ///
     /// By default, every execution runs on a fresh thread, which resets the thread-local seeds of
     /// `HashMap` and `rand`. Use this method only if your nodes depend on neither.
+    ///
+    /// Without a fresh thread, a destructor that panics during another panic aborts the process. A test
+    /// still stores the first failure, but cannot minimise it.
     pub fn reuse_thread(mut self) -> Self {
         self.rust_nodes().needs_new_threads = false;
         self

@@ -74,7 +74,7 @@ impl Host {
     }
 
     /// Returns this node's directory, which is empty at the start of an execution and survives restarts. A power failure
-    /// discards or tears whatever was not synced in it.
+    /// discards or tears whatever was not synced in it. The directory is in `/dev/shm`, and is removed even if the test is killed.
     ///
     /// ```ignore
     /// let database = redb::Database::create(host.directory().join("data.redb"))?;

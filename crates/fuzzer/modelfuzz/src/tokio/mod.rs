@@ -45,10 +45,23 @@
 //! messages instead of raw bytes.
 //!
 //! Nodes can reach each other by the host names `n1`, `n2` and so on, and keep their files in [`Host::directory`]. Their
-//! threads and blocking tasks take turns.
+//! threads and blocking tasks take turns. If an async task blocks, the threads run and time passes. Waiting on a `static`
+//! lock or condition variable can cost a second of real time, because it looks like contention with another test.
 //!
 //! A crash stops all of a node's tasks and threads, and a panic in any of them counts as a failure. All nodes share one
 //! process, so **a `static` survives a crash**.
+//!
+//! # Sockets
+//!
+//! When a process is killed, its peers read EOF. They get `ECONNRESET` instead if the process had unread data or a zero
+//! `SO_LINGER`, or if they write to the connection.
+//!
+//! `TCP_SYNCNT`, `TCP_USER_TIMEOUT`, `TCP_KEEPIDLE`, `TCP_KEEPINTVL` and `TCP_KEEPCNT` change the timeouts as on Linux, but
+//! sysctl settings do not. Retransmissions have no backoff, so they can arrive as soon as the peer is back. In the stable
+//! phase, a long wait counts as one timer per 16 seconds.
+//!
+//! A full UDP buffer drops datagrams, and a connected UDP socket gets `ECONNREFUSED` from a closed port. `SO_REUSEPORT`,
+//! `sendmsg`, `recvmmsg` and the control messages that quinn needs are supported.
 
 mod channel;
 mod decisions;

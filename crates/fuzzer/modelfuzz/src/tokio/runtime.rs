@@ -104,6 +104,9 @@ impl Run {
 /// it directly, inside a [`Node`](crate::Node), if your adapter must inspect the system before and
 /// after every input.
 ///
+/// Its clock starts at zero and moves only in [`Runtime::advance`]. To make timestamps comparable
+/// across nodes, advance it to `cx.now()` before every input.
+///
 /// ```
 /// use std::time::Duration;
 ///

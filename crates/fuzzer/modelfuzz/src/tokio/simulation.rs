@@ -158,6 +158,8 @@ pub trait AsyncSimulation<T> {
     fn host_name(self, node: NodeId, name: &str) -> Self;
 
     /// Sets the day on which `SystemTime` starts, like [`Simulation::start_date`].
+    ///
+    /// Each client call adds a microsecond to `SystemTime`, so that successive calls get different timestamps.
     #[must_use]
     fn start_date(self, date: &str) -> Self;
 }

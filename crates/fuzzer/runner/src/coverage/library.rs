@@ -2,6 +2,8 @@
 //!
 //! The CLI compiles the library with `-C instrument-coverage`. In LLVM's continuous mode, the counters live
 //! in a file, so `llvm-profdata` and `llvm-cov` can read them while this process is still running.
+//!
+//! A function counts as run if any instance of it has been entered. Derived code and disabled Cargo features have no counters.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

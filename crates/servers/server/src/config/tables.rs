@@ -59,7 +59,8 @@ pub(crate) struct ClusterFile {
 
     /// The different kinds of machine in the cluster. A role also accepts every key of `[server]`,
     /// and inherits those that it omits. Its servers are numbered in the order of the file, after
-    /// any nodes without a role.
+    /// any nodes without a role. A role that replaces `command` or `image` does not inherit the
+    /// corresponding upgrade.
     ///
     /// Example: `roles.sentinel = { count = 3, command = ["redis-sentinel", "sentinel.conf"] }`
     pub roles: BTreeMap<String, Role>,
@@ -168,7 +169,7 @@ pub(crate) struct Server {
 
     /// The container image to run instead of the host's programs: the path of an OCI image layout,
     /// a `docker save` archive or an unpacked root directory. `PATH:TAG` selects one of several
-    /// images.
+    /// images. A root directory has no entry point.
     ///
     /// Example: `image = "images/etcd.tar"`
     pub image: Option<String>,

@@ -180,7 +180,8 @@ pub(crate) struct ResultTable {
     /// Example: `path = ".revision"`
     pub path: Option<String>,
 
-    /// Whether to also try the value plus and minus one, to find off-by-one errors.
+    /// Whether to also try the value plus and minus one, to find off-by-one errors. Schedules show
+    /// these as `@7+1` and `@last-1`. The spec must then handle positions that do not exist yet.
     ///
     /// Example: `neighbours = true`
     #[serde(default)]

@@ -1,6 +1,10 @@
 //! Marks the branches of an action, so that evaluating it shows which of them a step takes.
 //!
 //! Only the copies that coverage reports ask for are marked. All other code is unaffected.
+//!
+//! Inside a condition or a value, an arm counts when it is evaluated and a disjunct when it is true.
+//! There are no marks inside `ENABLED`, in a minimum or maximum written as `IF a < b THEN a ELSE b`,
+//! or on a condition's disjunct that the configuration switches off.
 
 use std::rc::Rc;
 
