@@ -93,8 +93,12 @@ pub(super) fn check_use(name: &str, key: &str) -> Result<(), String> {
         _ => key,
     };
 
-    let is_pattern = key.ends_with(".filter") || key.ends_with(".retry_until");
-    if !is_pattern && KEYS.iter().any(|start| key.starts_with(start)) {
+    // A request's jq filters and regular expression are compiled once.
+    let is_compiled = match Vec::from_iter(key.splitn(4, '.'))[..] {
+        ["bootstrap", _, field, ..] => field == "save" || field == "retry_until",
+        _ => false,
+    };
+    if !is_compiled && KEYS.iter().any(|start| key.starts_with(start)) {
         return Ok(());
     }
 

@@ -75,3 +75,26 @@ fn an_operation_cannot_depend_on_a_setting() {
         "the variable `size` has several values",
     );
 }
+
+#[test]
+fn a_filter_or_pattern_in_the_bootstrap_cannot_depend_on_a_setting() {
+    for (key, value) in [
+        ("save.id", r#""{var.size}""#),
+        ("retry_until", "{var.size}"),
+    ] {
+        let request = format!("{{ send = 'n1 $ echo small', {key} = '{value}' }}");
+        let setup = server(&format!("bootstrap.requests = [{request}]"));
+        assert_contains(
+            &setup.start_error(),
+            &format!("`bootstrap.requests.{key}`: the variable `size` has several values"),
+        );
+    }
+}
+
+#[test]
+fn an_environment_variable_of_any_name_can_depend_on_a_setting() {
+    let setup = server("server.environment = { filter = '{var.size}', save = '{var.size}' }");
+
+    let failure = verdict(&setup, "configure speed=slow size=large; tick n1 8");
+    assert_contains(&failure, "exited with code 1");
+}
