@@ -258,12 +258,11 @@ def test_canaries_of_the_same_trials_do_not_narrow_the_interval():
     assert interval([[pair]] * 20)[0] > 4
 
 
-def test_hard_bugs_are_selected_by_the_other_search_and_by_both(capsys):
+def test_hard_bugs_are_selected_by_both_searches(capsys):
     pairs = [(trials(10), trials(40)), (trials(40), trials(10)), (trials(1), trials(20))]
     find.print_comparison("other", [[pair] for pair in pairs])
 
     output = capsys.readouterr().out
-    assert "the 1 that take that search more than 30 CPU-seconds: 4.00" in output
     assert "the 2 that take one of the searches more than 30 CPU-seconds: 1.00" in output
 
 
@@ -305,6 +304,7 @@ def test_one_trial_times_each_canary(tmp_path, capsys):
     table = capsys.readouterr().out
     assert "| `stale_vote` (canary) | 1 of 1 |" in table
     assert "| `pre_vote_could_elect` (canary) | 0 of 1 | none in 0.3 |" in table
+    assert "1 trials of 0.3 CPU-seconds for 36 canaries" in table
 
 
 def test_the_canaries_fit_the_adapter_and_are_all_listed():
@@ -315,11 +315,6 @@ def test_the_canaries_fit_the_adapter_and_are_all_listed():
     listed = [name for bug in bugs.read("search") for name in bug.canaries]
     assert sorted(set(listed) - historical) == sorted(scenarios)
     assert len(listed) == len(set(listed))
-
-
-def test_shallow_bugs_are_reported_as_seconds_lost(capsys):
-    find.print_comparison("other", [[(trials(3), trials(1))], [(trials(5), trials(50))]])
-    assert capsys.readouterr().out.endswith("Seconds lost on each shallow bug: 2.0.\n")
 
 
 @pytest.mark.parametrize(
@@ -417,12 +412,43 @@ def test_the_three_moments_of_a_bug_are_reported(tmp_path, capsys):
         """
     write_script(tmp_path / "raft_rs_bugs", script)
 
-    options = [f"--binaries={tmp_path}", "--trials=1", "--limit=0.2", "--moments"]
-    assert main(["find", "known", "joint_left_twice", *options]) == 0
+    options = [f"--binaries={tmp_path}", "--trials=1", "--limit=0.2"]
+    assert main(["historical", "joint_left_twice", *options]) == 0
 
     output = capsys.readouterr().out
     assert "| 0.0 | conformance | 1 of 1 | 0.0 | 0 of 1 | none in 0.2 |" in output
     assert "| **1 of 1** |  | **0 of 1** |" in output
+
+
+def test_historical_bugs_are_counted_named_and_minimised_once(tmp_path, monkeypatch, capsys):
+    # The spec finds one bug with the seeds 1 and 3, and the other only with 3. Symptoms do the reverse.
+    script = """
+        case "$MODELFUZZ_BUG $*" in
+            *-runs=0*) exit ;;
+            *" replay "*) exit ;;
+            *" minimize "*) echo "minimised from 90 to $(cat "$2") choices" | tee -a "$0.log"; exit ;;
+            *-seed=3*) ;;
+            joint*--no-model* | *-seed=2*) while :; do :; done ;;
+            joint* | *--no-model*) ;;
+            *) while :; do :; done ;;
+        esac
+        echo "${1#-seed=}" >"${5#-artifact_prefix=}crash-${1#-seed=}"
+        echo "failure: wanted" >&2; exit 77
+        """
+    write_script(tmp_path / "raft_rs_bugs", script)
+    monkeypatch.setattr(find, "FAILURES", tmp_path / "failures")
+
+    command = ["historical", "joint_left_twice", "two_snapshots_in_one_sync", "--limit=0.2"]
+    command += [f"--binaries={tmp_path}", f"--results={tmp_path}/trials"]
+    assert main(command) == 0
+    output = capsys.readouterr().out
+
+    assert "| `raft_rs` | 2 | 1 | 1 |" in output
+    assert "\n- `raft_rs`: `two_snapshots_in_one_sync` (found with symptoms alone)\n" in output
+    assert "| choices after minimising | 2.0 | 3 |" in output
+
+    assert (main(command), capsys.readouterr().out) == (0, output)
+    assert len((tmp_path / "raft_rs_bugs.log").read_text().splitlines()) == 2
 
 
 @pytest.mark.parametrize(("first_wrong_step", "is_found"), [("wanted", True), ("other", False)])

@@ -3,8 +3,6 @@
   bench.py find hard held-out
   bench.py find hard micro_raft --binaries=target/release --trials=3 --limit=20
   bench.py find servers etcd-14370 --trials=5 --compare=--coverage=none
-  bench.py find known historical --moments
-  bench.py find search tuning --against=../older/target/bench
 
 Each trial starts from an empty corpus, with consecutive seeds. Failing schedules are kept in
 target/bench/failures.
@@ -15,24 +13,19 @@ import re
 import subprocess
 import sys
 import tempfile
-from collections.abc import Callable
+from collections import Counter
 from dataclasses import replace
-from pathlib import Path
 
 from . import bugs, journal, mutants
 from .binaries import DIRECTORY, Program, prepare
 from .bugs import Bug
-from .project import ROOT, Error, print_table
+from .project import ROOT, Error, print_section, print_table
 from .speedup import Block, Pair, interval, pairs_in, speedup, time_per_find
 from .trial import Result, run_trial
 
 DEFAULT = "default"
-BASELINE = "baseline"
 SYMPTOMS = "symptoms alone"
 FAILURES = DIRECTORY / "failures"
-
-# A bug is shallow if both searches find it within this many CPU-seconds.
-SHALLOW_SECONDS = 10
 
 # A bug is hard if a search takes more CPU-seconds than this.
 HARD_SECONDS = 30
@@ -40,62 +33,63 @@ HARD_SECONDS = 30
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     bugs.add_arguments(parser)
-
-    add = parser.add_argument
-    add("--trials", type=int, metavar="N", help="trials per bug [default: as in the list]")
-    add("--limit", type=float, help="CPU-seconds per trial [default: as in the list]")
-    add(
+    add_trial_arguments(parser)
+    parser.add_argument(
         "--compare",
         action="append",
         default=[],
         metavar="OPTION",
         help="also run each trial with this target option (repeatable)",
     )
-    add(
-        "--moments",
-        action="store_true",
-        help="also time the faulty branch, and a search that checks symptoms instead of the spec",
-    )
-    add("--against", type=Path, metavar="DIRECTORY", help="also run another commit's binaries")
+
+
+def add_trial_arguments(parser: argparse.ArgumentParser) -> None:
+    add = parser.add_argument
+    add("--trials", type=int, metavar="N", help="trials per bug [default: as in the list]")
+    add("--limit", type=float, help="CPU-seconds per trial [default: as in the list]")
     add("--seed", type=mutants.positive, default=1, help="the first seed [default: 1]")
     journal.add_argument(parser)
 
 
 def run(args: argparse.Namespace) -> bool:
-    for name in ("trials", "limit"):
-        if (value := getattr(args, name)) is not None and value <= 0:
-            raise Error(f"invalid value {value} for --{name}: expected a positive number")
-
     # Build everything first, so that a build error does not surface hours later.
-    selected = bugs.select(args)
+    selected = select(args)
     searches = [searches_for(bug, args) for bug in selected]
 
     measured = []
     for bug, programs in zip(selected, searches, strict=True):
         measured.append(rows_of(bug, measure(bug, programs, args)))
 
-    print_results({row: trials for rows in measured for row, trials in rows.items()}, args.moments)
-    for name in list(searches[0])[1:]:
+    results = {row: trials for rows in measured for row, trials in rows.items()}
+    print_results(results, with_moments=False)
+
+    print_section("summary")
+    for name in args.compare:
         blocks = [[(row[DEFAULT], row[name]) for row in rows.values()] for rows in measured]
         print_comparison(name, blocks)
+    print(describe_trials(selected))
     return True
+
+
+def select(args: argparse.Namespace) -> list[Bug]:
+    """Returns the selected bugs, with the trials and the limit of the command line."""
+    for name in ("trials", "limit"):
+        if (value := getattr(args, name)) is not None and value <= 0:
+            raise Error(f"invalid value {value} for --{name}: expected a positive number")
+
+    return [
+        replace(bug, trials=args.trials or bug.trials, limit=args.limit or bug.limit)
+        for bug in bugs.select(args)
+    ]
 
 
 def searches_for(bug: Bug, args: argparse.Namespace) -> dict[str, Program]:
     """Returns the default search, followed by those that it is compared with."""
-    program_in = mutants.prepare if bug.mutant else prepare
-    program = program_in(bug, args.binaries)
+    program = (mutants.prepare if bug.mutant else prepare)(bug, args.binaries)
 
     searches = {DEFAULT: program}
     for option in args.compare:
         searches[option] = replace(program, options=[*program.options, option])
-    if args.moments:
-        if not bug.symptom_options:
-            raise Error(f"{bug.name} has no `symptom_options`: add them, or remove --moments")
-        options = [*program.options, *bug.symptom_options]
-        searches[SYMPTOMS] = replace(program, options=options, with_spec=program)
-    if args.against:
-        searches[BASELINE] = program_in(bug, args.against)
     return searches
 
 
@@ -106,16 +100,14 @@ def measure(
     for program in searches.values():
         fill_caches(program)
 
-    limit = args.limit or bug.limit
-
     def trial(search: Program, seed: int) -> dict:
-        return vars(run_trial(bug, search, seed, limit, FAILURES / bug.name))
+        return vars(run_trial(bug, search, seed, bug.limit, FAILURES / bug.name))
 
     # Interleave the searches so that load changes affect them equally.
     results = {name: [] for name in searches}
-    for seed in range(args.seed, args.seed + (args.trials or bug.trials)):
+    for seed in range(args.seed, args.seed + bug.trials):
         for name, search in searches.items():
-            key = f"{bug.name} {search.command()} seed={seed} limit={limit}"
+            key = f"{bug.name} {search.command()} seed={seed} limit={bug.limit}"
             result = Result(**journal.run_once(args.results, key, trial, search, seed))
             results[name].append(result)
             print_trial(f"{bug.name}, {name}, seed {seed}", result)
@@ -211,32 +203,30 @@ def first_failure(trials: list[Result]) -> str:
 
 
 def print_comparison(name: str, blocks: list[Block]) -> None:
-    print(f"\nSpeedup over {show(name)}: {describe_speedup(blocks)}.")
+    print(f"Speedup over {show(name)}: {describe_speedup(blocks)}.")
 
-    def print_hard(searches: str, seconds: Callable[[Pair], float]) -> None:
-        def is_hard(pair: Pair) -> bool:
-            is_found = any(trial.is_found for trials in pair for trial in trials)
-            return is_found and seconds(pair) > HARD_SECONDS
+    # Selecting by the other search alone would pick the bugs on which it was unlucky.
+    def is_hard(pair: Pair) -> bool:
+        is_found = any(trial.is_found for trials in pair for trial in trials)
+        return is_found and max(map(time_per_find, pair)) > HARD_SECONDS
 
-        hard = [list(filter(is_hard, block)) for block in blocks]
-        if count := sum(map(len, hard)):
-            which = f"the {count} that take {searches} more than {HARD_SECONDS} CPU-seconds"
-            print(f"On {which}: {describe_speedup(hard)}.")
+    hard = [list(filter(is_hard, block)) for block in blocks]
+    if count := sum(map(len, hard)):
+        which = f"the {count} that take one of the searches more than {HARD_SECONDS} CPU-seconds"
+        print(f"On {which}: {describe_speedup(hard)}.")
 
-    # The first selection favours the default, as it picks bugs on which the other search was unlucky.
-    print_hard("that search", lambda pair: time_per_find(pair[1]))
-    print_hard("one of the searches", lambda pair: max(map(time_per_find, pair)))
 
-    # For a shallow bug, a ratio exaggerates a difference that no user would notice.
-    losses = []
-    for pair in pairs_in(blocks):
-        ours, theirs = map(time_per_find, pair)
-        both_find = all(any(trial.is_found for trial in trials) for trials in pair)
-        if both_find and max(ours, theirs) < SHALLOW_SECONDS:
-            losses.append(f"{ours - theirs:.1f}")
+def describe_trials(selected: list[Bug]) -> str:
+    counts = Counter()
+    for bug in selected:
+        kind = "canaries" if bug.canaries else "bugs"
+        counts[bug.trials, bug.limit, kind] += len(bug.canaries) or 1
 
-    if losses:
-        print(f"Seconds lost on each shallow bug: {', '.join(losses)}.")
+    groups = [
+        f"{trials} trials of {limit:g} CPU-seconds for {count} {kind}"
+        for (trials, limit, kind), count in counts.items()
+    ]
+    return f"Each search had {', and '.join(groups)}."
 
 
 def describe_speedup(blocks: list[Block]) -> str:

@@ -47,6 +47,11 @@ def select(table: dict, names: list[str]) -> dict:
     return {name: table[name] for name in names or table}
 
 
+def print_section(name: str) -> None:
+    """Starts a part of the output that the benchmarks page can show on its own."""
+    print(f"\n## {name}\n")
+
+
 def print_table(columns: list[str], rows: list[list]) -> None:
     """Prints a Markdown table."""
     for row in [columns, ["---"] * len(columns), *rows]:

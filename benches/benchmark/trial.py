@@ -47,6 +47,8 @@ class Result:
     executions: int = 0
     # The signature of the find.
     signature: str | None = None
+    # The path of the find's input, unless it was a timeout.
+    input: str | None = None
     # The CPU-seconds after which a bug's changes first had an effect.
     branch_seconds: float | None = None
     # The CPU-seconds after which each canary was first reached.
@@ -98,6 +100,7 @@ def run_trial(bug: Bug, program: Program, seed: int, limit: float, kept: Path) -
             shutil.copytree(failures, kept, dirs_exist_ok=True)
             if result.is_found:
                 result.signature = signature
+                result.input = next((str(kept / it.name) for it in inputs_in(failures)), None)
                 break
 
             result.others[signature] += 1

@@ -1,0 +1,175 @@
+"""Searches for historical bugs with the spec and with symptoms alone, and minimises the finds.
+
+  bench.py historical
+  bench.py historical historical/raft_rs --trials=1
+  bench.py historical joint_left_twice
+
+The names are those of `bench.py find known`, and benches/known_bugs/README.md explains the two
+searches. Each bug's first find with the spec is minimised.
+"""
+
+import argparse
+import re
+import shutil
+import tempfile
+from dataclasses import dataclass, replace
+from pathlib import Path
+from statistics import mean
+from typing import NamedTuple
+
+from . import cpu, find, journal, project
+from .binaries import Program, prepare
+from .bugs import Bug
+from .find import DEFAULT, SYMPTOMS
+from .project import Error, print_section, print_table
+from .trial import Result
+
+MINIMISED = re.compile(r"minimised from (\d+) to (\d+) choice")
+
+
+class Minimised(NamedTuple):
+    """The choices of a failing schedule before and after minimising, and the cost."""
+
+    before: int
+    after: int
+    cpu_seconds: float
+
+
+@dataclass
+class Outcome:
+    """The trials of both searches for one bug."""
+
+    bug: Bug
+    trials: dict[str, list[Result]]
+    minimised: Minimised | None
+
+    def is_found(self, search: str) -> bool:
+        return find.is_mostly_found(self.trials[search])
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    add = parser.add_argument
+    add("names", nargs="*", default=["historical"], metavar="NAME", help="[default: historical]")
+    add("--binaries", type=Path, metavar="DIRECTORY", help="use prebuilt binaries")
+    find.add_trial_arguments(parser)
+    parser.set_defaults(list="known", fixed=False)
+
+
+def run(args: argparse.Namespace) -> bool:
+    # Build everything first, so that a build error does not surface an hour later.
+    selected = find.select(args)
+    searches = [searches_for(bug, args.binaries) for bug in selected]
+
+    measured = [
+        (bug, programs[DEFAULT], find.measure(bug, programs, args))
+        for bug, programs in zip(selected, searches, strict=True)
+    ]
+    outcomes = [
+        Outcome(bug, trials, minimise_first(bug, program, trials[DEFAULT], args.results))
+        for bug, program, trials in measured
+    ]
+
+    rows = {row: it for one in outcomes for row, it in find.rows_of(one.bug, one.trials).items()}
+    find.print_results(rows, with_moments=True)
+    print()
+    print_table(
+        ["Bug", "Choices found", "After minimising", "CPU-seconds"],
+        [
+            [f"`{one.bug.name}`", it.before, it.after, f"{it.cpu_seconds:.1f}"]
+            for one in outcomes
+            if (it := one.minimised)
+        ],
+    )
+
+    print_summary(outcomes)
+    print_missed(outcomes)
+    print_lengths([one.minimised for one in outcomes if one.minimised])
+    return True
+
+
+def searches_for(bug: Bug, binaries: Path | None) -> dict[str, Program]:
+    if not bug.symptom_options:
+        raise Error(f"{bug.name} has no `symptom_options`: add them, or use `bench.py find`")
+
+    program = prepare(bug, binaries)
+    options = [*program.options, *bug.symptom_options]
+    return {DEFAULT: program, SYMPTOMS: replace(program, options=options, with_spec=program)}
+
+
+def minimise_first(
+    bug: Bug, program: Program, trials: list[Result], results: Path | None
+) -> Minimised | None:
+    found = next((trial.input for trial in trials if trial.input), None)
+    if found is None:
+        return None
+
+    key = f"{bug.name} minimize {found}"
+    return Minimised(*journal.run_once(results, key, minimise, program, found))
+
+
+def minimise(program: Program, found: str) -> Minimised:
+    with tempfile.TemporaryDirectory(prefix="modelfuzz-minimize-") as name:
+        # Beside the original, a text file has the options of whichever search found it last.
+        copy = shutil.copy(found, Path(name, "input"))
+
+        before = cpu.seconds_of_children()
+        output = project.run(program.repeat("minimize", copy, f"--out={name}/result.txt"))
+        seconds = cpu.seconds_of_children() - before
+
+    lengths = MINIMISED.search(output)
+    if lengths is None:
+        raise Error(f"`minimize {found}` printed no result\n{output}")
+    return Minimised(int(lengths[1]), int(lengths[2]), seconds)
+
+
+def by_library(outcomes: list[Outcome]) -> dict[str, list[Outcome]]:
+    libraries: dict[str, list[Outcome]] = {}
+    for one in outcomes:
+        libraries.setdefault(f"`{one.bug.target}`", []).append(one)
+    return libraries
+
+
+def print_summary(outcomes: list[Outcome]) -> None:
+    rows = []
+    for label, group in (by_library(outcomes) | {"**all**": outcomes}).items():
+        finds = [sum(one.is_found(search) for one in group) for search in (DEFAULT, SYMPTOMS)]
+        rows.append([label, len(group), *finds])
+
+    print_section("summary")
+    print_table(["Library", "Bugs", "Found with the spec", "With symptoms alone"], rows)
+
+    blocks = [[(one.trials[DEFAULT], one.trials[SYMPTOMS])] for one in outcomes]
+    print(f"\nSpeedup over {SYMPTOMS}: {find.describe_speedup(blocks)}.")
+    print(find.describe_trials([one.bug for one in outcomes]))
+
+
+def print_missed(outcomes: list[Outcome]) -> None:
+    print_section("missed")
+
+    missed = [one for one in outcomes if not one.is_found(DEFAULT)]
+    if not missed:
+        print("The search with the spec found every historical bug in most trials.")
+        return
+
+    print("In most trials, the search with the spec missed these historical bugs:\n")
+    for library, group in by_library(missed).items():
+        names = [
+            f"`{one.bug.name}`" + (" (found with symptoms alone)" if one.is_found(SYMPTOMS) else "")
+            for one in group
+        ]
+        print(f"- {library}: {', '.join(names)}")
+
+
+def print_lengths(results: list[Minimised]) -> None:
+    print_section("lengths")
+    if not results:
+        print("The search found nothing to minimise.")
+        return
+
+    before, after, seconds = zip(*results, strict=True)
+    rows = [
+        ["choices in the find", f"{mean(before):.1f}", max(before)],
+        ["choices after minimising", f"{mean(after):.1f}", max(after)],
+        ["CPU-seconds", f"{mean(seconds):.1f}", f"{max(seconds):.1f}"],
+    ]
+    print_table([f"{len(results)} bugs", "Mean", "Maximum"], rows)
