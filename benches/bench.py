@@ -10,6 +10,7 @@ import sys
 from benchmark import (
     admissions,
     build_time,
+    check,
     corpus,
     depth,
     determinism,
@@ -40,6 +41,7 @@ COMMANDS = {
     "mutants": mutants,
     "state-matching": state_matching,
     "throughput": throughput,
+    "check": check,
     "build-time": build_time,
     "determinism": determinism,
 }

@@ -11,6 +11,7 @@ from benchmark import (
     build_time,
     canaries,
     changes,
+    check,
     corpus,
     depth,
     experiment,
@@ -27,6 +28,7 @@ from benchmark.speedup import interval, speedup
 from benchmark.trial import Result, run_trial
 
 WANTED = "echo failure: wanted >&2; exit 77"
+PASSED = "No error has been found."
 
 
 def write_script(path: Path, script: str) -> Path:
@@ -164,6 +166,14 @@ def test_a_planted_bug_is_found_only_if_every_search_finds_it():
     assert cells == ["150.0", "1 of 2", "2 executions are undecided"]
 
 
+def test_events_and_state_matching_are_compared_as_rates():
+    output = (
+        "events: 100 executions in 250.0ms of CPU time\nstate: 100 executions in 2.0s of CPU time"
+    )
+    text = state_matching.describe_micro_raft(output, 100)
+    assert "400 executions per CPU-second with events, and 50 with state" in text
+
+
 def test_find_selects_each_mutant(tmp_path, capsys):
     bug = bugs.read("mutants")[0]
     script = f'[ "$MODELFUZZ_MUTANT" = {bug.mutant} ] || exit 2; {WANTED}'
@@ -236,10 +246,44 @@ def test_the_time_of_a_build_needs_a_clean_clone_and_the_right_exit_code(monkeyp
     commit = project.run(["git", "rev-parse", "HEAD"])
     command = 'test -e Cargo.toml; test ! -e target; test -z "$CARGO_TARGET_DIR"; exit 77'
 
-    assert build_time.measure(commit, command, 77)[0] == f"`{command}`"
+    assert build_time.measure(commit, command, 77)[0] == "0.0"
     with pytest.raises(Error, match="exit code 77"):
         build_time.measure(commit, command, 0)
-    assert build_time.first_command(commit).startswith("cargo ")
+
+
+@pytest.mark.parametrize(
+    ("tlc", "code", "text"),
+    [
+        (
+            f"{PASSED}\n9000 states generated, 1288 distinct states found, 0 states left",
+            0,
+            "| 1,288 |",
+        ),
+        (
+            f"{PASSED}\n9000 states generated, 1287 distinct states found, 0 states left",
+            2,
+            "but 1287",
+        ),
+        (
+            "Error\n9000 states generated, 1288 distinct states found, 0 states left",
+            2,
+            "not finish",
+        ),
+    ],
+)
+def test_both_checkers_must_finish_with_the_same_states(
+    tlc, code, text, tmp_path, monkeypatch, capsys
+):
+    (tmp_path / "transaction_commit").mkdir()
+    write_script(tmp_path / "java", f"echo 'TLC2 Version 2.15\n{tlc}'")
+    write_script(tmp_path / "modelfuzz", """echo '{"distinct": 1288}' >"${6#--out=}" """)
+
+    monkeypatch.setattr(check, "examples", lambda: tmp_path)
+    monkeypatch.setenv("TLA2TOOLS_JAR", str(tmp_path / "java"))
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
+
+    assert main(["check", "TwoPhase", f"--binaries={tmp_path}"]) == code
+    assert text in "".join(capsys.readouterr())
 
 
 def trials(*seconds: float) -> list[Result]:
@@ -273,21 +317,18 @@ def test_a_corpus_exposes_a_bug_only_by_failing_in_time(tmp_path, monkeypatch):
         write_script(tmp_path / "target", script)
         return corpus.exposes(Program(tmp_path / "target", []), "corpus")
 
-    assert [exposes(it) for it in ("exit 1", "exit 0", "while :; do :; done")] == [
-        True,
-        False,
-        False,
-    ]
+    assert [exposes(it) for it in ("exit 1", "exit 0", "exit 5")] == [True, False, False]
+    assert not exposes("while :; do :; done")
     with pytest.raises(Error, match="exit code 2"):
         exposes("exit 2")
 
 
 def test_corpora_are_compared_with_the_longer_random_search(capsys):
     row = {"Corpus": [True], corpus.RANDOM_EARLY: [False, False], corpus.RANDOM: [True, False]}
-    corpus.print_results({"a": row, "b": row})
+    corpus.print_results({"a": row, "b": row}, 180)
 
     output = capsys.readouterr().out
-    assert "| **exposed, of 2** | **2.0** | **0.0** | **1.0** |" in output
+    assert "| 2 | 2.0 | 0.0 | 1.0 |" in output
     assert "+1.0 bugs (95% interval: +1.0 to +1.0)" in output
 
 
@@ -335,6 +376,15 @@ def test_a_depth_series_counts_only_its_bug(replay, code, text, tmp_path, monkey
 
     assert main(["depth", "last_task", "--searches=random", "--trials=2"]) == code
     assert text in "".join(capsys.readouterr())
+
+
+def test_a_depth_counts_only_if_most_trials_find_it(capsys):
+    family = depth.Family("f", "bug", [1, 2, 3, 4], "steps")
+    finds = {"random": [2], "edges": [4, 3, 2, 1], "model": [4, 2, 3, 0]}
+    cells = {name: dict(enumerate(map(depth.Cell, row), 1)) for name, row in finds.items()}
+
+    depth.print_summary([(family, cells)], depth.SEARCHES, 4, 100)
+    assert "| `f` | 4 | none | 2 | 3 |" in capsys.readouterr().out
 
 
 def test_a_bug_without_any_find_is_a_tie():

@@ -2,7 +2,6 @@
 
   bench.py corpus tuning
   bench.py corpus held-out --trials=3
-  bench.py corpus raft_rs --searches=model --seconds=3600
 
 Needs cargo-fuzz. A trial runs `cargo fuzz run` on the correct library, and prunes its corpus with
 `merge`. Each bug is then switched on, and `replay` checks that corpus as `cargo test` does. Random
@@ -26,9 +25,9 @@ from pathlib import Path
 from . import bugs, journal, mutants, project
 from .binaries import DIRECTORY, Program, prepare
 from .bugs import Bug
-from .project import ENDING_WITH_US, ROOT, Error, print_table, read_toml
+from .project import ENDING_WITH_US, ROOT, Error, print_section, print_table, read_toml
 from .speedup import RESAMPLES
-from .trial import run_trial
+from .trial import REPLAY_VERDICTS, run_trial
 
 CORPORA = DIRECTORY / "corpora"
 
@@ -36,7 +35,7 @@ REPLAY_SECONDS = 5
 RANDOM_SECONDS = 25
 
 # The label and the `--coverage` of each search that builds a corpus. Both have edge coverage.
-SEARCHES = {"model": ("Corpus", "model"), "edges": ("Corpus from edges alone", "none")}
+SEARCHES = {"Corpus": "model", "Corpus from edges alone": "none"}
 
 RANDOM_EARLY = f"Random, {REPLAY_SECONDS} s"
 RANDOM = f"Random, {RANDOM_SECONDS} s"
@@ -49,7 +48,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     positive = mutants.positive
     add("names", nargs="*", metavar="NAME", help="bugs, groups or targets [default: all]")
-    add("--searches", default=",".join(SEARCHES), metavar="NAMES", help="[default: %(default)s]")
     add("--seconds", type=positive, default=360, metavar="N", help="of fuzzing [default: 360]")
     add("--trials", type=positive, default=1, metavar="N", help="corpora per search [default: 1]")
     add("--random", type=positive, default=3, metavar="N", help="random trials [default: 3]")
@@ -59,14 +57,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(args: argparse.Namespace) -> bool:
-    searches = project.select(SEARCHES, args.searches.split(","))
-
     finds: Finds = {}
     for bug in bugs.select(args):
         program = (mutants.prepare if bug.mutant else prepare)(bug, None)
         row = finds[f"`{bug.name}` ({bug.target})"] = {}
 
-        for label, coverage in searches.values():
+        for label, coverage in SEARCHES.items():
             row[label] = []
             for seed in range(args.seed, args.seed + args.trials):
                 name = f"{bug.target}-{coverage}-{args.seconds}-{seed}"
@@ -84,7 +80,7 @@ def run(args: argparse.Namespace) -> bool:
         row[RANDOM] = [time is not None for time in times]
         print(f"{bug.name}: {row}", file=sys.stderr)
 
-    print_results(finds)
+    print_results(finds, args.seconds)
     return True
 
 
@@ -123,7 +119,7 @@ def exposes(program: Program, corpus: str) -> bool:
     command = [*limit, *program.repeat("replay", corpus)]
 
     code, output, _ = timed(command)
-    if code not in (0, 1, -signal.SIGXCPU):
+    if code not in (*REPLAY_VERDICTS, -signal.SIGXCPU):
         raise Error(f"`{shlex.join(command)}` ended with exit code {code}\n{output[-4000:]}")
     return code == 1
 
@@ -152,7 +148,7 @@ def timed(command: list[str]) -> tuple[int, str, float]:
     return process.returncode, output, usage.ru_utime + usage.ru_stime
 
 
-def print_results(finds: Finds) -> None:
+def print_results(finds: Finds, seconds: int) -> None:
     columns = list(next(iter(finds.values())))
     rates = {it: [statistics.mean(row[it]) for row in finds.values()] for it in columns}
 
@@ -160,10 +156,13 @@ def print_results(finds: Finds) -> None:
         [bug, *(f"{sum(trials)} of {len(trials)}" for trials in row.values())]
         for bug, row in finds.items()
     ]
-    totals = [f"**{sum(rates[it]):.1f}**" for it in columns]
-    print_table(["Bug", *columns], [*rows, [f"**exposed, of {len(finds)}**", *totals]])
+    print_table(["Bug", *columns], rows)
 
-    print()
+    print_section("summary")
+    totals = [f"{sum(rates[it]):.1f}" for it in columns]
+    print_table(["Bugs", *columns], [[len(finds), *totals]])
+
+    print(f"\nEach corpus comes from {seconds} seconds of fuzzing.")
     for column in columns:
         if column not in (RANDOM_EARLY, RANDOM):
             gains = [

@@ -20,13 +20,13 @@ from pathlib import Path
 
 from . import journal, project
 from .mutants import positive
-from .project import ROOT, Error, print_table, read_toml
+from .project import ROOT, Error, print_section, print_table, read_toml
 from .trial import EXECUTIONS, FAILURE, inputs_in
 
 PACKAGE = "benches/deep_bugs"
 
-# The exit codes of a run that passes or fails. cargo-fuzz turns a failure into 1.
-VERDICTS = (0, 1, 77)
+# The exit codes of a run that passes, tests too little or fails. cargo-fuzz turns the last two into 1.
+VERDICTS = (0, 1, 5, 77)
 
 
 @dataclass(frozen=True)
@@ -101,6 +101,7 @@ def run(args: argparse.Namespace) -> bool:
 
     print_results(results, searches)
     print(f"\nCells show the executions per find, and the finds in {args.trials} trials.")
+    print_summary(results, searches, args.trials, args.runs)
     if args.plot:
         plot(results, args.trials, args.runs, args.plot)
     return True
@@ -188,3 +189,23 @@ def print_results(results: list[tuple[Family, Cells]], searches: dict[str, Searc
             )
 
     print_table(["Bug", "Depth", *(it.label.capitalize() for it in searches.values())], rows)
+
+
+def print_summary(
+    results: list[tuple[Family, Cells]], searches: dict[str, Search], trials: int, runs: int
+) -> None:
+    def deepest(row: dict[int, Cell]) -> int | str:
+        return max((depth for depth, it in row.items() if 2 * it.finds > trials), default="none")
+
+    rows = [
+        [f"`{family.name}`", max(family.depths), *map(deepest, cells.values())]
+        for family, cells in results
+    ]
+
+    print_section("summary")
+    print_table(
+        ["Bug", "Deepest tried", *(it.label.capitalize() for it in searches.values())], rows
+    )
+    print(
+        f"\nCells show the greatest depth found in most of {trials} trials of {runs:,} executions."
+    )

@@ -23,7 +23,7 @@ from typing import NamedTuple
 
 from . import journal, project
 from .mutants import positive
-from .project import ROOT, Error, print_table
+from .project import ROOT, Error, print_section, print_table
 
 # This build uses different flags, so it needs its own directory.
 DIRECTORY = ROOT / "target/experiment"
@@ -105,6 +105,8 @@ SETTINGS = [
     ),
 ]
 
+ONLY_IN_FULL_TABLE = {"paper-traces", "paper-shuffled", "schedules-states", "search-view"}
+
 
 class Sample(NamedTuple):
     """A trial's totals at one moment."""
@@ -125,6 +127,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     add("--trials", type=positive, default=3, metavar="N", help="trials per row [default: 3]")
     add("--runs", type=positive, default=10_000, metavar="N", help="executions [default: 10000]")
+    add("--seed", type=positive, default=1, help="the first seed [default: 1]")
     add("--plot", type=Path, metavar="FILE", help="draw the states over time, as SVG or PNG")
     journal.add_argument(parser)
 
@@ -139,7 +142,9 @@ def run(args: argparse.Namespace) -> bool:
             raise Error(f"{error}: {advice}") from None
 
     results = measure(args)
-    print_results(results)
+    print_results(results, left_out=set())
+    print_section("summary")
+    print_results(results, left_out=ONLY_IN_FULL_TABLE)
 
     if args.plot:
         plot(results, args.plot)
@@ -166,8 +171,10 @@ def build(has_redis: bool) -> Path:
 
 def measure(args: argparse.Namespace) -> Results:
     """Runs the trials, interleaving the contenders so that load changes affect them equally."""
+    seeds = range(args.seed, args.seed + args.trials)
+
     plan = []
-    for seed, setting, subject in itertools.product(range(1, args.trials + 1), SETTINGS, SUBJECTS):
+    for seed, setting, subject in itertools.product(seeds, SETTINGS, SUBJECTS):
         for contender in setting.contenders:
             # RedisRaft's library is built without instrumentation.
             if (subject, contender) != (REDIS, EDGES):
@@ -224,7 +231,7 @@ def common_length(rows: dict[Contender, list[Trial]], axis: str) -> float:
     return min(getattr(trial[-1], axis) for trials in rows.values() for trial in trials)
 
 
-def print_results(results: Results) -> None:
+def print_results(results: Results, left_out: set[str]) -> None:
     table = []
     for setting in SETTINGS:
         columns = [summarise(rows) for rows in results[setting.title].values()]
@@ -232,7 +239,8 @@ def print_results(results: Results) -> None:
         table.append([f"**{setting.title}**", *[""] * len(columns)])
         for contender in setting.contenders:
             label = re.sub(r"--\S+", r"`\g<0>`", contender.label)
-            table.append([label, *(column.get(contender, "") for column in columns)])
+            if contender.name not in left_out:
+                table.append([label, *(column.get(contender, "") for column in columns)])
 
     print_table(["Strategy", *(f"`{subject.name}`" for subject in SUBJECTS)], table)
 

@@ -14,7 +14,7 @@ from pathlib import Path
 from . import project
 from .binaries import binary_of
 from .mutants import positive
-from .project import ROOT, Error, print_table
+from .project import ROOT, Error, print_section, print_table
 
 # The repository and path of each system's spec. `micro-raft` has its own.
 SPECS = {
@@ -52,16 +52,19 @@ def run(args: argparse.Namespace) -> bool:
         project.run(["cargo", "build", "--release", "--locked", *options])
     binary = binary_of("state_matching", None, args.binaries or ROOT / "target/release")
 
-    rows = []
+    rows, outputs = [], {}
     for system, spec in specs.items():
         paths = [Path(project.run([".ci/lib/checkout", spec[0]]), spec[1])] if spec else []
-        output = project.run([binary, system, *paths, args.runs])
+        output = outputs[system] = project.run([binary, system, *paths, args.runs])
         print(output, file=sys.stderr)
 
         name = f"`{paths[0].name}`" if spec else "its own"
         rows.append([f"`{system}`", name, *summarise(system, output, args.runs)])
 
     print_table(COLUMNS, rows)
+    if "micro-raft" in outputs:
+        print_section("summary")
+        print(describe_micro_raft(outputs["micro-raft"], args.runs))
     return True
 
 
@@ -85,6 +88,17 @@ def summarise(system: str, output: str, runs: int) -> list[str]:
         if count := re.search(pattern, output):
             remarks.append(f"{int(count[1]):,} executions {remark}")
     return [f"{milliseconds('conform in', output) / runs:.1f}", bugs, "; ".join(remarks)]
+
+
+def describe_micro_raft(output: str, runs: int) -> str:
+    events, state = (
+        1000 * runs / milliseconds(rf"{mode}: \d+ executions in", output)
+        for mode in ("events", "state")
+    )
+    return (
+        f"`micro_raft` runs {events:,.0f} executions per CPU-second with events, "
+        f"and {state:,.0f} with state matching."
+    )
 
 
 def milliseconds(prefix: str, output: str) -> float:

@@ -17,11 +17,21 @@ from .mutants import positive
 from .project import Error, print_table, read_toml
 from .trial import run_trial
 
+# What the targets on the benchmarks page stand for.
+KINDS = {
+    "raft_rs": "Rust",
+    "openraft": "async Rust",
+    "c_raft": "C",
+    "etcd_raft": "Go",
+    "hashicorp_raft": "Go in WebAssembly",
+}
+
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     add("names", nargs="+", metavar="NAME", help="the targets")
     add("--limit", type=positive, default=30, help="CPU-seconds per target [default: 30]")
+    add("--seed", type=positive, default=1, help="[default: 1]")
     add("--binaries", type=Path, metavar="DIRECTORY", help="use prebuilt binaries")
 
 
@@ -29,7 +39,7 @@ def run(args: argparse.Namespace) -> bool:
     entries = project.select(read_toml(".ci/data/fuzz-targets.toml")["fuzz"], args.names)
     rows = [measure(endless_search(name, entry), args) for name, entry in entries.items()]
 
-    print_table(["Target", "Executions", "Executions per CPU-second"], rows)
+    print_table(["Target", "Kind", "Executions per CPU-second"], rows)
     return True
 
 
@@ -51,10 +61,11 @@ def measure(bug: Bug, args: argparse.Namespace) -> list[str]:
 
     # A server's last execution can end well after the limit, which is all that the trial reports.
     before = cpu.seconds_of_children()
-    executions = run_trial(bug, program, 1, args.limit, FAILURES / bug.name).executions
+    executions = run_trial(bug, program, args.seed, args.limit, FAILURES / bug.name).executions
     if executions == 0:
         raise Error(f"{bug.name} ran no execution in {args.limit} CPU-seconds: raise --limit")
 
     rate = executions / (cpu.seconds_of_children() - before)
     label = f"`{bug.name}` {bug.version or ''}".strip()
-    return [label, f"{executions:,}", f"{rate:,.0f}" if rate >= 10 else f"{rate:.2g}"]
+    kind = "servers" if bug.cluster else KINDS.get(bug.name, "")
+    return [label, kind, f"{rate:,.0f}" if rate >= 10 else f"{rate:.2g}"]
