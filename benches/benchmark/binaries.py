@@ -1,10 +1,12 @@
 """Builds target binaries and installs server versions."""
 
+import fcntl
 import functools
 import json
 import os
 import shutil
 import subprocess
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -13,8 +15,10 @@ from .bugs import Bug, adapters
 from .project import ROOT, Error, run
 from .versions import write_workspace
 
-# Binaries are copied here, because the next build may overwrite the originals.
-DIRECTORY = ROOT / "target/bench"
+# Binaries are copied here, because the next build may overwrite the originals. Benchmarks that run at
+# the same time each need their own directory.
+DIRECTORY_VARIABLE = "BENCH_DIRECTORY"
+DIRECTORY = ROOT / os.environ.get(DIRECTORY_VARIABLE, "target/bench")
 
 SEARCH_OPTIONS = (
     "--coverage=",
@@ -122,7 +126,17 @@ def binary_name(target: str, version: str | None) -> str:
     return f"{target}_{version.replace('.', '_')}" if version else target
 
 
+@contextmanager
+def exclusive():
+    """Keeps other benchmarks from building. A target's variants all have the same path at first."""
+    (ROOT / "target").mkdir(exist_ok=True)
+    with open(ROOT / "target/bench.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
+
+
 @functools.cache
+@exclusive()
 def build(target: str, version: str | None) -> Path:
     """Builds an optimised binary, and returns the path of its copy."""
     name = binary_name(target, version)
@@ -149,6 +163,7 @@ def build(target: str, version: str | None) -> Path:
 
 
 @functools.cache
+@exclusive()
 def build_with_bugs(target: str, name: str) -> Path:
     """Builds the binary that has all of a target's changes, and returns its path."""
     known = [bug for bug in bugs.read("known") if bug.target == target]
@@ -167,6 +182,7 @@ def build_with_bugs(target: str, name: str) -> Path:
 
 
 @functools.cache
+@exclusive()
 def build_with_canaries(name: str) -> Path:
     DIRECTORY.mkdir(parents=True, exist_ok=True)
     (DIRECTORY / name).unlink(missing_ok=True)

@@ -20,7 +20,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from ..binaries import DIRECTORY, Program, binary_of
+from ..binaries import DIRECTORY, Program, binary_of, exclusive
 from ..bugs import Bug
 from ..cargo import Project
 from ..project import ROOT, Error, read_toml
@@ -116,6 +116,7 @@ def prepare(bug: Bug, binaries: Path | None) -> Program:
 
 
 @functools.cache
+@exclusive()
 def build_suite(target: str) -> Path:
     project, suite = Project.above(ROOT, target), read_toml(SUITES)[target]
 
