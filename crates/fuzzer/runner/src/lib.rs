@@ -32,7 +32,7 @@ macro_rules! push_line {
 
 // Most commands need Linux, and so do the parts of other modules that only they use.
 mod arguments;
-#[cfg_attr(not(target_os = "linux"), allow(unused))]
+#[cfg_attr(any(not(target_os = "linux"), fuzzing), allow(unused))]
 pub mod bugs;
 // Only the CLI starts campaigns, so cargo-fuzz need not compile them.
 #[cfg(all(target_os = "linux", not(fuzzing)))]
@@ -42,6 +42,7 @@ mod causality;
 #[cfg(target_os = "linux")]
 mod check_target;
 #[cfg(target_os = "linux")]
+#[cfg_attr(fuzzing, allow(unused))]
 pub mod child;
 mod console;
 #[cfg_attr(not(target_os = "linux"), allow(unused))]
@@ -55,18 +56,21 @@ mod executable;
 #[cfg_attr(not(target_os = "linux"), allow(unused))]
 mod files;
 #[cfg(target_os = "linux")]
+#[cfg_attr(fuzzing, allow(unused))]
 pub mod fuzz;
 pub mod help;
 mod input;
 mod internal_panic;
-#[cfg_attr(not(target_os = "linux"), allow(unused))]
+#[cfg_attr(any(not(target_os = "linux"), fuzzing), allow(unused))]
 pub mod log;
 mod merge;
 #[cfg(target_os = "linux")]
 mod minimize;
 mod options;
+#[cfg_attr(not(target_os = "linux"), allow(unused))]
 mod output;
 mod plot;
+#[cfg_attr(not(target_os = "linux"), allow(unused))]
 mod printed_command;
 mod progress;
 mod property_table;
@@ -99,6 +103,7 @@ pub use internal_panic::{exit_on_panic, is_test_panic_requested, test_panic};
 pub use modelfuzz_pipeline::Settings;
 use modelfuzz_report::{ExecutionLog, ReproFile};
 pub use options::parse_options;
+#[cfg(target_os = "linux")]
 use printed_command::command_for;
 pub use printed_command::{detect_cli, next_commands};
 pub use progress::{Activity, Progress};
