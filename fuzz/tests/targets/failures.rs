@@ -8,8 +8,12 @@ fn find(bug: &str, message: &str) -> (Directory, String, String) {
     let (output, file) = directory.find(bug);
     output.reports(message);
 
-    let code = if bug == "hang" { TIMEOUT } else { CRASH };
-    directory.canary(&format!("--inject={bug} -timeout=1 {file}"), code);
+    // On a busy machine, reporting any other failure can take longer than a second.
+    let (flag, code) = match bug {
+        "hang" => ("-timeout=1", TIMEOUT),
+        _ => ("", CRASH),
+    };
+    directory.canary(&format!("--inject={bug} {flag} {file}"), code);
     directory.canary(&file, SUCCESS);
     (directory, file, output.stderr)
 }

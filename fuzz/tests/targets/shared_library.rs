@@ -217,12 +217,14 @@ fn fuzzing_keeps_inputs_that_crash_or_hang() {
         ("SEGFAULT", "crash-", CRASH),
         ("LOOP", "timeout-", TIMEOUT),
     ] {
-        let (directory, _) = run(bug, "-runs=100000 -seed=1 -verbosity=0 -timeout=1", code);
+        // On a busy machine, reporting a crash can take longer than a second.
+        let flag = if code == TIMEOUT { "-timeout=1" } else { "" };
+        let (directory, _) = run(bug, &format!("-runs=100000 -seed=1 -verbosity=0 {flag}"), code);
 
         let file = directory.schedule(".", prefix);
         directory.run(
             "shared_library",
-            &format!("-timeout=1 --library=libsystem.so --spec=Any.tla {file}"),
+            &format!("{flag} --library=libsystem.so --spec=Any.tla {file}"),
             code,
         );
     }
