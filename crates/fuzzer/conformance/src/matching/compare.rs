@@ -213,9 +213,6 @@ impl Comparer<'_> {
             return items.len() == elements.len();
         }
 
-        let has_element = |item| elements.iter().any(|element| self.matches(item, *element));
-        let has_item = |element: &Word| items.iter().any(|item| self.matches(item, *element));
-
         // Both lists are often sorted.
         let mut pairs = items.iter().zip(elements);
         if items.len() == elements.len()
@@ -224,10 +221,24 @@ impl Comparer<'_> {
             return true;
         }
 
-        match count_unshared_numbers(items, elements) {
-            Some(count) => count == 0,
-            None => elements.iter().all(has_item) && items.iter().all(has_element),
+        if let Some(count) = count_unshared_numbers(items, elements) {
+            return count == 0;
         }
+
+        // Sets tend to grow at their ends, so that is where two versions of one differ.
+        let is_pair = |item, element| self.has_numbers_of(item, element) && self.matches(item, element);
+        let has_element = |item| elements.iter().rev().any(|element| is_pair(item, *element));
+        let has_item = |element: &Word| items.iter().rev().any(|item| is_pair(item, *element));
+        if elements.len() <= MAX_UNINDEXED {
+            return elements.iter().rev().all(has_item) && items.iter().rev().all(has_element);
+        }
+        if !elements.last().is_some_and(has_item) || !items.last().is_some_and(has_element) {
+            return false;
+        }
+
+        let mut is_match = true;
+        self.align_sets(items, set, &mut |_, _, _| is_match = false);
+        is_match
     }
 
     /// Measures how much two values differ. Zero means that they match.

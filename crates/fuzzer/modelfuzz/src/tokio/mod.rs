@@ -77,6 +77,7 @@ mod simulation;
 mod sockets;
 mod switches;
 mod threads;
+mod wakers;
 
 pub use channel::{Channel, Reply, Service};
 pub use error::{Error, Refused};
@@ -86,3 +87,4 @@ pub use simulation::{AsyncSimulation, Tokio};
 pub use sockets::{address, node_at};
 pub(crate) use sockets::{open_socket, write_to_socket};
 pub(crate) use threads::{futex, start_thread, wait_for_disk};
+pub(crate) use wakers::is_waker;

@@ -17,6 +17,7 @@ use modelfuzz_core::environment::{self, Clock};
 use tokio::runtime::{LocalOptions, LocalRuntime, RuntimeMetrics};
 
 use super::threads::{self, Pool};
+use super::wakers::Muted;
 use super::{seed, sockets, switches};
 use crate::replaced::{replace, set_errno};
 
@@ -122,7 +123,7 @@ impl Run {
 /// ```
 pub struct Runtime {
     /// `None` once the runtime has shut down.
-    inner: Option<LocalRuntime>,
+    inner: Option<(LocalRuntime, Muted)>,
     pub(super) pool: Arc<Pool>,
     pub(super) now: Cell<Duration>,
 }
@@ -147,11 +148,11 @@ impl Runtime {
 
         // Allow a run to stop after any poll, and let the task for a new input overtake runnable
         // tasks.
-        let inner = builder
+        builder
             .enable_all()
             .event_interval(1)
-            .global_queue_interval(1)
-            .build_local(LocalOptions::default())?;
+            .global_queue_interval(1);
+        let inner = Muted::build(|| builder.build_local(LocalOptions::default()))?;
 
         Ok(Runtime {
             inner: Some(inner),
@@ -226,9 +227,10 @@ impl Runtime {
 
     /// Drops `state` in the runtime's context, and then all tasks.
     pub(super) fn shut_down<T>(&mut self, state: T) {
-        let Some(inner) = self.inner.take() else {
+        let Some((inner, muted)) = self.inner.take() else {
             return;
         };
+        drop(muted);
         let _clock = environment::enter(Some(Clock::Own(self.now.get())));
 
         self.pool.shut_down(|| {
@@ -247,7 +249,8 @@ impl Runtime {
     }
 
     fn inner(&self) -> &LocalRuntime {
-        self.inner.as_ref().expect("the runtime has not shut down")
+        let (inner, _) = self.inner.as_ref().expect("the runtime has not shut down");
+        inner
     }
 }
 

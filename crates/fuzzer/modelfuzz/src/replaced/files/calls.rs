@@ -62,6 +62,10 @@ replace! {
     }
 
     fn write(descriptor: c_int, bytes: *const c_void, length: usize) -> isize {
+        #[cfg(feature = "tokio")]
+        if crate::tokio::is_waker(descriptor) {
+            return Some(length as isize);
+        }
         unsafe { write_parts(descriptor, &[iovec { iov_base: bytes.cast_mut(), iov_len: length }], -1, 0) }
     }
 
