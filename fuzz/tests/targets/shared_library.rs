@@ -219,7 +219,11 @@ fn fuzzing_keeps_inputs_that_crash_or_hang() {
     ] {
         // On a busy machine, reporting a crash can take longer than a second.
         let flag = if code == TIMEOUT { "-timeout=1" } else { "" };
-        let (directory, _) = run(bug, &format!("-runs=100000 -seed=1 -verbosity=0 {flag}"), code);
+        let (directory, _) = run(
+            bug,
+            &format!("-runs=100000 -seed=1 -verbosity=0 {flag}"),
+            code,
+        );
 
         let file = directory.schedule(".", prefix);
         directory.run(

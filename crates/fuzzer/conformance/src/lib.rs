@@ -82,6 +82,7 @@ use stepper::Stepper;
 pub use diagnostics::Excerpt;
 pub use error::MappingError;
 pub use frontier::INTERNAL_ACTION;
+pub use literal_cache::LiteralCache;
 pub use mark::Mark;
 pub use matching::{Matcher, action_of};
 pub use matching::{outbox_variables, relevant_variables};

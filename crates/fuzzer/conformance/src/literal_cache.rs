@@ -23,12 +23,14 @@ impl<T: Copy> Default for LiteralCache<T> {
 }
 
 impl<T: Copy> LiteralCache<T> {
+    /// Returns the value of a literal, if it is still cached.
     #[inline]
     pub fn get(&self, text: &Text) -> Option<T> {
         let (literal, value) = self.slots[slot(text)]?;
         std::ptr::eq(literal, &**text).then_some(value)
     }
 
+    /// Caches a value, if the text is a literal.
     pub fn insert(&mut self, text: &Text, value: T) {
         if let Text::Borrowed(literal) = text {
             self.slots[slot(text)] = Some((literal, value));

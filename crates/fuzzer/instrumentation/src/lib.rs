@@ -37,7 +37,8 @@ const UNOPTIMISED: [&str; 6] = [
 ];
 
 /// Turns off edge coverage, comparison hooks, AddressSanitizer's checks and debug assertions for
-/// the crate being built, and lowers its optimisation level. Generic code is still instrumented where the user's crates instantiate it.
+/// the crate being built, and lowers its optimisation level. Generic code is still instrumented
+/// where the user's crates instantiate it.
 ///
 /// Also sets `cfg(sanitized)` if the program links a sanitizer, because `cfg(sanitize)` is unstable.
 ///

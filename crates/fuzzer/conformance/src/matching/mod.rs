@@ -78,7 +78,6 @@ mod patterns;
 mod rating;
 mod remote_reads;
 mod search;
-mod sieve;
 mod stages;
 mod suspects;
 mod unsent;

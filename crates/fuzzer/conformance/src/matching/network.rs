@@ -16,7 +16,7 @@ use smallvec::SmallVec;
 
 use super::Context;
 use super::compare::Comparer;
-use super::sieve::Sieve;
+use super::compare::Sieve;
 
 /// The maximum number of message variables.
 const MAX_VARIABLES: usize = 8;

@@ -110,3 +110,18 @@ fn a_string_is_a_model_value_unless_the_spec_uses_the_string() {
         }
     }
 }
+
+#[test]
+fn each_event_of_an_action_may_have_other_fields() {
+    let mut model = register();
+    let mut step = |fields: &[(&'static str, i64)]| {
+        let add = |event: Event, &(name, number)| event.with(name, Value::Int(number));
+        let result = model.step(fields.iter().fold(Event::new("Store"), add), &mut ());
+        result.map(|_| model.frontier().next().unwrap().values()[0].clone())
+    };
+
+    assert_eq!(step(&[("value", 1), ("size", 2)]).unwrap(), Tla::Int(1));
+    assert_eq!(step(&[("size", 3), ("value", 4)]).unwrap(), Tla::Int(4));
+    let failure = step(&[("size", 5), ("other", 6)]).unwrap_err();
+    assert!(failure.is_setup_error(), "{failure}");
+}

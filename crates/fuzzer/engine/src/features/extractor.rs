@@ -141,7 +141,12 @@ impl Extractor {
         let (root, units) = (Place::root("", None), &mut self.reader.units);
         self.arguments.clear();
         for (name, value) in &event.fields {
-            traffic::read(value, units.field(root, name), units, &mut self.arguments);
+            traffic::read(
+                value,
+                units.reported_field(root, name),
+                units,
+                &mut self.arguments,
+            );
         }
 
         // An event such as `Ignore(m)` is another action for each type of message.

@@ -1,6 +1,8 @@
 //! Scalars: the numbers and words that states, messages and events consist of.
 
+use modelfuzz_conformance::LiteralCache;
 use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::Text;
 use modelfuzz_tla::fast::Word;
 use modelfuzz_tla::hash::{Map, mix, stable64};
 use modelfuzz_tla::types::{Part, Type, Types};
@@ -157,6 +159,8 @@ pub struct Units {
     types: Types,
     /// Field units, by hashed field name.
     fields: Map<u64, Unit>,
+    /// Caches [`Units::key_and_unit`].
+    literals: LiteralCache<(u64, Unit)>,
     /// The labels of the strings that each path has held.
     labels: Map<u64, Vocabulary>,
     /// The number of the current execution.
@@ -194,9 +198,25 @@ impl Units {
 
     /// Returns a record field's position.
     pub fn field(&mut self, record: Place, name: &str) -> Place {
+        let (key, unit) = self.key_and_unit(name);
+        record.child(key, unit)
+    }
+
+    /// Like [`Units::field`], but faster for the names in messages and events.
+    #[inline]
+    pub fn reported_field(&mut self, record: Place, name: &Text) -> Place {
+        let (key, unit) = self.literals.get(name).unwrap_or_else(|| {
+            let found = self.key_and_unit(name);
+            self.literals.insert(name, found);
+            found
+        });
+        record.child(key, unit)
+    }
+
+    fn key_and_unit(&mut self, name: &str) -> (u64, Unit) {
         let key = stable64(name.as_bytes());
         if let Some(unit) = self.fields.get(&key) {
-            return record.child(key, *unit);
+            return (key, *unit);
         }
 
         if self.fields.len() >= MAX_CACHED_NAMES {
@@ -204,7 +224,7 @@ impl Units {
         }
         let unit = self.types.field(name).map_or(Unit::Name(key), Unit::Type);
         self.fields.insert(key, unit);
-        record.child(key, unit)
+        (key, unit)
     }
 
     /// Returns a component's position in a set, sequence, tuple or function.

@@ -182,7 +182,12 @@ impl Traffic {
         {
             // Records are usually messages, which the network reports.
             if !matches!(value, Value::Record(_) | Value::Seq(_) | Value::Set(_)) {
-                read(value, units.field(root, name), units, &mut self.buffer);
+                read(
+                    value,
+                    units.reported_field(root, name),
+                    units,
+                    &mut self.buffer,
+                );
             }
         }
 
@@ -238,7 +243,7 @@ pub(super) fn read(value: &Value, place: Place, units: &mut Units, scalars: &mut
         }
         Value::Record(fields) => {
             for (name, value) in fields {
-                read(value, units.field(place, name), units, scalars);
+                read(value, units.reported_field(place, name), units, scalars);
             }
         }
         other => unreachable!("unknown type of value: {other:?}"),

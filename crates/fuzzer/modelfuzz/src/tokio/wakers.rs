@@ -60,3 +60,36 @@ pub(crate) fn is_waker(descriptor: c_int) -> bool {
 fn flag_of(descriptor: c_int) -> Option<&'static AtomicBool> {
     IS_WAKER.get(usize::try_from(descriptor).ok()?)
 }
+
+#[cfg(test)]
+mod tests {
+    use std::fs::File;
+    use std::io::{Read, Write};
+    use std::os::fd::FromRawFd;
+    use std::time::Duration;
+
+    use modelfuzz_core::environment::{self, Clock};
+
+    use super::*;
+
+    fn open() -> Result<File, ()> {
+        // SAFETY: the descriptor is new.
+        Ok(unsafe { File::from_raw_fd(libc::eventfd(0, libc::EFD_NONBLOCK)) })
+    }
+
+    fn receives_writes(mut file: &File) -> bool {
+        file.write_all(&1_u64.to_ne_bytes()).unwrap();
+        file.read(&mut [0; 8]).is_ok()
+    }
+
+    #[test]
+    fn only_the_descriptor_of_a_live_runtime_is_muted() {
+        let _environment = environment::enter(Some(Clock::Own(Duration::ZERO)));
+        let (waker, muted) = Muted::build(open).unwrap();
+
+        assert!(!receives_writes(&waker));
+        assert!(receives_writes(&open().unwrap()));
+        drop(muted);
+        assert!(receives_writes(&waker));
+    }
+}

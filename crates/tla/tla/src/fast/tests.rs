@@ -346,6 +346,55 @@ fn both_evaluators_agree_on_many_states() {
 }
 
 #[test]
+fn a_cached_result_is_reused_only_by_the_same_expression_with_the_same_inputs() {
+    // Neighbours differ in one detail.
+    let codes = [
+        "{<<x, b>> : x \\in a[1]}",
+        "{<<x, c>> : x \\in a[1]}",
+        "{<<b, x>> : x \\in a[1]}",
+        "{<<b, x>> : x \\in a[2]}",
+        "{x \\in a[2] : x > b}",
+        "{x \\in a[2] : x < b}",
+        "{x < b : x \\in a[2]}",
+        "{x + y : x \\in a[1], y \\in a[2]}",
+        "{x + x : x \\in a[1], y \\in a[2]}",
+        "{[p |-> x, q |-> b].p : x \\in a[1]}",
+        "{[p |-> x, q |-> b].q : x \\in a[1]}",
+        "[i \\in {1, 2} |-> a[i] \\cup {b}]",
+        "[i \\in {1, 2} |-> a[i] \\cup {i}]",
+        "[i \\in {1, 2} |-> a[i] \\cap {i}]",
+    ];
+    let mut spec = load().spec;
+    let expressions = codes.map(|code| spec.expression(code).unwrap());
+
+    let mut evaluator = FastEvaluator::new(&spec);
+    evaluator.compare_results();
+    evaluator.prepare(&spec, [], expressions);
+
+    for inputs in 0..32 {
+        let bit = |position: i64| (inputs >> position) & 1;
+        let set = |first| Value::set((first..first + 4).map(Value::Int).collect());
+        let a = Value::seq(vec![set(bit(0)), set(bit(1))]);
+        let state = State::new(vec![a, Value::Int(bit(2) + 1), Value::Int(bit(3) + 1)]);
+
+        // A reset leaves the cache with words that mean something else.
+        if inputs % 5 == 0 {
+            evaluator.reset();
+        }
+        let state = evaluator.import(&state);
+        for (id, code) in expressions.iter().zip(codes) {
+            if let Err(error) = evaluator.eval_word(&spec, *id, state) {
+                panic!("{code}: {error}");
+            }
+        }
+
+        let size = evaluator.size();
+        evaluator.eval_word(&spec, expressions[0], state).unwrap();
+        assert_eq!(evaluator.size(), size, "the set was built again");
+    }
+}
+
+#[test]
 fn elements_are_found_in_sets_of_each_size() {
     let message = |number: i64| {
         let term = (Symbol::new("term"), Value::Int(number % 7));

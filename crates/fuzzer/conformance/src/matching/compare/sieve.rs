@@ -3,12 +3,12 @@
 use modelfuzz_core::trace::Value;
 use modelfuzz_tla::fast::Word;
 
-use super::compare::Comparer;
+use super::Comparer;
 
 /// The number of fields that are tested. The others rarely rule out any more messages.
 const TESTS: usize = 4;
 
-pub(super) struct Sieve<'a> {
+pub struct Sieve<'a> {
     comparer: Comparer<'a>,
     reported: &'a Value,
     /// The shape of the last record. In a sorted set, records with the same fields are neighbours.
