@@ -246,6 +246,10 @@ struct Loaded {
 }
 
 fn load() -> Loaded {
+    load_with(EXPRESSIONS)
+}
+
+fn load_with(expressions: &[&str]) -> Loaded {
     let define = |name: &str, codes: &[&str]| -> String {
         codes
             .iter()
@@ -257,7 +261,7 @@ fn load() -> Loaded {
         "---- MODULE M ----\n\
          EXTENDS Integers, Sequences, SequencesExt, FiniteSetsExt, Functions, Bags, BagsExt, TLC\n\
          VARIABLES a, b, c\n{OPERATORS}{}{}====\n",
-        define("E", EXPRESSIONS),
+        define("E", expressions),
         define("A", ACTIONS)
     );
     let names: String = (0..ACTIONS.len()).map(|at| format!(" A{at}")).collect();
@@ -270,7 +274,7 @@ fn load() -> Loaded {
     let mut spec =
         Spec::load(&files, "M.tla", "M.cfg").unwrap_or_else(|error| panic!("{}", error.render()));
 
-    let expressions = (0..EXPRESSIONS.len())
+    let expressions = (0..expressions.len())
         .map(|at| spec.expression(&format!("E{at}")).unwrap())
         .collect();
     let actions = (0..ACTIONS.len())
@@ -364,12 +368,13 @@ fn a_cached_result_is_reused_only_by_the_same_expression_with_the_same_inputs() 
         "[i \\in {1, 2} |-> a[i] \\cup {i}]",
         "[i \\in {1, 2} |-> a[i] \\cap {i}]",
     ];
-    let mut spec = load().spec;
-    let expressions = codes.map(|code| spec.expression(code).unwrap());
+    let Loaded {
+        spec, expressions, ..
+    } = load_with(&codes);
 
     let mut evaluator = FastEvaluator::new(&spec);
     evaluator.compare_results();
-    evaluator.prepare(&spec, [], expressions);
+    evaluator.prepare(&spec, [], expressions.iter().copied());
 
     for inputs in 0..32 {
         let bit = |position: i64| (inputs >> position) & 1;
