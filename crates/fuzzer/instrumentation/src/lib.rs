@@ -27,8 +27,7 @@ const PROBE_MANIFEST: &str = "[package]\nname = 'probe'\nedition = '2024'\n[work
 const PROBE_PROGRAM: &str = "#[cfg(modelfuzz_uninstrumented)]\nfn main() {}\n";
 
 /// These packages take longer to optimise than all the others, and do almost no work during a search.
-const UNOPTIMISED: [&str; 6] = [
-    "modelfuzz-libfuzzer",
+const UNOPTIMISED: [&str; 5] = [
     "modelfuzz-pipeline",
     "modelfuzz-report",
     "modelfuzz-runner",

@@ -4,7 +4,7 @@
 //! simulation therefore cannot break a correct system that relies on leases.
 
 use std::cell::Cell;
-use std::collections::BTreeMap;
+use std::collections::VecDeque;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -27,7 +27,8 @@ pub struct Timer {
 /// A timer's callback, shared between the running cluster and its snapshots.
 pub(crate) type Handler<N> = Rc<dyn Fn(&mut N, &mut Context<'_, N>)>;
 
-pub(crate) type Timers<N> = BTreeMap<Timer, (NodeId, Handler<N>)>;
+/// Timers in the order in which they fire. Unlike a `BTreeMap`, this adds little code to each type of node.
+pub(crate) type Timers<N> = VecDeque<(Timer, NodeId, Handler<N>)>;
 
 pub(crate) struct Clock<N: Node> {
     now: Duration,
@@ -54,7 +55,7 @@ impl<N: Node> Clock<N> {
         Clock {
             now: Duration::ZERO,
             is_used: Cell::new(false),
-            timers: BTreeMap::new(),
+            timers: Timers::new(),
             timers_set: 0,
         }
     }
@@ -91,49 +92,65 @@ impl<N: Node> Clock<N> {
             number: self.timers_set,
         };
 
-        self.timers.insert(timer, (node, handler));
+        self.insert(timer, node, handler);
         timer
     }
 
+    fn insert(&mut self, timer: Timer, node: NodeId, handler: Handler<N>) {
+        self.timers
+            .insert(self.position(timer), (timer, node, handler));
+    }
+
+    fn position(&self, timer: Timer) -> usize {
+        self.timers.partition_point(|(other, ..)| *other < timer)
+    }
+
     pub(crate) fn cancel(&mut self, timer: Timer) {
-        self.timers.remove(&timer);
+        let at = self.position(timer);
+        if self.timers.get(at).is_some_and(|(it, ..)| *it == timer) {
+            self.timers.remove(at);
+        }
     }
 
     pub(crate) fn cancel_all(&mut self, node: NodeId) {
-        self.timers.retain(|_, (owner, _)| *owner != node);
+        self.timers.retain(|(_, owner, _)| *owner != node);
     }
 
     /// Replaces a node's timers, and returns the old ones.
     pub(crate) fn swap_timers(&mut self, node: NodeId, new: Timers<N>) -> Timers<N> {
         let all = std::mem::take(&mut self.timers).into_iter();
-        let (old, others) = all.partition(|(_, (owner, _))| *owner == node);
+        let (old, others) = all.partition(|(_, owner, _)| *owner == node);
         self.timers = others;
-        self.timers.extend(new);
+        for (timer, node, handler) in new {
+            self.insert(timer, node, handler);
+        }
         old
     }
 
     /// Removes a node's earliest timer and advances the clock to its deadline.
     pub(crate) fn take_next(&mut self, node: NodeId) -> Option<Handler<N>> {
-        let (&timer, _) = self.timers.iter().find(|(_, (owner, _))| *owner == node)?;
+        let (timer, _, handler) = self.timers.remove(self.first_of(node)?)?;
         self.advance_to(timer.deadline);
+        Some(handler)
+    }
 
-        self.timers.remove(&timer).map(|(_, handler)| handler)
+    fn first_of(&self, node: NodeId) -> Option<usize> {
+        self.timers.iter().position(|(_, owner, _)| *owner == node)
     }
 
     pub(crate) fn has_timer(&self, node: NodeId) -> bool {
-        self.timers.values().any(|(owner, _)| *owner == node)
+        self.first_of(node).is_some()
     }
 
     /// Returns whether a node has the earliest timer.
     pub(crate) fn is_next(&self, node: NodeId) -> bool {
-        let first = self.timers.values().next();
-        first.is_some_and(|(owner, _)| *owner == node)
+        (self.timers.front()).is_some_and(|(_, owner, _)| *owner == node)
     }
 
     /// Lists the nodes with pending timers, earliest deadline first.
     pub(crate) fn waiting_nodes(&self) -> Vec<NodeId> {
         let mut nodes = Vec::new();
-        for (node, _) in self.timers.values() {
+        for (_, node, _) in &self.timers {
             if !nodes.contains(node) {
                 nodes.push(*node);
             }

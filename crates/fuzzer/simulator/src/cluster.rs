@@ -54,8 +54,16 @@ pub fn check_nodes(nodes: u8, supported: RangeInclusive<u8>) -> Result<(), Targe
     Ok(())
 }
 
+/// Sorts nodes without compiling the sort again for each type of node.
+fn move_to_front(nodes: &mut [NodeId], is_first: &dyn Fn(NodeId) -> bool) {
+    nodes.sort_by_key(|id| !is_first(*id));
+}
+
 /// Starts or restarts a node.
 pub type Start<N> = Rc<dyn Fn(&mut Context<'_, N>) -> N>;
+
+/// Code that runs on a machine, whose node may be down.
+type Act<'a, N> = dyn FnMut(&mut Option<N>, &mut Context<'_, N>) + 'a;
 
 /// A machine with a disk.
 pub(crate) struct Host<N: Node> {
@@ -232,6 +240,14 @@ impl<N: Node> Cluster<N> {
         trace: &mut Trace,
         act: impl FnOnce(&mut Option<N>, &mut Context<'_, N>),
     ) {
+        // The rest is compiled once for each type of node, instead of once for each caller.
+        let mut act = Some(act);
+        self.run_any_node(id, trace, &mut |node, cx| {
+            act.take().expect("a node runs once")(node, cx);
+        });
+    }
+
+    fn run_any_node(&mut self, id: NodeId, trace: &mut Trace, act: &mut Act<'_, N>) {
         if !self.adversary.has(id) {
             return self.run_node(id, trace, act);
         }
@@ -242,12 +258,7 @@ impl<N: Node> Cluster<N> {
         }
     }
 
-    fn run_node(
-        &mut self,
-        id: NodeId,
-        trace: &mut Trace,
-        act: impl FnOnce(&mut Option<N>, &mut Context<'_, N>),
-    ) {
+    fn run_node(&mut self, id: NodeId, trace: &mut Trace, act: &mut Act<'_, N>) {
         let (nodes, first_event) = (self.size(), trace.len());
         let host = &mut self.hosts[id.index()];
         let mut cx = Context {
@@ -651,7 +662,7 @@ impl<N: Node> System for Cluster<N> {
             }
 
             // A sync is due at once, so nodes with unsynced writes come first.
-            waiting.sort_by_key(|id| !self.hosts[id.index()].disk.is_dirty());
+            move_to_front(&mut waiting, &|id| self.hosts[id.index()].disk.is_dirty());
             let now = self.clock.elapsed();
             Time::Timers { now, waiting }
         };

@@ -445,7 +445,11 @@ impl NodeRef {
         if possible(named) {
             return Some(named);
         }
+        self.among(nodes, &possible)
+    }
 
+    // This is not generic, because each of a user's node types would get several copies.
+    fn among(self, nodes: u8, possible: &dyn Fn(NodeId) -> bool) -> Option<NodeId> {
         // Two passes avoid an allocation for each choice.
         let candidates = || (0..nodes).map(NodeId).filter(|node| possible(*node));
         let index = usize::from(self.0).checked_rem(candidates().count())?;
@@ -490,7 +494,14 @@ impl LinkRef {
         if from != to && possible(from, to) {
             return Some((from, to));
         }
+        self.among(nodes, &possible)
+    }
 
+    fn among(
+        self,
+        nodes: u8,
+        possible: &dyn Fn(NodeId, NodeId) -> bool,
+    ) -> Option<(NodeId, NodeId)> {
         // Two passes avoid an allocation for each choice.
         let candidates = || links(nodes).filter(|(from, to)| possible(*from, *to));
         let index = (16 * self.from.index() + self.to.index()).checked_rem(candidates().count())?;

@@ -1,5 +1,6 @@
 //! Simulations whose nodes are written in Rust.
 
+use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -189,6 +190,11 @@ impl<N: Node + 'static> Nodes for RustNodes<N> {
             unused.extend([ChoiceKind::Duplicate, ChoiceKind::Reorder]);
         }
 
+        let mut definitions = BTreeMap::new();
+        for name in self.checks.names() {
+            definitions.insert(format!("condition/{name}"), String::new());
+        }
+
         Ok(Profile {
             operations: Operations::new(self.operations.clone())?,
             observe: (!self.operations.is_empty()).then_some(declared),
@@ -196,11 +202,7 @@ impl<N: Node + 'static> Nodes for RustNodes<N> {
                 has_conditions: self.checks.needs_healing(),
                 ..Liveness::default()
             },
-            definitions: self
-                .checks
-                .names()
-                .map(|name| (format!("condition/{name}"), String::new()))
-                .collect(),
+            definitions,
             assertions: Some(modelfuzz_assert::recording::declared()),
             unused,
             needs_new_threads: self.needs_new_threads,
