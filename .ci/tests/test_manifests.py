@@ -92,6 +92,17 @@ def test_the_first_run_reuses_the_runner_that_the_cli_has_compiled():
     assert {line for line in target - cli if tuple(line.split()[:2]) in needed} == set()
 
 
+def test_no_library_of_ours_adds_edges_to_a_search():
+    command = ["cargo", "tree", "--locked", "--package=modelfuzz", "--features=libfuzzer"]
+    command += ["--edges=normal,no-proc-macro", "--prefix=none", "--format={lib}"]
+    lines = subprocess.check_output(command, cwd=ROOT, text=True).splitlines()
+    used = {line.split()[0] for line in lines if not line.startswith("modelfuzz")}
+
+    hidden = (ROOT / "crates/fuzzer/runner/src/edges/libraries.txt").read_text().split()
+    # This one only finds the edges.
+    assert used - set(hidden) == {"rustc_demangle"}
+
+
 def test_plain_cargo_test_compiles_no_server_crate():
     def compiles_servers(*arguments):
         command = ["cargo", "tree", "--locked", "--prefix=none", *arguments]

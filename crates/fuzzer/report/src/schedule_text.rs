@@ -37,7 +37,9 @@ impl ReproFile {
     /// Returns whether a file is meant as a text schedule, valid or not.
     pub fn is_text(path: &Path, bytes: &[u8], faults: FaultTable) -> bool {
         let text = String::from_utf8_lossy(bytes);
-        let lines = text.trim_start_matches(BYTE_ORDER_MARK).split(['\n', '\r']);
+        // This crate is not optimised, and a search for one character is much faster than one for either.
+        let lines = text.trim_start_matches(BYTE_ORDER_MARK).split('\n');
+        let lines = lines.flat_map(|line| line.split('\r'));
         let mut first_words = lines.filter_map(|line| line.split_whitespace().next());
 
         path.extension()

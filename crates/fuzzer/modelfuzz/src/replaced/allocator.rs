@@ -79,6 +79,11 @@ impl Functions {
 /// Finds out how the allocator reads the clock, unless that is known.
 pub(crate) fn learn() {
     ALLOCATOR.get_or_init(|| {
+        // Most allocators never read the clock, and should not cost every process thousands of page faults.
+        if readers_during(probe).all().is_empty() {
+            return Functions::NONE;
+        }
+
         // The stack of any other read has our own functions and their callers, and perhaps those of `std`.
         let others = readers_during(read_clocks);
 
@@ -105,8 +110,16 @@ fn read_clocks() {
     black_box((std::time::Instant::now(), std::time::SystemTime::now()));
 }
 
+/// Makes an allocator consider releasing memory, which it does after large blocks or after many.
+fn probe() {
+    for size in [1 << 24].into_iter().chain([1 << 16; 1 << 12]) {
+        black_box(Vec::<u8>::with_capacity(size));
+    }
+}
+
 /// Fills and frees blocks of all sizes, without touching their memory.
 fn allocate() {
+    probe();
     for size in (4..=24).step_by(2).map(|bits| 1_usize << bits) {
         let count = ((32 << 20) / size).min(1 << 11);
         black_box(Vec::from_iter(

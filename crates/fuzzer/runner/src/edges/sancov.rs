@@ -5,6 +5,7 @@
 use std::ffi::CString;
 use std::ops::Range;
 use std::ptr::NonNull;
+use std::sync::LazyLock;
 
 use modelfuzz_core::Runtime;
 use modelfuzz_tla::hash::{Map, Set};
@@ -13,27 +14,10 @@ use object::{Object, ObjectSymbol, SymbolKind};
 use super::Edges;
 use crate::warn;
 
-/// The libraries that modelfuzz uses during an execution. A system may use them too, but their
-/// edges say little about it.
-const LIBRARIES: [&str; 17] = [
-    "ahash",
-    "alloc",
-    "arbitrary",
-    "core",
-    "hashbrown",
-    "itoa",
-    "libfuzzer_sys",
-    "memchr",
-    "once_cell",
-    "rand",
-    "rand_core",
-    "rand_pcg",
-    "serde",
-    "serde_core",
-    "serde_json",
-    "std",
-    "xxhash_rust",
-];
+/// The libraries that modelfuzz uses during a search, one per line. A system may use them too, but their
+/// edges say little about it, and some depend on the time.
+static LIBRARIES: LazyLock<Set<&str>> =
+    LazyLock::new(|| include_str!("libraries.txt").lines().collect());
 
 /// The prefixes of the C symbols that modelfuzz defines, apart from those that replace libc's.
 const C_PREFIXES: [&str; 3] = ["LLVMFuzzer", "modelfuzz_", "rust_fuzzer_"];
@@ -216,6 +200,7 @@ mod tests {
             &["<u64 as modelfuzz::Argument>", "read"],
             &["core", "ptr", "drop_in_place<modelfuzz_core::Value>"],
             &["hashbrown", "raw", "RawTable<T>", "reserve_rehash"],
+            &["cpu_time", "clock_gettime", "ProcessTime", "now"],
         ] {
             assert!(!belongs_to_system(&mangle(path)), "{path:?}");
         }
