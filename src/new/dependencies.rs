@@ -299,7 +299,11 @@ fn replace_patches(manifest: &mut DocumentMut, destination: &Destination) -> Res
     }
 
     for (registry, name) in outdated {
-        package::table(manifest, &["patch", &registry])?.remove(&name);
+        let patches = package::table(manifest, &["patch", &registry])?;
+        patches.remove(&name);
+        if patches.is_empty() {
+            package::table(manifest, &["patch"])?.remove(&registry);
+        }
     }
     for ((registry, name), entry) in wanted {
         insert_copy(

@@ -47,7 +47,9 @@ impl Variable {
             Role::SomeNodes => {
                 format!(r"`{name}[i] \in {values}`, or `None` if the node has no entry.")
             }
-            _ => format!(r"`{name} \in {values}` on its owner, and `None` on other nodes."),
+            _ => format!(
+                r"`{name} \in {values}` on its owner, and `None` on other nodes. Delete it if no node owns it."
+            ),
         };
 
         let mut text = comment("    /// ", "    /// ", &description);

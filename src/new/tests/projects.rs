@@ -372,15 +372,23 @@ fn the_rest_of_each_manifest_does_not_change() {
 
 #[test]
 fn the_fuzz_package_builds_the_same_code_as_the_project() {
-    let patches =
+    let source =
         "[patch.crates-io]\na = { path = 'forks/a' }\n[patch.crates-io.b]\ngit = 'file:///b'";
-    let project = Project::with(&[("Cargo.toml", &format!("{PACKAGE}{patches}"))]);
+    let project = Project::with(&[("Cargo.toml", &format!("{PACKAGE}{source}"))]);
     project.run("lock").unwrap();
 
     let fuzz: DocumentMut = project.read("fuzz/Cargo.toml").parse().unwrap();
     let patches = &fuzz["patch"]["crates-io"];
     assert_eq!(patches["a"]["path"].as_str(), Some("../forks/a"));
     assert_eq!(patches["b"]["git"].as_str(), Some("file:///b"));
+
+    fs::write(
+        project.path("Cargo.toml"),
+        project.read("Cargo.toml").replace(source, ""),
+    )
+    .unwrap();
+    project.run("lock").unwrap();
+    assert!(!project.read("fuzz/Cargo.toml").contains("[patch"));
 }
 
 #[test]

@@ -1,20 +1,33 @@
 //! Node IDs and sets of nodes.
 
+use std::cell::Cell;
 use std::fmt;
 use std::str::FromStr;
 
 /// The maximum cluster size. A `partition` choice has seven operand bytes, with one bit per node.
 pub const MAX_NODES: u8 = 56;
 
+thread_local! {
+    /// The name of [`NodeId`] in `Debug` output. Whoever parses that output needs another, since many systems have a
+    /// `NodeId` of their own.
+    pub static DEBUG_NAME: Cell<&'static str> = const { Cell::new("NodeId") };
+}
+
 /// A node's ID. It is zero-based, but displayed and parsed as `n1`, `n2` and so on: `NodeId(0)` is
 /// `n1`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NodeId(pub u8);
 
 impl NodeId {
     /// Returns the index of this node in a list of all nodes.
     pub fn index(self) -> usize {
         usize::from(self.0)
+    }
+}
+
+impl fmt::Debug for NodeId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple(DEBUG_NAME.get()).field(&self.0).finish()
     }
 }
 

@@ -85,6 +85,8 @@ pub enum Trigger {
         /// How many of the node's last reports the crash may have undone, because their writes were
         /// not synced and their messages were not sent.
         unsynced: usize,
+        /// Whether the crash has lost a write that came before a message.
+        has_sent_early: bool,
     },
 }
 

@@ -46,6 +46,11 @@ impl<N: Node> Context<'_, N> {
     }
 }
 
+/// Returns whether an event shows a client the effect of a step.
+pub(crate) fn is_success(event: &Event) -> bool {
+    [RETURNED, STREAMED].contains(&&*event.name)
+}
+
 fn outcome(name: &'static str, call: u64) -> Event {
     Event::new(name).with("call", call)
 }

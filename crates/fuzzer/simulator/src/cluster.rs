@@ -304,8 +304,12 @@ impl<N: Node> Cluster<N> {
             directories.restart(instance);
         }
 
-        let unsynced = self.hosts[id.index()].reported.unsynced.len();
-        self.start(id, Trigger::Restart { unsynced }, trace);
+        let reported = &mut self.hosts[id.index()].reported;
+        if reported.undoes_an_answer() {
+            self.gaps.add_undone_answer(id);
+        }
+        let trigger = reported.restart();
+        self.start(id, trigger, trace);
     }
 
     /// Starts the second instance of a faulty node.
@@ -346,7 +350,7 @@ impl<N: Node> Cluster<N> {
             Unsynced::Lost => host.disk.lose_unsynced(),
             Unsynced::Kept => {
                 self.hooks.owner.run(|| host.disk.sync());
-                host.reported.unsynced.clear();
+                host.reported.sync(u64::MAX);
             }
         }
 
@@ -425,7 +429,8 @@ impl<N: Node> Cluster<N> {
             self.hooks.owner.run(|| host.disk.sync_oldest_step());
 
             let durable = host.disk.durable_writes();
-            host.reported.unsynced.retain(|writes| *writes > durable);
+            host.reported.sync(durable);
+            let answered = host.reported.answered;
             self.network.release(id, durable);
 
             let first_event = trace.len();
@@ -434,6 +439,8 @@ impl<N: Node> Cluster<N> {
                 node.synced(cx);
                 has_handler = !cx.lacks_method;
             });
+            // A node that answers here has waited for the writes that matter.
+            (self.hosts[id.index()].reported.answered).take_if(|_| answered.is_none());
             self.gaps
                 .add_sync(has_handler && self.hooks.has_own_handlers);
             for event in &mut trace[first_event..] {
@@ -473,6 +480,8 @@ impl<N: Node> Cluster<N> {
         });
 
         self.report_state(id, trigger, has_hints(&trace[first_event..]), trace);
+        let reported = &mut self.hosts[id.index()].reported;
+        reported.note_answers(&trace[first_event..]);
         self.send_messages(id);
     }
 

@@ -4,9 +4,12 @@ use std::fmt::{self, Debug, Write};
 use std::str::Chars;
 
 use modelfuzz_core::interned::intern;
-use modelfuzz_core::node::NodeId;
+use modelfuzz_core::node::{DEBUG_NAME, NodeId};
 use modelfuzz_core::state::{MAX_DEBUG_BYTES, OMITTED};
 use modelfuzz_core::trace::Value;
+
+/// Tells our [`NodeId`] from a system's own, which may count from 1.
+const OUR_NODE_ID: &str = "ModelfuzzNodeId";
 
 /// The maximum nesting depth.
 const MAX_DEPTH: usize = 32;
@@ -24,7 +27,9 @@ const USUAL_FIELDS: usize = 8;
 /// of its first fields, with an [`OMITTED`] field for the rest.
 pub fn from_debug(message: &dyn Debug) -> Value {
     let mut output = Limited(String::with_capacity(USUAL_BYTES));
+    let usual_name = DEBUG_NAME.replace(OUR_NODE_ID);
     let is_complete = write!(output, "{message:?}").is_ok();
+    DEBUG_NAME.set(usual_name);
 
     let text = output.0;
     if let Ok(number) = text.parse() {
@@ -38,7 +43,7 @@ pub fn from_debug(message: &dyn Debug) -> Value {
     let mut parser = Parser { rest: &text };
     match parser.value(MAX_DEPTH) {
         Some(value) if parser.rest.is_empty() => value,
-        _ => text.into(),
+        _ => text.replace(OUR_NODE_ID, usual_name).into(),
     }
 }
 
@@ -205,7 +210,7 @@ fn tuple_struct(name: &str, items: Value) -> Value {
 
     match (name, content) {
         ("Some", content) => content,
-        ("NodeId", Value::Int(index @ 0..16)) => NodeId(index as u8).into(),
+        (OUR_NODE_ID, Value::Int(index @ 0..16)) => NodeId(index as u8).into(),
         (_, content) => Value::record([("type", Value::str(name)), ("value", content)]),
     }
 }
@@ -219,9 +224,24 @@ mod tests {
     }
 
     #[test]
+    fn only_our_own_node_ids_become_nodes() {
+        #[derive(Debug)]
+        struct NodeId(#[expect(dead_code, reason = "it is only printed")] u64);
+
+        let ours = super::NodeId(1);
+        assert_eq!(
+            from_debug(&(ours, NodeId(1))).to_string(),
+            r#"<<n2, [type |-> "NodeId", value |-> 1]>>"#
+        );
+        assert_eq!(format!("{ours:?}"), "NodeId(1)");
+    }
+
+    #[test]
     fn derived_output_keeps_its_structure() {
         assert_eq!(
-            parsed(r#"Vote { term: Some(2), by: NodeId(0), last: None, keys: {"a, b": true} }"#),
+            parsed(
+                r#"Vote { term: Some(2), by: ModelfuzzNodeId(0), last: None, keys: {"a, b": true} }"#
+            ),
             r#"[type |-> "Vote", term |-> 2, by |-> n1, last |-> Nil, keys |-> {<<"a, b", TRUE>>}]"#
         );
         assert_eq!(

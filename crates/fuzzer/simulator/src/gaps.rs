@@ -106,6 +106,8 @@ pub(crate) struct Gaps {
     called: BTreeSet<Handler>,
     /// The routes without a link on which a node has sent something in this execution.
     dead_ends: BTreeSet<(NodeId, NodeId)>,
+    /// A node that a power failure has taken back to before the success of a call, in this execution.
+    undone_answer: Option<NodeId>,
 }
 
 impl Gaps {
@@ -113,6 +115,7 @@ impl Gaps {
         self.executions += 1;
         self.called.clear();
         self.dead_ends.clear();
+        self.undone_answer = None;
     }
 
     pub fn add_call(&mut self, handler: Handler) {
@@ -147,13 +150,31 @@ impl Gaps {
         self.dead_ends.insert((route.from, route.to));
     }
 
+    pub fn add_undone_answer(&mut self, node: NodeId) {
+        self.undone_answer = Some(node);
+    }
+
     /// Implements [`System::obligations`](modelfuzz_core::system::System::obligations).
     pub fn obligations(&self, profile: &Profile, faults: Faults, nodes: u8) -> Evidence {
         let mut all = self.of_handlers(profile);
         all.extend(self.of_faults(faults));
         all.extend(self.of_lookups(nodes));
         all.extend(self.of_dead_ends());
+        all.extend(self.of_undone_answers(profile));
         all
+    }
+
+    /// State matching undoes unsynced steps, and only an API spec knows whether a call has promised to keep them.
+    fn of_undone_answers(&self, profile: &Profile) -> Option<(Obligation, bool)> {
+        let node = self.undone_answer.filter(|_| profile.api.is_none())?;
+
+        let obstacle = format!(
+            "a call succeeded on {node} before its disk was synced, and a power failure then undid that step"
+        );
+        let help = "call `cx.succeed` from `Node::synced`, or check the results with `.api(...)`";
+        let claim = "an acknowledged step survives a crash";
+        let obligation = Obligation::new("results/unsynced", Need::Eventually, claim, help);
+        Some((obligation.blocked_if(true, &obstacle), false))
     }
 
     fn of_handlers(&self, profile: &Profile) -> Evidence {

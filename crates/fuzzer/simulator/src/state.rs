@@ -6,6 +6,7 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::{Message, NodeState, StateReport, Trigger, Waiting};
 use modelfuzz_core::trace::{Event, OBSERVATION, Trace, Value};
 
+use super::calls::is_success;
 use super::cluster::{Cluster, Host};
 use super::hooks::Hooks;
 use super::network::Route;
@@ -20,7 +21,11 @@ pub(crate) struct Reported {
     waiting: Waiting,
     /// The reports at the end that a power failure would undo without a trace, each as the number of writes
     /// that must be durable to prevent that.
-    pub unsynced: Vec<u64>,
+    unsynced: Vec<u64>,
+    /// The entry of `unsynced` that was the last when a call last succeeded, outside [`Node::synced`].
+    pub answered: Option<u64>,
+    /// The number of writes before the last message that did not wait for them, until they are durable.
+    sent_early: Option<u64>,
 }
 
 /// What a report must know about the step that a node has just taken.
@@ -37,6 +42,35 @@ struct Step {
 
 // This code is not generic, so cargo-fuzz does not instrument it as part of the user's crate.
 impl Reported {
+    /// Notes that this many writes are durable.
+    pub fn sync(&mut self, durable: u64) {
+        self.unsynced.retain(|writes| *writes > durable);
+        self.answered.take_if(|writes| *writes <= durable);
+        self.sent_early.take_if(|writes| *writes <= durable);
+    }
+
+    /// Notes whether a call has succeeded in the step with these events.
+    pub fn note_answers(&mut self, events: &[Event]) {
+        if let Some(writes) = self.unsynced.last()
+            && events.iter().any(is_success)
+        {
+            self.answered = Some(*writes);
+        }
+    }
+
+    /// Returns whether the restart will undo a step that a client has seen.
+    pub fn undoes_an_answer(&self) -> bool {
+        self.answered.is_some() && !self.unsynced.is_empty()
+    }
+
+    /// Describes what the last crash has lost.
+    pub fn restart(&mut self) -> Trigger {
+        Trigger::Restart {
+            unsynced: self.unsynced.len(),
+            has_sent_early: self.sent_early.take().is_some(),
+        }
+    }
+
     /// Returns the state to report after a step, or `None` if the model has nothing to learn. An
     /// invalid state becomes the `mistake`, unless there is an earlier one.
     fn accept(
@@ -101,13 +135,11 @@ impl Reported {
         trace: &mut Trace,
     ) {
         // The model has already undone whatever the last crash lost.
-        if matches!(trigger, Trigger::Restart { .. }) {
+        if matches!(trigger, Trigger::Restart { .. }) || awaited_writes.is_none() {
             self.unsynced.clear();
+            self.answered = None;
         }
-        match awaited_writes {
-            Some(writes) => self.unsynced.push(writes),
-            None => self.unsynced.clear(),
-        }
+        self.unsynced.extend(awaited_writes);
 
         let node = state.node.to_node();
         let report = StateReport {
@@ -190,6 +222,9 @@ impl<N: Node> Cluster<N> {
             });
         }
 
+        if is_visible && step.is_disk_dirty {
+            reported.sent_early = Some(disk.writes());
+        }
         let awaited_writes = (!is_visible).then(|| disk.writes());
         reported.push(state, trigger, sent, awaited_writes, trace);
     }

@@ -510,7 +510,7 @@ impl StateFollower<'_> {
         }
 
         // After a power failure, ordinary steps may repeat the writes that have survived.
-        let is_recovery = report.trigger == Trigger::Restart { unsynced: 0 }
+        let is_recovery = matches!(report.trigger, Trigger::Restart { unsynced: 0, .. })
             && history.reverts_a_field(report)
             && !self.matcher.models_crashes()
             && !path

@@ -196,7 +196,7 @@ impl History {
 
     /// Lists the entries that the crash before a restart may have undone, oldest first.
     pub(super) fn unsynced_entries(&self, restart: &StateReport) -> Vec<usize> {
-        let (Trigger::Restart { unsynced }, [state]) = (&restart.trigger, &restart.nodes[..])
+        let (Trigger::Restart { unsynced, .. }, [state]) = (&restart.trigger, &restart.nodes[..])
         else {
             return Vec::new();
         };

@@ -166,6 +166,15 @@ impl Search<'_, '_> {
                       state that it reports\n";
         }
 
+        if let Trigger::Restart {
+            has_sent_early: true,
+            ..
+        } = self.goal.report.trigger
+        {
+            notes += "note: the crash lost a write that came before a message; if the message relies \
+                      on it, use `send_after_sync`\n";
+        }
+
         // The spec may have used up the first copy, in a message variable that the user has not named.
         let may_track_messages =
             matcher.network.is_none() && causes.variables & self.goal.reported.hidden != 0;

@@ -12,7 +12,7 @@
 //! | --- | --- |
 //! | following an execution | `follower`, `history`, `goal`, `search`, `stages`, `rating` |
 //! | the rule for states | `fields`, `compare`, `large_numbers`, `locks` |
-//! | the rule for sends | `network`, `sieve`, `omissions`, `outbox`, `unsent` |
+//! | the rule for sends | `network`, `omissions`, `outbox`, `unsent` |
 //! | the rules for deliveries and losses | `deliveries`, `fate`, `at_once`, `handled`, `exceptions` |
 //! | the rules for faulty nodes and urgent actions | `faulty`, `urgent` |
 //! | choosing the steps to try | `actions`, `choices`, `locality`, `patterns`, `hints` |

@@ -52,7 +52,9 @@ impl<'a> Search<'a, '_> {
         let mut forbidden = Vec::new();
         for candidate in self.path(nearest).into_iter().rev().take(MAX_STEPS) {
             for action in 0..self.context.matcher.actions.len() {
-                forbidden.extend(self.forbidden_steps(nearest, candidate, action)?);
+                if self.may_be_meant(action) {
+                    forbidden.extend(self.forbidden_steps(nearest, candidate, action)?);
+                }
             }
         }
 
@@ -75,6 +77,12 @@ impl<'a> Search<'a, '_> {
             }
         }
         self.explain_enabled(nearest)
+    }
+
+    /// Without its guard, an ordinary action can often imitate the loss of a write, but the code did not take it.
+    fn may_be_meant(&self, action: usize) -> bool {
+        let is_restart = matches!(self.goal.report.trigger, Trigger::Restart { .. });
+        !is_restart || self.context.matcher.actions[action].fault.is_some()
     }
 
     /// Lists the guards without which an action gets closer: each one alone, and all of them.
@@ -285,6 +293,7 @@ impl<'a> Search<'a, '_> {
                 None if mismatches == 0 && self.kind(action).inspects_messages => {
                     "only with messages that the node has not received".to_owned()
                 }
+                None if !self.may_be_meant(number) => continue,
                 None if changes_the_gap && !is_unrelated && mismatches <= parent.mismatches() => {
                     "computes a different value".to_owned()
                 }

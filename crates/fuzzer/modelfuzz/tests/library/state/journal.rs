@@ -260,7 +260,11 @@ fn a_crash_may_undo_only_what_no_other_node_can_see() {
     assert_fails_at_end(
         Variant::EndorsesBeforeSync,
         "timeout n1, deliver n1->n2, crash n2 lose, deliver n1->n3, restart n2",
-        &["n2 restarted", "epoch[n2]: the code has 0, the spec has 1"],
+        &[
+            "n2 restarted",
+            "epoch[n2]: the code has 0, the spec has 1",
+            "use `send_after_sync`",
+        ],
     );
 }
 

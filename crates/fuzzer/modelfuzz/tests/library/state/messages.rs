@@ -196,7 +196,10 @@ fn an_omitted_message_is_noticed_in_every_layout() {
             r"Restart == x' = Add(n1, -1) /\ y' = {sent}  Next == Restart \/ (x' = Add(n1, 1) /\ y' = {sent})"
         );
         let restart = StateReport {
-            trigger: Trigger::Restart { unsynced: 0 },
+            trigger: Trigger::Restart {
+                unsynced: 0,
+                has_sent_early: false,
+            },
             ..state(N1, "x", -1)
         };
 

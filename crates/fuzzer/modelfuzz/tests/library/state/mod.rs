@@ -11,6 +11,7 @@ mod journal;
 mod messages;
 mod outboxes;
 mod phantom_message;
+mod power_failures;
 mod reports;
 mod silence;
 mod start_up;

@@ -411,7 +411,10 @@ fn hidden_steps_may_precede_a_crash() {
         let mut reports = [0, 1, 0, x].map(|x| state(N1, "x", x));
         reports[2].nodes[0].fields.clear();
         reports[2].trigger = Trigger::Crash;
-        reports[3].trigger = Trigger::Restart { unsynced: 0 };
+        reports[3].trigger = Trigger::Restart {
+            unsynced: 0,
+            has_sent_early: false,
+        };
         follow(model(spec, ""), reports)
     };
 
@@ -432,7 +435,10 @@ fn an_infinite_set_without_a_sample_is_not_blamed_on_the_system() {
 fn a_power_failure_may_lose_part_of_a_report() {
     let recover = |x: i64| {
         let mut reports = [2, 6, 10, x].map(|x| state(N1, "x", x));
-        reports[3].trigger = Trigger::Restart { unsynced: 2 };
+        reports[3].trigger = Trigger::Restart {
+            unsynced: 2,
+            has_sent_early: false,
+        };
         follow(model(COUNTER, ""), reports)
     };
 
