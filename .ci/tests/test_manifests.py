@@ -55,9 +55,10 @@ def test_the_release_profile_has_few_exceptions():
 def test_no_package_is_optimised_again_for_its_tests():
     optimised = tomllib.loads((ROOT / "Cargo.toml").read_text())["profile"]["dev"]["package"]
 
-    # Only the weekly job tests the Go runtime.
+    # Only the weekly job tests the Go runtime. The other two save more than both builds cost.
+    exceptions = {"modelfuzz-go", "modelfuzz-conformance", "modelfuzz-core"}
     for package in packages():
-        if package["name"] in optimised and package["name"] != "modelfuzz-go":
+        if package["name"] in optimised.keys() - exceptions:
             assert not any(target["test"] for target in package["targets"]), package["name"]
 
 

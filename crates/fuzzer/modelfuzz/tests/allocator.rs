@@ -2,7 +2,8 @@
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 #![expect(
     clippy::disallowed_methods,
-    reason = "the simulation replaces the clock"
+    clippy::unwrap_used,
+    reason = "the simulation replaces the clock, and helpers of tests may panic"
 )]
 
 use std::alloc::{GlobalAlloc, Layout, System};

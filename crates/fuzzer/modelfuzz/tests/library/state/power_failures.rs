@@ -81,7 +81,7 @@ fn simulation(tells: Tells) -> Simulation<Counter> {
 }
 
 fn search(simulation: &Simulation<Counter>) -> Result<(), String> {
-    let failures = tempfile::tempdir().unwrap();
+    let failures = tempfile::tempdir().expect("there is a temporary directory");
     let test = modelfuzz::test(simulation).failures(failures.path());
     let result = test.runs(100).try_run();
     result.map(drop).map_err(|error| error.to_string())
