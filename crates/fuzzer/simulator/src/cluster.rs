@@ -430,17 +430,15 @@ impl<N: Node> Cluster<N> {
 
             let durable = host.disk.durable_writes();
             host.reported.sync(durable);
-            let answered = host.reported.answered;
             self.network.release(id, durable);
 
             let first_event = trace.len();
             let mut has_handler = false;
-            self.call(id, trace, |node, cx| {
+            // A node that answers here has waited for the writes that matter, so its answers are not noted.
+            self.take_step(Trigger::Local, id, trace, |node, cx| {
                 node.synced(cx);
                 has_handler = !cx.lacks_method;
             });
-            // A node that answers here has waited for the writes that matter.
-            (self.hosts[id.index()].reported.answered).take_if(|_| answered.is_none());
             self.gaps
                 .add_sync(has_handler && self.hooks.has_own_handlers);
             for event in &mut trace[first_event..] {
@@ -474,14 +472,26 @@ impl<N: Node> Cluster<N> {
         act: impl FnOnce(&mut N, &mut Context<'_, N>),
     ) {
         let first_event = trace.len();
+        self.take_step(trigger, id, trace, act);
+
+        let reported = &mut self.hosts[id.index()].reported;
+        reported.note_answers(&trace[first_event..]);
+    }
+
+    fn take_step(
+        &mut self,
+        trigger: Trigger,
+        id: NodeId,
+        trace: &mut Trace,
+        act: impl FnOnce(&mut N, &mut Context<'_, N>),
+    ) {
+        let first_event = trace.len();
         self.with_context(id, trace, |node, cx| {
             let node = node.as_mut().expect("only running nodes are called");
             cx.owner.run(|| act(node, cx));
         });
 
         self.report_state(id, trigger, has_hints(&trace[first_event..]), trace);
-        let reported = &mut self.hosts[id.index()].reported;
-        reported.note_answers(&trace[first_event..]);
         self.send_messages(id);
     }
 

@@ -27,9 +27,10 @@ const USUAL_FIELDS: usize = 8;
 /// of its first fields, with an [`OMITTED`] field for the rest.
 pub fn from_debug(message: &dyn Debug) -> Value {
     let mut output = Limited(String::with_capacity(USUAL_BYTES));
-    let usual_name = DEBUG_NAME.replace(OUR_NODE_ID);
-    let is_complete = write!(output, "{message:?}").is_ok();
-    DEBUG_NAME.set(usual_name);
+    let is_complete = {
+        let _restore = RestoreName(DEBUG_NAME.replace(OUR_NODE_ID));
+        write!(output, "{message:?}").is_ok()
+    };
 
     let text = output.0;
     if let Ok(number) = text.parse() {
@@ -43,7 +44,16 @@ pub fn from_debug(message: &dyn Debug) -> Value {
     let mut parser = Parser { rest: &text };
     match parser.value(MAX_DEPTH) {
         Some(value) if parser.rest.is_empty() => value,
-        _ => text.replace(OUR_NODE_ID, usual_name).into(),
+        _ => text.replace(OUR_NODE_ID, DEBUG_NAME.get()).into(),
+    }
+}
+
+/// Restores [`DEBUG_NAME`], even if a message's `Debug` panics.
+struct RestoreName(&'static str);
+
+impl Drop for RestoreName {
+    fn drop(&mut self) {
+        DEBUG_NAME.set(self.0);
     }
 }
 
@@ -234,6 +244,14 @@ mod tests {
             r#"<<n2, [type |-> "NodeId", value |-> 1]>>"#
         );
         assert_eq!(format!("{ours:?}"), "NodeId(1)");
+    }
+
+    #[test]
+    fn a_panic_while_printing_does_not_rename_node_ids() {
+        let message = || std::fmt::from_fn(|_| panic!("the message cannot be printed"));
+
+        assert!(std::panic::catch_unwind(|| from_debug(&message())).is_err());
+        assert_eq!(format!("{:?}", NodeId(1)), "NodeId(1)");
     }
 
     #[test]

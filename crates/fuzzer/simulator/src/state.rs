@@ -23,7 +23,7 @@ pub(crate) struct Reported {
     /// that must be durable to prevent that.
     unsynced: Vec<u64>,
     /// The entry of `unsynced` that was the last when a call last succeeded, outside [`Node::synced`].
-    pub answered: Option<u64>,
+    answered: Option<u64>,
     /// The number of writes before the last message that did not wait for them, until they are durable.
     sent_early: Option<u64>,
 }
