@@ -23,7 +23,7 @@ const SHORT_ENOUGH_OVER_TCP: usize = 16;
 /// The search for another route gets the usual work divided by this.
 const SEARCHES_IN_LIMIT: u64 = 12;
 
-/// The walk ends after this many edits without a gain, for each choice of the best schedule.
+/// The patience of the last walk.
 const PATIENCE: usize = 400;
 
 impl Shrinker<'_, '_, '_, '_> {
@@ -62,7 +62,7 @@ impl Shrinker<'_, '_, '_, '_> {
         if !self.signature.needs_stable_phase() {
             self.search_again()?;
         }
-        self.walk()
+        self.walk(0, PATIENCE)
     }
 
     /// Applies the passes to another failing schedule, and keeps the smaller result.
@@ -137,13 +137,14 @@ impl Shrinker<'_, '_, '_, '_> {
         Ok(())
     }
 
-    /// Makes random edits, and follows those that keep the failure without a longer schedule.
-    fn walk(&mut self) -> Result<(), Stop> {
+    /// Makes random edits, and follows those that keep the failure without a longer schedule. Ends at the length
+    /// `goal`, or after `patience` edits without a gain for each choice of the best schedule.
+    pub fn walk(&mut self, goal: usize, patience: usize) -> Result<(), Stop> {
         let nodes = self.candidates.minimizer.runner.execution().nodes();
         let (faults, rng) = (self.format.faults, &mut Rng::new(0));
         let (mut current, mut futile) = (self.best.clone(), 0);
 
-        while futile < PATIENCE * self.best.len() && self.goes_on() {
+        while self.best.len() > goal && futile < patience * self.best.len() && self.goes_on() {
             futile += 1;
             let candidate = Schedule(Editor { nodes, faults, rng }.edit(&current));
             if !self.tried.insert(stable128(&candidate.to_bytes())) {

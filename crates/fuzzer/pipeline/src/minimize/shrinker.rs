@@ -16,6 +16,9 @@ const MAX_CHOICES_FOR_PAIRS: usize = 60;
 /// The same limit until the escapes have run, which gain more on a long schedule for the same work.
 const MAX_CHOICES_FOR_EARLY_PAIRS: usize = 16;
 
+/// The patience of the walk that comes before the passes.
+const EARLY_PATIENCE: usize = 1;
+
 /// Whether a candidate became the best schedule.
 pub(super) type Attempt = Result<bool, Stop>;
 
@@ -45,6 +48,14 @@ pub(super) fn size(choices: &[Choice], format: &TextFormat) -> (usize, usize, us
         choices.iter().map(request).sum(),
         codec::encode(choices),
     )
+}
+
+/// A new schedule may reach a part of the system that cannot be simulated, which only ends that escape.
+fn without_errors(escape: Result<(), Stop>) -> Result<(), Stop> {
+    match escape {
+        Err(Stop::Error(_)) => Ok(()),
+        other => other,
+    }
 }
 
 impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
@@ -88,12 +99,10 @@ impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
 
         if self.can_escape() {
             self.max_choices_for_pairs = MAX_CHOICES_FOR_EARLY_PAIRS;
+            // On a long schedule, the passes can use up the budget without gaining much.
+            without_errors(self.walk(MAX_CHOICES_FOR_PAIRS, EARLY_PATIENCE))?;
             self.repeat_passes()?;
-            match self.escape() {
-                // A new schedule may reach a part of the system that cannot be simulated.
-                Ok(()) | Err(Stop::Error(_)) => {}
-                Err(stop) => return Err(stop),
-            }
+            without_errors(self.escape())?;
             self.max_choices_for_pairs = MAX_CHOICES_FOR_PAIRS;
         }
         self.repeat_passes()

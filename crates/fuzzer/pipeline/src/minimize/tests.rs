@@ -7,24 +7,35 @@ use modelfuzz_core::{Options, SpecFiles, Target, TargetError};
 
 use super::*;
 
-/// A target that never runs, because the tests supply an executor.
-struct Idle;
+/// Panics after timeouts at n3, n2 and n1 in a row, or after 150 timeouts. An executor replaces it in most tests.
+#[derive(Default)]
+struct Countdown(Vec<u8>);
 
-impl System for Idle {
+impl System for Countdown {
     fn nodes(&self) -> u8 {
         3
     }
 
-    fn reset(&mut self, _: &mut Trace) {}
+    fn reset(&mut self, _: &mut Trace) {
+        self.0.clear();
+    }
 
-    fn apply(&mut self, _: Choice, _: &mut Trace) -> Applied {
-        unreachable!("the executor runs all schedules")
+    fn apply(&mut self, choice: Choice, _: &mut Trace) -> Applied {
+        let Choice::Timeout { node } = choice else {
+            return Applied::Skipped;
+        };
+
+        self.0.push(node.0);
+        assert!(!self.0.ends_with(&[2, 1, 0]) && self.0.len() < 150);
+        Applied::Done(choice)
     }
 }
 
-impl Target for Idle {
+struct ToyTarget;
+
+impl Target for ToyTarget {
     fn name(&self) -> &'static str {
-        "idle"
+        "toy"
     }
 
     fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
@@ -32,7 +43,7 @@ impl Target for Idle {
     }
 
     fn system(&self, _: &Options) -> Result<Box<dyn System>, TargetError> {
-        Ok(Box::new(Idle))
+        Ok(Box::new(Countdown::default()))
     }
 }
 
@@ -48,12 +59,12 @@ fn crash(done: Vec<Choice>) -> FailedRun {
 }
 
 fn minimize(toy: Toy, text: &str, max_choices: usize, budget: Budget) -> Option<Minimized> {
-    let mut settings = Settings::defaults(&Idle);
+    let mut settings = Settings::defaults(&ToyTarget);
     (settings.options.model, settings.options.max_choices) = (false, max_choices);
 
     let mut executor = |schedule: &Schedule, _| Ok((toy(&schedule.0).map(crash), true));
     let mut minimizer = Minimizer {
-        runner: &mut Runner::new(&Idle, &settings.options).unwrap(),
+        runner: &mut Runner::new(&ToyTarget, &settings.options).unwrap(),
         settings: &settings,
         budget,
         reporter: &mut (),
@@ -121,10 +132,10 @@ fn a_crash_that_an_earlier_candidate_has_caused_does_not_count() {
         Ok((done.map(crash), needs_new_process))
     };
 
-    let mut settings = Settings::defaults(&Idle);
+    let mut settings = Settings::defaults(&ToyTarget);
     settings.options.model = false;
     let mut minimizer = Minimizer {
-        runner: &mut Runner::new(&Idle, &settings.options).unwrap(),
+        runner: &mut Runner::new(&ToyTarget, &settings.options).unwrap(),
         settings: &settings,
         budget: Budget::default(),
         reporter: &mut (),
@@ -197,5 +208,30 @@ fn a_schedule_shrinks_even_if_it_has_no_room_for_the_stable_phase() {
     assert_eq!(
         shortest(needs_ticks, "timeout n1\ncall n1 0\ntimeout n2", 4),
         "call n1 0"
+    );
+}
+
+#[test]
+fn random_edits_shorten_a_long_schedule_before_the_passes_use_up_the_budget() {
+    let mut settings = Settings::defaults(&ToyTarget);
+    (settings.options.model, settings.options.max_choices) = (false, 500);
+    let mut minimizer = Minimizer {
+        runner: &mut Runner::new(&ToyTarget, &settings.options).unwrap(),
+        settings: &settings,
+        budget: Budget {
+            executions: Some(300),
+            ..Budget::default()
+        },
+        reporter: &mut (),
+        executor: None,
+        explains: false,
+    };
+
+    // No single deletion leads to a countdown.
+    let schedule = "timeout n1\ntimeout n2\ntimeout n3\n".repeat(50);
+    let minimized = minimizer.minimize(&schedule.parse().unwrap(), None);
+    assert_eq!(
+        minimized.unwrap().unwrap().record.file.schedule.to_string(),
+        "timeout n3\ntimeout n2\ntimeout n1"
     );
 }
