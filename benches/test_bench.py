@@ -495,10 +495,11 @@ def test_historical_bugs_are_counted_named_and_minimised_once(tmp_path, monkeypa
 
     assert "| `raft_rs` | 2 | 1 | 1 |" in output
     assert "\n- `raft_rs`: `two_snapshots_in_one_sync` (found with symptoms alone)\n" in output
-    assert "| choices after minimising | 2.0 | 3 |" in output
+    assert "| 3 finds |" in output
+    assert "| choices after minimising | 2.3 | 3 |" in output
 
     assert (main(command), capsys.readouterr().out) == (0, output)
-    assert len((tmp_path / "raft_rs_bugs.log").read_text().splitlines()) == 2
+    assert len((tmp_path / "raft_rs_bugs.log").read_text().splitlines()) == 3
 
 
 @pytest.mark.parametrize(("first_wrong_step", "is_found"), [("wanted", True), ("other", False)])

@@ -5,7 +5,7 @@
   bench.py historical joint_left_twice
 
 The names are those of `bench.py find known`, and benches/known_bugs/README.md explains the two
-searches. Each bug's first find with the spec is minimised.
+searches. Every find with the spec is minimised.
 """
 
 import argparse
@@ -41,7 +41,7 @@ class Outcome:
 
     bug: Bug
     trials: dict[str, list[Result]]
-    minimised: Minimised | None
+    minimised: list[Minimised]
 
     def is_found(self, search: str) -> bool:
         return find.is_mostly_found(self.trials[search])
@@ -65,7 +65,7 @@ def run(args: argparse.Namespace) -> bool:
         for bug, programs in zip(selected, searches, strict=True)
     ]
     outcomes = [
-        Outcome(bug, trials, minimise_first(bug, program, trials[DEFAULT], args.results))
+        Outcome(bug, trials, minimise_finds(bug, program, trials[DEFAULT], args.results))
         for bug, program, trials in measured
     ]
 
@@ -77,13 +77,13 @@ def run(args: argparse.Namespace) -> bool:
         [
             [f"`{one.bug.name}`", it.before, it.after, f"{it.cpu_seconds:.1f}"]
             for one in outcomes
-            if (it := one.minimised)
+            for it in one.minimised
         ],
     )
 
     print_summary(outcomes)
     print_missed(outcomes)
-    print_lengths([one.minimised for one in outcomes if one.minimised])
+    print_lengths([it for one in outcomes for it in one.minimised])
     return True
 
 
@@ -96,15 +96,14 @@ def searches_for(bug: Bug, binaries: Path | None) -> dict[str, Program]:
     return {DEFAULT: program, SYMPTOMS: replace(program, options=options, with_spec=program)}
 
 
-def minimise_first(
+def minimise_finds(
     bug: Bug, program: Program, trials: list[Result], results: Path | None
-) -> Minimised | None:
-    found = next((trial.input for trial in trials if trial.input), None)
-    if found is None:
-        return None
-
-    key = f"{bug.name} minimize {found}"
-    return Minimised(*journal.run_once(results, key, minimise, program, found))
+) -> list[Minimised]:
+    finds = [trial.input for trial in trials if trial.input]
+    return [
+        Minimised(*journal.run_once(results, f"{bug.name} minimize {it}", minimise, program, it))
+        for it in finds
+    ]
 
 
 def minimise(program: Program, found: str) -> Minimised:
@@ -172,4 +171,4 @@ def print_lengths(results: list[Minimised]) -> None:
         ["choices after minimising", f"{mean(after):.1f}", max(after)],
         ["CPU-seconds", f"{mean(seconds):.1f}", f"{max(seconds):.1f}"],
     ]
-    print_table([f"{len(results)} bugs", "Mean", "Maximum"], rows)
+    print_table([f"{len(results)} finds", "Mean", "Maximum"], rows)

@@ -58,20 +58,31 @@ fn crash(done: Vec<Choice>) -> FailedRun {
     }
 }
 
-fn minimize(toy: Toy, text: &str, max_choices: usize, budget: Budget) -> Option<Minimized> {
+fn minimize_with(
+    executor: Option<Executor<'_>>,
+    text: &str,
+    signature: Option<&Signature>,
+    max_choices: usize,
+    budget: Budget,
+) -> Option<Minimized> {
     let mut settings = Settings::defaults(&ToyTarget);
     (settings.options.model, settings.options.max_choices) = (false, max_choices);
 
-    let mut executor = |schedule: &Schedule, _| Ok((toy(&schedule.0).map(crash), true));
     let mut minimizer = Minimizer {
         runner: &mut Runner::new(&ToyTarget, &settings.options).unwrap(),
         settings: &settings,
         budget,
         reporter: &mut (),
-        executor: Some(&mut executor),
+        executor: executor.map(|it| it as Executor<'_>),
         explains: false,
     };
-    minimizer.minimize(&text.parse().unwrap(), None).unwrap()
+    let schedule = text.parse().unwrap();
+    minimizer.minimize(&schedule, signature).unwrap()
+}
+
+fn minimize(toy: Toy, text: &str, max_choices: usize, budget: Budget) -> Option<Minimized> {
+    let mut executor = |schedule: &Schedule, _| Ok((toy(&schedule.0).map(crash), true));
+    minimize_with(Some(&mut executor), text, None, max_choices, budget)
 }
 
 fn shortest(toy: Toy, text: &str, max_choices: usize) -> String {
@@ -132,19 +143,13 @@ fn a_crash_that_an_earlier_candidate_has_caused_does_not_count() {
         Ok((done.map(crash), needs_new_process))
     };
 
-    let mut settings = Settings::defaults(&ToyTarget);
-    settings.options.model = false;
-    let mut minimizer = Minimizer {
-        runner: &mut Runner::new(&ToyTarget, &settings.options).unwrap(),
-        settings: &settings,
-        budget: Budget::default(),
-        reporter: &mut (),
-        executor: Some(&mut executor),
-        explains: false,
-    };
-
-    let (schedule, signature) = (noisy_sum().parse().unwrap(), crash(Vec::new()).signature);
-    let minimized = minimizer.minimize(&schedule, Some(&signature)).unwrap();
+    let minimized = minimize_with(
+        Some(&mut executor),
+        &noisy_sum(),
+        Some(&crash(Vec::new()).signature),
+        500,
+        Budget::default(),
+    );
     let result = minimized.unwrap().record.file.schedule;
     assert_eq!(result.to_string(), "timeout n2\ncall n2 0 x3");
 }
@@ -213,25 +218,16 @@ fn a_schedule_shrinks_even_if_it_has_no_room_for_the_stable_phase() {
 
 #[test]
 fn random_edits_shorten_a_long_schedule_before_the_passes_use_up_the_budget() {
-    let mut settings = Settings::defaults(&ToyTarget);
-    (settings.options.model, settings.options.max_choices) = (false, 500);
-    let mut minimizer = Minimizer {
-        runner: &mut Runner::new(&ToyTarget, &settings.options).unwrap(),
-        settings: &settings,
-        budget: Budget {
-            executions: Some(300),
-            ..Budget::default()
-        },
-        reporter: &mut (),
-        executor: None,
-        explains: false,
+    let budget = Budget {
+        executions: Some(300),
+        ..Budget::default()
     };
 
     // No single deletion leads to a countdown.
     let schedule = "timeout n1\ntimeout n2\ntimeout n3\n".repeat(50);
-    let minimized = minimizer.minimize(&schedule.parse().unwrap(), None);
+    let minimized = minimize_with(None, &schedule, None, 500, budget);
     assert_eq!(
-        minimized.unwrap().unwrap().record.file.schedule.to_string(),
+        minimized.unwrap().record.file.schedule.to_string(),
         "timeout n3\ntimeout n2\ntimeout n1"
     );
 }
