@@ -205,6 +205,7 @@ fn install(path: &Path, bytes: &[u8]) -> Result<(), CommandError> {
         let directory = &modelfuzz_runner::directory(path);
         fs::create_dir_all(directory)?;
 
+        #[cfg_attr(not(unix), expect(unused_mut, reason = "only Unix has a mode"))]
         let mut builder = tempfile::Builder::new();
         #[cfg(unix)]
         builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o777));
