@@ -10,7 +10,7 @@ use modelfuzz_engine::regression::{Recorder, Script};
 use modelfuzz_tla::hash::stable128;
 
 use super::candidates::Stop;
-use super::shrinker::{Shrinker, size};
+use super::shrinker::{MAX_CHOICES_FOR_PAIRS, Shrinker, size};
 use crate::{Spent, default_work};
 
 /// A schedule with this many choices is quicker to read than to improve.
@@ -22,6 +22,9 @@ const SHORT_ENOUGH_OVER_TCP: usize = 16;
 
 /// The search for another route gets the usual work divided by this.
 const SEARCHES_IN_LIMIT: u64 = 12;
+
+/// The walk before the passes gets the budget divided by this. Its small gains could otherwise use up the budget.
+const EARLY_WALKS_IN_BUDGET: u64 = 3;
 
 /// The patience of the last walk.
 const PATIENCE: usize = 400;
@@ -62,7 +65,21 @@ impl Shrinker<'_, '_, '_, '_> {
         if !self.signature.needs_stable_phase() {
             self.search_again()?;
         }
-        self.walk(0, PATIENCE)
+        self.walk(PATIENCE, Self::goes_on)
+    }
+
+    /// Edits a long schedule at random, since the passes can use up the budget on it without gaining much.
+    pub fn walk_early(&mut self) -> Result<(), Stop> {
+        self.walk(1, |shrinker| {
+            let Spent { executions, work } = shrinker.candidates.spent;
+            let scaled = Spent {
+                executions: executions * EARLY_WALKS_IN_BUDGET,
+                work: work * EARLY_WALKS_IN_BUDGET,
+            };
+
+            shrinker.best.len() > MAX_CHOICES_FOR_PAIRS
+                && !shrinker.candidates.minimizer.budget.is_used_up(scaled)
+        })
     }
 
     /// Applies the passes to another failing schedule, and keeps the smaller result.
@@ -137,14 +154,14 @@ impl Shrinker<'_, '_, '_, '_> {
         Ok(())
     }
 
-    /// Makes random edits, and follows those that keep the failure without a longer schedule. Ends at the length
-    /// `goal`, or after `patience` edits without a gain for each choice of the best schedule.
-    pub fn walk(&mut self, goal: usize, patience: usize) -> Result<(), Stop> {
+    /// Makes random edits, and follows those that keep the failure without a longer schedule. Ends when `goes_on`
+    /// says so, or after `patience` edits without a gain for each choice of the best schedule.
+    fn walk(&mut self, patience: usize, goes_on: fn(&Self) -> bool) -> Result<(), Stop> {
         let nodes = self.candidates.minimizer.runner.execution().nodes();
         let (faults, rng) = (self.format.faults, &mut Rng::new(0));
         let (mut current, mut futile) = (self.best.clone(), 0);
 
-        while self.best.len() > goal && futile < patience * self.best.len() && self.goes_on() {
+        while futile < patience * self.best.len() && goes_on(self) {
             futile += 1;
             let candidate = Schedule(Editor { nodes, faults, rng }.edit(&current));
             if !self.tried.insert(stable128(&candidate.to_bytes())) {

@@ -11,13 +11,10 @@ use super::causality;
 use super::simpler::{request_length, weight};
 
 /// The passes that try all pairs of choices skip longer schedules.
-const MAX_CHOICES_FOR_PAIRS: usize = 60;
+pub(super) const MAX_CHOICES_FOR_PAIRS: usize = 60;
 
 /// The same limit until the escapes have run, which gain more on a long schedule for the same work.
 const MAX_CHOICES_FOR_EARLY_PAIRS: usize = 16;
-
-/// The patience of the walk that comes before the passes.
-const EARLY_PATIENCE: usize = 1;
 
 /// Whether a candidate became the best schedule.
 pub(super) type Attempt = Result<bool, Stop>;
@@ -99,8 +96,7 @@ impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
 
         if self.can_escape() {
             self.max_choices_for_pairs = MAX_CHOICES_FOR_EARLY_PAIRS;
-            // On a long schedule, the passes can use up the budget without gaining much.
-            without_errors(self.walk(MAX_CHOICES_FOR_PAIRS, EARLY_PATIENCE))?;
+            without_errors(self.walk_early())?;
             self.repeat_passes()?;
             without_errors(self.escape())?;
             self.max_choices_for_pairs = MAX_CHOICES_FOR_PAIRS;
