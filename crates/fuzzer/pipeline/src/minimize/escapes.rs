@@ -23,9 +23,6 @@ const SHORT_ENOUGH_OVER_TCP: usize = 16;
 /// The search for another route gets the usual work divided by this.
 const SEARCHES_IN_LIMIT: u64 = 12;
 
-/// The walk before the passes gets the budget divided by this. Its small gains could otherwise use up the budget.
-const EARLY_WALKS_IN_BUDGET: u64 = 3;
-
 /// The patience of the last walk.
 const PATIENCE: usize = 400;
 
@@ -39,20 +36,23 @@ impl Shrinker<'_, '_, '_, '_> {
             && !self.omits_stable_choices
     }
 
+    /// Returns whether the candidates have used this fraction of the budget.
+    fn has_spent(&self, numerator: u64, denominator: u64) -> bool {
+        let Spent { executions, work } = self.candidates.spent;
+        self.candidates.minimizer.budget.is_used_up(Spent {
+            executions: executions * denominator / numerator,
+            work: work * denominator / numerator,
+        })
+    }
+
     /// Returns whether an escape should continue. A fifth of the budget is for the final passes.
     fn goes_on(&self) -> bool {
-        let Spent { executions, work } = self.candidates.spent;
-        let with_reserve = Spent {
-            executions: executions + executions / 4,
-            work: work + work / 4,
-        };
-
         let short_enough = if self.uses_tcp {
             SHORT_ENOUGH_OVER_TCP
         } else {
             SHORT_ENOUGH
         };
-        self.best.len() > short_enough && !self.candidates.minimizer.budget.is_used_up(with_reserve)
+        self.best.len() > short_enough && !self.has_spent(4, 5)
     }
 
     /// Looks for shorter ways to the failure, once the passes have found a local minimum.
@@ -70,15 +70,9 @@ impl Shrinker<'_, '_, '_, '_> {
 
     /// Edits a long schedule at random, since the passes can use up the budget on it without gaining much.
     pub fn walk_early(&mut self) -> Result<(), Stop> {
+        // Without a limit, the walk's own small gains could leave nothing for the escapes.
         self.walk(1, |shrinker| {
-            let Spent { executions, work } = shrinker.candidates.spent;
-            let scaled = Spent {
-                executions: executions * EARLY_WALKS_IN_BUDGET,
-                work: work * EARLY_WALKS_IN_BUDGET,
-            };
-
-            shrinker.best.len() > MAX_CHOICES_FOR_PAIRS
-                && !shrinker.candidates.minimizer.budget.is_used_up(scaled)
+            shrinker.best.len() > MAX_CHOICES_FOR_PAIRS && !shrinker.has_spent(1, 3)
         })
     }
 
