@@ -9,7 +9,8 @@ use modelfuzz_core::trace::SIMULATOR_EVENTS;
 use modelfuzz_tla::ast::{Bound, Expr, ExprKind, Pattern};
 use modelfuzz_tla::level::Level;
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{Context, NextAction, Occurrence, Spec, pretty};
+use modelfuzz_spec::{Context, NextAction, Occurrence, Spec};
+use modelfuzz_tla::pretty;
 
 use super::names::{distinct_names, is_word_char, shorten_expression, words};
 use super::outline::Nodes;

@@ -23,7 +23,8 @@ use modelfuzz_tla::cfg::{Config, embedded_config, parse_config};
 use modelfuzz_tla::level::Level;
 use modelfuzz_tla::loader::{Directories, Loader, Memory, load_modules};
 use modelfuzz_tla::source::SourceMap;
-use modelfuzz_tla::{Declarations, Evaluator, LoadError, Spec, State};
+use modelfuzz_spec::{Declarations, LoadError, Spec};
+use modelfuzz_tla::{Evaluator, State};
 
 use super::actions::{Action, Events};
 use super::constants::{config_text, omission_note};

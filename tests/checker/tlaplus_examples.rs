@@ -26,7 +26,8 @@ use modelfuzz_testkit::modules_below;
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::loader::{Directories, load_modules};
 use modelfuzz_tla::source::{FileId, SourceMap};
-use modelfuzz_tla::{check_modules, parse_module};
+use modelfuzz_spec::check_modules;
+use modelfuzz_tla::parse_module;
 use serde_json::Value;
 
 /// The result of TLC or `modelfuzz check`.

@@ -27,7 +27,8 @@ use modelfuzz_conformance::Model;
 use modelfuzz_core::{Options, SpecFiles};
 use modelfuzz_tla::ast::{Expr, ExprKind, Quantifier};
 use modelfuzz_tla::loader::{Directories, Memory};
-use modelfuzz_tla::{Context, Evaluator, Limits, Occurrence, Spec, State, pretty};
+use modelfuzz_spec::{Context, Occurrence, Spec};
+use modelfuzz_tla::{Evaluator, Limits, State, pretty};
 use serde_json::Value;
 
 /// Models for which `new` is expected to fail, each with a fragment of the error.

@@ -11,7 +11,7 @@ use std::sync::Mutex;
 
 use modelfuzz_checker::{CheckLimits, CheckResult, Verdict, Workers, check_with};
 use modelfuzz_testkit::tlc;
-use modelfuzz_tla::Spec;
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::loader::Directories;
 
 /// Marks configurations in which a deadlock is an error. Old TLC versions lack `CHECK_DEADLOCK`.

@@ -7,7 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use modelfuzz_quint::QuintSpec;
-use modelfuzz_tla::Spec;
+use modelfuzz_spec::Spec;
 use modelfuzz_validate::{Log, LogReport, Verdict, check_itf};
 use serde_json::{Value as Json, json};
 

@@ -3,7 +3,8 @@
 
 use modelfuzz_checker::{CheckLimits, check};
 use modelfuzz_tla::loader::Memory;
-use modelfuzz_tla::{Limits, Spec};
+use modelfuzz_tla::Limits;
+use modelfuzz_spec::Spec;
 
 /// Loads a spec and explores some of its states, also exercising error rendering. Returns whether
 /// any state was found.

@@ -3,7 +3,8 @@
 
 use modelfuzz_tla::ast::{Bound, Expr, ExprKind, Ident, Pattern, Quantifier};
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{Context, NextAction, Occurrence, Spec, pretty};
+use modelfuzz_spec::{Context, NextAction, Occurrence, Spec};
+use modelfuzz_tla::pretty;
 
 use super::{Domain, Parameter, bound_names, bound_set, element, parameter_list};
 use crate::new::names::words;

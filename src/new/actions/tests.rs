@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_tla::value::{Symbol, Value};
-use modelfuzz_tla::{Evaluator, Spec, State};
+use modelfuzz_tla::{Evaluator, State};
+use modelfuzz_spec::Spec;
 
 use super::{Action, Domain};
 use crate::new::mapping;

@@ -1,6 +1,6 @@
 //! Finds the bounds that keep a model small for TLC, but that real code soon exceeds.
 
-use modelfuzz_tla::Spec;
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::value::Value;
 
 use super::Nodes;

@@ -4,7 +4,8 @@ use modelfuzz_core::SpecFiles;
 use modelfuzz_tla::cfg::Config;
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::loader::Memory;
-use modelfuzz_tla::{Evaluator, LoadError, Spec, State};
+use modelfuzz_tla::{Evaluator, State};
+use modelfuzz_spec::{LoadError, Spec};
 
 use super::SpecFile;
 use crate::new::constants::config_text;

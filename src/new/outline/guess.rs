@@ -1,6 +1,6 @@
 //! Guesses a configuration for a spec that has none.
 
-use modelfuzz_tla::Declarations;
+use modelfuzz_spec::Declarations;
 use modelfuzz_tla::ast::Ident;
 use modelfuzz_tla::cfg::{Config, Constant, ConstantKind};
 

@@ -17,7 +17,8 @@ use modelfuzz_core::state::{FaultAction, Matching};
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::fast::bit;
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{Disjunct, DisjunctOptions, Spec, State};
+use modelfuzz_spec::{Disjunct, DisjunctOptions, Spec};
+use modelfuzz_tla::State;
 
 use network::{Network, named_variables};
 use types::{SpecialValues, Type, keys};

@@ -2,7 +2,8 @@
 
 use modelfuzz_tla::fast::bit;
 use modelfuzz_tla::value::{Set, Value};
-use modelfuzz_tla::{Spec, State};
+use modelfuzz_spec::Spec;
+use modelfuzz_tla::State;
 
 use super::types::{SpecialValues, Type, items, keys};
 use super::walks::Step;

@@ -7,7 +7,8 @@ use std::collections::BTreeSet;
 
 use modelfuzz_core::schedule::Rng;
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{Disjunct, Evaluator, Limits, Spec, State};
+use modelfuzz_spec::{Disjunct, Spec};
+use modelfuzz_tla::{Evaluator, Limits, State};
 
 /// The number of actions that one walk tries.
 const WALK_LENGTH: usize = 200;

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use modelfuzz_core::trace::Value;
-use modelfuzz_tla::Spec;
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::cfg::{Constant, ConstantKind};
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::value::Value as Tla;

@@ -17,8 +17,8 @@ impl Model {
     pub fn count_branches(&mut self, counts: &mut BranchCounts) {
         if let Some(last) = self.stepper.frontier.states().first() {
             self.stepper
-                .evaluator
-                .count_branches(&mut self.stepper.spec, last.state, counts);
+.spec
+                .count_branches(&mut self.stepper.evaluator, last.state, counts);
         }
     }
 
@@ -26,12 +26,12 @@ impl Model {
     /// next-state relation if it reports its state, and to the named actions otherwise.
     pub fn include_branches(&mut self, names: &[&str], counts: &mut BranchCounts) {
         if let Some(matcher) = self.matcher.get() {
-            counts.include(&mut self.stepper.spec, matcher.action_ids());
+            self.stepper.spec.include_branches(matcher.action_ids(), counts);
         } else {
             let actions = names
                 .iter()
                 .filter_map(|name| self.stepper.mapping.action_of(name));
-            counts.include(&mut self.stepper.spec, actions.map(|action| action.id));
+            self.stepper.spec.include_branches(actions.map(|action| action.id), counts);
         }
     }
 }

@@ -4,9 +4,8 @@ use std::rc::Rc;
 
 use modelfuzz_tla::source::{SourceMap, Span};
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{
-    Comparison, Culprit, Evaluator, ExprId, FailedCondition, Spec, State, changes,
-};
+use modelfuzz_tla::{Comparison, Culprit, Evaluator, ExprId, FailedCondition, State, changes};
+use modelfuzz_spec::Spec;
 
 use crate::failure::{one_line, place};
 use crate::summary;

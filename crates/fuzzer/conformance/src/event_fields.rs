@@ -7,7 +7,8 @@ use modelfuzz_core::trace::{Event, SIMULATOR_EVENTS, Value};
 use modelfuzz_tla::ast::Pattern;
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::value::Value as Tla;
-use modelfuzz_tla::{Context, Occurrence, Spec, nearest};
+use modelfuzz_spec::{Context, Occurrence, Spec};
+use modelfuzz_tla::nearest;
 
 use super::stepper::Stepper;
 use super::{MappingError, Model};

@@ -11,7 +11,8 @@ use crate::failure::{
 use modelfuzz_core::trace::Event;
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::source::SourceMap;
-use modelfuzz_tla::{EvalError, FailedCondition, Requirement, shorten};
+use modelfuzz_tla::{EvalError, FailedCondition, shorten};
+use modelfuzz_spec::Requirement;
 
 pub use super::describe::{Violation, describe_culprit, describe_invariant, describe_step};
 

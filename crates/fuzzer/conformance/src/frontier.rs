@@ -14,7 +14,8 @@ use modelfuzz_core::trace::Event;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef};
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{ActionId, Spec};
+use modelfuzz_tla::ActionId;
+use modelfuzz_spec::Spec;
 
 /// A checked state with its view.
 #[derive(Clone, Debug)]

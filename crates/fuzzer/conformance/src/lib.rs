@@ -24,7 +24,7 @@
 //!
 //! let failure = model.step(add(3), &mut ()).unwrap_err();
 //! assert_eq!(failure.signature.to_string(), "conformance: Add needs value = count + 1");
-//! # Ok::<(), modelfuzz_tla::LoadError>(())
+//! # Ok::<(), modelfuzz_spec::LoadError>(())
 //! ```
 //!
 //! A `Stepper` takes and checks the steps. A `Follower` decides which ones to take, from the system's
@@ -72,7 +72,8 @@ use modelfuzz_core::{Options, SpecFiles};
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::fast::{FastEvaluator, Word, bit};
 use modelfuzz_tla::loader::Memory as Files;
-use modelfuzz_tla::{EvalError, LoadError, Requirement, Spec, State};
+use modelfuzz_tla::{EvalError, State};
+use modelfuzz_spec::{LoadError, Requirement, Spec};
 
 use follower::Follower;
 use matching::LazyMatcher;
@@ -249,9 +250,7 @@ impl Model {
         let liveness = self.requirements.iter().flat_map(requirements::conditions);
         let expressions = stepper.checker.expressions().chain(liveness);
         let expressions = expressions.chain(self.definitions.expressions());
-        stepper
-            .evaluator
-            .prepare(&stepper.spec, actions, expressions);
+        stepper.spec.prepare(&mut stepper.evaluator, actions, expressions);
         Ok(())
     }
 

@@ -11,7 +11,8 @@ use modelfuzz_tla::fast::{FastEvaluator, Word};
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::level::Level;
 use modelfuzz_tla::value::{Symbol, Value as Tla};
-use modelfuzz_tla::{ActionId, Spec, nearest};
+use modelfuzz_tla::{ActionId, nearest};
+use modelfuzz_spec::Spec;
 
 /// An action that matches the events with its name.
 #[derive(Clone, Debug)]

@@ -9,7 +9,8 @@
 use modelfuzz_core::node::NodeId;
 use modelfuzz_tla::fast::StateRef;
 use modelfuzz_tla::hash::Map;
-use modelfuzz_tla::{Condition, EvalError, Evaluator, ExprId, Fairness, Formula, Requirement};
+use modelfuzz_spec::{Condition, Fairness, Formula, Requirement};
+use modelfuzz_tla::{EvalError, Evaluator, ExprId};
 use smallvec::SmallVec;
 
 use super::frontier::CheckedState;

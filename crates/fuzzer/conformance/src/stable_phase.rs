@@ -5,7 +5,8 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef};
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{ActionId, EvalError, ExprId, Spec};
+use modelfuzz_tla::{ActionId, EvalError, ExprId};
+use modelfuzz_spec::Spec;
 
 use super::Model;
 use super::failures;

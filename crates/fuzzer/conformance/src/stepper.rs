@@ -6,7 +6,8 @@ use modelfuzz_core::Options;
 use modelfuzz_core::state::StateReport;
 use modelfuzz_core::trace::{Event, Value};
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
-use modelfuzz_tla::{ActionId, LoadError, Spec};
+use modelfuzz_tla::ActionId;
+use modelfuzz_spec::{LoadError, Spec};
 
 use super::event_fields::FieldRules;
 use super::event_layout::Layout;

@@ -5,7 +5,8 @@
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
 use modelfuzz_tla::hash::Set as HashSet;
 use modelfuzz_tla::value::{Permutation, Set, Value};
-use modelfuzz_tla::{Spec, State};
+use modelfuzz_spec::Spec;
+use modelfuzz_tla::State;
 
 use super::Model;
 use modelfuzz_bridge::node_value;
@@ -143,7 +144,7 @@ fn orders(names: &[Value]) -> Vec<Vec<Value>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use modelfuzz_tla::Spec;
+    use modelfuzz_spec::Spec;
     use modelfuzz_tla::loader::Memory;
 
     fn evaluator() -> FastEvaluator {

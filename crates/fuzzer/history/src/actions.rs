@@ -9,7 +9,8 @@ use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::level::Level;
 use modelfuzz_tla::source::Span;
-use modelfuzz_tla::{ActionId, Definition, Output, Spec};
+use modelfuzz_tla::ActionId;
+use modelfuzz_spec::{Definition, Output, Spec};
 
 use super::load::{Conventions, invalid};
 use super::{ApiError, Call};

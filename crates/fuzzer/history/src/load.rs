@@ -6,7 +6,7 @@ use modelfuzz_tla::level::Level;
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_tla::source::Span;
 use modelfuzz_tla::value::Value as Tla;
-use modelfuzz_tla::{LoadError, Spec};
+use modelfuzz_spec::{LoadError, Spec};
 
 use super::{ApiError, built_in};
 

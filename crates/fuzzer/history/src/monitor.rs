@@ -5,7 +5,7 @@
 
 use modelfuzz_bridge::ModelState;
 use modelfuzz_core::observation::Observation;
-use modelfuzz_tla::Spec;
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::hash::{Map, stable64};
 
 use super::checker::{Found, Group};

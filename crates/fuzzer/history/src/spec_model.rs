@@ -7,7 +7,8 @@ use modelfuzz_core::trace::Value;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::value::Value as Tla;
-use modelfuzz_tla::{ActionId, EvalError, Evaluator, ExprId, Limits, Spec};
+use modelfuzz_tla::{ActionId, EvalError, Evaluator, ExprId, Limits};
+use modelfuzz_spec::Spec;
 
 use super::ApiError;
 use super::actions::Action;
@@ -100,7 +101,7 @@ impl SpecModel {
         };
         let mut evaluator =
             FastEvaluator::with_complete(&spec, Evaluator::with_limits(&spec, limits));
-        evaluator.prepare(&spec, actions, spec.invariants().iter().map(|(_, id)| *id));
+        spec.prepare(&mut evaluator, actions, spec.invariants().iter().map(|(_, id)| *id));
 
         SpecModel {
             spec,

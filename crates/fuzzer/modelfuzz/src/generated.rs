@@ -5,7 +5,7 @@
 //! configuration, and a Quint spec is translated in its entirety.
 
 use modelfuzz_core::{SpecFiles, TargetError};
-use modelfuzz_tla::Spec;
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::loader::Memory;
 

@@ -239,7 +239,7 @@ pub fn itf(explanation: &Explanation) -> String {
 
     format!(
         "{:#}\n",
-        modelfuzz_tla::itf::trace(&variables, &states, &actions)
+        modelfuzz_spec::itf::trace(&variables, &states, &actions)
     )
 }
 

@@ -19,7 +19,7 @@ use std::fmt;
 use modelfuzz_conformance::{INTERNAL_ACTION, ModelValues};
 use modelfuzz_core::SpecFiles;
 use modelfuzz_core::trace::Event;
-use modelfuzz_tla::Spec;
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::cfg::{Config, Constant, ConstantKind};
 use modelfuzz_tla::level::Level;
 

@@ -9,7 +9,8 @@ use clap::error::{ContextKind, ErrorKind};
 use modelfuzz_core::TargetError;
 use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_report::printable;
-use modelfuzz_tla::{LoadError, shorten};
+use modelfuzz_spec::LoadError;
+use modelfuzz_tla::shorten;
 use serde::{Deserialize, Serialize};
 
 /// The exit code of a command.

@@ -6,7 +6,8 @@
 use std::rc::Rc;
 use std::sync::Arc;
 
-use modelfuzz_tla::{EvalError, Evaluator, Registers, Spec, State};
+use modelfuzz_tla::{EvalError, Evaluator, Registers, State};
+use modelfuzz_spec::Spec;
 
 use super::invariants::InvariantChecker;
 use super::search::{Level, Outcome, Search, SearchLog};

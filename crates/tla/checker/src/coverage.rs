@@ -2,7 +2,7 @@
 
 use std::sync::Mutex;
 
-use modelfuzz_tla::Spec;
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::hash::Map;
 
 use super::sync::lock;

@@ -4,7 +4,8 @@ use std::cell::Cell;
 use std::rc::Rc;
 
 use modelfuzz_tla::fast::FastEvaluator;
-use modelfuzz_tla::{EvalError, Evaluator, ExprId, Registers, Spec};
+use modelfuzz_tla::{EvalError, Evaluator, ExprId, Registers};
+use modelfuzz_spec::Spec;
 
 use super::counterexample::StopReason;
 use super::successors::Successor;

@@ -4,7 +4,7 @@
 //! properties and deadlocks. A violation comes with a shortest path from an initial state:
 //!
 //! ```
-//! use modelfuzz_tla::Spec;
+//! use modelfuzz_spec::Spec;
 //! use modelfuzz_checker::{CheckLimits, Verdict, check};
 //! use modelfuzz_tla::loader::Memory;
 //!
@@ -30,7 +30,7 @@
 //!     }
 //!     other => panic!("{other:?}"),
 //! }
-//! # Ok::<(), modelfuzz_tla::LoadError>(())
+//! # Ok::<(), modelfuzz_spec::LoadError>(())
 //! ```
 //!
 //! The search proceeds level by level: a level holds the states that are at the same distance from
@@ -66,7 +66,8 @@ mod workers;
 use std::rc::Rc;
 
 use modelfuzz_tla::diagnostic::Diagnostic;
-use modelfuzz_tla::{EvalError, Evaluator, Interrupt, Limits, SearchStats, Spec, State};
+use modelfuzz_tla::{EvalError, Evaluator, Interrupt, Limits, SearchStats, State};
+use modelfuzz_spec::Spec;
 
 use coverage::ActionNames;
 use search::Search;
@@ -336,7 +337,7 @@ impl Workers<'_> {
 /// checked.
 ///
 /// ```
-/// use modelfuzz_tla::Spec;
+/// use modelfuzz_spec::Spec;
 /// use modelfuzz_checker::{CheckLimits, Verdict, check};
 /// use modelfuzz_tla::loader::Memory;
 ///
@@ -360,7 +361,7 @@ impl Workers<'_> {
 /// let Verdict::Invariant { name, path } = result.verdict else { panic!("expected a violation") };
 /// assert_eq!(&*name, "Small");
 /// assert_eq!(path.len(), 4); // x = 0, 1, 2, 3
-/// # Ok::<(), modelfuzz_tla::LoadError>(())
+/// # Ok::<(), modelfuzz_spec::LoadError>(())
 /// ```
 pub fn check(spec: &Spec, limits: CheckLimits) -> CheckResult {
     let workers = Workers {

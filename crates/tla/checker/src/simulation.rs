@@ -11,7 +11,8 @@ use rand::RngExt;
 use rand_pcg::Pcg64Mcg;
 use rand_pcg::rand_core::SeedableRng;
 
-use modelfuzz_tla::{EvalError, SearchStats, Spec, State};
+use modelfuzz_tla::{EvalError, SearchStats, State};
+use modelfuzz_spec::Spec;
 
 use super::counterexample::{StopReason, violation};
 use super::invariants::InvariantChecker;
@@ -60,7 +61,7 @@ impl Shared<'_> {
 /// are not checked.
 ///
 /// ```
-/// use modelfuzz_tla::Spec;
+/// use modelfuzz_spec::Spec;
 /// use modelfuzz_checker::{CheckLimits, Simulation, Verdict, Workers, simulate};
 /// use modelfuzz_tla::loader::Memory;
 ///
@@ -83,7 +84,7 @@ impl Shared<'_> {
 /// let simulation = Simulation { behaviours: 100, depth: 50, seed: 1 };
 /// let found = simulate(&spec, simulation, CheckLimits::default(), &workers, &|_| None);
 /// assert!(matches!(found.verdict, Verdict::Invariant { .. }));
-/// # Ok::<(), modelfuzz_tla::LoadError>(())
+/// # Ok::<(), modelfuzz_spec::LoadError>(())
 /// ```
 pub fn simulate(
     spec: &Spec,

@@ -5,7 +5,8 @@ use std::sync::atomic::Ordering;
 
 use modelfuzz_tla::fast::{Changes, FastEvaluator, PackedState, StateRef, fingerprint_of_values};
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{EvalError, Evaluator, ExprId, Spec, State};
+use modelfuzz_tla::{EvalError, Evaluator, ExprId, State};
+use modelfuzz_spec::Spec;
 
 use super::Limit;
 use super::counterexample::{StopEvent, StopReason};
@@ -139,8 +140,7 @@ impl Generator {
         further: impl Iterator<Item = ExprId>,
     ) -> Generator {
         let mut fast = FastEvaluator::with_complete(spec, conditions);
-        fast.prepare(
-            spec,
+        spec.prepare(&mut fast,
             spec.next(),
             fast_conditions(spec).chain(further.filter(|id| spec.is_repeatable(*id))),
         );

@@ -4,7 +4,8 @@ use std::cell::RefCell;
 
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
 use modelfuzz_tla::value::{Permutation, Value};
-use modelfuzz_tla::{EvalError, Evaluator, Spec, State};
+use modelfuzz_tla::{EvalError, Evaluator, State};
+use modelfuzz_spec::Spec;
 
 use super::images::Images;
 use super::successors::Successor;

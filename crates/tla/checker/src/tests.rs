@@ -86,7 +86,7 @@ fn the_fast_evaluator_checks_a_refinement() {
     let spec = load(SPLIT_QUEUE, "PROPERTY Refines");
     let (_, step) = spec.properties().steps[0];
     let mut evaluator = FastEvaluator::new(&spec);
-    evaluator.prepare(&spec, [], [step]);
+    spec.prepare(&mut evaluator, [], [step]);
 
     let [empty, two, three] = [0, 2, 3].map(|items| {
         let back = Value::seq(vec![Value::Int(1); items]);

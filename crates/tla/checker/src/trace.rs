@@ -10,7 +10,8 @@ use std::rc::Rc;
 
 use modelfuzz_tla::hash::Set;
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{EvalError, Evaluator, FailedCondition, Limits, SearchStats, Spec, State};
+use modelfuzz_tla::{EvalError, Evaluator, FailedCondition, Limits, SearchStats, State};
+use modelfuzz_spec::Spec;
 
 use super::counterexample::{StopReason, check_postconditions, violation};
 use super::invariants::InvariantChecker;

@@ -6,7 +6,8 @@ use std::sync::atomic::Ordering;
 use std::thread;
 
 use modelfuzz_tla::value::{Interner, read_canonical};
-use modelfuzz_tla::{Evaluator, Registers, Spec, State};
+use modelfuzz_tla::{Evaluator, Registers, State};
+use modelfuzz_spec::Spec;
 
 use super::counterexample::StopEvent;
 use super::invariants::InvariantChecker;

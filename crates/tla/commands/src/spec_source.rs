@@ -8,7 +8,8 @@ use modelfuzz_runner::{CommandError, Console, directory, name, regular};
 use modelfuzz_tla::cfg::embedded_config;
 use modelfuzz_tla::inputs::Inputs;
 use modelfuzz_tla::loader::{Directories, Loader, Snapshot};
-use modelfuzz_tla::{LoadError, Spec, load_modules};
+use modelfuzz_spec::{LoadError, Spec};
+use modelfuzz_tla::load_modules;
 
 /// The files of a spec, read once and loaded by each worker.
 pub struct SpecSource {

@@ -1,7 +1,7 @@
 //! Reads specs in [Quint](https://quint-lang.org).
 //!
 //! ```no_run
-//! let files = modelfuzz_quint::read_spec("lock.qnt".as_ref(), None)?;
+//! let files = crate::read_spec("lock.qnt".as_ref(), None)?;
 //! assert_eq!(files.root, "lock.tla");
 //! # Ok::<(), modelfuzz_core::TargetError>(())
 //! ```

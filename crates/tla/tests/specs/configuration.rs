@@ -330,7 +330,7 @@ fn a_configuration_can_be_embedded_in_a_module_file() {
                   ---- CONFIG M ----\nINIT Init\nNEXT Next\n====\n";
     let load = |text: &str| {
         let files = modelfuzz_tla::loader::Memory::new(vec![("M.tla".to_owned(), text.to_owned())]);
-        modelfuzz_tla::Spec::load(&files, "M.tla", "M.tla")
+        modelfuzz_spec::Spec::load(&files, "M.tla", "M.tla")
     };
 
     let spec = load(module).unwrap_or_else(|error| panic!("{}", error.render()));

@@ -5,7 +5,8 @@ use super::value_with;
 use modelfuzz_tla::fast::FastEvaluator;
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{Evaluator, Limits, Spec, State};
+use modelfuzz_tla::{Evaluator, Limits, State};
+use modelfuzz_spec::Spec;
 
 /// Runs a test on a thread with a small stack.
 fn on_small_stack(test: fn()) {
@@ -185,7 +186,7 @@ fn the_fast_evaluator_needs_little_stack() {
 
         let [endless, deep] = ["Endless", "D4"].map(|name| spec.expression(name).unwrap());
         let mut evaluator = FastEvaluator::new(&spec);
-        evaluator.prepare(&spec, [], [endless, deep]);
+        spec.prepare(&mut evaluator, [], [endless, deep]);
         let state = evaluator.import(&State::new(vec![Value::Int(1)]));
 
         let error = evaluator

@@ -15,7 +15,7 @@ fn evaluate(formula: &str, [a, b]: [&str; 2]) -> Result<bool, EvalError> {
 
     let mut evaluator = FastEvaluator::new(&spec);
     evaluator.compare_results();
-    evaluator.prepare(&spec, [], [predicate]);
+    spec.prepare(&mut evaluator, [], [predicate]);
     let state = evaluator.import(&State::new(vec![Value::Int(1)]));
     evaluator.holds(&spec, predicate, state)
 }

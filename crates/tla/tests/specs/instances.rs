@@ -2,7 +2,8 @@
 
 use super::{spec_of, successors};
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{Evaluator, Spec, State};
+use modelfuzz_tla::{Evaluator, State};
+use modelfuzz_spec::Spec;
 
 const COUNTER: (&str, &str) = (
     "Counter.tla",

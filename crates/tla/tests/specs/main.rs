@@ -22,7 +22,8 @@ mod workers;
 
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{EvalError, Evaluator, LoadError, Spec, State};
+use modelfuzz_tla::{EvalError, Evaluator, State};
+use modelfuzz_spec::{LoadError, Spec};
 
 /// Returns the files of a spec whose root module `M` has this body.
 fn files(body: &str, config: &str, others: &[(&str, &str)]) -> Memory {

@@ -2,7 +2,8 @@
 
 use super::files;
 use modelfuzz_checker::{CheckLimits, check};
-use modelfuzz_tla::{Limits, Spec};
+use modelfuzz_tla::Limits;
+use modelfuzz_spec::Spec;
 
 const BODY: &str = r#"EXTENDS Naturals, Sequences, FiniteSets, TLC
 CONSTANTS N, Nil, S

@@ -2,7 +2,7 @@
 
 use super::spec_of;
 use modelfuzz_checker::{CheckLimits, Simulation, Verdict, Workers, check, simulate, visit_steps};
-use modelfuzz_tla::Spec;
+use modelfuzz_spec::Spec;
 
 const GUARDED: &str = r"---- MODULE Guarded ----
 CONSTANT c

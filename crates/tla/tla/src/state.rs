@@ -6,7 +6,7 @@ use std::rc::Rc;
 use super::value::Value;
 
 /// A state: one value for each variable of a spec, in the order of
-/// [`Spec::variables`](super::spec::Spec::variables).
+/// [`Spec::variables`](modelfuzz_spec::spec::Spec::variables).
 #[derive(Clone, PartialEq, Eq)]
 pub struct State(Rc<[Value]>);
 

@@ -7,7 +7,8 @@ use std::sync::Arc;
 use modelfuzz_core::state::{NodeState, StateReport};
 use modelfuzz_core::trace::{Event, Text, Value};
 use modelfuzz_tla::level::Level;
-use modelfuzz_tla::{Spec, nearest};
+use modelfuzz_spec::Spec;
+use modelfuzz_tla::nearest;
 use serde_json::Value as Json;
 
 use crate::fields::Fields;

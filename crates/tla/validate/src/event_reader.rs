@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use modelfuzz_core::trace::Event;
-use modelfuzz_tla::Spec;
+use modelfuzz_spec::Spec;
 
 use crate::entry::Interpreter;
 use crate::format::LogFormat;
@@ -12,7 +12,7 @@ use crate::lines::{Line, LineError};
 /// Converts lines of a log to events, as [`Validator`](crate::Validator) does.
 ///
 /// ```
-/// use modelfuzz_tla::Spec;
+/// use modelfuzz_spec::Spec;
 /// use modelfuzz_tla::loader::Memory;
 /// use modelfuzz_validate::{EventReader, LogFormat};
 ///

@@ -46,7 +46,7 @@ impl std::error::Error for FormatError {}
 /// A log format. The default reads lines such as `{"event": "Store", "node": "n1", "v": 3}`.
 ///
 /// ```
-/// let format = modelfuzz_validate::LogFormat::parse(r#"
+/// let format = crate::LogFormat::parse(r#"
 ///     syntax = "logfmt"
 ///     event = "msg"
 ///     ignore = ["debug*"]

@@ -6,7 +6,8 @@
 
 use modelfuzz_conformance::failures::{describe_invariant, describe_step};
 use modelfuzz_tla::value::{Symbol, Value};
-use modelfuzz_tla::{Comparison, EvalError, Evaluator, Spec, State, itf, state_changes};
+use modelfuzz_tla::{Comparison, EvalError, Evaluator, State, state_changes};
+use modelfuzz_spec::{Spec, itf};
 use serde_json::Value as Json;
 
 use crate::{AcceptedLine, InputError, Log, LogReport, Rejection, Verdict};

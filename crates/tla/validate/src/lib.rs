@@ -4,7 +4,7 @@
 //! must match the spec state. For a line without an event, the steps are inferred.
 //!
 //! ```
-//! use modelfuzz_tla::Spec;
+//! use modelfuzz_spec::Spec;
 //! use modelfuzz_tla::loader::Memory;
 //! use modelfuzz_validate::{Log, LogFormat, Settings, Validator, Verdict};
 //!
@@ -31,7 +31,7 @@
 //! let Verdict::Rejected(rejection) = report.verdict else { panic!("{report:?}") };
 //! assert_eq!(rejection.line, 2);
 //! assert_eq!(rejection.signature, "conformance: Acquire needs holder = 0");
-//! # Ok::<(), modelfuzz_tla::LoadError>(())
+//! # Ok::<(), modelfuzz_spec::LoadError>(())
 //! ```
 
 mod causal;

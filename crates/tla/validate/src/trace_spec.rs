@@ -11,7 +11,8 @@ use modelfuzz_conformance::failures;
 use modelfuzz_core::trace::Event;
 use modelfuzz_tla::source::FileId;
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{FailedCondition, Spec, State, state_changes};
+use modelfuzz_tla::{FailedCondition, State, state_changes};
+use modelfuzz_spec::Spec;
 
 use crate::lines::{InputError, Lines};
 use crate::report::{AcceptedLine, LogReport, Rejection, Verdict};

@@ -8,7 +8,8 @@ use modelfuzz_conformance::failure::{self, Doubt, Failure, FailureKind};
 use modelfuzz_conformance::{Model, Violations};
 use modelfuzz_core::Options;
 use modelfuzz_tla::value::Symbol;
-use modelfuzz_tla::{LoadError, Spec, State, shorten, state_changes};
+use modelfuzz_spec::{LoadError, Spec};
+use modelfuzz_tla::{State, shorten, state_changes};
 
 use crate::entry::Interpreter;
 use crate::format::LogFormat;

@@ -9,7 +9,7 @@ use std::rc::Rc;
 
 use modelfuzz_bridge::{NULLS, named_constants};
 use modelfuzz_core::trace::Value;
-use modelfuzz_tla::Spec;
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::value::Value as Tla;
 use serde_json::Value as Json;

@@ -8,7 +8,7 @@ use modelfuzz_core::state::FaultAction;
 use modelfuzz_tla::cold_sort;
 use modelfuzz_tla::fast::Word;
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{Disjunct, DisjunctOptions, Spec};
+use modelfuzz_spec::{Disjunct, DisjunctOptions, Spec};
 use smallvec::SmallVec;
 
 use super::fields::Reported;
@@ -101,8 +101,7 @@ impl Context<'_> {
         });
         let disjuncts =
             disjuncts.map_err(|error| failures::uncompilable(&error, self.spec.sources()))?;
-        self.evaluator
-            .prepare(self.spec, disjuncts.iter().map(|disjunct| disjunct.id), []);
+        self.spec.prepare(self.evaluator, disjuncts.iter().map(|disjunct| disjunct.id), []);
 
         let mut actions = Vec::from_iter(disjuncts.into_iter().map(|it| self.action(it)));
         cold_sort::sort_by_key(&mut actions, |action| {

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use modelfuzz_core::trace::Value;
 use modelfuzz_tla::source::Span;
 use modelfuzz_tla::value::Value as Tla;
-use modelfuzz_tla::{EvalError, Spec};
+use modelfuzz_tla::EvalError;
+use modelfuzz_spec::Spec;
 
 use super::Context;
 use super::actions::Action;

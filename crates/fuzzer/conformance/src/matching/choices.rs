@@ -9,7 +9,8 @@ use modelfuzz_core::state::Trigger;
 use modelfuzz_core::trace::Value;
 use modelfuzz_tla::fast::Word;
 use modelfuzz_tla::value::Value as Tla;
-use modelfuzz_tla::{Disjunct, EvalError};
+use modelfuzz_spec::Disjunct;
+use modelfuzz_tla::EvalError;
 
 use super::actions::{Action, Arguments};
 use super::search::Search;

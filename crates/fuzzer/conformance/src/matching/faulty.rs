@@ -4,7 +4,7 @@
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::{Message, StateReport, Trigger};
 use modelfuzz_core::trace::Value as Reported;
-use modelfuzz_tla::SentRecord;
+use modelfuzz_spec::SentRecord;
 use modelfuzz_tla::fast::{FastEvaluator, Kind, StateRef, Word};
 use modelfuzz_tla::hash::mix;
 use modelfuzz_tla::value::{Symbol, Value};

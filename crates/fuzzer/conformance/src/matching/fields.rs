@@ -8,7 +8,8 @@ use modelfuzz_core::trace::{Text, Value, same_text};
 use modelfuzz_tla::fast::{StateRef, Word, bit};
 use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::level::Level;
-use modelfuzz_tla::{EvalError, ExprId, Spec, nearest};
+use modelfuzz_tla::{EvalError, ExprId, nearest};
+use modelfuzz_spec::Spec;
 
 use super::Context;
 use super::actions::relevant_variables;
@@ -266,7 +267,7 @@ impl Context<'_> {
             .spec
             .expression(name)
             .map_err(|error| failures::uncompilable(&error, self.spec.sources()))?;
-        self.evaluator.prepare(self.spec, [], [id]);
+        self.spec.prepare(self.evaluator, [], [id]);
         operators.insert(name.clone(), id);
         Ok(Observable::Operator(id))
     }

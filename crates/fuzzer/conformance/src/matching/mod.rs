@@ -95,7 +95,8 @@ use modelfuzz_core::trace::Text;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word, bit};
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{ActionId, Disjunct, EvalError, ExprId, SentRecord, Spec};
+use modelfuzz_tla::{ActionId, EvalError, ExprId};
+use modelfuzz_spec::{Disjunct, SentRecord, Spec};
 
 use super::frontier;
 use super::stepper::Stepper;
@@ -175,7 +176,7 @@ impl LazyMatcher {
         let actions = matcher.actions.iter().chain(&matcher.relaxed);
         let actions = actions.map(|action| action.disjunct.id);
         let operators = matcher.operators.get_mut().values().copied();
-        stepper.evaluator.prepare(&stepper.spec, actions, operators);
+        stepper.spec.prepare(&mut stepper.evaluator, actions, operators);
     }
 }
 

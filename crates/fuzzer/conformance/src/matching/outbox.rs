@@ -6,7 +6,8 @@
 use modelfuzz_core::node::NodeId;
 use modelfuzz_tla::fast::{StateRef, bit};
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{Disjunct, EvalError, Footprint, State};
+use modelfuzz_spec::{Disjunct, Footprint};
+use modelfuzz_tla::{EvalError, State};
 
 use super::actions::Arguments;
 use super::goal::{Goal, MAX_SENT, tick_off};

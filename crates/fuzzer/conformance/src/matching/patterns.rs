@@ -1,4 +1,4 @@
-//! Turns the code's messages into [patterns](modelfuzz_tla::Disjunct), so that an action that only sends
+//! Turns the code's messages into [patterns](modelfuzz_spec::Disjunct), so that an action that only sends
 //! a message takes its parameters from there instead of enumerating them.
 
 use modelfuzz_core::state::Message;

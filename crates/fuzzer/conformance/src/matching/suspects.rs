@@ -8,7 +8,8 @@ use modelfuzz_core::state::{Message, NodeState, Trigger};
 use modelfuzz_core::trace::Value;
 use modelfuzz_tla::fast::bit;
 use modelfuzz_tla::hash::{Set, mix};
-use modelfuzz_tla::{EvalError, RecordField};
+use modelfuzz_tla::EvalError;
+use modelfuzz_spec::RecordField;
 
 use super::Context;
 use super::actions::Action;

@@ -4,7 +4,8 @@ use std::rc::Rc;
 
 use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::source::Span;
-use modelfuzz_tla::{Case, Disjunct, ExprId, Spec};
+use modelfuzz_spec::{Case, Disjunct, Spec};
+use modelfuzz_tla::ExprId;
 
 /// The user's state predicate, an action's guard, or one case of a condition in an action.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -20,9 +20,8 @@ use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::fast::{FastEvaluator, Kind, StateRef, Word, bit};
 use modelfuzz_tla::hash::Set;
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{
-    Disjunct, DisjunctOptions, Evaluator, ExprId, Limits, Spec, State, counterexample,
-};
+use modelfuzz_spec::{Disjunct, DisjunctOptions, Spec, counterexample};
+use modelfuzz_tla::{Evaluator, ExprId, Limits, State};
 
 use crate::Model;
 use crate::failure::Failure;
@@ -112,7 +111,7 @@ impl Planner {
             let copy = action.cases.as_ref().map(|(copy, _)| copy.id);
             copy.into_iter().chain([action.disjunct.id])
         });
-        (planner.evaluator).prepare(model.spec(), actions, planner.predicate);
+        model.spec().prepare(&mut planner.evaluator, actions, planner.predicate);
         Ok(planner)
     }
 

@@ -6,7 +6,7 @@
 use modelfuzz_bridge::ModelState;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::trace::Value;
-use modelfuzz_tla::Spec;
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef};
 use modelfuzz_tla::hash::Set;
 

@@ -2,7 +2,7 @@
 
 use modelfuzz_bridge::ModelState;
 use modelfuzz_core::node::NodeId;
-use modelfuzz_tla::Spec;
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::fast::{FastEvaluator, Kind, Word, bit};
 
 use super::message_variables;

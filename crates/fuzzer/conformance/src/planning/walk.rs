@@ -3,7 +3,8 @@
 use modelfuzz_core::schedule::Rng;
 use modelfuzz_tla::fast::{StateRef, Word};
 use modelfuzz_tla::hash::Set;
-use modelfuzz_tla::{ActionId, Spec};
+use modelfuzz_tla::ActionId;
+use modelfuzz_spec::Spec;
 use smallvec::SmallVec;
 
 use super::{Planner, failed_goal};

@@ -13,7 +13,7 @@
 //! };
 //! let schedule = format.parse("configure batch=16 pre-vote=off")?;
 //! assert_eq!(format.show(schedule.0[0]), "configure batch=16");
-//! # Ok::<(), modelfuzz_core::schedule::text::TextError>(())
+//! # Ok::<(), super::text::TextError>(())
 //! ```
 
 use super::line::Line;

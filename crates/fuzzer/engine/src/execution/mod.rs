@@ -33,7 +33,7 @@ use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_core::{Options, Owner, Profile, Runtime, Target, TargetError};
 use modelfuzz_history::{Explanation, History};
-use modelfuzz_tla::LoadError;
+use modelfuzz_spec::LoadError;
 use modelfuzz_tla::value::Symbol;
 pub(crate) use required::actions;
 use required::check_required;
@@ -126,7 +126,7 @@ impl From<TargetError> for SetUpError {
 /// let failure = execution.run(&schedule, &mut ()).unwrap_err();
 /// assert_eq!(failure.signature.to_string(), "conformance: Add needs value = count + 1");
 /// assert_eq!(failure.choice, Some(1));
-/// # Ok::<(), modelfuzz_engine::execution::SetUpError>(())
+/// # Ok::<(), crate::execution::SetUpError>(())
 /// ```
 pub struct Execution {
     system: Box<dyn System>,

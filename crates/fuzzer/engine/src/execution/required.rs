@@ -1,7 +1,7 @@
 //! The names that a target can require to occur.
 
 use modelfuzz_core::Profile;
-use modelfuzz_tla::Spec;
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::level::Level;
 
 /// Rejects a required name that can never happen.

@@ -9,7 +9,7 @@
 
 use modelfuzz_history::{Call, Outcome};
 use modelfuzz_tla::hash::stable64;
-use modelfuzz_tla::types::Types;
+use modelfuzz_spec::types::Types;
 
 use super::mix;
 use super::relations::Group;

@@ -9,7 +9,7 @@
 //! It combines an action with the acting node's *role* and one of its *relations*. The spec needs no annotations:
 //!
 //! 1. `state` and `traffic` split states, events and messages into scalars.
-//! 2. `relations` compares numbers that have the same [type](modelfuzz_tla::types) in the spec.
+//! 2. `relations` compares numbers that have the same [type](modelfuzz_spec::types) in the spec.
 //! 3. `transitions` hashes each combination to a [`Feature`].
 //! 4. [`Counters`] exposes the features to libFuzzer.
 //!

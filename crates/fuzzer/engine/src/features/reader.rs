@@ -12,7 +12,7 @@
 
 use modelfuzz_conformance::Model;
 use modelfuzz_core::node::NodeId;
-use modelfuzz_tla::types::Types;
+use modelfuzz_spec::types::Types;
 
 use super::relations::Group;
 use super::scalar::{Groups, Units};

@@ -5,7 +5,7 @@
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_tla::fast::{FastEvaluator, Word};
-use modelfuzz_tla::types::Type;
+use modelfuzz_spec::types::Type;
 
 use super::mix;
 use super::scalar::{Content, Scalar, Unit};

@@ -5,7 +5,7 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::trace::Text;
 use modelfuzz_tla::fast::Word;
 use modelfuzz_tla::hash::{Map, mix, stable64};
-use modelfuzz_tla::types::{Part, Type, Types};
+use modelfuzz_spec::types::{Part, Type, Types};
 
 use super::Vocabulary;
 

@@ -9,9 +9,9 @@
 //! | set | its size, the nodes in it, and the largest numbers in it |
 
 use modelfuzz_core::node::NodeId;
-use modelfuzz_tla::Spec;
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::fast::{FastEvaluator, Kind, Word};
-use modelfuzz_tla::types::{Part, Types};
+use modelfuzz_spec::types::{Part, Types};
 
 use super::Magnitude;
 use super::scalar::{Content, Groups, MAX_SET_SIZE, Place, Scalar, Unit, Units};

@@ -176,7 +176,7 @@ impl Reached {
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_tla::Spec;
+    use modelfuzz_spec::Spec;
     use modelfuzz_tla::loader::Memory;
 
     use super::*;

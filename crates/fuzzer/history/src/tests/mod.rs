@@ -11,7 +11,7 @@ mod transactions;
 
 use modelfuzz_core::trace::Value;
 use modelfuzz_core::{Api, ApiSpec, SpecFiles};
-use modelfuzz_tla::Spec;
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_tla::value::Value as Tla;
 

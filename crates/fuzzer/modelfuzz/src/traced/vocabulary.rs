@@ -7,7 +7,7 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::trace::Value;
 use modelfuzz_core::{SpecFiles, TargetError};
 use modelfuzz_simulator::NODES;
-use modelfuzz_tla::Spec;
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::loader::Memory;
 use serde_json::Value as Json;
 

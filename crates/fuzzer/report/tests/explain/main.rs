@@ -294,7 +294,7 @@ fn trace_spec_with(specification: &str, schedule: &str) -> Result<Vec<(String, S
     }
 
     let loader = modelfuzz_tla::loader::Memory::new(files.files.clone());
-    let spec = modelfuzz_tla::Spec::load(&loader, &files.root, &files.config).unwrap();
+    let spec = modelfuzz_spec::Spec::load(&loader, &files.root, &files.config).unwrap();
     trace_spec(&explain(schedule), &files, &spec).map_err(|error| error.to_string())
 }
 

@@ -9,7 +9,7 @@ use modelfuzz_core::trace::SIMULATOR_EVENTS;
 use modelfuzz_core::{Profile, Target};
 use modelfuzz_engine::totals::{Reached, Totals};
 use modelfuzz_simulator::NODES;
-use modelfuzz_tla::Spec;
+use modelfuzz_spec::Spec;
 
 use super::CheckResult;
 use crate::coverage::Counts;

@@ -10,7 +10,7 @@ use modelfuzz_core::system::HealthyErrors;
 use modelfuzz_core::trace::Trace;
 use modelfuzz_loader::disk::Disk;
 use modelfuzz_loader::protocol::{Breakpoints, Command, Ending, Launch, Report, SECOND, START};
-use modelfuzz_tla::Spec;
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_validate::EventReader;
 

@@ -4,7 +4,8 @@ use std::cell::Cell;
 use std::collections::VecDeque;
 
 use modelfuzz_tla::hash::{Map, Set};
-use modelfuzz_tla::{EvalError, Evaluator, SearchStats, Spec, State};
+use modelfuzz_tla::{EvalError, Evaluator, SearchStats, State};
+use modelfuzz_spec::Spec;
 
 use super::super::invariants::InvariantChecker;
 use super::super::successors::{Generator, Successor};

@@ -1,6 +1,6 @@
 //! Temporal formulas in a normal form, which the search for a counterexample needs.
 
-use modelfuzz_tla::{Condition, Fairness, Formula};
+use modelfuzz_spec::{Condition, Fairness, Formula};
 
 /// The maximum number of cases that a formula is split into.
 const MAX_CASES: usize = 4_096;

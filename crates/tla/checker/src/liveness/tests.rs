@@ -1,7 +1,7 @@
 //! Compares the checker with the definition of temporal formulas, for random graphs and formulas.
 
 use super::super::{CheckLimits, Verdict, check};
-use modelfuzz_tla::Spec;
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_tla::value::Value;
 

@@ -3,7 +3,8 @@
 use std::io::{self, Write};
 
 use modelfuzz_checker::VisitedStep;
-use modelfuzz_tla::{Spec, shorten};
+use modelfuzz_spec::Spec;
+use modelfuzz_tla::shorten;
 
 /// Values are truncated to this many bytes.
 const MAX_VALUE: usize = 200;

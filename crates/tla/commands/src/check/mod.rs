@@ -22,7 +22,8 @@ use modelfuzz_runner::{
     Activity, CommandError, Console, Exit, Stream, creatable, positive, print_message,
 };
 use modelfuzz_tla::diagnostic::Diagnostic;
-use modelfuzz_tla::{Limits, LoadError, Spec, itf};
+use modelfuzz_tla::Limits;
+use modelfuzz_spec::{LoadError, Spec, itf};
 
 use crate::Ended;
 use crate::spec_source::{SpecSource, inputs};

@@ -6,7 +6,8 @@ use modelfuzz_checker::{CheckResult, Limit, Verdict};
 use modelfuzz_conformance::failures::describe_culprit;
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{Evaluator, Spec, State, changes, itf, shorten};
+use modelfuzz_tla::{Evaluator, State, changes, shorten};
+use modelfuzz_spec::{Spec, itf};
 use serde_json::{Value as Json, json};
 
 /// The JSON format version. Bump it when a field is removed or changes meaning.

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum, value_parser};
 use modelfuzz_runner::CommandError;
-use modelfuzz_tla::Spec;
+use modelfuzz_spec::Spec;
 use modelfuzz_validate::{Log, LogFormat, Order, Settings, Validator};
 
 use crate::spec_source::SpecSource;

@@ -18,7 +18,8 @@ use clap::{Args, ValueEnum, value_parser};
 use modelfuzz_history::built_in;
 use modelfuzz_report::create;
 use modelfuzz_runner::{Activity, CommandError, Console, creatable};
-use modelfuzz_tla::{LoadError, Spec, load_modules};
+use modelfuzz_spec::{LoadError, Spec};
+use modelfuzz_tla::load_modules;
 use modelfuzz_validate::{LogReport, Validator};
 
 use crate::Ended;

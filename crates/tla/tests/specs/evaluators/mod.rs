@@ -5,7 +5,7 @@ mod generator;
 use std::ops::Range;
 
 use generator::Generator;
-use modelfuzz_tla::Spec;
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::fast::FastEvaluator;
 use modelfuzz_tla::loader::Memory;
 
@@ -57,7 +57,7 @@ fn compare(module: &str, counts: &mut Counts) -> Result<(), String> {
     let next = spec.next().expect("the configuration has NEXT");
 
     let mut fast = FastEvaluator::new(&spec);
-    fast.prepare(&spec, [next], expressions);
+    spec.prepare(&mut fast, [next], expressions);
     fast.compare_results();
 
     for state in fast

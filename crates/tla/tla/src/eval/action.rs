@@ -3,7 +3,7 @@
 //! Conjuncts run from left to right. If a conjunct can be true in several ways, the rest runs once
 //! for each of them, as a continuation. The assignments are undone afterwards.
 
-use crate::compile::ir::{Action, Binder, CallExpr, Expr, Site, VarId};
+use crate::ir::{Action, Binder, CallExpr, Expr, Site, VarId};
 use crate::value::Value;
 
 use super::frames::{Elements, Next, combinations};

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 
 use crate::cold_sort;
-use crate::compile::ir::{Action, BranchId, Marked};
+use crate::ir::{Action, BranchId, Marked};
 use crate::value::Value;
 
 use super::action::Continuation;

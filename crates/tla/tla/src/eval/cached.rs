@@ -7,7 +7,7 @@
 
 use std::rc::Rc;
 
-use crate::compile::ir::{BranchId, LazyId, Site, SlotId};
+use crate::ir::{BranchId, LazyId, Site, SlotId};
 use crate::value::Value;
 
 use super::frames::Slot;

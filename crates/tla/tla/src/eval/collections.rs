@@ -3,7 +3,7 @@
 
 use std::rc::Rc;
 
-use crate::compile::ir::{Bind, Binder, Expr, Kind, Pair, Site, Target};
+use crate::ir::{Bind, Binder, Expr, Kind, Pair, Site, Target};
 use crate::standard::{Binary, Unary, describe};
 use crate::value::{NORMAL_LIMIT, Record, Set, SetError, Shape, Value};
 

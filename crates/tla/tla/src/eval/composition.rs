@@ -1,6 +1,6 @@
 //! Runs composed actions, `A \cdot B`.
 
-use crate::compile::ir::{Action, BranchId, Composition, Site, VarId};
+use crate::ir::{Action, BranchId, Composition, Site, VarId};
 use crate::state::State;
 use crate::value::Value;
 

@@ -4,10 +4,9 @@ use std::cmp::Reverse;
 use std::rc::Rc;
 
 use crate::cold_sort;
-use crate::compile::ir::{Bind, Binder, Expr, Kind, Site, Target};
+use crate::ir::{Bind, Binder, Expr, Kind, Site, Target, Program};
 use crate::difference::Comparison;
 use crate::source::Span;
-use crate::spec::Spec;
 use crate::value::Value;
 
 use super::frames::combinations;
@@ -99,18 +98,18 @@ impl CulpritSites {
         self.candidates.truncate(MAX_CANDIDATES);
     }
 
-    pub(super) fn into_culprit(self, spec: &Spec) -> Culprit {
-        let span = spec.span_of(self.site);
+    pub(super) fn into_culprit(self, program: &Program) -> Culprit {
+        let span = program.span_of(self.site);
 
         let mut values: Vec<(String, Value)> = Vec::new();
         let mut operands = Vec::new();
         for operand in self.operands.values {
             // A compiler-generated operand carries the location of the whole part.
-            if spec.span_of(operand.site) == span {
+            if program.span_of(operand.site) == span {
                 continue;
             }
 
-            let text = operand.text(spec);
+            let text = operand.text(program);
             let is_bound = self
                 .bound
                 .contains(&(text.as_str().into(), operand.value.clone()));
@@ -124,7 +123,7 @@ impl CulpritSites {
         }
 
         let candidates = self.candidates.into_iter();
-        let candidates: Vec<Culprit> = candidates.map(|found| found.into_culprit(spec)).collect();
+        let candidates: Vec<Culprit> = candidates.map(|found| found.into_culprit(program)).collect();
 
         let mismatch = self.operands.mismatch;
         let is_partial = self.operands.is_partial
@@ -135,8 +134,8 @@ impl CulpritSites {
         values.truncate(MAX_VALUES);
 
         let (compared, nearest) = match mismatch {
-            Some(found @ Mismatch::Unequal(..)) => (found.into_comparison(spec), None),
-            Some(found @ Mismatch::Missing(..)) => (None, found.into_comparison(spec)),
+            Some(found @ Mismatch::Unequal(..)) => (found.into_comparison(program), None),
+            Some(found @ Mismatch::Missing(..)) => (None, found.into_comparison(program)),
             None => (None, None),
         };
         Culprit {
@@ -144,7 +143,7 @@ impl CulpritSites {
             bound: self.bound,
             conjunct: self
                 .conjunct
-                .map(|site| spec.sources().text(spec.span_of(site)).to_owned()),
+                .map(|site| program.sources().text(program.span_of(site)).to_owned()),
             values,
             operands,
             compared,

@@ -8,7 +8,7 @@
 //! positions in a log are at its start and end. Recently true disjuncts are tried first, because
 //! steps of the same kind are consecutive.
 
-use crate::compile::ir::{Bind, Binder, Expr, Kind, Site};
+use crate::ir::{Bind, Binder, Expr, Kind, Site};
 use crate::value::Value;
 
 use super::frames::{Elements, combinations};

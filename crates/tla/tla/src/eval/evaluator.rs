@@ -2,9 +2,8 @@
 
 use std::rc::Rc;
 
-use crate::compile::ir::{ActionId, BranchId, Expr, ExprId, Site};
+use crate::ir::{ActionId, BranchId, Expr, ExprId, Site, Program};
 use crate::source::Span;
-use crate::spec::Spec;
 use crate::standard::describe;
 use crate::state::State;
 use crate::value::Value;
@@ -21,7 +20,8 @@ use super::{Eval, EvalError, Interrupt, Limits, Machine, Registers, Scratch, Sea
 /// ```
 /// use modelfuzz_tla::loader::Memory;
 /// use modelfuzz_tla::value::Value;
-/// use modelfuzz_tla::{Evaluator, Spec};
+/// use modelfuzz_tla::Evaluator;
+/// use modelfuzz_spec::Spec;
 ///
 /// let module = r"
 /// ---- MODULE Counter ----
@@ -72,13 +72,13 @@ type Visitor<'v> = dyn FnMut(&str, State, &Machine<'_>) -> bool + 'v;
 
 impl Evaluator {
     /// Creates an evaluator with the default limits.
-    pub fn new(spec: &Spec) -> Evaluator {
-        Evaluator::with_limits(spec, Limits::default())
+    pub fn new(program: &Program) -> Evaluator {
+        Evaluator::with_limits(program, Limits::default())
     }
 
     /// Creates an evaluator with custom per-evaluation limits.
-    pub fn with_limits(spec: &Spec, limits: Limits) -> Evaluator {
-        let variables = spec.variables().len();
+    pub fn with_limits(program: &Program, limits: Limits) -> Evaluator {
+        let variables = program.variables().len();
         let scratch = Scratch {
             next: vec![Next::Unknown; variables],
             ..Scratch::default()
@@ -130,10 +130,10 @@ impl Evaluator {
     /// # Errors
     ///
     /// Fails if the spec cannot be evaluated, or if the configuration has no initial predicate.
-    pub fn initial_states(&mut self, spec: &Spec) -> Result<Vec<State>, EvalError> {
+    pub fn initial_states(&mut self, program: &Program) -> Result<Vec<State>, EvalError> {
         let mut states = Vec::new();
         let mut seen = crate::hash::Set::default();
-        self.visit_initial_states(spec, &mut |state| {
+        self.visit_initial_states(program, &mut |state| {
             if seen.insert(state.clone()) {
                 states.push(state);
             }
@@ -150,10 +150,10 @@ impl Evaluator {
     /// See [`Evaluator::initial_states`].
     pub fn visit_initial_states(
         &mut self,
-        spec: &Spec,
+        program: &Program,
         visit: &mut dyn FnMut(State) -> bool,
     ) -> Result<(), EvalError> {
-        let Some(action) = spec.init() else {
+        let Some(action) = program.init() else {
             return Err(without_place(
                 "the configuration has no initial predicate: add INIT or SPECIFICATION",
             ));
@@ -165,7 +165,7 @@ impl Evaluator {
             args: &[],
             explanation: None,
         };
-        self.run(spec, run, &mut |_, state, _| visit(state))
+        self.run(program, run, &mut |_, state, _| visit(state))
             .map(drop)
     }
 
@@ -176,20 +176,20 @@ impl Evaluator {
     /// Fails if the action cannot be evaluated, or if the number of arguments is wrong.
     pub fn step(
         &mut self,
-        spec: &Spec,
+        program: &Program,
         action: ActionId,
         state: &State,
         args: &[Value],
         out: &mut Vec<State>,
     ) -> Result<(), EvalError> {
-        self.step_through(spec, action, state, args, out).map(drop)
+        self.step_through(program, action, state, args, out).map(drop)
     }
 
     /// Finds successors like [`Evaluator::step`]. For those that take several spec steps, returns
     /// the index in `out` and the intermediate states of the first path.
     pub(crate) fn step_through(
         &mut self,
-        spec: &Spec,
+        program: &Program,
         action: ActionId,
         state: &State,
         args: &[Value],
@@ -205,7 +205,7 @@ impl Evaluator {
         };
 
         let mut paths = Vec::new();
-        self.run(spec, run, &mut |_, state, machine| {
+        self.run(program, run, &mut |_, state, machine| {
             if !out[first..].contains(&state) {
                 if !machine.intermediate.is_empty() {
                     paths.push((out.len(), machine.intermediate.clone()));
@@ -227,11 +227,11 @@ impl Evaluator {
     /// Fails if the spec cannot be evaluated, or if the configuration has no next-state relation.
     pub fn successors(
         &mut self,
-        spec: &Spec,
+        program: &Program,
         state: &State,
         visit: &mut dyn FnMut(&str, State),
     ) -> Result<(), EvalError> {
-        self.visit_successors(spec, state, &mut |name, state| {
+        self.visit_successors(program, state, &mut |name, state| {
             visit(name, state);
             true
         })
@@ -244,11 +244,11 @@ impl Evaluator {
     /// See [`Evaluator::successors`].
     pub fn visit_successors(
         &mut self,
-        spec: &Spec,
+        program: &Program,
         state: &State,
         visit: &mut dyn FnMut(&str, State) -> bool,
     ) -> Result<(), EvalError> {
-        let Some(action) = spec.next() else {
+        let Some(action) = program.next() else {
             return Err(without_place(
                 "the configuration has no next-state relation: add NEXT or SPECIFICATION",
             ));
@@ -260,7 +260,7 @@ impl Evaluator {
             args: &[],
             explanation: None,
         };
-        self.run(spec, run, &mut |name, state, _| visit(name, state))
+        self.run(program, run, &mut |name, state, _| visit(name, state))
             .map(drop)
     }
 
@@ -274,13 +274,13 @@ impl Evaluator {
     /// Fails if the action cannot be evaluated, or if the number of arguments is wrong.
     pub fn explain(
         &mut self,
-        spec: &Spec,
+        program: &Program,
         action: ActionId,
         state: &State,
         args: &[Value],
     ) -> Result<Option<FailedCondition>, EvalError> {
         // A disjunct's arguments are not event fields, and are not in the first slots.
-        let params = &spec.program().actions[action.0 as usize].params;
+        let params = &program.actions[action.0 as usize].params;
         let fields = if params.first() == Some(&0) {
             args.len()
         } else {
@@ -294,7 +294,7 @@ impl Evaluator {
             args,
             explanation: Some(Box::new(Explanation::new(fields))),
         };
-        let explanation = self.run(spec, run, &mut |_, _, _| {
+        let explanation = self.run(program, run, &mut |_, _, _| {
             is_possible = true;
             true
         })?;
@@ -303,10 +303,10 @@ impl Evaluator {
         }
 
         let explanation = explanation.expect("the run asked for an explanation");
-        Ok(Some(explanation.into_condition(spec, action)))
+        Ok(Some(explanation.into_condition(program, action)))
     }
 
-    /// Finds out why one of the [guards](crate::Footprint::guards) at these locations is false, even
+    /// Finds out why one of the [guards](modelfuzz_spec::Footprint::guards) at these locations is false, even
     /// if another branch enables the action. Returns `None` if none of them is evaluated and false.
     ///
     /// # Errors
@@ -314,7 +314,7 @@ impl Evaluator {
     /// Fails like [`Evaluator::explain`].
     pub fn explain_guards(
         &mut self,
-        spec: &Spec,
+        program: &Program,
         action: ActionId,
         state: &State,
         args: &[Value],
@@ -326,16 +326,16 @@ impl Evaluator {
             args,
             explanation: Some(Box::new(Explanation::of_guards(guards))),
         };
-        let explanation = self.run(spec, run, &mut |_, _, _| true)?;
+        let explanation = self.run(program, run, &mut |_, _, _| true)?;
 
         let explanation = explanation.filter(|found| found.has_condition());
-        Ok(explanation.map(|found| found.into_condition(spec, action)))
+        Ok(explanation.map(|found| found.into_condition(program, action)))
     }
 
     /// Returns each way in which a marked action is true, in evaluation order.
     pub(crate) fn step_with_branches(
         &mut self,
-        spec: &Spec,
+        program: &Program,
         action: ActionId,
         state: &State,
         args: &[Value],
@@ -348,7 +348,7 @@ impl Evaluator {
         };
 
         let mut ways = Vec::new();
-        self.run(spec, run, &mut |_, state, machine| {
+        self.run(program, run, &mut |_, state, machine| {
             ways.push((state, machine.taken.since(0)));
             true
         })?;
@@ -358,11 +358,11 @@ impl Evaluator {
     /// Runs an action and passes each successor to `visit`, until `visit` returns false.
     fn run(
         &mut self,
-        spec: &Spec,
+        program: &Program,
         run: ActionRun<'_>,
         visit: &mut Visitor<'_>,
     ) -> Result<Option<Box<Explanation>>, EvalError> {
-        let result = self.try_run(spec, run, visit);
+        let result = self.try_run(program, run, visit);
         if result.is_err() {
             self.reset();
         }
@@ -371,11 +371,10 @@ impl Evaluator {
 
     fn try_run(
         &mut self,
-        spec: &Spec,
+        program: &Program,
         run: ActionRun<'_>,
         visit: &mut Visitor<'_>,
     ) -> Eval<Option<Box<Explanation>>> {
-        let program = spec.program();
         let mut machine = Machine::new(program, run.state, &mut self.scratch, self.limits);
         let entry = &program.actions[run.action.0 as usize];
         machine.start(entry.frame, entry.height, Site::default())?;
@@ -419,8 +418,8 @@ impl Evaluator {
     /// # Errors
     ///
     /// Fails if the expression cannot be evaluated.
-    pub fn eval(&mut self, spec: &Spec, expr: ExprId, state: &State) -> Result<Value, EvalError> {
-        let result = self.try_eval(spec, expr, state);
+    pub fn eval(&mut self, program: &Program, expr: ExprId, state: &State) -> Result<Value, EvalError> {
+        let result = self.try_eval(program, expr, state);
         if result.is_err() {
             self.reset();
         }
@@ -435,13 +434,13 @@ impl Evaluator {
     /// Fails if the expression cannot be evaluated.
     pub fn eval_between(
         &mut self,
-        spec: &Spec,
+        program: &Program,
         expr: ExprId,
         before: &State,
         after: &State,
     ) -> Result<Value, EvalError> {
         self.set_next(after);
-        let result = self.try_eval(spec, expr, before);
+        let result = self.try_eval(program, expr, before);
         self.reset();
         result.map_err(|error| *error)
     }
@@ -451,44 +450,44 @@ impl Evaluator {
     /// # Errors
     ///
     /// Fails if the predicate cannot be evaluated, or if it is neither TRUE nor FALSE.
-    pub fn holds(&mut self, spec: &Spec, expr: ExprId, state: &State) -> Result<bool, EvalError> {
-        let value = self.eval(spec, expr, state)?;
-        to_bool(spec, expr, value)
+    pub fn holds(&mut self, program: &Program, expr: ExprId, state: &State) -> Result<bool, EvalError> {
+        let value = self.eval(program, expr, state)?;
+        to_bool(program, expr, value)
     }
 
     /// Finds out why a predicate is false in a state. Returns `None` if the predicate is true or
     /// cannot be evaluated.
-    pub fn culprit(&mut self, spec: &Spec, expr: ExprId, state: &State) -> Option<Culprit> {
-        if self.holds(spec, expr, state).ok()? {
+    pub fn culprit(&mut self, program: &Program, expr: ExprId, state: &State) -> Option<Culprit> {
+        if self.holds(program, expr, state).ok()? {
             return None;
         }
 
-        let found = self.with_machine(spec, expr, state, |machine, code| {
+        let found = self.with_machine(program, expr, state, |machine, code| {
             Ok(machine.find_culprit(code))
         });
         self.reset();
-        found.ok()?.map(|found| found.into_culprit(spec))
+        found.ok()?.map(|found| found.into_culprit(program))
     }
 
     /// Finds out why the step from `before` to `after` violates an action property `[A]_v`. Returns
     /// `None` if the property is true or cannot be evaluated.
     pub fn step_culprit(
         &mut self,
-        spec: &Spec,
+        program: &Program,
         expr: ExprId,
         before: &State,
         after: &State,
     ) -> Option<Culprit> {
-        if self.eval_step(spec, expr, before, after).ok()? {
+        if self.eval_step(program, expr, before, after).ok()? {
             return None;
         }
 
         self.set_next(after);
-        let found = self.with_machine(spec, expr, before, |machine, code| {
+        let found = self.with_machine(program, expr, before, |machine, code| {
             Ok(machine.find_step_culprit(code))
         });
         self.reset();
-        found.ok()?.map(|found| found.into_culprit(spec))
+        found.ok()?.map(|found| found.into_culprit(program))
     }
 
     /// Checks whether a condition on a step is true for the step from `before` to `after`.
@@ -498,13 +497,13 @@ impl Evaluator {
     /// Fails if the condition cannot be evaluated, or if it is neither TRUE nor FALSE.
     pub fn eval_step(
         &mut self,
-        spec: &Spec,
+        program: &Program,
         expr: ExprId,
         before: &State,
         after: &State,
     ) -> Result<bool, EvalError> {
         self.set_next(after);
-        let result = self.with_machine(spec, expr, before, |machine, code| {
+        let result = self.with_machine(program, expr, before, |machine, code| {
             machine.holds_for_step(code)
         });
         self.reset();
@@ -518,19 +517,18 @@ impl Evaluator {
         }
     }
 
-    fn try_eval(&mut self, spec: &Spec, expr: ExprId, state: &State) -> Eval<Value> {
-        self.with_machine(spec, expr, state, |machine, code| machine.eval(code))
+    fn try_eval(&mut self, program: &Program, expr: ExprId, state: &State) -> Eval<Value> {
+        self.with_machine(program, expr, state, |machine, code| machine.eval(code))
     }
 
     /// Prepares a machine for an expression, and passes the machine and the code to `eval`.
     fn with_machine<'s, T>(
         &'s mut self,
-        spec: &'s Spec,
+        program: &'s Program,
         expr: ExprId,
         state: &'s State,
         eval: impl FnOnce(&mut Machine<'s>, &'s Expr) -> Eval<T>,
     ) -> Eval<T> {
-        let program = spec.program();
         let mut machine = Machine::new(program, state.values(), &mut self.scratch, self.limits);
         let entry = &program.expressions[expr.0 as usize];
 
@@ -539,11 +537,11 @@ impl Evaluator {
     }
 }
 
-fn to_bool(spec: &Spec, expr: ExprId, value: Value) -> Result<bool, EvalError> {
+fn to_bool(program: &Program, expr: ExprId, value: Value) -> Result<bool, EvalError> {
     match value {
         Value::Bool(value) => Ok(value),
         other => {
-            let (span, name) = spec.expression_place(expr);
+            let (span, name) = program.expression_place(expr);
             let message = format!(
                 "`{name}` must be TRUE or FALSE, but it is {}",
                 describe(&other)

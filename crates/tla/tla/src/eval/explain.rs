@@ -2,10 +2,9 @@
 
 use std::rc::Rc;
 
-use crate::compile::ir::{Action, ActionId, Binder, Expr, Kind, Site, VarId};
+use crate::ir::{Action, ActionId, Binder, Expr, Kind, Site, VarId, Program};
 use crate::difference::{Comparison, LEFT_AND_RIGHT};
 use crate::source::Span;
-use crate::spec::Spec;
 use crate::value::Value;
 
 use super::action::Continuation;
@@ -21,7 +20,7 @@ const MAX_DEPTH: usize = 6;
 
 /// The labels for an equation's two sides, where one depends on the state and the other only on the
 /// action's arguments. The arguments are the fields of an event.
-const STATE_AND_EVENT: [&str; 2] = ["the spec has", "the event has"];
+const STATE_AND_EVENT: [&str; 2] = ["the program has", "the event has"];
 
 /// The labels for two values of a primed variable.
 const FIRST_AND_SECOND: [&str; 2] = ["an earlier condition has", "this condition has"];
@@ -103,10 +102,10 @@ impl Part {
         Part::Operand(operand.site, parent)
     }
 
-    fn text(self, spec: &Spec) -> String {
+    fn text(self, program: &Program) -> String {
         match self {
-            Part::Operand(site, parent) => operand_text(spec, site, parent).to_owned(),
-            Part::Primed(variable) => format!("{}'", spec.variables()[variable as usize]),
+            Part::Operand(site, parent) => operand_text(program, site, parent).to_owned(),
+            Part::Primed(variable) => format!("{}'", program.variables()[variable as usize]),
         }
     }
 }
@@ -145,9 +144,9 @@ impl Explanation {
     }
 
     /// Looks up the source text.
-    pub(super) fn into_condition(self, spec: &Spec, action: ActionId) -> FailedCondition {
+    pub(super) fn into_condition(self, program: &Program, action: ActionId) -> FailedCondition {
         let Some((site, progress)) = self.condition else {
-            let (span, name) = spec.action_place(action);
+            let (span, name) = program.action_place(action);
             let text = format!("{name} (no assignment of the variables makes it true)");
             return FailedCondition {
                 span,
@@ -162,7 +161,7 @@ impl Explanation {
             };
         };
 
-        let span = spec.span_of(site);
+        let span = program.span_of(site);
         let mut values: Vec<(String, Value)> = Vec::new();
         let mut operands = Vec::new();
         for (part, value) in self.values {
@@ -170,11 +169,11 @@ impl Explanation {
             // be mistaken for the condition's.
             if let Part::Operand(operand, _) = part
                 && operand != site
-                && spec.span_of(operand) == span
+                && program.span_of(operand) == span
             {
                 continue;
             }
-            let text = part.text(spec);
+            let text = part.text(program);
             if !text.is_empty() && !values.iter().any(|(known, _)| *known == text) {
                 if matches!(part, Part::Operand(_, parent) if parent == site) {
                     operands.push((text.clone(), value.clone()));
@@ -192,16 +191,16 @@ impl Explanation {
             let names = bound.iter().map(|(name, _)| name);
             if bound != self.bound && names.eq(self.bound.iter().map(|(name, _)| name)) {
                 culprit.bound.splice(0..0, bound);
-                other_candidates.push(culprit.into_culprit(spec));
+                other_candidates.push(culprit.into_culprit(program));
             }
         }
 
         let compared = self.sides.map(|sides| Comparison {
-            place: sides.part.text(spec),
+            place: sides.part.text(program),
             first: sides.first,
             second: sides.second,
         });
-        let text = spec.sources().text(span).to_owned();
+        let text = program.sources().text(span).to_owned();
         FailedCondition {
             span,
             text,
@@ -209,7 +208,7 @@ impl Explanation {
             values,
             operands,
             compared,
-            culprit: self.culprit.map(|found| found.into_culprit(spec)),
+            culprit: self.culprit.map(|found| found.into_culprit(program)),
             bound: self.bound,
             other_candidates,
         }

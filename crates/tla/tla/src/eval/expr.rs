@@ -2,9 +2,7 @@
 
 use std::cell::Cell;
 
-use crate::compile::ir::{
-    ExceptExpr, Expr, Kind, LazyId, PathAccess, PathExpr, Site, SlotId, Update,
-};
+use crate::ir::{ExceptExpr, Expr, Kind, LazyId, PathAccess, PathExpr, Site, SlotId, Update};
 use crate::standard::{Arith, Unary, describe};
 use crate::value::{Symbol, Value};
 

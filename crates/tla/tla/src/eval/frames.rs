@@ -4,9 +4,7 @@ use std::cell::RefCell;
 use std::ops::Deref;
 use std::rc::Rc;
 
-use crate::compile::ir::{
-    Argument, CallExpr, Expr, LazyId, RecursiveExpr, Site, SlotId, Target, Unit, UnitId,
-};
+use crate::ir::{Argument, CallExpr, Expr, LazyId, RecursiveExpr, Site, SlotId, Target, Unit, UnitId};
 use crate::hash::Map;
 use crate::standard::describe;
 use crate::value::{Set, Value};

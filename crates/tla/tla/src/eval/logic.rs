@@ -1,6 +1,6 @@
 //! Evaluates expressions that must be TRUE or FALSE.
 
-use crate::compile::ir::{Expr, Kind, Members, Pair, Site, Test};
+use crate::ir::{Expr, Kind, Members, Pair, Site, Test};
 use crate::standard::describe;
 use crate::value::{Seq, SetError, Value};
 

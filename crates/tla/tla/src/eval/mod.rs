@@ -25,7 +25,7 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::compile::ir::{BranchId, Expr, Program, Site, SlotId};
+use crate::ir::{BranchId, Expr, Program, Site, SlotId};
 use crate::diagnostic::Diagnostic;
 use crate::source::Span;
 use crate::state::State;
@@ -195,21 +195,6 @@ impl<'r> Machine<'r> {
             seeks_witness: false,
             taken: branches::Taken::default(),
         }
-    }
-
-    /// Evaluates code that does not depend on a state, and returns its value and its branches.
-    /// Returns `None` if this fails or takes too long.
-    pub fn constant(
-        program: &Program,
-        expr: &Expr,
-        height: u32,
-        frame: usize,
-    ) -> Option<(Value, Box<[BranchId]>)> {
-        let mut scratch = Scratch::default();
-        let mut machine = Machine::new(program, &[], &mut scratch, CONSTANT_LIMITS);
-        machine.start(frame, height, expr.site).ok()?;
-        let value = machine.eval(expr).ok()?;
-        Some((value, machine.taken.since(0)))
     }
 
     /// Creates the outermost frame.
@@ -445,3 +430,18 @@ impl std::error::Error for EvalError {}
 
 /// The result of an evaluation step.
 pub(crate) type Eval<T> = Result<T, Box<EvalError>>;
+
+    /// Evaluates code that does not depend on a state, and returns its value and its branches.
+    /// Returns `None` if this fails or takes too long.
+    pub fn evaluate_constant(
+        program: &Program,
+        expr: &Expr,
+        height: u32,
+        frame: usize,
+    ) -> Option<(Value, Box<[BranchId]>)> {
+        let mut scratch = Scratch::default();
+        let mut machine = Machine::new(program, &[], &mut scratch, CONSTANT_LIMITS);
+        machine.start(frame, height, expr.site).ok()?;
+        let value = machine.eval(expr).ok()?;
+        Some((value, machine.taken.since(0)))
+    }

@@ -1,8 +1,7 @@
 //! Collects the operand values that explain a false condition, and names them.
 
-use crate::compile::ir::{Expr, Kind, PathAccess, Site};
+use crate::ir::{Expr, Kind, PathAccess, Site, Program};
 use crate::difference::{Comparison, LEFT_AND_RIGHT};
-use crate::spec::Spec;
 use crate::value::{Set, Value};
 
 use super::{Eval, Machine};
@@ -30,10 +29,10 @@ pub(super) struct Operand {
 
 impl Operand {
     /// Returns the operand as a report shows it.
-    pub fn text(&self, spec: &Spec) -> String {
+    pub fn text(&self, program: &Program) -> String {
         let text = match self.variable {
-            Some(variable) => spec.variables()[variable as usize].as_str(),
-            None => operand_text(spec, self.site, self.parent),
+            Some(variable) => program.variables()[variable as usize].as_str(),
+            None => operand_text(program, self.site, self.parent),
         };
 
         // The location of `e'` covers only `e`.
@@ -48,13 +47,12 @@ impl Operand {
 }
 
 /// Returns an operand's source text, or the call that it came from if it is a long definition.
-pub(super) fn operand_text(spec: &Spec, site: Site, parent: Site) -> &str {
-    let text = spec.sources().text(spec.span_of(site));
+pub(super) fn operand_text(program: &Program, site: Site, parent: Site) -> &str {
+    let text = program.sources().text(program.span_of(site));
     if text.len() <= MAX_INLINED_TEXT {
         return text;
     }
 
-    let program = spec.program();
     let calls_around = |site: Site| {
         let innermost = program.sites[site.0 as usize].call;
         std::iter::successors(innermost, |call| program.calls[*call as usize].parent)
@@ -66,7 +64,7 @@ pub(super) fn operand_text(spec: &Spec, site: Site, parent: Site) -> &str {
     };
 
     let call = &program.calls[outermost as usize];
-    let text = spec.sources().text(call.span);
+    let text = program.sources().text(call.span);
     // An instance can substitute a definition without mentioning it.
     if text.contains(&*call.name) || &*call.name == "LAMBDA" {
         text
@@ -84,16 +82,16 @@ pub(super) enum Mismatch {
 }
 
 impl Mismatch {
-    pub fn into_comparison(self, spec: &Spec) -> Option<Comparison> {
+    pub fn into_comparison(self, program: &Program) -> Option<Comparison> {
         match self {
             Mismatch::Unequal(left, right) => Some(Comparison {
-                place: left.text(spec),
+                place: left.text(program),
                 first: (LEFT_AND_RIGHT[0], left.value),
                 second: (LEFT_AND_RIGHT[1], right),
             }),
             Mismatch::Missing(element, set) => {
                 // A record literal would be repeated before each of its fields.
-                let text = element.text(spec);
+                let text = element.text(program);
                 let place = if text.contains(' ') { "" } else { &text };
                 Comparison::with_nearest(place, &element.value, set.as_slice())
             }

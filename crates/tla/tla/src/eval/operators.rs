@@ -2,7 +2,7 @@
 
 use std::cell::OnceCell;
 
-use crate::compile::ir::{Expr, HigherExpr, Kind, Pair, Site, SlotId};
+use crate::ir::{Expr, HigherExpr, Kind, Pair, Site, SlotId};
 use crate::hash::stable64;
 use crate::standard::{Binary, Higher, InputFn, RandomFn, StrictFn, Unary, bags, describe, text};
 use crate::value::{Seq, Set, Value};

@@ -9,10 +9,9 @@ use super::machine::apply;
 use super::registers::Registers;
 use super::word::{Word, tag};
 use super::{FastEvaluator, StateRef};
-use crate::compile::ir::ExprId;
+use crate::ir::{ExprId, Program};
 use crate::eval::EvalError;
 use crate::hash::mix;
-use crate::spec::Spec;
 
 /// The number of results. A new one replaces whichever has its slot.
 const SLOTS: usize = 1 << 10;
@@ -107,12 +106,12 @@ impl FastEvaluator {
     /// Fails like [`Evaluator::eval`](crate::Evaluator::eval).
     pub fn eval_and_keep(
         &mut self,
-        spec: &Spec,
+        program: &Program,
         expr: ExprId,
         state: StateRef,
     ) -> Result<Word, EvalError> {
         let size = self.size();
-        let word = self.eval_word(spec, expr, state)?;
+        let word = self.eval_word(program, expr, state)?;
         if self.size() <= size + MAX_GARBAGE {
             return Ok(word);
         }

@@ -1,4 +1,4 @@
-//! Counts the branches on the path to a state.
+//! Finds the branches on the path to a state.
 //!
 //! A search tries many steps that lead nowhere. The fast evaluator therefore only notes where each
 //! state came from, and the complete evaluator repeats the steps of one path with marked code.
@@ -6,9 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::{FastEvaluator, StateRef, Word};
-use crate::compile::Branch;
-use crate::compile::ir::{ActionId, BranchId};
-use crate::spec::Spec;
+use crate::ir::{ActionId, Branch, BranchId, Program};
 use crate::state::State;
 
 /// How many steps took each branch.
@@ -24,28 +22,27 @@ pub struct BranchCounts {
 }
 
 impl BranchCounts {
-    /// Makes the branches of these actions known, even if no step has taken them.
-    pub fn include(&mut self, spec: &mut Spec, actions: impl IntoIterator<Item = ActionId>) {
-        for action in actions {
-            spec.marked(action);
-        }
-        for branch in &spec.program().branches {
-            self.steps.entry(branch.clone()).or_default();
+    /// Adds the number of steps that took each branch of a program. Branches without a number count as 0.
+    pub fn add(&mut self, program: &Program, totals: &[u64]) {
+        for (index, branch) in program.branches.iter().enumerate() {
+            *self.steps.entry(branch.clone()).or_default() += totals.get(index).unwrap_or(&0);
         }
     }
 }
 
 /// A step that [`FastEvaluator::step`] has found.
-pub(super) struct Step {
+pub struct Step {
+    /// The state in which the step starts.
     pub before: StateRef,
     /// The action, or `None` if the caller has edited the state.
     pub action: Option<ActionId>,
-    pub args: Vec<Word>,
-    after: StateRef,
+    pub(super) args: Vec<Word>,
+    /// The state in which the step ends.
+    pub after: StateRef,
 }
 
 impl FastEvaluator {
-    /// Remembers all further steps for [`FastEvaluator::count_branches`].
+    /// Remembers all further steps for [`FastEvaluator::take_path`].
     pub fn record_steps(&mut self) {
         self.steps.get_or_insert_default();
     }
@@ -84,8 +81,8 @@ impl FastEvaluator {
         }
     }
 
-    /// Counts the branches of the recorded steps that led to `last`, and forgets all steps.
-    pub fn count_branches(&mut self, spec: &mut Spec, last: StateRef, counts: &mut BranchCounts) {
+    /// Returns the recorded steps that led to `last`, and forgets all steps.
+    pub fn take_path(&mut self, last: StateRef) -> Vec<Step> {
         let mut path = Vec::new();
         let mut first = last;
         while let Some(step) = self.steps.as_mut().and_then(Vec::pop) {
@@ -94,48 +91,22 @@ impl FastEvaluator {
                 path.push(step);
             }
         }
-
-        counts.total += path.iter().filter(|step| step.action.is_some()).count() as u64;
-
-        let mut totals = Vec::new();
-        let mut state = self.export(first);
-        for step in path.iter().rev() {
-            let Some((next, branches)) = self.repeat(spec, step, &state) else {
-                counts.uncounted += u64::from(step.action.is_some());
-                state = self.export(step.after);
-                continue;
-            };
-
-            totals.resize(spec.program().branches.len(), 0);
-            for branch in branches {
-                totals[branch] += 1;
-            }
-            state = next;
-        }
-
-        for (branch, total) in spec.program().branches.iter().zip(totals) {
-            *counts.steps.entry(branch.clone()).or_default() += total;
-        }
+        path.reverse();
+        path
     }
 
-    pub(super) fn step_to(&self, state: StateRef) -> Option<&Step> {
-        let steps = self.steps.as_ref()?;
-        let position = steps.binary_search_by_key(&state.0, |step| step.after.0);
-        Some(&steps[position.ok()?])
-    }
-
-    /// Returns the state after a step, and the branches of the first way to get there.
-    fn repeat(
+    /// Repeats a step with a marked copy of its action. Returns the state after it, and the branches of the first way to get there.
+    pub fn repeat(
         &mut self,
-        spec: &mut Spec,
+        program: &Program,
+        marked: ActionId,
         step: &Step,
         before: &State,
     ) -> Option<(State, Box<[BranchId]>)> {
-        let action = spec.marked(step.action?)?;
         let args = Vec::from_iter(step.args.iter().map(|arg| self.value(*arg)));
         let mut ways = self
             .complete
-            .step_with_branches(spec, action, before, &args)
+            .step_with_branches(program, marked, before, &args)
             .ok()?;
 
         // Hashing a state takes longer than most steps.
@@ -146,4 +117,11 @@ impl FastEvaluator {
         ways.into_iter()
             .find(|(state, _)| state.fingerprint() == after)
     }
+
+    pub(super) fn step_to(&self, state: StateRef) -> Option<&Step> {
+        let steps = self.steps.as_ref()?;
+        let position = steps.binary_search_by_key(&state.0, |step| step.after.0);
+        Some(&steps[position.ok()?])
+    }
+
 }

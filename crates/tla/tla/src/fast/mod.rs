@@ -13,12 +13,10 @@
 
 mod cache;
 mod changes;
-mod code;
 mod collections;
 mod compaction;
 mod control;
 mod coverage;
-mod heap;
 mod loops;
 mod machine;
 mod memory;
@@ -27,30 +25,36 @@ mod operators;
 mod order;
 mod packed;
 mod registers;
-mod standard;
 mod steps;
-mod translate;
-mod word;
 
-#[cfg(test)]
-mod tests;
+// Only the translation to this code, in `modelfuzz-spec`, needs these modules.
+#[doc(hidden)]
+pub mod code;
+#[doc(hidden)]
+pub mod entries;
+#[doc(hidden)]
+pub mod heap;
+#[doc(hidden)]
+pub mod standard;
+#[doc(hidden)]
+pub mod word;
 
 use std::rc::Rc;
 
 use crate::cold_sort;
-use crate::compile::ir::{ActionId, ExprId, Site};
+use crate::ir::{ActionId, ExprId, Program};
 use crate::eval::{EvalError, Evaluator};
 use crate::hash::{Map, Set};
 use crate::source::Span;
-use crate::spec::Spec;
 use crate::state::State;
 use crate::value::Value;
-use code::{BACKTRACK, Reg};
+use code::{BACKTRACK, Code, Reg};
+use entries::Entries;
+use heap::Heap;
 use machine::Machine;
-use translate::{Constants, Entry, MAX_HEIGHT, Translator};
 
 pub use changes::{Changes, bit, fingerprint_of_values};
-pub use coverage::BranchCounts;
+pub use coverage::{BranchCounts, Step};
 pub use memory::SharedValues;
 pub use packed::PackedState;
 pub use word::Word;
@@ -90,11 +94,7 @@ pub enum Kind {
 pub struct FastEvaluator {
     machine: Machine,
     complete: Evaluator,
-    actions: Map<u32, Entry>,
-    expressions: Map<u32, Entry>,
-    constants: Constants,
-    /// The locations of expressions and actions that are left to the complete evaluator.
-    unsupported: Vec<Site>,
+    entries: Entries,
     variables: usize,
     /// The number of evaluations by the complete evaluator.
     fallbacks: u64,
@@ -103,27 +103,24 @@ pub struct FastEvaluator {
     /// The intermediate states of composed actions, by the offset of the state they lead to.
     intermediate: Map<u32, Vec<StateRef>>,
     /// The steps to the states in memory, in the same order. `None` unless they are recorded.
-    steps: Option<Vec<coverage::Step>>,
+    steps: Option<Vec<Step>>,
     /// Whether to compare each result with that of the complete evaluator.
     is_compared: bool,
 }
 
 impl FastEvaluator {
     /// Creates an evaluator.
-    pub fn new(spec: &Spec) -> FastEvaluator {
-        FastEvaluator::with_complete(spec, Evaluator::new(spec))
+    pub fn new(program: &Program) -> FastEvaluator {
+        FastEvaluator::with_complete(program, Evaluator::new(program))
     }
 
     /// Creates an evaluator that falls back to the given complete evaluator for rare expressions.
-    pub fn with_complete(spec: &Spec, complete: Evaluator) -> FastEvaluator {
-        let variables = spec.variables().len();
+    pub fn with_complete(program: &Program, complete: Evaluator) -> FastEvaluator {
+        let variables = program.variables().len();
         FastEvaluator {
             machine: Machine::new(variables),
             complete,
-            actions: Map::default(),
-            expressions: Map::default(),
-            constants: Constants::default(),
-            unsupported: Vec::new(),
+            entries: Entries::default(),
             variables,
             fallbacks: 0,
             exported: None,
@@ -133,43 +130,19 @@ impl FastEvaluator {
         }
     }
 
-    /// Translates the code of actions and expressions. The complete evaluator evaluates all others.
-    /// This code and all values so far are kept when the memory is [reset](FastEvaluator::reset).
-    pub fn prepare(
-        &mut self,
-        spec: &Spec,
-        actions: impl IntoIterator<Item = ActionId>,
-        expressions: impl IntoIterator<Item = ExprId>,
-    ) {
-        let program = spec.program();
-        let Machine { heap, code, .. } = &mut self.machine;
-        let mut translator = Translator::new(program, heap, code, &mut self.constants);
+    /// Lets `translate` add code. That code and all values so far are kept when the memory is
+    /// [reset](FastEvaluator::reset).
+    pub fn add_code(&mut self, translate: &mut dyn FnMut(&mut Entries, &mut Heap, &mut Code)) {
+        let machine = &mut self.machine;
+        translate(&mut self.entries, &mut machine.heap, &mut machine.code);
 
-        for id in actions {
-            let source = &program.actions[id.0 as usize];
-            if source.height <= MAX_HEIGHT
-                && let Some(entry) = translator.action(source)
-            {
-                self.actions.insert(id.0, entry);
-            }
-        }
-        for id in expressions {
-            let source = &program.expressions[id.0 as usize];
-            if source.height <= MAX_HEIGHT
-                && let Some(entry) = translator.expression(source)
-            {
-                self.expressions.insert(id.0, entry);
-            }
-        }
-        self.unsupported.extend(translator.finish());
-
-        self.constants.load(&mut self.machine.registers);
-        for value in &self.constants.values {
-            self.machine.heap.share_domain(*value);
+        self.entries.constants.load(&mut machine.registers);
+        for value in &self.entries.constants.values {
+            machine.heap.share_domain(*value);
         }
 
         // The registers of the constants refer to the heap, so these values must survive a reset.
-        self.machine.heap.keep();
+        machine.heap.keep();
     }
 
     /// Returns the complete evaluator.
@@ -185,11 +158,11 @@ impl FastEvaluator {
 
     /// Returns the locations of all expressions and actions that only the complete evaluator
     /// supports, in source order.
-    pub fn unsupported(&self, spec: &Spec) -> Vec<Span> {
+    pub fn unsupported(&self, program: &Program) -> Vec<Span> {
         let mut spans: Vec<Span> = self
-            .unsupported
+            .entries.unsupported
             .iter()
-            .map(|site| spec.span_of(*site))
+            .map(|site| program.span_of(*site))
             .collect();
         cold_sort::sort_by_key(&mut spans, |span| (span.file.0, span.start, span.end));
         spans.dedup();
@@ -219,13 +192,13 @@ impl FastEvaluator {
     /// Fails like [`Evaluator::step`].
     pub fn step(
         &mut self,
-        spec: &Spec,
+        program: &Program,
         action: ActionId,
         state: StateRef,
         args: &[Word],
         out: &mut Vec<StateRef>,
     ) -> Result<(), EvalError> {
-        self.step_within(spec, (action, state, args), usize::MAX, out)
+        self.step_within(program, (action, state, args), usize::MAX, out)
     }
 
     /// Like [`FastEvaluator::step`], but may omit successors once the memory [size](FastEvaluator::size)
@@ -236,7 +209,7 @@ impl FastEvaluator {
     /// Fails like [`Evaluator::step`].
     pub fn step_within(
         &mut self,
-        spec: &Spec,
+        program: &Program,
         (action, state, args): (ActionId, StateRef, &[Word]),
         max_size: usize,
         out: &mut Vec<StateRef>,
@@ -246,7 +219,7 @@ impl FastEvaluator {
 
         if self.try_step(action, state, args, max_size, out).is_some() {
             if self.is_compared && self.size() <= max_size {
-                self.compare_step(spec, action, state, args, &out[first..])?;
+                self.compare_step(program, action, state, args, &out[first..])?;
             }
             if out.len() == first {
                 // Without a successor, nothing refers to the new values.
@@ -264,7 +237,7 @@ impl FastEvaluator {
         let mut found = Vec::new();
         let paths = self
             .complete
-            .step_through(spec, action, &exported, &values, &mut found)?;
+            .step_through(program, action, &exported, &values, &mut found)?;
         out.extend(found.iter().map(|state| self.import(state)));
         self.record(state, Some(action), args, &out[first..]);
 
@@ -295,14 +268,14 @@ impl FastEvaluator {
     /// only the complete evaluator can find them.
     pub fn successors(
         &mut self,
-        spec: &Spec,
+        program: &Program,
         state: StateRef,
         out: &mut Vec<(Rc<str>, StateRef)>,
     ) -> bool {
-        let Some(next) = spec.next() else {
+        let Some(next) = program.next() else {
             return false;
         };
-        let (_, relation) = spec.action_place(next);
+        let (_, relation) = program.action_place(next);
 
         let is_complete = self.try_successors(next, state, &relation, out).is_some();
         if !is_complete {
@@ -320,7 +293,7 @@ impl FastEvaluator {
         relation: &Rc<str>,
         out: &mut Vec<(Rc<str>, StateRef)>,
     ) -> Option<()> {
-        let entry = self.actions.get(&next.0)?;
+        let entry = self.entries.actions.get(&next)?;
         self.machine.start(state, entry.window);
 
         let mut is_found = self.machine.run(entry.start)?;
@@ -344,7 +317,7 @@ impl FastEvaluator {
     /// Fails like [`Evaluator::step`].
     pub fn is_enabled(
         &mut self,
-        spec: &Spec,
+        program: &Program,
         action: ActionId,
         state: StateRef,
         args: &[Word],
@@ -355,7 +328,7 @@ impl FastEvaluator {
 
         let mut successors = Vec::new();
         if is_enabled.is_none() {
-            self.step(spec, action, state, args, &mut successors)?;
+            self.step(program, action, state, args, &mut successors)?;
         }
         self.truncate(size);
         Ok(is_enabled.unwrap_or(!successors.is_empty()))
@@ -364,7 +337,7 @@ impl FastEvaluator {
     /// Runs an action until its first successor, and returns whether there is one.
     #[inline]
     fn find_first(&mut self, action: ActionId, state: StateRef, args: &[Word]) -> Option<bool> {
-        let entry = self.actions.get(&action.0)?;
+        let entry = self.entries.actions.get(&action)?;
         // The complete evaluator handles a wrong number of arguments.
         if args.len() != entry.params.len() {
             return None;
@@ -416,7 +389,7 @@ impl FastEvaluator {
 
     /// Evaluates an expression without the complete evaluator.
     fn try_eval(&mut self, expr: ExprId, state: StateRef) -> Option<Word> {
-        let entry = self.expressions.get(&expr.0)?;
+        let entry = self.entries.expressions.get(&expr)?;
         self.machine.start(state, entry.window);
         let has_successor = self.machine.run(entry.start)?;
 
@@ -432,7 +405,7 @@ impl FastEvaluator {
     /// # Errors
     ///
     /// Fails like [`Evaluator::holds`].
-    pub fn holds(&mut self, spec: &Spec, expr: ExprId, state: StateRef) -> Result<bool, EvalError> {
+    pub fn holds(&mut self, program: &Program, expr: ExprId, state: StateRef) -> Result<bool, EvalError> {
         let len = self.machine.heap.len();
         let result = self.try_eval(expr, state).and_then(Word::to_bool);
         // A boolean refers to nothing in the heap, so all new values can be discarded.
@@ -441,13 +414,13 @@ impl FastEvaluator {
         let Some(holds) = result else {
             self.give_up();
             let state = self.last_exported(state);
-            return self.complete.holds(spec, expr, &state);
+            return self.complete.holds(program, expr, &state);
         };
 
         if self.is_compared {
             let state = self.last_exported(state);
-            let complete = self.complete.holds(spec, expr, &state).map(Value::Bool);
-            compare_values(spec, expr, &Value::Bool(holds), &complete)?;
+            let complete = self.complete.holds(program, expr, &state).map(Value::Bool);
+            compare_values(program, expr, &Value::Bool(holds), &complete)?;
         }
         Ok(holds)
     }
@@ -460,31 +433,31 @@ impl FastEvaluator {
     /// Fails like [`Evaluator::eval`].
     pub fn eval<T>(
         &mut self,
-        spec: &Spec,
+        program: &Program,
         expr: ExprId,
         state: StateRef,
         read: impl FnOnce(&FastEvaluator, Word) -> T,
     ) -> Result<T, EvalError> {
         let len = self.machine.heap.len();
-        let value = self.eval_word(spec, expr, state)?;
+        let value = self.eval_word(program, expr, state)?;
 
         let result = read(self, value);
         self.machine.heap.truncate(len);
         Ok(result)
     }
 
-    fn eval_word(&mut self, spec: &Spec, expr: ExprId, state: StateRef) -> Result<Word, EvalError> {
+    fn eval_word(&mut self, program: &Program, expr: ExprId, state: StateRef) -> Result<Word, EvalError> {
         let Some(value) = self.try_eval(expr, state) else {
             self.give_up();
             let state = self.last_exported(state);
-            let value = self.complete.eval(spec, expr, &state)?;
+            let value = self.complete.eval(program, expr, &state)?;
             return Ok(self.machine.heap.import(&value));
         };
 
         if self.is_compared {
             let state = self.last_exported(state);
-            let complete = self.complete.eval(spec, expr, &state);
-            compare_values(spec, expr, &self.value(value), &complete)?;
+            let complete = self.complete.eval(program, expr, &state);
+            compare_values(program, expr, &self.value(value), &complete)?;
         }
         Ok(value)
     }
@@ -506,7 +479,7 @@ impl FastEvaluator {
     /// order.
     fn compare_step(
         &mut self,
-        spec: &Spec,
+        program: &Program,
         action: ActionId,
         state: StateRef,
         args: &[Word],
@@ -517,7 +490,7 @@ impl FastEvaluator {
         let state = self.last_exported(state);
         let result = self
             .complete
-            .step(spec, action, &state, &args, &mut expected);
+            .step(program, action, &state, &args, &mut expected);
 
         let found: Vec<State> = found
             .iter()
@@ -527,7 +500,7 @@ impl FastEvaluator {
             return Ok(());
         }
 
-        let (span, name) = spec.action_place(action);
+        let (span, name) = program.action_place(action);
         Err(difference_error(
             span,
             format!(
@@ -540,7 +513,7 @@ impl FastEvaluator {
 
 /// Fails if the complete evaluator found a different value.
 fn compare_values(
-    spec: &Spec,
+    program: &Program,
     expr: ExprId,
     value: &Value,
     complete: &Result<Value, EvalError>,
@@ -549,7 +522,7 @@ fn compare_values(
         return Ok(());
     }
 
-    let (span, name) = spec.expression_place(expr);
+    let (span, name) = program.expression_place(expr);
     Err(difference_error(
         span,
         format!("`{name}` is {value}, but the complete evaluator returns {complete:?}"),
@@ -558,7 +531,7 @@ fn compare_values(
 
 fn difference_error(span: Span, difference: String) -> EvalError {
     let message =
-        format!("internal error: {difference}; please report this bug together with the spec");
+        format!("internal error: {difference}; please report this bug together with the program");
     EvalError {
         message,
         span,

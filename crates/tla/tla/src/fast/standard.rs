@@ -5,7 +5,7 @@
 
 use super::heap::Heap;
 use super::word::{Word, tag};
-use crate::compile::pattern;
+use crate::standard::pattern;
 use crate::standard::StrictFn;
 use crate::value::Value;
 

@@ -2,9 +2,8 @@
 
 use super::code::Reg;
 use super::{FastEvaluator, StateRef, compare_values};
-use crate::compile::ir::ExprId;
+use crate::ir::{ExprId, Program};
 use crate::eval::EvalError;
-use crate::spec::Spec;
 use crate::value::Value;
 
 /// The maximum number of elements that quantifiers visit for one condition. The complete evaluator
@@ -29,7 +28,7 @@ impl FastEvaluator {
     /// Fails like [`Evaluator::eval_step`](crate::Evaluator::eval_step).
     pub fn eval_step(
         &mut self,
-        spec: &Spec,
+        program: &Program,
         condition: ExprId,
         before: StateRef,
         after: StateRef,
@@ -42,10 +41,10 @@ impl FastEvaluator {
         }
 
         let (before, after) = (self.last_exported(before), self.last_exported(after));
-        let complete = self.complete.eval_step(spec, condition, &before, &after);
+        let complete = self.complete.eval_step(program, condition, &before, &after);
         if let Some(holds) = fast {
             let expected = complete.clone().map(Value::Bool);
-            compare_values(spec, condition, &Value::Bool(holds), &expected)?;
+            compare_values(program, condition, &Value::Bool(holds), &expected)?;
         }
         complete
     }
@@ -76,7 +75,7 @@ impl FastEvaluator {
         before: StateRef,
         after: StateRef,
     ) -> Option<bool> {
-        let entry = self.expressions.get(&condition.0)?;
+        let entry = self.entries.expressions.get(&condition)?;
         // `ENABLED` would assign the primed variables itself.
         let result = entry.result?;
 

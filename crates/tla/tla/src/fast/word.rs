@@ -88,7 +88,7 @@ impl Word {
     }
 
     #[inline]
-    pub(super) fn tag(self) -> u64 {
+    pub fn tag(self) -> u64 {
         self.0 & 15
     }
 
@@ -150,7 +150,7 @@ impl Word {
 
     /// Returns the number of items in a heap value.
     #[inline]
-    pub(super) fn len(self) -> usize {
+    pub fn len(self) -> usize {
         (self.0 >> 10) as usize & MAX_LENGTH
     }
 

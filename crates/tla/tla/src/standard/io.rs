@@ -2,7 +2,7 @@
 //! and files that its [`Inputs`](crate::inputs::Inputs) allow. Operators that write files or run
 //! programs return an error.
 
-use crate::compile::ir::Program;
+use crate::ir::Program;
 use crate::value::{Symbol, Value};
 
 use super::{Form, Native, describe, operator, strict, unpack};

@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use serde_json::Value as Json;
 
-use crate::compile::ir::Program;
+use crate::ir::Program;
 use crate::hash::Map;
 use crate::value::{Record, Seq, Shape, Symbol, Value};
 
@@ -62,14 +62,14 @@ fn path(args: &[Value]) -> Result<&str, String> {
 
 /// Converts JSON to values that share their strings and shapes with the spec, so that comparisons
 /// are fast.
-pub(crate) struct JsonReader<'p> {
+pub struct JsonReader<'p> {
     program: &'p Program,
     symbols: Map<String, Symbol>,
     shapes: Map<Vec<Symbol>, Rc<Shape>>,
 }
 
 impl<'p> JsonReader<'p> {
-    pub(crate) fn new(program: &'p Program) -> JsonReader<'p> {
+    pub fn new(program: &'p Program) -> JsonReader<'p> {
         let shapes = program
             .shapes
             .iter()
@@ -82,7 +82,7 @@ impl<'p> JsonReader<'p> {
         }
     }
 
-    pub(crate) fn parse(&mut self, text: &str) -> serde_json::Result<Value> {
+    pub fn parse(&mut self, text: &str) -> serde_json::Result<Value> {
         self.value(serde_json::from_str(text)?)
     }
 

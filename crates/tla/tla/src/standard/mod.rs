@@ -6,19 +6,20 @@
 pub mod bags;
 mod finite_sets;
 mod io;
-pub(crate) mod json;
+pub mod json;
 mod numbers;
+pub mod pattern;
 mod sequences;
 pub mod text;
 mod tlc;
 
 use modelfuzz_syntax::standard::{Natives, Signature};
 
-use crate::compile::ir::Program;
-use crate::resolve::tree::{Body, Def, Resolved};
+use crate::ir::Program;
+use modelfuzz_syntax::resolve::tree::{Body, Def, Resolved};
 use crate::value::{Set, Value};
 
-pub(crate) use tlc::java_property;
+pub use tlc::java_property;
 
 /// A function from evaluated arguments to a value or an error message.
 pub type StrictFn = fn(&[Value]) -> Result<Value, String>;
@@ -209,7 +210,7 @@ static NATIVES: &[(&str, &[Native])] = &[
 ];
 
 /// Returns the signatures of all native operators, for the resolver.
-pub(crate) fn signatures() -> Natives {
+pub fn signatures() -> Natives {
     let mut signatures = Natives::default();
     for (module, natives) in NATIVES {
         let operators = natives.iter().map(|native| Signature {
@@ -222,7 +223,7 @@ pub(crate) fn signatures() -> Natives {
 }
 
 /// Returns the implementation of a definition, if it is a native operator.
-pub(crate) fn native(tree: &Resolved, def: &Def) -> Option<&'static Native> {
+pub fn native(tree: &Resolved, def: &Def) -> Option<&'static Native> {
     let Body::Native = def.body else { return None };
 
     let module = &tree.modules[def.module.0 as usize];
@@ -276,7 +277,7 @@ fn too_long() -> String {
 
 /// Returns the kind and the value for an error message, such as `an integer 5`. Long values are
 /// truncated.
-pub(crate) fn describe(value: &Value) -> String {
+pub fn describe(value: &Value) -> String {
     format!("{} {}", value.kind(), value.brief(MAX_SHOWN))
 }
 
@@ -288,7 +289,9 @@ mod tests {
     use crate::ast::Unit;
     use crate::loader::Memory;
     use crate::source::FileId;
-    use crate::{check_modules, load_modules, parse_module};
+    use crate::level::Levels;
+    use modelfuzz_syntax::resolve::resolve;
+    use crate::{load_modules, parse_module};
 
     #[test]
     fn every_module_resolves_and_passes_level_checking() {
@@ -296,7 +299,8 @@ mod tests {
             let root = format!("---- MODULE Root ----\nEXTENDS {name}\n====");
             let loader = Memory::new(vec![("Root.tla".to_owned(), root)]);
             let loaded = load_modules(&loader, "Root").unwrap();
-            assert!(check_modules(&loaded.modules).is_ok(), "{name}");
+            let tree = resolve(&loaded.modules, signatures());
+            assert!(tree.is_ok_and(|tree| Levels::check(&tree).is_ok()), "{name}");
         }
     }
 

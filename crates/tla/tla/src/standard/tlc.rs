@@ -37,7 +37,7 @@ pub(super) static TLC: &[Native] = &[
 
 /// Returns the value of `TLCGet("-Dname")`, with which a spec reads one of TLC's Java system
 /// properties. Returns `None` for other keys.
-pub(crate) fn java_property(key: &str) -> Option<Value> {
+pub fn java_property(key: &str) -> Option<Value> {
     match key.strip_prefix("-D")? {
         // This property enables `\cdot`, which modelfuzz always supports.
         "tlc2.tool.impl.Tool.cdot" => Some(Value::string("true")),

@@ -195,7 +195,7 @@ impl Shape {
 
     /// Returns the fingerprints of the names, in the order of [`Shape::names`].
     #[inline]
-    pub(crate) fn hashes(&self) -> &[u64] {
+    pub fn hashes(&self) -> &[u64] {
         &self.hashes
     }
 

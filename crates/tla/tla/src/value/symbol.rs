@@ -32,7 +32,7 @@ impl Symbol {
 
     /// Returns the XXH3 hash of the text.
     #[inline]
-    pub(crate) fn hash(&self) -> u64 {
+    pub fn hash(&self) -> u64 {
         self.0.hash
     }
 

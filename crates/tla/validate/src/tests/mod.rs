@@ -8,7 +8,7 @@ mod states;
 mod values;
 
 use super::*;
-use modelfuzz_tla::Spec;
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::loader::Memory;
 
 const LOCK: &str = r"

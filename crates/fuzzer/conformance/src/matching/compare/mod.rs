@@ -12,7 +12,7 @@ mod tests;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::trace::{Text, Value};
-use modelfuzz_tla::Spec;
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::fast::{FastEvaluator, Kind, Word};
 use modelfuzz_tla::value::Value as Tla;
 use smallvec::SmallVec;

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 
 use modelfuzz_bridge::{NULLS, node_value};
-use modelfuzz_tla::Spec;
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::hash::{Map, Set};
 use modelfuzz_tla::value::Value as Tla;
 

@@ -87,7 +87,7 @@ impl Lazy {
     }
 
     /// Returns the empty set if this is `SUBSET S`, or the function to empty sets if it is `[D -> SUBSET S]`.
-    pub(crate) fn empty_element(&self) -> Option<Value> {
+    pub fn empty_element(&self) -> Option<Value> {
         match &self.0.kind {
             Kind::Powerset(_) => Some(Value::set(Vec::new())),
             Kind::Functions([domain, Value::Lazy(range)]) => {
