@@ -49,6 +49,7 @@ impl Stepper {
         self.next.clear();
         for position in 0..self.frontier.states().len() {
             let from = self.frontier.states()[position].clone();
+            self.extra_evaluations += u64::from(position > 0);
             self.find_successors(&from, action, event)?;
 
             for to in &self.successors {

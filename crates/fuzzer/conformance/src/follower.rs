@@ -42,6 +42,11 @@ impl Model {
         result.map_err(|failure| failures::with_location(failure, event))
     }
 
+    /// Returns the evaluations and successor states that all executions have needed beyond one step for each event.
+    pub fn work(&self) -> u64 {
+        self.stepper.extra_evaluations + self.matcher().map_or(0, Matcher::work)
+    }
+
     fn follow_event(
         &mut self,
         event: &Event,

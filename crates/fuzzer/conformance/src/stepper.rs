@@ -44,6 +44,8 @@ pub(super) struct Stepper {
     /// The states that also match the next event.
     pub next: Frontier,
     pub max_frontier: usize,
+    /// How often an event has been evaluated in another state than the frontier's first.
+    pub extra_evaluations: u64,
     pub internal: InternalSteps,
     /// The earlier states of the execution, if `records_path` is set.
     pub path: Path,
@@ -83,6 +85,7 @@ impl Stepper {
 
         Ok(Stepper {
             evaluator: FastEvaluator::new(&spec),
+            extra_evaluations: 0,
             internal: InternalSteps::new(&spec),
             spec,
             checker,

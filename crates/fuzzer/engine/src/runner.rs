@@ -112,9 +112,9 @@ impl<'a> Runner<'a> {
     }
 
     /// Returns a measure of the time for all executions so far, which is the same on every machine. A choice
-    /// is one unit, and so is each message of a delivery.
+    /// is one unit, and so is each message of a delivery. The searches of the specs count too.
     pub fn work(&self) -> u64 {
-        self.work
+        self.work + self.execution.work_of_specs()
     }
 
     /// Returns whether a panic has forced the runner to leak a system.

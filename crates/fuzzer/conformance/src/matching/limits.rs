@@ -41,6 +41,8 @@ pub(super) struct Budget {
     work: Cell<usize>,
     /// The size of the memory that does not belong to this execution.
     base: Cell<usize>,
+    /// The work for all reports so far.
+    pub total: Cell<u64>,
 }
 
 impl Budget {
@@ -64,6 +66,9 @@ impl Budget {
             words / WORDS_PER_WORK
         };
         self.work.update(|work| work + 1 + successors + for_words);
+
+        let done = 1 + successors + words / WORDS_PER_WORK;
+        self.total.update(|total| total + done as u64);
     }
 
     pub fn is_spent(&self, evaluator: &FastEvaluator) -> bool {

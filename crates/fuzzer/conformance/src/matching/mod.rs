@@ -350,6 +350,11 @@ impl Matcher {
         Ok(matcher)
     }
 
+    /// Returns the evaluations and successor states of all searches so far.
+    pub(crate) fn work(&self) -> u64 {
+        self.budget.total.get()
+    }
+
     /// Lists the actions that steps can be inferred for.
     pub fn action_ids(&self) -> impl Iterator<Item = ActionId> {
         self.actions.iter().map(|action| action.disjunct.id)

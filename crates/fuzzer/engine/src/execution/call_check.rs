@@ -36,6 +36,8 @@ pub(crate) struct CallCheck {
     pub explanation: Option<Box<Explanation>>,
     /// Whether a search of this execution has reached its limit.
     pub is_undecided: bool,
+    /// The steps that the searches of all executions have tried.
+    pub work: modelfuzz_history::WorkCounter,
     consistency: Consistency,
     has_built_in_spec: bool,
 }
@@ -47,7 +49,7 @@ impl CallCheck {
         checker.check_operations(operations)?;
         checker.set_limit(LIMIT);
 
-        let monitor = Monitor::new(checker);
+        let (work, monitor) = (checker.work(), Monitor::new(checker));
         let awaits_streams = operations
             .iter()
             .any(|operation| monitor.has_completeness_condition(&operation.name));
@@ -60,6 +62,7 @@ impl CallCheck {
             closed: Vec::new(),
             explanation: None,
             is_undecided: false,
+            work,
             consistency: api.consistency,
             has_built_in_spec: matches!(api.spec, ApiSpec::BuiltIn(_)),
         })

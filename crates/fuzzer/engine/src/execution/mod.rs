@@ -356,6 +356,19 @@ impl Execution {
         self.steps + START_WORK * u64::from(self.nodes())
     }
 
+    /// Returns the [work](crate::runner::Runner::work) of the specs' searches in all executions so far.
+    pub(crate) fn work_of_specs(&self) -> u64 {
+        // This many evaluations take about as long as one choice.
+        let evaluations_per_work = match self.runtime {
+            Runtime::Native => 10,
+            Runtime::WebAssembly => 40,
+            Runtime::Processes => 400,
+        };
+
+        let for_calls = self.calls.as_ref().map_or(0, |calls| calls.work.get());
+        (self.model().map_or(0, Model::work) + for_calls) / evaluations_per_work
+    }
+
     /// Returns whether the nodes have [used TCP](System::has_used_tcp) in the last execution.
     pub fn has_used_tcp(&self) -> bool {
         self.has_used_tcp
