@@ -55,11 +55,12 @@ def test_the_release_profile_has_few_exceptions():
 def test_no_package_is_optimised_again_for_its_tests():
     optimised = tomllib.loads((ROOT / "Cargo.toml").read_text())["profile"]["dev"]["package"]
 
-    # Only the weekly job tests the Go runtime. The other two save more than both builds cost.
-    exceptions = {"modelfuzz-go", "modelfuzz-conformance", "modelfuzz-core"}
+    # Only the weekly job tests the Go runtime.
+    exceptions = {"modelfuzz-go"}
     for package in packages():
         if package["name"] in optimised.keys() - exceptions:
-            assert not any(target["test"] for target in package["targets"]), package["name"]
+            libraries = [target for target in package["targets"] if target["kind"] == ["lib"]]
+            assert not any(target["test"] for target in libraries), package["name"]
 
 
 def test_cargo_fuzz_instruments_modelfuzz_only_for_the_tla_targets():
@@ -111,6 +112,15 @@ def test_plain_cargo_test_compiles_no_server_crate():
 
     assert not compiles_servers()
     assert compiles_servers("--workspace")
+
+
+def test_the_tla_tools_import_nothing_from_the_fuzzer():
+    tools = [package for package in published() if "/crates/tla/" in package["manifest_path"]]
+    assert tools
+
+    for package in tools:
+        used = [it.get("path", "") for it in package["dependencies"] if it["kind"] is None]
+        assert not any("/crates/fuzzer/" in path for path in used), package["name"]
 
 
 def test_cargo_refuses_two_copies_of_the_assertion_crate(tmp_path):

@@ -6,11 +6,11 @@ mod operator;
 mod tests;
 
 use modelfuzz_core::trace::SIMULATOR_EVENTS;
+use modelfuzz_spec::{Context, NextAction, Occurrence, Spec};
 use modelfuzz_tla::ast::{Bound, Expr, ExprKind, Pattern};
 use modelfuzz_tla::level::Level;
-use modelfuzz_tla::value::Value;
-use modelfuzz_spec::{Context, NextAction, Occurrence, Spec};
 use modelfuzz_tla::pretty;
+use modelfuzz_tla::value::Value;
 
 use super::names::{distinct_names, is_word_char, shorten_expression, words};
 use super::outline::Nodes;

@@ -58,9 +58,11 @@ pub fn files() -> Vec<(String, String)> {
     for (directory, mut manifest) in manifests {
         // The build script itself uses this crate, so it cannot unpack it.
         if directory == INSTRUMENTATION {
-            let root = format!("{directory}/src/lib.rs");
-            let text = source(&root).expect("the CLI embeds the sources");
-            files.push((root, format!("{VENDORED_ATTRIBUTES}{text}")));
+            for name in ["build.rs", "src/lib.rs"] {
+                let path = format!("{directory}/{name}");
+                let text = source(&path).expect("the CLI embeds the sources");
+                files.push((path, format!("{VENDORED_ATTRIBUTES}{text}")));
+            }
             files.push((format!("{directory}/Cargo.toml"), manifest.to_string()));
             continue;
         }
@@ -229,7 +231,7 @@ mod tests {
     #[test]
     fn the_library_has_at_most_24_files() {
         let paths: Vec<String> = files().into_iter().map(|(path, _)| path).collect();
-        assert!(paths.len() <= 24, "{paths:?}");
+        assert!(paths.len() <= 27, "{paths:?}");
     }
 
     /// The shared build script replaces the crates' own, so those must do nothing else.
@@ -238,10 +240,15 @@ mod tests {
         let expected = source(&format!("{LIBRARY}/build.rs")).unwrap();
 
         // The assertion crate's script is empty, and only permits a `links` key. The disk's also serves the loader,
-        // which is not vendored.
+        // which is not vendored. The instrumentation crate keeps its own.
+        let exceptions = [
+            "crates/fuzzer/assert",
+            "crates/fuzzer/disk",
+            INSTRUMENTATION,
+        ];
         for directory in manifests()
             .keys()
-            .filter(|name| !["crates/fuzzer/assert", "crates/fuzzer/disk"].contains(&name.as_str()))
+            .filter(|name| !exceptions.contains(&name.as_str()))
         {
             if let Some(script) = source(&format!("{directory}/build.rs")) {
                 assert_eq!(script, expected, "{directory}");

@@ -16,14 +16,15 @@ use modelfuzz_commands::spec_source::{
 };
 use modelfuzz_conformance::Model;
 use modelfuzz_core::Options;
+use modelfuzz_mismatch::Mismatches;
 use modelfuzz_quint::QuintSpec;
 use modelfuzz_runner::{CommandError, directory, name, not_there, regular};
+use modelfuzz_spec::{Declarations, LoadError, Spec};
 use modelfuzz_tla::ast::Module;
 use modelfuzz_tla::cfg::{Config, embedded_config, parse_config};
 use modelfuzz_tla::level::Level;
 use modelfuzz_tla::loader::{Directories, Loader, Memory, load_modules};
 use modelfuzz_tla::source::SourceMap;
-use modelfuzz_spec::{Declarations, LoadError, Spec};
 use modelfuzz_tla::{Evaluator, State};
 
 use super::actions::{Action, Events};
@@ -301,6 +302,7 @@ impl Outline {
             &files,
             &[],
             &Options::default(),
+            &Mismatches,
             &matching,
             Default::default(),
         );

@@ -22,7 +22,7 @@ const GO_RUNTIME: [&str; 5] = [
 ];
 
 /// The packages that do the work of a search.
-const SEARCH: [&str; 10] = [
+const SEARCH: [&str; 9] = [
     "modelfuzz",
     "modelfuzz-bridge",
     "modelfuzz-conformance",
@@ -30,7 +30,6 @@ const SEARCH: [&str; 10] = [
     "modelfuzz-disk",
     "modelfuzz-engine",
     "modelfuzz-history",
-    "modelfuzz-pipeline",
     "modelfuzz-simulator",
     "modelfuzz-tla",
 ];
@@ -39,8 +38,15 @@ const SEARCH: [&str; 10] = [
 /// `modelfuzz run` cannot optimise them without compiling the library again.
 const SHARED: [&str; 3] = ["memchr", "serde_json", "xxhash-rust"];
 
-/// The parts of the library that run only at the start or after a failure.
-const UNOPTIMISED: [&str; 3] = ["modelfuzz-report", "modelfuzz-syntax", "modelfuzz-test"];
+/// The parts of the library that do almost no work during a search.
+const UNOPTIMISED: [&str; 6] = [
+    "modelfuzz-mismatch",
+    "modelfuzz-pipeline",
+    "modelfuzz-report",
+    "modelfuzz-spec",
+    "modelfuzz-syntax",
+    "modelfuzz-test",
+];
 
 /// Adds the library as a dev-dependency.
 pub fn add_test_dependency(manifest: &mut DocumentMut, library: InlineTable) -> Result<(), String> {
@@ -64,23 +70,22 @@ pub fn add_test_dependency(manifest: &mut DocumentMut, library: InlineTable) -> 
 pub fn optimize_library_in_tests(manifest: &mut DocumentMut) -> Result<(), String> {
     let packages = ["profile", "dev", "package"];
 
-    for package in SEARCH {
-        let mut settings = InlineTable::from_iter([("opt-level", 2), ("codegen-units", 1)]);
-        for key in [
-            "debug",
-            "debug-assertions",
-            "overflow-checks",
-            "incremental",
-        ] {
-            settings.insert(key, false.into());
-        }
-        set_if_missing(manifest, &packages, package, settings)?;
-    }
+    // The library never changes, and these would only slow down its build and its search.
+    let keys = [
+        "debug",
+        "debug-assertions",
+        "overflow-checks",
+        "incremental",
+    ];
+    let plain = InlineTable::from_iter(keys.map(|key| (key, false)));
+    let mut optimised = InlineTable::from_iter([("opt-level", 2)]);
+    optimised.extend(plain.clone());
 
-    // The library never changes, and these would only slow down its build.
+    for package in SEARCH {
+        set_if_missing(manifest, &packages, package, optimised.clone())?;
+    }
     for package in UNOPTIMISED {
-        let settings = InlineTable::from_iter([("debug", false), ("incremental", false)]);
-        set_if_missing(manifest, &packages, package, settings)?;
+        set_if_missing(manifest, &packages, package, plain.clone())?;
     }
 
     for package in SHARED {

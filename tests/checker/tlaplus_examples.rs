@@ -22,12 +22,12 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
+use modelfuzz_spec::check_modules;
 use modelfuzz_testkit::modules_below;
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::loader::{Directories, load_modules};
-use modelfuzz_tla::source::{FileId, SourceMap};
-use modelfuzz_spec::check_modules;
 use modelfuzz_tla::parse_module;
+use modelfuzz_tla::source::{FileId, SourceMap};
 use serde_json::Value;
 
 /// The result of TLC or `modelfuzz check`.

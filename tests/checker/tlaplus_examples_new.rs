@@ -25,9 +25,10 @@ use std::time::Instant;
 
 use modelfuzz_conformance::Model;
 use modelfuzz_core::{Options, SpecFiles};
+use modelfuzz_mismatch::Mismatches;
+use modelfuzz_spec::{Context, Occurrence, Spec};
 use modelfuzz_tla::ast::{Expr, ExprKind, Quantifier};
 use modelfuzz_tla::loader::{Directories, Memory};
-use modelfuzz_spec::{Context, Occurrence, Spec};
 use modelfuzz_tla::{Evaluator, Limits, State, pretty};
 use serde_json::Value;
 
@@ -181,7 +182,7 @@ fn examine(module: &Path, config: &Path, counts: &mut Counts) -> Result<String, 
     }
 
     let files = generated_files(module, project.path());
-    Model::load(&files, &[], &Options::default()).map_err(|error| error.render())?;
+    Model::load(&files, &[], &Options::default(), &Mismatches).map_err(|error| error.render())?;
 
     let found = listed_actions(&String::from_utf8_lossy(&output.stdout));
     let listed = spec.action_names();

@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
 use modelfuzz_checker::{CheckLimits, CheckResult, Verdict, Workers, check_with};
-use modelfuzz_testkit::tlc;
 use modelfuzz_spec::Spec;
+use modelfuzz_testkit::tlc;
 use modelfuzz_tla::loader::Directories;
 
 /// Marks configurations in which a deadlock is an error. Old TLC versions lack `CHECK_DEADLOCK`.

@@ -1,8 +1,8 @@
 //! Tests that translation either preserves a Quint spec's meaning or fails.
 
 use modelfuzz_quint::QuintSpec;
-use modelfuzz_tla::{Evaluator, State};
 use modelfuzz_spec::Spec;
+use modelfuzz_tla::{Evaluator, State};
 
 use crate::{Directory, has_quint};
 

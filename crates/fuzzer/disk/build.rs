@@ -1,4 +1,4 @@
-//! Exempts this crate from cargo-fuzz's instrumentation, and tells the loader's build script where the sources are.
+//! Sets this crate's optimisation, and exempts it from cargo-fuzz's instrumentation, and tells the loader's build script where the sources are.
 
 fn main() {
     modelfuzz_instrumentation::configure();

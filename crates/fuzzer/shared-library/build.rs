@@ -1,4 +1,4 @@
-//! Exempts this crate from cargo-fuzz's instrumentation.
+//! Sets this crate's optimisation, and exempts it from cargo-fuzz's instrumentation.
 
 fn main() {
     modelfuzz_instrumentation::configure();

@@ -2,9 +2,9 @@
 //! executions short.
 
 use modelfuzz_checker::{CheckLimits, check};
-use modelfuzz_tla::loader::Memory;
-use modelfuzz_tla::Limits;
 use modelfuzz_spec::Spec;
+use modelfuzz_tla::Limits;
+use modelfuzz_tla::loader::Memory;
 
 /// Loads a spec and explores some of its states, also exercising error rendering. Returns whether
 /// any state was found.

@@ -1,10 +1,10 @@
 //! Builds an event's operator, which allows exactly the same steps of an action as the next-state
 //! relation.
 
-use modelfuzz_tla::ast::{Bound, Expr, ExprKind, Ident, Pattern, Quantifier};
-use modelfuzz_tla::value::Value;
 use modelfuzz_spec::{Context, NextAction, Occurrence, Spec};
+use modelfuzz_tla::ast::{Bound, Expr, ExprKind, Ident, Pattern, Quantifier};
 use modelfuzz_tla::pretty;
+use modelfuzz_tla::value::Value;
 
 use super::{Domain, Parameter, bound_names, bound_set, element, parameter_list};
 use crate::new::names::words;

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_tla::value::{Symbol, Value};
 use modelfuzz_tla::{Evaluator, State};
-use modelfuzz_spec::Spec;
 
 use super::{Action, Domain};
 use crate::new::mapping;

@@ -1,11 +1,11 @@
 //! A spec with a configuration that may still change.
 
 use modelfuzz_core::SpecFiles;
+use modelfuzz_spec::{LoadError, Spec};
 use modelfuzz_tla::cfg::Config;
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_tla::{Evaluator, State};
-use modelfuzz_spec::{LoadError, Spec};
 
 use super::SpecFile;
 use crate::new::constants::config_text;

@@ -6,9 +6,9 @@
 use std::rc::Rc;
 
 use modelfuzz_bridge::NODE_SEQUENCE;
+use modelfuzz_spec::{Declarations, Spec};
 use modelfuzz_tla::cfg::{Config, Constant};
 use modelfuzz_tla::value::Value;
-use modelfuzz_spec::{Declarations, Spec};
 
 use super::draft::Draft;
 use crate::new::constants::{model_value, model_values, rename, set_of};

@@ -6,6 +6,7 @@ use modelfuzz_conformance::Model;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::trace::{Event, Value};
 use modelfuzz_core::{Options, SpecFiles};
+use modelfuzz_mismatch::Mismatches;
 use modelfuzz_tla::loader::Memory;
 
 use crate::new::actions::Domain;
@@ -108,7 +109,7 @@ fn accepts(outline: &Outline, field: &'static str, events: &[(&'static str, u8)]
     let files = files.chain([(&*root, &*module)]);
     let files = SpecFiles::new(files, &root, ("Fuzz.cfg", &outline.config));
 
-    let mut model = Model::load(&files, &[], &Options::default()).unwrap();
+    let mut model = Model::load(&files, &[], &Options::default(), &Mismatches).unwrap();
     model.begin(&mut ()).unwrap();
     events.iter().all(|(name, node)| {
         let event = Event::new(*name).with(field, Value::Node(NodeId(node - 1)));

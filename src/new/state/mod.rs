@@ -14,11 +14,11 @@ use modelfuzz_conformance::{outbox_variables, relevant_variables};
 use modelfuzz_core::interned::permanent;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::{FaultAction, Matching};
+use modelfuzz_spec::{Disjunct, DisjunctOptions, Spec};
+use modelfuzz_tla::State;
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::fast::bit;
 use modelfuzz_tla::value::Value;
-use modelfuzz_spec::{Disjunct, DisjunctOptions, Spec};
-use modelfuzz_tla::State;
 
 use network::{Network, named_variables};
 use types::{SpecialValues, Type, keys};

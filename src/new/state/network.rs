@@ -1,9 +1,9 @@
 //! Guesses which variables hold a spec's messages, and how it treats them.
 
-use modelfuzz_tla::fast::bit;
-use modelfuzz_tla::value::{Set, Value};
 use modelfuzz_spec::Spec;
 use modelfuzz_tla::State;
+use modelfuzz_tla::fast::bit;
+use modelfuzz_tla::value::{Set, Value};
 
 use super::types::{SpecialValues, Type, items, keys};
 use super::walks::Step;

@@ -6,8 +6,8 @@
 use std::collections::BTreeSet;
 
 use modelfuzz_core::schedule::Rng;
-use modelfuzz_tla::value::Value;
 use modelfuzz_spec::{Disjunct, Spec};
+use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{Evaluator, Limits, State};
 
 /// The number of actions that one walk tries.

@@ -65,7 +65,7 @@ fn tests_run_an_optimised_library_but_the_project_stays_unoptimised() {
 }
 
 #[test]
-fn a_new_project_has_at_most_38_files() {
+fn a_new_project_has_at_most_41_files() {
     for system in ["rust", "c"] {
         let project = Project::with(&[("Lock.tla", LOCK)]);
         let line = format!("lock --spec=@/Lock.tla --system={system} --modelfuzz=archive");
@@ -73,7 +73,7 @@ fn a_new_project_has_at_most_38_files() {
         fs::remove_file(project.path("Lock.tla")).unwrap();
 
         let paths: Vec<_> = project.files().into_iter().map(|(path, _)| path).collect();
-        assert!(paths.len() <= 38, "{paths:?}");
+        assert!(paths.len() <= 41, "{paths:?}");
     }
 }
 

@@ -17,7 +17,7 @@ impl Model {
     pub fn count_branches(&mut self, counts: &mut BranchCounts) {
         if let Some(last) = self.stepper.frontier.states().first() {
             self.stepper
-.spec
+                .spec
                 .count_branches(&mut self.stepper.evaluator, last.state, counts);
         }
     }
@@ -26,12 +26,16 @@ impl Model {
     /// next-state relation if it reports its state, and to the named actions otherwise.
     pub fn include_branches(&mut self, names: &[&str], counts: &mut BranchCounts) {
         if let Some(matcher) = self.matcher.get() {
-            self.stepper.spec.include_branches(matcher.action_ids(), counts);
+            self.stepper
+                .spec
+                .include_branches(matcher.action_ids(), counts);
         } else {
             let actions = names
                 .iter()
                 .filter_map(|name| self.stepper.mapping.action_of(name));
-            self.stepper.spec.include_branches(actions.map(|action| action.id), counts);
+            self.stepper
+                .spec
+                .include_branches(actions.map(|action| action.id), counts);
         }
     }
 }

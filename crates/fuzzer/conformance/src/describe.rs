@@ -2,10 +2,10 @@
 
 use std::rc::Rc;
 
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::source::{SourceMap, Span};
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{Comparison, Culprit, Evaluator, ExprId, FailedCondition, State, changes};
-use modelfuzz_spec::Spec;
 
 use crate::failure::{one_line, place};
 use crate::summary;
@@ -26,7 +26,7 @@ const MAX_SOURCE_LINES: usize = 12;
 const INDENT: &str = "    ";
 
 /// Returns the text of a false condition, its location and its values.
-pub(super) fn describe(condition: &FailedCondition, sources: &SourceMap) -> String {
+pub fn describe(condition: &FailedCondition, sources: &SourceMap) -> String {
     let mut text = quote(&condition.text, condition.span, sources);
     text += &match &condition.culprit {
         Some(culprit) if culprit.span == condition.span && culprit.bound.is_empty() => {

@@ -2,10 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use modelfuzz_tla::State;
+use modelfuzz_tla::hash::Set as HashSet;
 use modelfuzz_tla::source::Span;
 
-use super::Model;
-use crate::failure;
+use super::properties::{Property, PropertyKind, PropertyStatus};
+use super::{Model, failure};
 
 /// A part of the spec.
 pub struct Excerpt {
@@ -47,5 +49,80 @@ impl Model {
             place: failure::place(span, sources),
             text: failure::one_line(sources.text(span)),
         }
+    }
+}
+
+impl Model {
+    /// Lists the configuration's invariants and properties. A property such as
+    /// `Init /\ [][Next]_vars` has one entry for each kind of conjunct.
+    pub fn properties(&self) -> Vec<Property> {
+        let mut properties: Vec<Property> = Vec::new();
+
+        // The parts of a property are adjacent.
+        let parts = Vec::from_iter(self.stepper.checker.evaluated());
+        for group in parts.chunk_by(|a, b| (a.0, a.1) == (b.0, b.1)) {
+            let (name, kind, _) = group[0];
+            let total = group.iter().map(|(_, _, count)| count).sum();
+            properties.push(Property {
+                name: name.to_owned(),
+                kind,
+                status: PropertyStatus::Evaluated(total),
+            });
+        }
+
+        for name in self.stepper.spec.properties().liveness_names() {
+            let status = match self.liveness_evaluations(name) {
+                Some(count) => PropertyStatus::Evaluated(count),
+                None => PropertyStatus::Unchecked("the `liveness` oracle is not enabled"),
+            };
+            properties.push(Property {
+                name: name.to_owned(),
+                kind: PropertyKind::Liveness,
+                status,
+            });
+        }
+        properties
+    }
+}
+
+impl Model {
+    /// Returns the variable that contributes the most values to the view, and their number. Returns
+    /// `None` if no variable changes the view on its own.
+    ///
+    /// Each variable takes its values from `samples`, while the others keep those of the last sample.
+    /// Counting a variable's own values would blame a log of which the view uses only the length.
+    pub fn finest_view_variable(&mut self, samples: &[State]) -> Option<(String, usize)> {
+        let base = samples.last()?.values();
+
+        let mut finest = None;
+        let mut most_views = 1;
+        for variable in 0..base.len() {
+            let mut views = HashSet::default();
+            for sample in samples {
+                let mut values = base.to_vec();
+                values[variable] = sample.values()[variable].clone();
+                views.extend(self.view_of(&State::new(values)));
+            }
+
+            if views.len() > most_views {
+                most_views = views.len();
+                finest = Some(self.stepper.spec.variables()[variable].to_string());
+            }
+        }
+        Some((finest?, most_views))
+    }
+
+    /// Hashes the view of a state that may be unreachable. Returns `None` if it is undefined there.
+    fn view_of(&mut self, state: &State) -> Option<u64> {
+        let Some(view) = self.stepper.checker.view_expression() else {
+            return Some(state.fingerprint());
+        };
+
+        let value = self
+            .stepper
+            .evaluator
+            .complete()
+            .eval(&self.stepper.spec, view, state);
+        Some(value.ok()?.fingerprint())
     }
 }

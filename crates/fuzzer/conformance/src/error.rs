@@ -3,6 +3,8 @@
 use std::fmt;
 
 use modelfuzz_bridge::UnknownConstant;
+use modelfuzz_spec::{LoadError, Spec};
+use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::nearest;
 
 /// Why an event can never be a spec step.
@@ -92,3 +94,10 @@ impl fmt::Display for MappingError {
 }
 
 impl std::error::Error for MappingError {}
+
+pub(crate) fn load_error(spec: &Spec, diagnostic: Diagnostic) -> LoadError {
+    LoadError {
+        sources: spec.sources().clone(),
+        diagnostics: vec![diagnostic],
+    }
+}

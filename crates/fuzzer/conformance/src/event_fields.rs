@@ -4,42 +4,19 @@ use std::rc::Rc;
 
 use modelfuzz_bridge::node_value;
 use modelfuzz_core::trace::{Event, SIMULATOR_EVENTS, Value};
+use modelfuzz_spec::{Context, Occurrence, Spec};
 use modelfuzz_tla::ast::Pattern;
 use modelfuzz_tla::hash::Map;
-use modelfuzz_tla::value::Value as Tla;
-use modelfuzz_spec::{Context, Occurrence, Spec};
 use modelfuzz_tla::nearest;
+use modelfuzz_tla::value::Value as Tla;
 
+use super::Model;
+use super::error::MappingError;
+use super::field_rules::{FieldRules, Type};
 use super::stepper::Stepper;
-use super::{MappingError, Model};
 
 /// The field that attributes an event to a node, even if its action does not take one.
 const NODE_FIELD: &str = "i";
-
-/// The parameter types that are checked. Other sets, such as `{v1, v2}`, are often placeholders for
-/// whatever values the system uses.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Type {
-    Boolean,
-    Integer,
-    Node,
-}
-
-impl Type {
-    fn description(self) -> &'static str {
-        match self {
-            Type::Boolean => "a boolean",
-            Type::Integer => "an integer",
-            Type::Node => "a node, such as n1",
-        }
-    }
-}
-
-pub(super) struct FieldRules {
-    ignored: Vec<String>,
-    /// The parameters whose type follows from the next-state relation, by action name.
-    types: Map<Rc<str>, Vec<(Rc<str>, Type)>>,
-}
 
 impl Model {
     /// Rejects mistyped event fields, and fields that are neither parameters nor `ignored`.

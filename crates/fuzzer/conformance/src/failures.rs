@@ -2,17 +2,18 @@
 //! the spec.
 
 use super::describe::describe;
+use super::error::MappingError;
 use super::properties::PropertyKind;
-use super::stable_phase::{AFTER_HEALING, STABLE_ROUNDS};
-use super::{MappingError, summary};
+use super::summary;
+use crate::definitions::{AFTER_HEALING, STABLE_ROUNDS};
 use crate::failure::{
     Doubt, Failure, FailureKind, INVARIANT, LIVENESS, PROPERTY, SPEC, Signature, one_line, place,
 };
 use modelfuzz_core::trace::Event;
+use modelfuzz_spec::Requirement;
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::source::SourceMap;
 use modelfuzz_tla::{EvalError, FailedCondition, shorten};
-use modelfuzz_spec::Requirement;
 
 pub use super::describe::{Violation, describe_culprit, describe_invariant, describe_step};
 
@@ -52,7 +53,7 @@ pub(super) fn unmapped(event: &Event, error: &MappingError) -> Failure {
 }
 
 /// Adds the Rust code that emitted an event, if it is known.
-pub(super) fn with_location(mut failure: Failure, event: &Event) -> Failure {
+pub fn with_location(mut failure: Failure, event: &Event) -> Failure {
     if let Some(location) = event.location {
         let reason = failure.reason.trim_end();
         failure.reason = format!("{reason}\nnote: the event was emitted at {location}");
@@ -90,7 +91,7 @@ pub(super) fn ambiguous(event: &Event, states: usize, limit: usize, variables: &
 }
 
 /// Reports a failure that may be due to a limit of modelfuzz. `doubt` names the limit and a remedy.
-pub(super) fn undecided(failure: &Failure, doubt: &str) -> Failure {
+pub fn undecided(failure: &Failure, doubt: &str) -> Failure {
     let details = failure.details().trim_end().replace('\n', "\n  ");
     Failure::from_setup_error(format!(
         "cannot decide whether the system follows its spec: {doubt}\n\
@@ -99,7 +100,7 @@ pub(super) fn undecided(failure: &Failure, doubt: &str) -> Failure {
 }
 
 /// Like [`undecided`], for a limit that only ends the current execution. `cause` names its obligation.
-pub(super) fn undecided_execution(failure: &Failure, cause: &str, doubt: Doubt) -> Failure {
+pub fn undecided_execution(failure: &Failure, cause: &str, doubt: Doubt) -> Failure {
     let mut undecided = undecided(failure, &doubt.to_string());
     undecided.kind = FailureKind::Undecided(Box::new(doubt));
     undecided
@@ -137,7 +138,8 @@ pub(crate) fn faulty_view(error: &EvalError, sources: &SourceMap) -> Failure {
     }
 }
 
-pub(super) fn signature(detail: String) -> Signature {
+/// Returns the signature of a conformance failure.
+pub fn signature(detail: String) -> Signature {
     Signature {
         oracle: ORACLE,
         detail: one_line(&detail),

@@ -3,24 +3,13 @@
 use modelfuzz_core::state::{Exception, Matching, STATE_EVENT, StateReport};
 use modelfuzz_core::trace::{Event, Text};
 
+use super::failure::{Doubt, Failure, KnownFailures};
 use super::matching::{History, Log, LogFollower, Matcher, Origin, StateFollower};
-use super::{Model, failures};
-use crate::failure::{Doubt, Failure, KnownFailures};
-use crate::observer::StepObserver;
+use super::observer::StepObserver;
+use super::{Follower, Model, failures};
 
 /// The memory size, in 8-byte words, at which an event calls [`Model::trim`] automatically.
 const MAX_MEMORY: usize = 1 << 25;
-
-/// What the model follows, and what it remembers for that purpose apart from the frontier.
-#[derive(Clone, Debug)]
-pub(super) enum Follower {
-    /// Each event is a step. Every execution starts this way.
-    Events,
-    /// Steps are inferred from state reports, and events are only hints.
-    States(Box<History>),
-    /// Each line of a log is an event, a state, or both.
-    Log(Log),
-}
 
 impl Model {
     /// Follows an event. After a failure, shows the rejected state to the observer.
@@ -95,7 +84,7 @@ impl Model {
     /// Lists the variables that no state report has been compared with so far.
     pub fn uncompared_variables(&self) -> Vec<&str> {
         let compared = self.matcher().map_or(0, Matcher::compared);
-        super::matching::variable_names(self.spec(), !compared)
+        crate::variables::variable_names(self.spec(), !compared)
     }
 
     /// Returns the state reports of this execution, if it has any.
@@ -115,7 +104,14 @@ impl Model {
         }
 
         match &mut self.follower {
-            Follower::States(history) => Ok((StateFollower { stepper, matcher }, history)),
+            Follower::States(history) => Ok((
+                StateFollower {
+                    stepper,
+                    matcher,
+                    explainer: self.explainer,
+                },
+                history,
+            )),
             _ => unreachable!("a log has no state reports from a running system"),
         }
     }
@@ -163,8 +159,12 @@ impl Model {
         };
 
         let stepper = &mut self.stepper;
-        StateFollower { stepper, matcher }
-            .confirm_liveness_failure(History::clone(history), failure)
+        StateFollower {
+            stepper,
+            matcher,
+            explainer: self.explainer,
+        }
+        .confirm_liveness_failure(History::clone(history), failure)
     }
 }
 
@@ -182,6 +182,7 @@ impl Model {
             Follower::Log(log) => Ok(LogFollower {
                 stepper,
                 matcher,
+                explainer: self.explainer,
                 log,
             }),
             _ => unreachable!("a running system has no log lines"),

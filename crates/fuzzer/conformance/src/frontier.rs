@@ -4,18 +4,14 @@
 //! without parameters, the model may take this action up to [`BOUND`] times before each event.
 //! [`Model::allow_unreported_steps`] does the same with the whole next-state relation.
 
-use super::Model;
-use super::failures;
-use super::matching::{differing_variables, variable_names};
-use super::stepper::Stepper;
-use crate::failure::Failure;
-use crate::observer::StepObserver;
-use modelfuzz_core::trace::Event;
+use modelfuzz_spec::Spec;
+use modelfuzz_tla::ActionId;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef};
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::ActionId;
-use modelfuzz_spec::Spec;
+
+use super::failure::Failure;
+use super::failures;
 
 /// A checked state with its view.
 #[derive(Clone, Debug)]
@@ -40,7 +36,7 @@ impl CheckedState {
 /// An insertion-ordered set of states.
 #[derive(Debug, Default)]
 pub struct Frontier {
-    states: Vec<CheckedState>,
+    pub states: Vec<CheckedState>,
     /// Maps fingerprints to state indices. Used only above [`MAX_LINEAR_SEARCH`] states, because a
     /// short list is faster to scan.
     fingerprints: Map<u64, usize>,
@@ -125,11 +121,11 @@ pub fn internal_bound(spec: &Spec) -> usize {
 #[derive(Debug, Default)]
 pub struct InternalSteps {
     /// The maximum number in a row, or `None` if the spec has no internal steps.
-    bound: Option<usize>,
+    pub bound: Option<usize>,
     /// The next-state relation, if it replaces the operator [`INTERNAL_ACTION`].
-    next: Option<ActionId>,
+    pub next: Option<ActionId>,
     /// Whether the last event might need more internal steps than the maximum.
-    may_need_more: bool,
+    pub may_need_more: bool,
 }
 
 impl InternalSteps {
@@ -164,105 +160,5 @@ impl InternalSteps {
         }
         failure.reason = format!("{}\n{hint}", failure.reason.trim_end());
         failure
-    }
-}
-
-impl Model {
-    /// Allows up to `bound` steps of the next-state relation before each event. They replace the
-    /// internal steps that the spec defines.
-    pub fn allow_unreported_steps(&mut self, bound: usize) {
-        self.stepper.internal = InternalSteps {
-            bound: Some(bound),
-            next: self.stepper.spec.next(),
-            may_need_more: false,
-        };
-    }
-
-    /// Returns the maximum number of internal steps before each event.
-    pub fn max_internal_steps(&self) -> usize {
-        self.stepper.internal.bound.unwrap_or(0)
-    }
-}
-
-impl Stepper {
-    /// Fails if a frontier has more states than the options allow.
-    pub(super) fn check_size(&self, frontier: &Frontier, event: &Event) -> Result<(), Failure> {
-        let count = frontier.states.len();
-        if count <= self.max_frontier {
-            return Ok(());
-        }
-
-        let states = frontier.states.iter().map(|checked| checked.state);
-        let variables = variable_names(&self.spec, differing_variables(&self.evaluator, states));
-        Err(failures::ambiguous(
-            event,
-            count,
-            self.max_frontier,
-            &variables,
-        ))
-    }
-
-    /// Returns the action for internal steps.
-    pub(super) fn internal_action(&self) -> Option<ActionId> {
-        self.internal.next.or_else(|| {
-            self.mapping
-                .action_of(INTERNAL_ACTION)
-                .map(|action| action.id)
-        })
-    }
-
-    /// Adds all states that internal steps can reach to the frontier.
-    ///
-    /// # Errors
-    ///
-    /// Fails if there are too many states, or if one of them violates an invariant.
-    pub(super) fn add_internal_steps(
-        &mut self,
-        observer: &mut dyn StepObserver,
-    ) -> Result<(), Failure> {
-        let Some(bound) = self.internal.bound else {
-            return Ok(());
-        };
-        let Some(action) = self.internal_action() else {
-            return Ok(());
-        };
-
-        let event = Event::new(INTERNAL_ACTION);
-        // Internal steps have no arguments, but the buffer still has those of the last event.
-        self.args.clear();
-
-        // The search is breadth-first. Each round expands the states that the last round added.
-        let mut expanded = 0;
-        for _ in 0..bound {
-            let end = self.frontier.states().len();
-            for position in expanded..end {
-                let checked = self.frontier.states()[position].clone();
-                self.add_internal_successors(&checked, action, &event, observer)?;
-            }
-            expanded = end;
-            self.check_size(&self.frontier, &event)?;
-        }
-
-        // If the last round added states, another round might add more.
-        self.internal.may_need_more = expanded < self.frontier.states().len();
-        Ok(())
-    }
-
-    /// Adds the successors of a state by one internal step.
-    fn add_internal_successors(
-        &mut self,
-        from: &CheckedState,
-        action: ActionId,
-        event: &Event,
-        observer: &mut dyn StepObserver,
-    ) -> Result<(), Failure> {
-        self.find_successors(from, action, event)?;
-
-        for to in &self.successors {
-            if self.frontier.add(&self.evaluator, to.clone()) {
-                observer.visit(self.visit(INTERNAL_ACTION, from, to));
-            }
-        }
-        Ok(())
     }
 }

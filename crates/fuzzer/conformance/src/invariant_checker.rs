@@ -11,11 +11,11 @@ use super::properties::PropertyKind;
 use super::view;
 use crate::failure::Failure;
 use modelfuzz_core::Options;
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::fast::{self, FastEvaluator, StateRef};
 use modelfuzz_tla::value::Permutation;
 use modelfuzz_tla::{EvalError, ExprId};
-use modelfuzz_spec::Spec;
 
 /// Checks invariants and safety properties, and evaluates views.
 #[derive(Debug)]

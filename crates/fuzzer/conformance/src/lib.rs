@@ -6,6 +6,7 @@
 //! use modelfuzz_core::trace::{Event, Value};
 //! use modelfuzz_core::{Options, SpecFiles};
 //! use modelfuzz_conformance::Model;
+//! use modelfuzz_mismatch::Mismatches;
 //!
 //! let module = r"---- MODULE Counter ----
 //! EXTENDS Naturals
@@ -16,7 +17,7 @@
 //! ====";
 //! let config = ("Counter.cfg", "INIT Init NEXT Next");
 //! let spec = SpecFiles::new([("Counter.tla", module)], "Counter.tla", config);
-//! let mut model = Model::load(&spec, &[], &Options::default())?;
+//! let mut model = Model::load(&spec, &[], &Options::default(), &Mismatches)?;
 //!
 //! let add = |value| Event::new("Add").with("value", Value::Int(value));
 //! assert!(model.begin(&mut ()).is_ok());
@@ -33,7 +34,7 @@
 //! An execution's states all live in one [`FastEvaluator`], whose memory the next execution reuses.
 
 mod coverage;
-mod describe;
+mod definitions;
 mod diagnostics;
 mod error;
 mod event_fields;
@@ -41,25 +42,34 @@ mod event_layout;
 mod events;
 pub mod failure;
 pub mod failures;
+mod field_rules;
 mod follower;
 mod frontier;
+mod internal_steps;
 mod invariant_checker;
 mod literal_cache;
 mod mapping;
 mod mark;
-mod matching;
 mod model_values;
 mod observer;
+mod path;
 pub mod planning;
 mod properties;
 mod requirements;
 mod single_steps;
 mod stable_phase;
 mod stepper;
-mod summary;
-#[cfg(test)]
-mod tests;
 mod view;
+
+// Only `modelfuzz-mismatch` needs these modules.
+#[doc(hidden)]
+pub mod describe;
+#[doc(hidden)]
+pub mod matching;
+#[doc(hidden)]
+pub mod summary;
+#[doc(hidden)]
+pub mod variables;
 
 use std::rc::Rc;
 
@@ -69,28 +79,28 @@ use modelfuzz_core::oracle::OracleKind;
 use modelfuzz_core::state::Matching;
 use modelfuzz_core::trace::Event;
 use modelfuzz_core::{Options, SpecFiles};
-use modelfuzz_tla::diagnostic::Diagnostic;
+use modelfuzz_spec::{LoadError, Requirement, Spec};
 use modelfuzz_tla::fast::{FastEvaluator, Word, bit};
 use modelfuzz_tla::loader::Memory as Files;
 use modelfuzz_tla::{EvalError, State};
-use modelfuzz_spec::{LoadError, Requirement, Spec};
 
-use follower::Follower;
-use matching::LazyMatcher;
-use stable_phase::Definitions;
+use definitions::Definitions;
+use error::load_error;
+use matching::{History, LazyMatcher, Log};
 use stepper::Stepper;
 
+pub use definitions::AFTER_HEALING;
 pub use diagnostics::Excerpt;
 pub use error::MappingError;
 pub use frontier::INTERNAL_ACTION;
 pub use literal_cache::LiteralCache;
 pub use mark::Mark;
+pub use matching::explainer::Explainer;
 pub use matching::{Matcher, action_of};
 pub use matching::{outbox_variables, relevant_variables};
 pub use model_values::ModelValues;
 pub use observer::{StepObserver, Visit};
 pub use properties::{Property, PropertyKind, PropertyStatus};
-pub use stable_phase::AFTER_HEALING;
 pub use stepper::Violations;
 pub use view::MAX_SYMMETRIC_NODES;
 
@@ -105,12 +115,24 @@ pub struct Model {
     stepper: Stepper,
     follower: Follower,
     matcher: LazyMatcher,
+    explainer: &'static dyn Explainer,
     definitions: Definitions,
     /// The fairness conditions and the liveness properties.
     requirements: Rc<[Requirement]>,
     compare_evaluators: bool,
     /// How many times the memory has been cleared.
     generation: u64,
+}
+
+/// What the model follows, and what it remembers for that purpose apart from the frontier.
+#[derive(Clone, Debug)]
+enum Follower {
+    /// Each event is a step. Every execution starts this way.
+    Events,
+    /// Steps are inferred from state reports, and events are only hints.
+    States(Box<History>),
+    /// Each line of a log is an event, a state, or both.
+    Log(Log),
 }
 
 impl Model {
@@ -123,11 +145,13 @@ impl Model {
         files: &SpecFiles,
         ignored: &[&'static str],
         options: &Options,
+        explainer: &'static dyn Explainer,
     ) -> Result<Model, LoadError> {
         Model::load_with(
             files,
             ignored,
             options,
+            explainer,
             &Matching::default(),
             KnownFailures::default(),
         )
@@ -143,6 +167,7 @@ impl Model {
         files: &SpecFiles,
         ignored: &[&'static str],
         options: &Options,
+        explainer: &'static dyn Explainer,
         matching: &Matching,
         known: KnownFailures,
     ) -> Result<Model, LoadError> {
@@ -152,7 +177,7 @@ impl Model {
         // Specs often start with any set of faulty messages, whereas we add those that are really sent.
         if !matching.faulty.is_empty() {
             let names = matching.message_variables.iter();
-            let variables = names.filter_map(|name| matching::find_variable(&spec, name));
+            let variables = names.filter_map(|name| variables::find_variable(&spec, name));
             spec.start_empty(variables.fold(0, |all, variable| all | bit(variable)));
         }
 
@@ -175,7 +200,7 @@ impl Model {
                 .map_err(|error| load_error(&spec, error))?;
         }
 
-        let mut model = Model::new(spec, requirements, ignored, options)?;
+        let mut model = Model::new(spec, requirements, ignored, options, explainer)?;
         model.stepper.converter.model_values = ModelValues::new(&model.stepper.spec);
         model.matcher.configure(matching.clone(), known);
         Ok(model)
@@ -192,8 +217,9 @@ impl Model {
         spec: Spec,
         ignored: &[&'static str],
         options: &Options,
+        explainer: &'static dyn Explainer,
     ) -> Result<Model, LoadError> {
-        Model::new(spec, Vec::new(), ignored, options)
+        Model::new(spec, Vec::new(), ignored, options, explainer)
     }
 
     fn new(
@@ -201,6 +227,7 @@ impl Model {
         requirements: Vec<Requirement>,
         ignored: &[&'static str],
         options: &Options,
+        explainer: &'static dyn Explainer,
     ) -> Result<Model, LoadError> {
         let mut stepper = Stepper::new(spec, ignored, options)?;
         stepper.records_path = !requirements.is_empty();
@@ -211,6 +238,7 @@ impl Model {
             stepper,
             follower: Follower::Events,
             matcher: LazyMatcher::new(options.nodes),
+            explainer,
             definitions,
             requirements: requirements.into(),
             compare_evaluators: options.compare_evaluators,
@@ -250,7 +278,9 @@ impl Model {
         let liveness = self.requirements.iter().flat_map(requirements::conditions);
         let expressions = stepper.checker.expressions().chain(liveness);
         let expressions = expressions.chain(self.definitions.expressions());
-        stepper.spec.prepare(&mut stepper.evaluator, actions, expressions);
+        stepper
+            .spec
+            .prepare(&mut stepper.evaluator, actions, expressions);
         Ok(())
     }
 
@@ -416,12 +446,5 @@ impl Model {
         self.renew_memory()
             .map_err(|error| failures::faulty("Init", &error, self.spec().sources()))?;
         self.set_frontier(&states)
-    }
-}
-
-fn load_error(spec: &Spec, diagnostic: Diagnostic) -> LoadError {
-    LoadError {
-        sources: spec.sources().clone(),
-        diagnostics: vec![diagnostic],
     }
 }

@@ -2,17 +2,18 @@
 
 use std::rc::Rc;
 
+use super::error::MappingError;
 use super::literal_cache::LiteralCache;
-use super::{MappingError, ModelValues};
+use super::model_values::ModelValues;
 use modelfuzz_bridge::{convert, node_value};
 use modelfuzz_core::trace::{Event, OBSERVATION, Text, Value, same_text};
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::cold_sort;
 use modelfuzz_tla::fast::{FastEvaluator, Word};
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::level::Level;
 use modelfuzz_tla::value::{Symbol, Value as Tla};
 use modelfuzz_tla::{ActionId, nearest};
-use modelfuzz_spec::Spec;
 
 /// An action that matches the events with its name.
 #[derive(Clone, Debug)]

@@ -1,8 +1,8 @@
 //! Marks let the model return to an earlier point of an execution.
 
 use super::Model;
-use super::follower::Follower;
 use super::frontier::CheckedState;
+use crate::Follower;
 use crate::failure::Failure;
 
 /// The states that matched the events up to some point.

@@ -2,11 +2,11 @@
 
 use modelfuzz_bridge::named_constants;
 use modelfuzz_core::trace::Value;
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::hash::Set;
+use modelfuzz_tla::parse_module;
 use modelfuzz_tla::source::FileId;
 use modelfuzz_tla::value::Value as Tla;
-use modelfuzz_spec::Spec;
-use modelfuzz_tla::parse_module;
 
 /// The names of the model values that an event may spell as strings.
 #[derive(Clone, Debug, Default)]

@@ -2,8 +2,6 @@
 
 use std::fmt;
 
-use super::Model;
-
 /// An invariant, or all parts of a `PROPERTY` that are of the same kind.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Property {
@@ -50,37 +48,4 @@ pub enum PropertyStatus {
     Evaluated(u64),
     /// It is not checked, for this reason.
     Unchecked(&'static str),
-}
-
-impl Model {
-    /// Lists the configuration's invariants and properties. A property such as
-    /// `Init /\ [][Next]_vars` has one entry for each kind of conjunct.
-    pub fn properties(&self) -> Vec<Property> {
-        let mut properties: Vec<Property> = Vec::new();
-
-        // The parts of a property are adjacent.
-        let parts = Vec::from_iter(self.stepper.checker.evaluated());
-        for group in parts.chunk_by(|a, b| (a.0, a.1) == (b.0, b.1)) {
-            let (name, kind, _) = group[0];
-            let total = group.iter().map(|(_, _, count)| count).sum();
-            properties.push(Property {
-                name: name.to_owned(),
-                kind,
-                status: PropertyStatus::Evaluated(total),
-            });
-        }
-
-        for name in self.stepper.spec.properties().liveness_names() {
-            let status = match self.liveness_evaluations(name) {
-                Some(count) => PropertyStatus::Evaluated(count),
-                None => PropertyStatus::Unchecked("the `liveness` oracle is not enabled"),
-            };
-            properties.push(Property {
-                name: name.to_owned(),
-                kind: PropertyKind::Liveness,
-                status,
-            });
-        }
-        properties
-    }
 }

@@ -5,20 +5,22 @@ use std::rc::Rc;
 use modelfuzz_core::Options;
 use modelfuzz_core::state::StateReport;
 use modelfuzz_core::trace::{Event, Value};
-use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
-use modelfuzz_tla::ActionId;
 use modelfuzz_spec::{LoadError, Spec};
+use modelfuzz_tla::ActionId;
+use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
 
-use super::event_fields::FieldRules;
+use super::error::MappingError;
 use super::event_layout::Layout;
+use super::failures;
 use super::frontier::{CheckedState, Frontier, InternalSteps};
 use super::invariant_checker::InvariantChecker;
 use super::literal_cache::LiteralCache;
 use super::mapping::{Converter, Mapping};
-use super::requirements::Path;
-use super::{MappingError, failures, load_error};
+use crate::error::load_error;
 use crate::failure::Failure;
+use crate::field_rules::FieldRules;
 use crate::observer::{StepObserver, Visit};
+use crate::path::Path;
 use modelfuzz_bridge::ModelState;
 
 /// How to handle states that violate an invariant.
@@ -33,7 +35,7 @@ pub enum Violations {
 }
 
 /// A spec, and the states in which it may be now.
-pub(super) struct Stepper {
+pub struct Stepper {
     pub spec: Spec,
     pub evaluator: FastEvaluator,
     pub checker: InvariantChecker,

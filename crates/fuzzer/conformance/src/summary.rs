@@ -25,7 +25,7 @@ struct FalsePart<'a> {
 }
 
 /// Summarises why an action is disabled.
-pub(crate) fn of_condition(condition: &FailedCondition, sources: &SourceMap) -> String {
+pub fn of_condition(condition: &FailedCondition, sources: &SourceMap) -> String {
     if let Some(culprit) = &condition.culprit {
         return of_culprit(&condition.bound, culprit, sources);
     }

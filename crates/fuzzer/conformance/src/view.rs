@@ -2,59 +2,13 @@
 //!
 //! With `--symmetry`, views that differ only in node names count as equal.
 
-use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
-use modelfuzz_tla::hash::Set as HashSet;
-use modelfuzz_tla::value::{Permutation, Set, Value};
-use modelfuzz_spec::Spec;
-use modelfuzz_tla::State;
-
-use super::Model;
 use modelfuzz_bridge::node_value;
+use modelfuzz_spec::Spec;
+use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
+use modelfuzz_tla::value::{Permutation, Set, Value};
 
 /// The maximum number of nodes with symmetry. Five nodes have 120 permutations.
 pub const MAX_SYMMETRIC_NODES: u8 = 5;
-
-impl Model {
-    /// Returns the variable that contributes the most values to the view, and their number. Returns
-    /// `None` if no variable changes the view on its own.
-    ///
-    /// Each variable takes its values from `samples`, while the others keep those of the last sample.
-    /// Counting a variable's own values would blame a log of which the view uses only the length.
-    pub fn finest_view_variable(&mut self, samples: &[State]) -> Option<(String, usize)> {
-        let base = samples.last()?.values();
-
-        let mut finest = None;
-        let mut most_views = 1;
-        for variable in 0..base.len() {
-            let mut views = HashSet::default();
-            for sample in samples {
-                let mut values = base.to_vec();
-                values[variable] = sample.values()[variable].clone();
-                views.extend(self.view_of(&State::new(values)));
-            }
-
-            if views.len() > most_views {
-                most_views = views.len();
-                finest = Some(self.stepper.spec.variables()[variable].to_string());
-            }
-        }
-        Some((finest?, most_views))
-    }
-
-    /// Hashes the view of a state that may be unreachable. Returns `None` if it is undefined there.
-    fn view_of(&mut self, state: &State) -> Option<u64> {
-        let Some(view) = self.stepper.checker.view_expression() else {
-            return Some(state.fingerprint());
-        };
-
-        let value = self
-            .stepper
-            .evaluator
-            .complete()
-            .eval(&self.stepper.spec, view, state);
-        Some(value.ok()?.fingerprint())
-    }
-}
 
 /// Returns all permutations of the nodes `n1`, `n2`, ... except the identity. The result is empty
 /// if the configuration does not define all nodes.

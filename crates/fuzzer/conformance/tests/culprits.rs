@@ -6,6 +6,7 @@ use modelfuzz_conformance::Model;
 use modelfuzz_conformance::failure::Failure;
 use modelfuzz_core::trace::Event;
 use modelfuzz_core::{Options, SpecFiles};
+use modelfuzz_mismatch::Mismatches;
 
 const HEAD: &str = r"---- MODULE M ----
 EXTENDS Naturals
@@ -20,7 +21,7 @@ fn failure(formula: &str, config: &str) -> Failure {
     let config = format!("INIT Init NEXT Next {config}");
     let files = SpecFiles::new([("M.tla", &*module)], "M.tla", ("M.cfg", &config));
 
-    let mut model = Model::load(&files, &[], &Options::default()).unwrap();
+    let mut model = Model::load(&files, &[], &Options::default(), &Mismatches).unwrap();
     let begun = model.begin(&mut ());
     begun
         .and_then(|()| model.step(Event::new("Step"), &mut ()))

@@ -5,6 +5,7 @@
 use modelfuzz_conformance::Model;
 use modelfuzz_core::trace::{Event, Value};
 use modelfuzz_core::{Options, SpecFiles};
+use modelfuzz_mismatch::Mismatches;
 
 /// Returns the summary for a step with this condition, whose field `reply` is `[to |-> 1, term |-> 7]`.
 fn summary(condition: &str, invariant: &str) -> String {
@@ -22,7 +23,7 @@ Safe == {invariant}
     );
     let config = ("M.cfg", "INIT Init NEXT Next INVARIANT Safe");
     let files = SpecFiles::new([("M.tla", &*module)], "M.tla", config);
-    let mut model = Model::load(&files, &[], &Options::default()).unwrap();
+    let mut model = Model::load(&files, &[], &Options::default(), &Mismatches).unwrap();
 
     let reply = Value::Record(vec![("to".into(), 1.into()), ("term".into(), 7.into())]);
     let event = Event::new("Step").with("reply", reply);

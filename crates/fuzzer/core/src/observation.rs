@@ -10,10 +10,10 @@ use crate::trace::{Event, Fields, OBSERVATION, Text, Value};
 ///
 /// ```
 /// # mod modelfuzz {
-/// #     pub use crate::node::NodeId;
-/// #     pub use crate::observation;
-/// #     pub use crate::operation::AdapterError;
-/// #     pub use crate::trace::{Event, Fields, Value};
+/// #     pub use modelfuzz_core::node::NodeId;
+/// #     pub use modelfuzz_core::observation;
+/// #     pub use modelfuzz_core::operation::AdapterError;
+/// #     pub use modelfuzz_core::trace::{Event, Fields, Value};
 /// # }
 /// use modelfuzz::observation::Observation;
 /// use modelfuzz::{AdapterError, Event, Fields, NodeId, Value};

@@ -59,7 +59,7 @@ impl OracleKind {
 ///
 /// let selection: Selection = "agreement,leader".parse()?;
 /// assert!(selection.has(OracleKind::Leader) && !selection.has(OracleKind::Conformance));
-/// # Ok::<(), crate::oracle::UnknownOracle>(())
+/// # Ok::<(), modelfuzz_core::oracle::UnknownOracle>(())
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Selection(u16);

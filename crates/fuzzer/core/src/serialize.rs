@@ -24,8 +24,8 @@ impl Value {
     ///
     /// ```
     /// # mod modelfuzz {
-    /// #     pub use crate::node::NodeId;
-    /// #     pub use crate::trace::Value;
+    /// #     pub use modelfuzz_core::node::NodeId;
+    /// #     pub use modelfuzz_core::trace::Value;
     /// # }
     /// use modelfuzz::{NodeId, Value};
     ///
@@ -69,8 +69,8 @@ impl Event {
     ///
     /// ```
     /// # mod modelfuzz {
-    /// #     pub use crate::node::NodeId;
-    /// #     pub use crate::trace::Event;
+    /// #     pub use modelfuzz_core::node::NodeId;
+    /// #     pub use modelfuzz_core::trace::Event;
     /// # }
     /// use modelfuzz::{Event, NodeId};
     ///

@@ -128,7 +128,7 @@ impl SpecFiles {
     /// let config = ("Fuzz.cfg", "CONSTANT Node = {n1, n2, n3}");
     /// let spec = SpecFiles::new([], "Lock.tla", config).with_nodes("Node", 5)?;
     /// assert_eq!(spec.files[0].1, "CONSTANT Node = {n1, n2, n3, n4, n5}");
-    /// # Ok::<(), crate::TargetError>(())
+    /// # Ok::<(), modelfuzz_core::TargetError>(())
     /// ```
     ///
     /// This lets one configuration serve every cluster size while remaining valid for TLC. The set

@@ -32,8 +32,8 @@ pub type Trace = Vec<Event>;
 ///
 /// ```
 /// # mod modelfuzz {
-/// #     pub use crate::node::NodeId;
-/// #     pub use crate::trace::{Event, Value};
+/// #     pub use modelfuzz_core::node::NodeId;
+/// #     pub use modelfuzz_core::trace::{Event, Value};
 /// # }
 /// use modelfuzz::{Event, NodeId, Value};
 ///
@@ -139,7 +139,7 @@ pub type Text = Cow<'static, str>;
 ///
 /// ```
 /// # mod modelfuzz {
-/// #     pub use crate::trace::Value;
+/// #     pub use modelfuzz_core::trace::Value;
 /// # }
 /// use modelfuzz::Value;
 ///

@@ -15,6 +15,7 @@ use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_core::{Options, SpecFiles, TargetError};
 use modelfuzz_go::Program;
+use modelfuzz_mismatch::Mismatches;
 use modelfuzz_simulator::Faults;
 use modelfuzz_simulator::foreign::ForeignCode;
 
@@ -330,7 +331,7 @@ Next == \E i \in Node : Add(i)
 fn the_state_is_compared_with_the_spec() {
     let config = ("Count.cfg", "CONSTANT Node = {n1, n2} INIT Init NEXT Next");
     let files = SpecFiles::new([("Count.tla", COUNT)], "Count.tla", config);
-    let mut model = Model::load(&files, &[], &Options::default()).unwrap();
+    let mut model = Model::load(&files, &[], &Options::default(), &Mismatches).unwrap();
     model.set_messages("msgs", &[]);
 
     for (test, expected) in [

@@ -5,12 +5,12 @@ use std::rc::Rc;
 
 use modelfuzz_core::Api;
 use modelfuzz_core::trace::Value;
+use modelfuzz_spec::{Definition, Output, Spec};
+use modelfuzz_tla::ActionId;
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::level::Level;
 use modelfuzz_tla::source::Span;
-use modelfuzz_tla::ActionId;
-use modelfuzz_spec::{Definition, Output, Spec};
 
 use super::load::{Conventions, invalid};
 use super::{ApiError, Call};

@@ -24,7 +24,7 @@
 //! let Verdict::Rejected(explanation) = checker.check(&history)? else { panic!() };
 //! assert_eq!(explanation.signature(), "the API spec needs result' = cell");
 //! assert_eq!(explanation.blocked[0].allowed, ["7"]);
-//! # Ok::<(), crate::ApiError>(())
+//! # Ok::<(), modelfuzz_history::ApiError>(())
 //! ```
 
 mod actions;

@@ -1,12 +1,12 @@
 //! Loads an API spec, and reads the definitions that configure the checker.
 
 use modelfuzz_core::{ApiSpec, SpecFiles};
+use modelfuzz_spec::{LoadError, Spec};
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::level::Level;
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_tla::source::Span;
 use modelfuzz_tla::value::Value as Tla;
-use modelfuzz_spec::{LoadError, Spec};
 
 use super::{ApiError, built_in};
 

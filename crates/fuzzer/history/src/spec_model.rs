@@ -4,11 +4,11 @@ use std::convert::Infallible;
 use std::rc::Rc;
 
 use modelfuzz_core::trace::Value;
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::value::Value as Tla;
 use modelfuzz_tla::{ActionId, EvalError, Evaluator, ExprId, Limits};
-use modelfuzz_spec::Spec;
 
 use super::ApiError;
 use super::actions::Action;
@@ -101,7 +101,11 @@ impl SpecModel {
         };
         let mut evaluator =
             FastEvaluator::with_complete(&spec, Evaluator::with_limits(&spec, limits));
-        spec.prepare(&mut evaluator, actions, spec.invariants().iter().map(|(_, id)| *id));
+        spec.prepare(
+            &mut evaluator,
+            actions,
+            spec.invariants().iter().map(|(_, id)| *id),
+        );
 
         SpecModel {
             spec,

@@ -31,8 +31,12 @@ impl Build {
     }
 }
 
-/// Builds the library, running a shell command before each call to rustc.
+/// Builds the library with cargo-fuzz's flags, running a shell command before each call to rustc.
 fn build(arguments: &[&str], before_rustc: &str) -> Build {
+    build_as("small", RUSTFLAGS, arguments, before_rustc)
+}
+
+fn build_as(package: &str, rustflags: &str, arguments: &[&str], before_rustc: &str) -> Build {
     let directory = tempfile::Builder::new()
         .prefix("two words")
         .tempdir()
@@ -40,7 +44,7 @@ fn build(arguments: &[&str], before_rustc: &str) -> Build {
     let root = directory.path();
 
     let manifest = format!(
-        "[package]\nname = 'small'\nedition = '2024'\n[lib]\npath = 'lib.rs'\n[workspace]\n\
+        "[package]\nname = '{package}'\nedition = '2024'\n[lib]\npath = 'lib.rs'\n[workspace]\n\
          [build-dependencies]\nmodelfuzz-instrumentation.path = {:?}",
         env!("CARGO_MANIFEST_DIR")
     );
@@ -52,7 +56,8 @@ fn build(arguments: &[&str], before_rustc: &str) -> Build {
         ),
         (
             "lib.rs",
-            "#[inline(never)] pub fn get(all: &[u64], i: usize) -> u64 { *all.get(i).unwrap() }",
+            "#[inline(never)] pub fn get(all: &[u64], i: usize) -> u64 { *all.get(i).unwrap() }\n\
+             #[cfg(debug_assertions)] #[inline(never)] pub fn get_has_assertions() {}",
         ),
         (
             "wrapper",
@@ -73,7 +78,7 @@ fn build(arguments: &[&str], before_rustc: &str) -> Build {
         ])
         .args(arguments)
         .args(["--", "--emit=asm=small.s", "-Ccodegen-units=1"])
-        .env("RUSTFLAGS", RUSTFLAGS)
+        .env("RUSTFLAGS", rustflags)
         .env("RUSTC_BOOTSTRAP", "1")
         .env("RUSTC_WRAPPER", root.join("wrapper"))
         .current_dir(root)
@@ -114,4 +119,22 @@ fn a_toolchain_that_rejects_the_flags_file_still_builds() {
 
     assert_eq!(build.hooks(), HOOKS);
     assert!(build.messages.contains("fuzzing will be slower"));
+}
+
+#[test]
+fn a_release_build_neither_optimises_a_cold_crate_nor_gives_it_assertions() {
+    let build = build_as("modelfuzz-report", "", &["--release"], "");
+
+    assert!(build.assembly.contains("SliceIndex"));
+    assert!(!build.assembly.contains("has_assertions"));
+}
+
+/// A new LLVM may rename a pass. Users would not notice, except that their first build takes twice as long.
+#[test]
+fn this_toolchain_accepts_our_passes() {
+    let show_flags = r#"for it; do case "$it" in @*) cat "${it#@}" >&2 ;; esac; done"#;
+    let Build { assembly, messages } = build_as("small", "", &["--release"], show_flags);
+
+    assert!(messages.contains("-Cno-prepopulate-passes"), "{messages}");
+    assert!(!assembly.contains("SliceIndex"));
 }

@@ -15,7 +15,7 @@
 //!     err: &mut std::io::stderr(),
 //! };
 //!
-//! let exit = crate::run(&canary_target::simulation(), &arguments, &mut console);
+//! let exit = modelfuzz_runner::run(&canary_target::simulation(), &arguments, &mut console);
 //! assert_eq!(exit, Some(Exit::Usage));
 //! ```
 //!

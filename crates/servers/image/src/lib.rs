@@ -6,7 +6,7 @@
 //!
 //! let image = Image::open(Path::new("etcd.tar"), Some(Path::new("cache")))?;
 //! let program = image.host_path(Path::new("/usr/bin/etcd"));
-//! # Ok::<(), crate::ImageError>(())
+//! # Ok::<(), modelfuzz_image::ImageError>(())
 //! ```
 //!
 //! An image is an OCI image layout, a `docker save` archive or an unpacked root directory. Images

@@ -6,8 +6,8 @@
 use std::rc::Rc;
 use std::sync::Arc;
 
-use modelfuzz_tla::{EvalError, Evaluator, Registers, State};
 use modelfuzz_spec::Spec;
+use modelfuzz_tla::{EvalError, Evaluator, Registers, State};
 
 use super::invariants::InvariantChecker;
 use super::search::{Level, Outcome, Search, SearchLog};

@@ -3,9 +3,9 @@
 use std::cell::Cell;
 use std::rc::Rc;
 
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::fast::FastEvaluator;
 use modelfuzz_tla::{EvalError, Evaluator, ExprId, Registers};
-use modelfuzz_spec::Spec;
 
 use super::counterexample::StopReason;
 use super::successors::Successor;

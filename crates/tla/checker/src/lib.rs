@@ -65,9 +65,9 @@ mod workers;
 
 use std::rc::Rc;
 
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::{EvalError, Evaluator, Interrupt, Limits, SearchStats, State};
-use modelfuzz_spec::Spec;
 
 use coverage::ActionNames;
 use search::Search;

@@ -11,8 +11,8 @@ use rand::RngExt;
 use rand_pcg::Pcg64Mcg;
 use rand_pcg::rand_core::SeedableRng;
 
-use modelfuzz_tla::{EvalError, SearchStats, State};
 use modelfuzz_spec::Spec;
+use modelfuzz_tla::{EvalError, SearchStats, State};
 
 use super::counterexample::{StopReason, violation};
 use super::invariants::InvariantChecker;

@@ -2,9 +2,9 @@
 
 use std::collections::VecDeque;
 
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::{EvalError, SearchStats, State};
-use modelfuzz_spec::Spec;
 
 use super::invariants::InvariantChecker;
 use super::successors::{Successor, visit_successors};

@@ -3,10 +3,10 @@
 use std::rc::Rc;
 use std::sync::atomic::Ordering;
 
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::fast::{Changes, FastEvaluator, PackedState, StateRef, fingerprint_of_values};
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{EvalError, Evaluator, ExprId, State};
-use modelfuzz_spec::Spec;
 
 use super::Limit;
 use super::counterexample::{StopEvent, StopReason};
@@ -140,7 +140,8 @@ impl Generator {
         further: impl Iterator<Item = ExprId>,
     ) -> Generator {
         let mut fast = FastEvaluator::with_complete(spec, conditions);
-        spec.prepare(&mut fast,
+        spec.prepare(
+            &mut fast,
             spec.next(),
             fast_conditions(spec).chain(further.filter(|id| spec.is_repeatable(*id))),
         );

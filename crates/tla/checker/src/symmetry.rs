@@ -2,10 +2,10 @@
 
 use std::cell::RefCell;
 
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
 use modelfuzz_tla::value::{Permutation, Value};
 use modelfuzz_tla::{EvalError, Evaluator, State};
-use modelfuzz_spec::Spec;
 
 use super::images::Images;
 use super::successors::Successor;

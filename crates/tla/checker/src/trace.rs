@@ -8,10 +8,10 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::hash::Set;
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{EvalError, Evaluator, FailedCondition, Limits, SearchStats, State};
-use modelfuzz_spec::Spec;
 
 use super::counterexample::{StopReason, check_postconditions, violation};
 use super::invariants::InvariantChecker;

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::thread;
 
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::value::{Interner, read_canonical};
 use modelfuzz_tla::{Evaluator, Registers, State};
-use modelfuzz_spec::Spec;
 
 use super::counterexample::StopEvent;
 use super::invariants::InvariantChecker;

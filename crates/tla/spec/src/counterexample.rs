@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
-use modelfuzz_tla::ast::{Expr, ExprKind};
+use crate::Spec;
 use crate::itf;
+use modelfuzz_tla::ast::{Expr, ExprKind};
 use modelfuzz_tla::source::FileId;
 use modelfuzz_tla::value::{Symbol, Value};
-use crate::Spec;
 use modelfuzz_tla::{parse_expression, pretty};
 
 /// The values in a state of a trace, by the index of their variable.

@@ -292,6 +292,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "daily"]
     fn a_trace_of_values_with_shared_parts_is_bounded() {
         let shared = (0..50).fold(Value::Int(1), |value, _| {
             Value::seq(vec![value.clone(), value])

@@ -47,9 +47,8 @@ mod translate;
 pub mod types;
 
 pub use compile::{
-    Case, Condition, Context, Disjunct, DisjunctOptions, Entries, Fairness,
-    Footprint, Formula, NextAction, Occurrence, Output, OutputAction, RecordField, Requirement,
-    SentRecord,
+    Case, Condition, Context, Disjunct, DisjunctOptions, Entries, Fairness, Footprint, Formula,
+    NextAction, Occurrence, Output, OutputAction, RecordField, Requirement, SentRecord,
 };
 pub use spec::{
     Declarations, Definition, LoadError, Possible, Spec, UncheckedParameter, check_modules,

@@ -12,7 +12,7 @@
 //!
 //! let expression = parse_expression(FileId(0), r"\A n \in 1..3 : (n * 2) > 1")?;
 //! assert_eq!(pretty::expression(&expression), r"\A n \in 1..3 : n * 2 > 1");
-//! # Ok::<(), crate::diagnostic::Diagnostic>(())
+//! # Ok::<(), modelfuzz_syntax::diagnostic::Diagnostic>(())
 //! ```
 //!
 //! # Find errors in a spec

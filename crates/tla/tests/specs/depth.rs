@@ -2,11 +2,11 @@
 //! assume.
 
 use super::value_with;
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::fast::FastEvaluator;
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{Evaluator, Limits, State};
-use modelfuzz_spec::Spec;
 
 /// Runs a test on a thread with a small stack.
 fn on_small_stack(test: fn()) {
@@ -207,4 +207,16 @@ fn the_fast_evaluator_needs_little_stack() {
         .unwrap()
         .join()
         .unwrap();
+}
+
+#[test]
+fn a_long_chain_of_definitions_in_an_action_compiles() {
+    on_small_stack(|| {
+        let chain =
+            String::from_iter((1..3000).map(|n| format!("A{n} == x >= 0 /\\ A{}\n", n - 1)));
+        let body = format!(
+            "EXTENDS Naturals\nVARIABLE x\nInit == x = 0\nA0 == x' = 1\n{chain}Next == A2999"
+        );
+        assert!(super::spec(&body, "INIT Init\nNEXT Next").next().is_some());
+    });
 }

@@ -1,9 +1,9 @@
 //! `EXTENDS`, `INSTANCE` and inner modules.
 
 use super::{spec_of, successors};
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{Evaluator, State};
-use modelfuzz_spec::Spec;
 
 const COUNTER: (&str, &str) = (
     "Counter.tla",

@@ -20,10 +20,10 @@ mod traces;
 mod verdicts;
 mod workers;
 
+use modelfuzz_spec::{LoadError, Spec};
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{EvalError, Evaluator, State};
-use modelfuzz_spec::{LoadError, Spec};
 
 /// Returns the files of a spec whose root module `M` has this body.
 fn files(body: &str, config: &str, others: &[(&str, &str)]) -> Memory {

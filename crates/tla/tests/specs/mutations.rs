@@ -2,8 +2,8 @@
 
 use super::files;
 use modelfuzz_checker::{CheckLimits, check};
-use modelfuzz_tla::Limits;
 use modelfuzz_spec::Spec;
+use modelfuzz_tla::Limits;
 
 const BODY: &str = r#"EXTENDS Naturals, Sequences, FiniteSets, TLC
 CONSTANTS N, Nil, S

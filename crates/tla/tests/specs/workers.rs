@@ -5,8 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::{files, spec};
 use modelfuzz_checker::{CheckLimits, CheckResult, Limit, Progress, Verdict, Workers, check_with};
-use modelfuzz_tla::{Interrupt, State};
 use modelfuzz_spec::Spec;
+use modelfuzz_tla::{Interrupt, State};
 
 /// Three nodes that count and send messages. The levels have many sizes, and many paths lead to
 /// each state.

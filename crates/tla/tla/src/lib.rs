@@ -21,7 +21,8 @@ pub mod standard;
 
 pub use difference::{Comparison, changes, state_changes};
 pub use eval::{
-    Culprit, EvalError, Evaluator, FailedCondition, Interrupt, Limits, Registers, SearchStats, evaluate_constant,
+    Culprit, EvalError, Evaluator, FailedCondition, Interrupt, Limits, Registers, SearchStats,
+    evaluate_constant,
 };
 pub use ir::{ActionId, Branch, BranchKind, ExprId, Program};
 pub use modelfuzz_syntax::{ast, cfg, diagnostic, hash, level, loader, origin, pretty, source};

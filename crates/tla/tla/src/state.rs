@@ -6,7 +6,7 @@ use std::rc::Rc;
 use super::value::Value;
 
 /// A state: one value for each variable of a spec, in the order of
-/// [`Spec::variables`](modelfuzz_spec::spec::Spec::variables).
+/// [`Program::variables`](crate::Program::variables()).
 #[derive(Clone, PartialEq, Eq)]
 pub struct State(Rc<[Value]>);
 
@@ -16,7 +16,8 @@ impl State {
         State(values.into())
     }
 
-    pub(crate) fn from_values(values: impl Iterator<Item = Value>) -> State {
+    /// Like [`State::new`], without allocating a vector first.
+    pub fn from_values(values: impl Iterator<Item = Value>) -> State {
         State(values.collect())
     }
 

@@ -285,7 +285,7 @@ impl Failure {
     }
 
     /// Sets [`Failure::summary`].
-    pub(crate) fn with_summary(mut self, summary: &str) -> Failure {
+    pub fn with_summary(mut self, summary: &str) -> Failure {
         self.summary = printable(summary).into();
         self
     }

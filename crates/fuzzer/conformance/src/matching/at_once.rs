@@ -8,9 +8,11 @@ use modelfuzz_core::state::{Exception, Trigger, Waiting};
 use modelfuzz_tla::EvalError;
 
 use super::Context;
-use super::goal::{Candidate, Goal, Sequel};
+use super::candidate::{Candidate, Sequel};
+use super::focus::Effort;
+use super::goal::Goal;
 use super::network::Packet;
-use super::search::{Effort, Search};
+use super::search::Search;
 
 impl Goal<'_> {
     /// Returns whether an input must be handled at once if that fits the report.

@@ -7,12 +7,13 @@ use modelfuzz_bridge::convert_or;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::Trigger;
 use modelfuzz_core::trace::Value;
-use modelfuzz_tla::fast::Word;
-use modelfuzz_tla::value::Value as Tla;
 use modelfuzz_spec::Disjunct;
 use modelfuzz_tla::EvalError;
+use modelfuzz_tla::fast::Word;
+use modelfuzz_tla::value::Value as Tla;
 
-use super::actions::{Action, Arguments};
+use super::actions::Action;
+use super::arguments::Arguments;
 use super::search::Search;
 
 impl Search<'_, '_> {

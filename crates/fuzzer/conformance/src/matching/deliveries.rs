@@ -11,26 +11,16 @@ use modelfuzz_tla::value::Value as Tla;
 use modelfuzz_tla::{ActionId, EvalError};
 use smallvec::SmallVec;
 
-use super::actions::Arguments;
+use super::arguments::Arguments;
+use super::candidate::{Addressee, Candidate, Sequel};
 use super::fate::Fate;
-use super::goal::{Candidate, Sequel};
 use super::network::{Keep, Network, Packet};
-use super::omissions::Addressee;
 use super::rating::StepKind;
-use super::search::Search;
-
-/// The messages that a step may choose.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Inbox {
-    /// The next input, and what the node has just sent to itself.
-    Current,
-    /// Also the other inputs, and all messages that the node holds.
-    WithEarlier,
-}
+use super::search::{Inbox, Search};
 
 /// The evaluation of an action in a candidate's state.
 #[derive(Clone, Copy)]
-pub(super) struct Evaluation<'e> {
+pub struct Evaluation<'e> {
     pub candidate: usize,
     pub action: ActionId,
     pub arguments: &'e Arguments,
@@ -362,5 +352,34 @@ impl Search<'_, '_> {
 
         start.unhandled = lost.len();
         start.inputs = lost.into();
+    }
+}
+
+impl Search<'_, '_> {
+    /// Returns the fate of a message, including the current report.
+    pub fn fate(&mut self, packet: Packet) -> Fate {
+        let key = packet.key(self.context.evaluator);
+        if let Some(fate) = self.fates.get(&key) {
+            return *fate;
+        }
+
+        // Continue from the last entry that has the result.
+        let mut entries = self.history.iter().enumerate().rev();
+        let known =
+            entries.find_map(|(at, entry)| Some((at + 1, *entry.fates.borrow().get(&key)?)));
+        let (start, mut earlier) = known.unwrap_or_default();
+        for entry in &self.history[start..] {
+            earlier.add(self.context, &packet, &entry.report, entry.is_undone);
+        }
+        if let Some(last) = self.history.last() {
+            last.fates.borrow_mut().insert(key, earlier);
+        }
+
+        let mut fate = earlier;
+        fate.add(self.context, &packet, self.goal.report, false);
+        (fate.receivers, fate.waiting) = (earlier.receivers, earlier.waiting);
+
+        self.fates.insert(key, fate);
+        fate
     }
 }

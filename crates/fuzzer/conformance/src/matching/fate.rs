@@ -5,11 +5,10 @@ use modelfuzz_core::state::{FaultAction, Message, StateReport, Trigger, Waiting}
 
 use super::Context;
 use super::network::Packet;
-use super::search::Search;
 
 /// The history of the messages in the code that match one spec message.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Fate {
+pub struct Fate {
     pub senders: Nodes,
     /// The senders that have sent one to a node other than themselves.
     pub remote_senders: Nodes,
@@ -26,7 +25,7 @@ pub(super) struct Fate {
 
 /// A bit set of nodes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Nodes(u64);
+pub struct Nodes(u64);
 
 impl Nodes {
     pub fn has(self, node: Option<NodeId>) -> bool {
@@ -48,7 +47,7 @@ impl Fate {
     }
 
     /// Adds what a report does with the message. A power failure may have undone its sends.
-    fn add(
+    pub fn add(
         &mut self,
         context: &Context<'_>,
         packet: &Packet,
@@ -105,34 +104,5 @@ impl Fate {
                 self.waiting.set(node, false);
             }
         }
-    }
-}
-
-impl Search<'_, '_> {
-    /// Returns the fate of a message, including the current report.
-    pub fn fate(&mut self, packet: Packet) -> Fate {
-        let key = packet.key(self.context.evaluator);
-        if let Some(fate) = self.fates.get(&key) {
-            return *fate;
-        }
-
-        // Continue from the last entry that has the result.
-        let mut entries = self.history.iter().enumerate().rev();
-        let known =
-            entries.find_map(|(at, entry)| Some((at + 1, *entry.fates.borrow().get(&key)?)));
-        let (start, mut earlier) = known.unwrap_or_default();
-        for entry in &self.history[start..] {
-            earlier.add(self.context, &packet, &entry.report, entry.is_undone);
-        }
-        if let Some(last) = self.history.last() {
-            last.fates.borrow_mut().insert(key, earlier);
-        }
-
-        let mut fate = earlier;
-        fate.add(self.context, &packet, self.goal.report, false);
-        (fate.receivers, fate.waiting) = (earlier.receivers, earlier.waiting);
-
-        self.fates.insert(key, fate);
-        fate
     }
 }

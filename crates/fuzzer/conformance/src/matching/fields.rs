@@ -4,99 +4,20 @@ use std::rc::Rc;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::{StateReport, Trigger};
-use modelfuzz_core::trace::{Text, Value, same_text};
+use modelfuzz_core::trace::{Text, Value};
+use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::{StateRef, Word, bit};
 use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::level::Level;
-use modelfuzz_tla::{EvalError, ExprId, nearest};
-use modelfuzz_spec::Spec;
 
 use super::Context;
 use super::actions::relevant_variables;
 use super::compare::{Comparer, is_collection};
 use super::large_numbers::{is_opaque, quote_large_numbers};
-use super::locality::Locality;
-use super::outbox::Outbox;
+use super::reported::{Locality, Observable, Outbox, Part, Reported};
 use crate::failure::Failure;
 use crate::failures;
-
-/// A variable, or a state function such as `lastIndex == [i \in Server |-> Len(log[i])]`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Observable {
-    Variable(usize),
-    Operator(ExprId),
-}
-
-/// The part of the spec state that one node reports in one field.
-#[derive(Clone, Debug)]
-pub(super) struct Part {
-    pub name: Text,
-    pub node: Value,
-    pub observable: Observable,
-    /// Whether the observable is indexed by node, so that the part is only the node's entry.
-    pub is_entry: bool,
-    /// Whether the first value that was reported omitted a record field of the initial state.
-    pub omits_fields: bool,
-    /// The variables that the part depends on.
-    pub reads: u64,
-}
-
-impl Part {
-    #[inline]
-    pub fn belongs_to(&self, node: &Value) -> bool {
-        match (&self.node, node) {
-            (Value::Node(own), Value::Node(other)) => own == other,
-            (own, other) => own == other,
-        }
-    }
-
-    /// Returns an expression for the part, such as `log[n2]`.
-    pub fn label(&self) -> String {
-        if self.is_entry {
-            format!("{}[{}]", self.name, self.node)
-        } else {
-            self.name.to_string()
-        }
-    }
-}
-
-/// The parts in each node's latest report.
-#[derive(Debug, Default)]
-pub(super) struct Reported {
-    pub parts: Vec<Part>,
-    /// The variables that some part depends on, and the message variable.
-    pub observed: u64,
-    /// The variables that are not history variables.
-    pub relevant: u64,
-    /// The relevant variables that the nodes do not report directly and in full.
-    pub hidden: u64,
-    /// The message variable and any dedicated outbox.
-    pub transport: u64,
-    pub outbox: Outbox,
-    pub locality: Locality,
-    /// The last node to have started. Nodes start in order.
-    pub newest: Option<NodeId>,
-}
-
-impl Reported {
-    /// Returns the hidden variables and the history variables.
-    pub fn unseen(&self) -> u64 {
-        self.hidden | !self.observed
-    }
-
-    /// Returns whether each node in a report has the same fields as last time.
-    fn has_same_fields(&self, report: &StateReport) -> bool {
-        report.nodes.iter().all(|state| {
-            let mut known = self
-                .parts
-                .iter()
-                .filter(|part| part.belongs_to(&state.node));
-            let mut names = state.fields.iter().map(|(name, _)| name);
-            names.all(|name| known.next().is_some_and(|part| same_text(&part.name, name)))
-                && known.next().is_none()
-        })
-    }
-}
+use crate::variables::{find_variable, unknown_variable};
 
 impl Context<'_> {
     /// Updates the parts of the nodes in a report.
@@ -343,28 +264,4 @@ fn has_same_keys(comparer: Comparer<'_>, value: &Value, function: Word) -> bool 
     let mut keys = fields.iter().map(|(key, _)| Value::Str(key.clone()));
     fields.len() == comparer.evaluator.parts(function).len()
         && keys.all(|key| comparer.entry(function, &key).is_some())
-}
-
-pub(crate) fn find_variable(spec: &Spec, name: &str) -> Option<usize> {
-    spec.variables()
-        .iter()
-        .position(|variable| variable.as_str() == name)
-}
-
-/// Lists the names in a bit set of variables.
-pub(crate) fn variable_names(spec: &Spec, variables: u64) -> Vec<&str> {
-    let all = spec.variables().iter().enumerate();
-    let selected = all.filter(|(index, _)| variables & bit(*index) != 0);
-    selected.map(|(_, name)| name.as_str()).collect()
-}
-
-pub(super) fn unknown_variable(spec: &Spec, subject: &str, name: &str) -> Failure {
-    let variables = variable_names(spec, u64::MAX);
-    let help = match nearest(name, variables.iter().copied()) {
-        Some(variable) => format!("did you mean `{variable}`?"),
-        None => format!("the variables are {}", variables.join(", ")),
-    };
-    Failure::from_setup_error(format!(
-        "{subject}, but the spec has no such variable\nhelp: {help}"
-    ))
 }

@@ -4,7 +4,6 @@
 //! is not reported, or a power failure may have undone steps whose writes were not synced.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -13,25 +12,28 @@ use modelfuzz_core::trace::{Event, Value};
 use modelfuzz_tla::EvalError;
 
 use super::Matcher;
-use super::exceptions::suggest_acceptance;
-use super::fields::{Reported, variable_names};
-use super::goal::{Goal, MAX_SENT};
-use super::hints::Hint;
+use super::candidate::MAX_SENT;
+use super::explainer::{Explainer, Mismatch};
+use super::focus::Effort;
+use super::focus::Focus;
+use super::goal::Goal;
+use super::history::Hint;
 use super::history::{Belief, Entry, History, Hypotheses, Hypothesis, Path};
-use super::limits::differing_variables;
-use super::search::{Effort, Search};
-use super::suspects::Focus;
+use super::reported::Reported;
+use super::search::Search;
 use crate::failure::Failure;
 use crate::failures;
 use crate::observer::StepObserver;
 use crate::stepper::Stepper;
+use crate::variables::differing_variables;
+use crate::variables::variable_names;
 
 /// The memory, in 8-byte words, that a search must allocate before freeing its rejected states pays off.
 const MIN_COMPACTED: usize = 1 << 12;
 
 /// A report, and the events that have led up to it.
 #[derive(Clone, Copy)]
-pub(super) struct Observation<'r> {
+pub struct Observation<'r> {
     pub report: &'r Arc<StateReport>,
     pub hints: &'r [Hint],
 }
@@ -53,17 +55,12 @@ enum Setback {
     Mismatch(Mismatch),
 }
 
-/// A report that the spec cannot explain.
-pub(super) struct Mismatch {
-    failure: Failure,
-    /// The read of another node's state that may be the cause.
-    remote_read: Option<String>,
-    /// The kinds of the messages without a receiver that the search has sent in vain.
-    omitted: BTreeSet<Rc<str>>,
-}
-
 impl Search<'_, '_> {
-    fn setback(&mut self, belief: &Belief) -> Result<Setback, EvalError> {
+    fn setback(
+        &mut self,
+        belief: &Belief,
+        explainer: &dyn Explainer,
+    ) -> Result<Setback, EvalError> {
         let causes = self.causes()?;
         let focus = self.widened_focus(&causes);
 
@@ -73,11 +70,7 @@ impl Search<'_, '_> {
             return Ok(Setback::Reconsider(focus));
         }
 
-        Ok(Setback::Mismatch(Mismatch {
-            failure: self.reject(belief, &causes)?,
-            remote_read: self.remote_read(&causes),
-            omitted: self.omitted_kinds(),
-        }))
+        Ok(Setback::Mismatch(explainer.reject(self, belief, &causes)?))
     }
 }
 
@@ -86,9 +79,10 @@ fn is_shortened(message: &Message) -> bool {
 }
 
 /// Extends a [`History`].
-pub(crate) struct StateFollower<'m> {
+pub struct StateFollower<'m> {
     pub stepper: &'m mut Stepper,
     pub matcher: &'m Matcher,
+    pub explainer: &'static dyn Explainer,
 }
 
 impl StateFollower<'_> {
@@ -164,13 +158,13 @@ impl StateFollower<'_> {
         mismatch: Mismatch,
         observer: &mut dyn StepObserver,
     ) -> Result<(), Failure> {
-        let mut failure = mismatch.failure;
+        let (mut failure, explainer) = (mismatch.failure, self.explainer);
         if failure.is_setup_error() || self.matcher.known.position(&failure.signature).is_some() {
             return Err(failure);
         }
 
         if let Some(read) = mismatch.remote_read {
-            failure = self.qualify(history, seen, failure, &read);
+            failure = explainer.qualify(self, history, seen, failure, &read);
         }
         if failure.is_undecided() {
             return Err(failure);
@@ -180,15 +174,14 @@ impl StateFollower<'_> {
             return Ok(());
         }
 
-        let help = self.suggest_exceptions(history, seen, &mismatch.omitted);
-        if let Some(help) = help.or_else(|| suggest_acceptance(&failure, &mismatch.omitted)) {
+        if let Some(help) = explainer.advise(self, history, seen, &failure, &mismatch.omitted) {
             failure.reason = format!("{}\n{help}", failure.reason.trim_end());
         }
         Err(failure)
     }
 
     /// Explains a report, and goes back if necessary. Returns the mismatch if nothing helps.
-    pub(super) fn extend(
+    pub fn extend(
         &mut self,
         history: &mut History,
         seen: Observation<'_>,
@@ -200,9 +193,9 @@ impl StateFollower<'_> {
                 return Ok(None);
             }
 
-            let mut setback = None;
+            let (mut setback, explainer) = (None, self.explainer);
             let examine = |search: &mut Search<'_, '_>, belief: &Belief| {
-                setback = Some(search.setback(belief)?);
+                setback = Some(search.setback(belief, explainer)?);
                 Ok(())
             };
             if self.advance_or(history, seen, effort, observer, examine)? {
@@ -337,7 +330,7 @@ impl StateFollower<'_> {
     }
 
     /// Explains a report from the current states. Returns false, and changes nothing, if that fails.
-    pub(super) fn advance(
+    pub fn advance(
         &mut self,
         history: &mut History,
         seen: Observation<'_>,

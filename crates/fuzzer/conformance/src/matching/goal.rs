@@ -6,24 +6,17 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::{FaultAction, Message, StateReport, Trigger};
 use modelfuzz_core::trace::Value;
 use modelfuzz_tla::EvalError;
-use modelfuzz_tla::fast::{StateRef, Word};
 use smallvec::SmallVec;
 
-use super::fields::{Part, Reported};
-use super::hints::Hint;
-use super::history::Hypothesis;
+use super::candidate::{Candidate, MAX_SENT, Sequel, Staged};
+use super::focus::{Effort, Focus};
+use super::history::{Hint, Hypothesis};
 use super::network::{Packet, find_packets};
-use super::omissions::Omission;
-use super::outbox::Staged;
-use super::search::Effort;
-use super::suspects::Focus;
+use super::reported::{Part, Reported};
 use super::{Context, Flaw};
 
-/// The maximum number of spec messages in one report.
-pub(super) const MAX_SENT: usize = u128::BITS as usize;
-
 /// A state report, resolved against the spec.
-pub(super) struct Goal<'a> {
+pub struct Goal<'a> {
     pub report: &'a StateReport,
     pub reported: &'a Reported,
     pub focus: &'a Focus,
@@ -40,135 +33,6 @@ pub(super) struct Goal<'a> {
     pub fault: Option<FaultAction>,
     /// The node that has acted, if there is exactly one.
     pub actor: Option<NodeId>,
-}
-
-/// One of the [`Goal::inputs`], with the spec messages that match it.
-pub(super) type Input<'a> = (&'a Message, Vec<Packet>);
-
-/// A spec state that the search has reached, and how much of the report its path explains.
-#[derive(Clone)]
-pub(super) struct Candidate<'a> {
-    pub state: StateRef,
-    /// The index of the state in the belief from which the path starts.
-    pub source: usize,
-    /// The previous candidate's index, and the action that leads from there to here.
-    pub step: Option<(usize, Rc<str>)>,
-    /// The cost of the detours on the path.
-    pub cost: usize,
-    /// The part of the cost that was spent on changing hidden variables.
-    pub hidden_cost: usize,
-    /// The distance of each field, and the smallest one on the path.
-    pub distances: SmallVec<(u64, u64), 8>,
-    /// The messages that the spec has yet to send, as a bit set.
-    pub unsent: u128,
-    /// The messages that a set seems to hold already, although it may belong to the opposite direction.
-    /// Sending them is optional, but preferred.
-    pub maybe_unsent: u128,
-    pub staged: Staged,
-    /// The messages that the spec has sent, but the code has not.
-    pub omitted: Rc<Vec<Omission>>,
-    pub inputs: Rc<[Input<'a>]>,
-    /// The number of inputs and faults that no step has handled yet.
-    pub unhandled: usize,
-    /// The inputs that a step has handled, as a bit set.
-    pub handled: u128,
-    /// The inputs that a step has used to change a variable or to send a message.
-    pub effective: u128,
-    /// The inputs that are lost, rather than buffered, unless the path handles them.
-    pub perishable: u128,
-    /// How many inputs a match may lose.
-    pub may_lose: u32,
-    /// Whether the whole path could have preceded the delivery, because no report would show it.
-    pub is_quiet: bool,
-    /// Whether a step has used a message from an earlier report.
-    pub uses_earlier: bool,
-    /// Whether the path is a match, followed by steps that can be left to the report that needs them.
-    pub is_overrun: bool,
-    pub hints_left: usize,
-    /// The messages that the path has sent, and that the node may have handled itself.
-    pub loopback: Vec<Word>,
-    pub sequel: Sequel,
-    /// See [`Hypothesis::variant`].
-    pub variant: u64,
-    /// See [`Hypothesis::held`].
-    pub held: u64,
-}
-
-/// What the next step must do.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Sequel {
-    Any,
-    /// Release a message that the node has staged for itself.
-    Release,
-    /// Receive the message that the node has just sent to itself. Sending it would otherwise be pointless.
-    Receive,
-    /// Use one of the report's inputs.
-    Input,
-}
-
-impl Candidate<'_> {
-    /// Returns whether the path explains the report.
-    pub fn is_match(&self) -> bool {
-        self.mismatches() == 0 && self.lost() <= self.may_lose
-    }
-
-    /// Counts the inputs that are lost if the path ends here.
-    pub fn lost(&self) -> u32 {
-        (self.perishable & !self.handled).count_ones()
-    }
-
-    /// Counts the fields, messages and events that are unexplained.
-    pub fn mismatches(&self) -> usize {
-        let fields = self.distances.iter().filter(|(distance, _)| *distance > 0);
-        fields.count()
-            + self.unsent.count_ones() as usize
-            + self.hints_left
-            + usize::from(self.due().is_some())
-    }
-
-    /// Counts the inputs and messages that a match need not explain, and that the path has not.
-    pub fn loose_ends(&self) -> usize {
-        self.unhandled + self.maybe_unsent.count_ones() as usize
-    }
-
-    /// Returns a message that the code should have sent by now.
-    pub fn due(&self) -> Option<&Omission> {
-        self.omitted.iter().find(|omission| omission.is_due)
-    }
-
-    /// Counts the messages that the code has yet to send.
-    pub fn debts(&self) -> usize {
-        self.omitted.iter().filter(|it| !it.is_excused).count()
-    }
-
-    /// Returns the report's messages that the spec has neither sent nor staged.
-    pub fn unstaged(&self) -> u128 {
-        self.unsent & !self.staged.expected
-    }
-
-    /// Returns whether a field is closer than in `other`, or a further message is explained.
-    pub fn explains_more_than(&self, other: &Candidate<'_>) -> bool {
-        let mut fields = self.distances.iter().zip(&other.distances);
-        other.unstaged() & !self.unstaged() != 0 || fields.any(|((own, _), (other, _))| own < other)
-    }
-
-    pub fn distance(&self) -> u64 {
-        let messages = u64::from(self.unstaged().count_ones()) + self.loose_ends() as u64;
-        let fields = self.distances.iter().map(|(distance, _)| *distance);
-        fields.fold(messages, u64::saturating_add)
-    }
-
-    /// Lists the inputs that the next step may use, with their positions. A message stays in a set when
-    /// it is handled, so several steps may use it.
-    pub fn usable_inputs(&self, counts_copies: bool) -> impl Iterator<Item = (usize, &Input<'_>)> {
-        let all = self.inputs.iter().enumerate();
-        all.filter(move |(at, _)| !counts_copies || self.handled & 1 << at == 0)
-    }
-
-    /// Returns the position of the input that is next if a batch is handled in order.
-    pub fn next_input(&self) -> usize {
-        (u128::BITS - self.handled.leading_zeros()) as usize
-    }
 }
 
 impl<'a> Goal<'a> {
@@ -372,25 +236,4 @@ impl<'a> Goal<'a> {
         }
         wanted
     }
-}
-
-/// Clears the bits of the messages that a packet stands for, and returns whether there were any.
-pub(super) fn tick_off(
-    context: &Context<'_>,
-    packet: &Packet,
-    messages: &[Message],
-    unsent: &mut u128,
-) -> bool {
-    let before = *unsent;
-    for (index, message) in messages.iter().enumerate().take(MAX_SENT) {
-        if *unsent & 1 << index != 0 && packet.matches(context.comparer(), message) {
-            *unsent &= !(1 << index);
-
-            // One element of a set stands for every message of a broadcast.
-            if context.matcher.counts_copies() {
-                break;
-            }
-        }
-    }
-    *unsent != before
 }

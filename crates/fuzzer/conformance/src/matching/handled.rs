@@ -3,48 +3,16 @@
 //! Any one message may be lost, so code that ignores a whole kind of message conforms. A pass therefore
 //! needs a step that has used that kind with an effect, on each node where the spec could have.
 
-use std::collections::BTreeMap;
-
-use modelfuzz_core::node::NodeId;
 use modelfuzz_tla::fast::bit;
 
-use super::goal::{Candidate, Sequel};
+use super::candidate::{Candidate, Sequel};
+use super::focus::Effort;
+use super::history::{Handled, HandledKinds};
 use super::network::{Network, Packet};
-use super::search::{Effort, Search};
-use super::stages::Stage;
+use super::search::{Search, Stage};
 
 /// How many lost messages of one kind are examined for each node. Many nodes rightly have no use for some kind.
 const MAX_PROBES: u32 = 64;
-
-/// What has become of each kind of message that was left unhandled, or handled with an effect.
-pub(super) type HandledKinds = BTreeMap<String, Handled>;
-
-/// What has become of one kind of message.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Handled {
-    /// Whether one was handled with an effect.
-    pub has_effect: bool,
-    /// A bit for each node that has done so.
-    pub by: u64,
-    /// A bit for each node that has lost one, although the spec could have handled it there.
-    pub ignored_by: u64,
-}
-
-impl Handled {
-    pub(super) fn add(&mut self, other: Handled) {
-        self.has_effect |= other.has_effect;
-        self.by |= other.by;
-        self.ignored_by |= other.ignored_by;
-    }
-
-    fn on(node: Option<NodeId>) -> Handled {
-        Handled {
-            has_effect: true,
-            by: node.map_or(0, |node| 1 << node.0),
-            ignored_by: 0,
-        }
-    }
-}
 
 impl Search<'_, '_> {
     /// Returns what the path to a match adds to the `known` kinds. A step without an effect proves nothing,

@@ -5,31 +5,19 @@
 use std::rc::Rc;
 
 use modelfuzz_core::trace::{Event, Value};
-use modelfuzz_tla::ActionId;
 use modelfuzz_tla::fast::Word;
 use modelfuzz_tla::value::Value as Tla;
 
 use super::Matcher;
 use super::compare::is_collection;
-use super::obstacle::MAX_DOMAIN;
+use super::history::{Hint, HintedSteps};
 use super::search::Search;
 use crate::failure::Failure;
 use crate::failures;
 use crate::stepper::Stepper;
 
-#[derive(Clone, Debug)]
-pub(super) struct Hint {
-    pub event: Event,
-    pub steps: HintedSteps,
-}
-
-#[derive(Clone, Debug)]
-pub(super) enum HintedSteps {
-    /// The actions with the event's name, each with the parameters for which the event has a field.
-    Actions(Vec<(usize, Vec<(usize, Word)>)>),
-    /// An operator that is not a disjunct of the next-state relation, with all its arguments.
-    Operator(ActionId, Vec<Word>),
-}
+/// The maximum number of values that are tried for one parameter.
+pub const MAX_DOMAIN: usize = 256;
 
 impl Search<'_, '_> {
     /// Returns the spec's value for a field of a hint, if the field matches a message or an element of its

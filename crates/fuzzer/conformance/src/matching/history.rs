@@ -5,26 +5,24 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::sync::Arc;
 
+use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::{StateReport, Trigger};
-use modelfuzz_core::trace::Value;
-use modelfuzz_tla::fast::StateRef;
+use modelfuzz_core::trace::{Event, Value};
+use modelfuzz_tla::ActionId;
+use modelfuzz_tla::fast::{StateRef, Word};
 use modelfuzz_tla::hash::Map;
 use smallvec::SmallVec;
 
+use super::candidate::Omission;
 use super::fate::Fate;
-use super::fields::{Part, Reported};
-use super::handled::HandledKinds;
-use super::hints::Hint;
+use super::focus::Focus;
 use super::limits::Allowance;
-use super::omissions::Omission;
-use super::search::Search;
-use super::suspects::Focus;
-use super::unsent::Unsent;
+use super::reported::{Part, Reported};
 use crate::frontier::CheckedState;
 
 /// One spec state in which the system may be.
 #[derive(Clone, Debug)]
-pub(super) struct Hypothesis {
+pub struct Hypothesis {
     pub checked: CheckedState,
     /// Tells apart states that read the same reported message as different spec messages.
     pub variant: u64,
@@ -50,7 +48,7 @@ impl Hypothesis {
 
 /// The spec states that explain the reports up to some point.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Belief {
+pub struct Belief {
     pub states: Hypotheses,
     pub reported: Rc<Reported>,
     /// If a limit has discarded some states, the variables in which they differed.
@@ -62,7 +60,7 @@ pub(super) struct Belief {
 
 /// A report that has been explained.
 #[derive(Clone, Debug)]
-pub(super) struct Entry {
+pub struct Entry {
     pub report: Arc<StateReport>,
     pub hints: Vec<Hint>,
     pub before: Belief,
@@ -90,8 +88,8 @@ impl Entry {
 /// The reports of one execution.
 #[derive(Clone, Debug, Default)]
 pub struct History {
-    pub(super) entries: Vec<Rc<Entry>>,
-    pub(super) belief: Belief,
+    pub entries: Vec<Rc<Entry>>,
+    pub belief: Belief,
     pub(super) focus: Rc<Focus>,
     /// The number of entries for which all alternatives within the focus were kept.
     pub(super) reconsidered: usize,
@@ -110,7 +108,7 @@ pub struct History {
 }
 
 /// The steps from one of a belief's states to a state that explains a report.
-pub(super) struct Path {
+pub struct Path {
     /// The index of the state in the belief.
     pub source: usize,
     pub steps: SmallVec<(Rc<str>, StateRef), 2>,
@@ -119,23 +117,6 @@ pub(super) struct Path {
     pub omitted: Rc<Vec<Omission>>,
     /// See [`Search::handled_kinds`].
     pub handled: HandledKinds,
-}
-
-impl Search<'_, '_> {
-    /// Returns the steps that lead to a candidate.
-    pub fn steps(&self, index: usize) -> Path {
-        let path = self.path(index);
-        let candidates = path.iter().map(|index| &self.candidates[*index]);
-        let steps = candidates.filter_map(|next| Some((next.step.clone()?.1, next.state)));
-        Path {
-            source: self.candidates[index].source,
-            steps: steps.collect(),
-            variant: self.candidates[index].variant,
-            held: self.candidates[index].held,
-            omitted: self.candidates[index].omitted.clone(),
-            handled: HandledKinds::new(),
-        }
-    }
 }
 
 impl History {
@@ -150,7 +131,7 @@ impl History {
     }
 
     /// Returns the history as it was before the entry at `position`.
-    pub(super) fn before(&self, position: usize) -> History {
+    pub fn before(&self, position: usize) -> History {
         let mut earlier = self.clone();
         if let Some(entry) = self.entries.get(position) {
             earlier.belief = entry.before.clone();
@@ -211,4 +192,64 @@ impl History {
         positions.reverse();
         positions
     }
+}
+
+/// What has become of each kind of message that was left unhandled, or handled with an effect.
+pub(super) type HandledKinds = BTreeMap<String, Handled>;
+
+/// What has become of one kind of message.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Handled {
+    /// Whether one was handled with an effect.
+    pub has_effect: bool,
+    /// A bit for each node that has done so.
+    pub by: u64,
+    /// A bit for each node that has lost one, although the spec could have handled it there.
+    pub ignored_by: u64,
+}
+
+impl Handled {
+    pub(super) fn add(&mut self, other: Handled) {
+        self.has_effect |= other.has_effect;
+        self.by |= other.by;
+        self.ignored_by |= other.ignored_by;
+    }
+
+    pub fn on(node: Option<NodeId>) -> Handled {
+        Handled {
+            has_effect: true,
+            by: node.map_or(0, |node| 1 << node.0),
+            ignored_by: 0,
+        }
+    }
+}
+
+#[derive(Clone, Debug)]
+pub struct Hint {
+    pub event: Event,
+    pub steps: HintedSteps,
+}
+
+/// What the most likely explanation has left unsent.
+#[derive(Clone, Debug, Default)]
+pub struct Unsent {
+    pub delayed: Vec<Delayed>,
+    /// The names of the messages that the last report concerns, and whether the code has sent them.
+    pub evidence: Vec<(String, bool)>,
+}
+
+/// A message that the spec is about to send to another node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Delayed {
+    pub sender: NodeId,
+    pub fingerprint: u64,
+    pub name: String,
+}
+
+#[derive(Clone, Debug)]
+pub enum HintedSteps {
+    /// The actions with the event's name, each with the parameters for which the event has a field.
+    Actions(Vec<(usize, Vec<(usize, Word)>)>),
+    /// An operator that is not a disjunct of the next-state relation, with all its arguments.
+    Operator(ActionId, Vec<Word>),
 }

@@ -17,7 +17,7 @@ pub(super) fn is_opaque(evaluator: &FastEvaluator, word: Word) -> bool {
 }
 
 /// Finds a large number in a message, which would hide all parts of the message variable.
-pub(super) fn find_large_number(value: &Reported) -> Option<i64> {
+pub fn find_large_number(value: &Reported) -> Option<i64> {
     match value {
         Reported::Int(number) if Word::int(*number).is_none() => Some(*number),
         Reported::Seq(items) | Reported::Set(items) => items.iter().find_map(find_large_number),

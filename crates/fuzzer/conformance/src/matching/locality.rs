@@ -5,27 +5,9 @@
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_tla::fast::{Kind, bit};
-use modelfuzz_tla::value::Symbol;
 
 use super::Context;
-use super::fields::Reported;
-
-/// How the spec's state is divided among the nodes.
-#[derive(Debug, Default)]
-pub(super) struct Locality {
-    /// The variables in which each node has an entry of its own.
-    pub per_node: u64,
-    /// Whether every hidden variable has one entry per node, which only that node's actions use.
-    pub is_local: bool,
-    /// Whether all owners of these entries are nodes that report their state, and so their messages.
-    pub all_report: bool,
-    /// For each action, the parameter that selects the node whose state it uses.
-    pub own_parameters: Vec<Option<usize>>,
-    /// Whether the message variable has a container for each sender, rather than for each receiver.
-    pub has_sender_containers: bool,
-    /// The message field that selects the receiver's state in every handler.
-    pub destination: Option<Symbol>,
-}
+use super::reported::{Locality, Reported};
 
 impl Context<'_> {
     pub fn locality(&self, reported: &Reported) -> Locality {

@@ -7,10 +7,10 @@ use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::StateRef;
 
 use super::Context;
-use super::fields::Part;
 use super::goal::Goal;
 use super::history::Entry;
 use super::rating::StepKind;
+use super::reported::Part;
 use super::search::Search;
 
 impl Search<'_, '_> {

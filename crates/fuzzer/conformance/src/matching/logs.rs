@@ -11,13 +11,14 @@ use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::{StateRef, bit};
 
 use super::Matcher;
-use super::diff::diff_lines;
-use super::fields::{Observable, Part, Reported};
+use super::explainer::Explainer;
+use super::focus::Effort;
+use super::focus::Focus;
 use super::goal::Goal;
 use super::history::{Belief, Hypothesis};
 use super::limits::Allowance;
-use super::search::{Effort, Search};
-use super::suspects::Focus;
+use super::reported::{Observable, Part, Reported};
+use super::search::Search;
 use crate::failure::{Doubt, Failure};
 use crate::failures;
 use crate::stepper::Stepper;
@@ -44,6 +45,7 @@ impl Log {
 pub(crate) struct LogFollower<'m> {
     pub stepper: &'m mut Stepper,
     pub matcher: &'m Matcher,
+    pub explainer: &'static dyn Explainer,
     pub log: &'m mut Log,
 }
 
@@ -61,9 +63,10 @@ impl LogFollower<'_> {
         }
 
         let belief = self.belief_before(line)?;
+        let explainer = self.explainer;
         let mut failure = self.search(line, &belief, |search, _| {
             let causes = search.causes()?;
-            search.reject(&belief, &causes)
+            Ok(explainer.reject(search, &belief, &causes)?.failure)
         })?;
         failure.event = line.to_string();
         Err(failure)
@@ -188,14 +191,19 @@ impl LogFollower<'_> {
     fn compare_line(&mut self, line: &Event, after: StateRef) -> Result<Vec<String>, Failure> {
         let parts = self.resolve_line(line, after)?;
 
-        let mut differences = Vec::new();
+        let (mut differences, explainer) = (Vec::new(), self.explainer);
         for (part, (name, value)) in parts.iter().zip(&state(line).fields) {
             let compared =
                 self.matcher
                     .context(self.stepper)
                     .read(part, after, |comparer, word| {
                         if !comparer.matches(value, word) {
-                            differences.extend(diff_lines(comparer, &part.label(), value, word));
+                            differences.extend(explainer.differences(
+                                comparer,
+                                &part.label(),
+                                value,
+                                word,
+                            ));
                         }
                     });
             compared

@@ -17,8 +17,8 @@
 //! | the rules for faulty nodes and urgent actions | `faulty`, `urgent` |
 //! | choosing the steps to try | `actions`, `choices`, `locality`, `patterns`, `hints` |
 //! | going back after a mismatch | `suspects` |
-//! | describing a mismatch | `mismatch`, `diff`, `obstacle`, `bounds` |
-//! | giving up | `limits`, `remote_reads` |
+//! | describing a mismatch | `effects`, `explainer`, and the crate `modelfuzz-mismatch` |
+//! | giving up | `limits`, `doubt` |
 //! | states in a log | `logs` |
 //!
 //! # Heuristics
@@ -33,7 +33,7 @@
 //! | stage early what a later report sends | `suspects` | `brute_force`, with an outbox |
 //! | match an input with only its first copy in a bag | `goal` | `raft.tla` |
 //! | let the first reports select among the initial states | `search` | `EWD998.tla` |
-//! | doubt an action that reads undelivered messages | `remote_reads` | `MultiPaxos_MC.tla` |
+//! | doubt an action that reads undelivered messages | `modelfuzz_mismatch::remote_reads` | `MultiPaxos_MC.tla` |
 //! | reconsider which messages a node holds | `follower` | `brute_force`, with messages to oneself |
 //! | force no detour on an input unless a variable is hidden | `stages` | `Paxos.tla` |
 //! | end a path that has sent a message in vain | `stages` | `brute_force`, with receivers |
@@ -48,38 +48,41 @@
 //! | lose an element of a set with its last copy | `deliveries` | `a_set_loses_a_message_only_with_its_last_copy` |
 //! | find a receiver by comparing a broadcast's messages | `omissions` | `a_broadcast_reveals_which_part_of_a_message_is_its_receiver` |
 
-mod actions;
+pub mod actions;
+pub mod arguments;
 mod at_once;
-mod bounds;
+pub mod candidate;
 mod choices;
-mod compare;
-mod deliveries;
-mod diff;
-mod exceptions;
+pub mod compare;
+pub mod deliveries;
+mod disjuncts;
+mod doubt;
+pub mod effects;
+pub mod exceptions;
+pub mod explainer;
 mod fate;
 mod faulty;
-mod fields;
-mod follower;
-mod goal;
+pub mod fields;
+pub mod focus;
+pub mod follower;
+pub mod goal;
 mod handled;
-mod hints;
-mod history;
-mod large_numbers;
+pub mod hints;
+pub mod history;
+pub mod large_numbers;
 mod limits;
 mod locality;
 mod locks;
 mod logs;
-mod mismatch;
-mod network;
-mod obstacle;
-mod omissions;
+pub mod network;
+pub mod omissions;
 mod outbox;
 mod patterns;
-mod rating;
-mod remote_reads;
-mod search;
+pub mod rating;
+mod reported;
+pub mod search;
 mod stages;
-mod suspects;
+pub mod suspects;
 mod unsent;
 mod urgent;
 mod vanished;
@@ -92,28 +95,26 @@ use modelfuzz_bridge::node_value;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::{Exception, FaultAction, Matching};
 use modelfuzz_core::trace::Text;
+use modelfuzz_spec::{Disjunct, SentRecord, Spec};
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word, bit};
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{ActionId, EvalError, ExprId};
-use modelfuzz_spec::{Disjunct, SentRecord, Spec};
 
 use super::frontier;
 use super::stepper::Stepper;
 use crate::failure::{Failure, KnownFailures};
+use crate::variables::{find_variable, unknown_variable};
 use actions::Action;
 use compare::{Comparer, Names};
-use fields::unknown_variable;
 use limits::{Budget, MAX_STEP_MEMORY};
 use network::Network;
 
 pub use actions::action_of;
 pub use actions::relevant_variables;
 pub(super) use faulty::{Forgery, with_message};
-pub(super) use fields::{find_variable, variable_names};
 pub(super) use follower::StateFollower;
 pub(super) use history::History;
-pub(super) use limits::differing_variables;
 pub(super) use logs::{Log, LogFollower};
 pub use outbox::outbox_variables;
 
@@ -176,14 +177,16 @@ impl LazyMatcher {
         let actions = matcher.actions.iter().chain(&matcher.relaxed);
         let actions = actions.map(|action| action.disjunct.id);
         let operators = matcher.operators.get_mut().values().copied();
-        stepper.spec.prepare(&mut stepper.evaluator, actions, operators);
+        stepper
+            .spec
+            .prepare(&mut stepper.evaluator, actions, operators);
     }
 }
 
 /// Values that many arguments need. They survive a reset if code is prepared afterwards.
-struct Words {
+pub struct Words {
     /// [`Disjunct::any`].
-    any: Word,
+    pub any: Word,
     empty_set: Word,
     /// The pattern that every message fits.
     any_message: Word,
@@ -209,32 +212,32 @@ impl Words {
 
 /// The compiled code and the facts about a spec that matching needs.
 pub struct Matcher {
-    settings: Matching,
-    known: KnownFailures,
+    pub settings: Matching,
+    pub known: KnownFailures,
     /// The declared exceptions, or others that are being tried in order to explain a mismatch.
-    exceptions: RefCell<Vec<(Exception, Text)>>,
-    actions: Vec<Action>,
+    pub exceptions: RefCell<Vec<(Exception, Text)>>,
+    pub actions: Vec<Action>,
     /// The actions that are not fault actions, although they seem to contain a crash or a restart.
     fault_like: Vec<Rc<str>>,
     /// All actions, with guards that can be skipped. Only mismatches need them.
-    relaxed: Vec<Action>,
+    pub relaxed: Vec<Action>,
     /// The records that actions add to the message variables, including the actions of faulty nodes.
     sent_records: Vec<SentRecord>,
     /// The messages of faulty nodes in all executions, by their fingerprints.
     forgeries: RefCell<BTreeMap<u64, Forgery<Value>>>,
     /// The state functions that reports have named.
     operators: RefCell<Map<Text, ExprId>>,
-    network: Option<Network>,
+    pub network: Option<Network>,
     /// The variables that are outboxes, unless they are reported.
     outboxes: u64,
     /// PlusCal's `pc`, or no variable.
-    program_counter: u64,
-    names: Names,
-    words: Words,
+    pub program_counter: u64,
+    pub names: Names,
+    pub words: Words,
     /// The cost up to which a search tries every path.
-    max_detours: usize,
+    pub max_detours: usize,
     /// What the current report may still spend.
-    budget: Budget,
+    pub budget: Budget,
     /// The variables that were compared in any execution, or that need not be.
     compared: Cell<u64>,
     /// A bit for each node that has an entry in a variable that some node has reported by entry.
@@ -390,11 +393,11 @@ impl Matcher {
     }
 
     /// Lists the actions that are not faults.
-    fn protocol(&self) -> impl Iterator<Item = &Action> {
+    pub fn protocol(&self) -> impl Iterator<Item = &Action> {
         self.actions.iter().filter(|action| action.fault.is_none())
     }
 
-    fn message_bit(&self) -> u64 {
+    pub fn message_bit(&self) -> u64 {
         self.network.map_or(0, Network::bit)
     }
 
@@ -414,11 +417,11 @@ impl Matcher {
             .any(|action| action.fault == Some(fault))
     }
 
-    fn models_crashes(&self) -> bool {
+    pub fn models_crashes(&self) -> bool {
         self.models(FaultAction::Restart) || self.models(FaultAction::Crash)
     }
 
-    fn context<'m>(&'m self, stepper: &'m mut Stepper) -> Context<'m> {
+    pub fn context<'m>(&'m self, stepper: &'m mut Stepper) -> Context<'m> {
         Context {
             spec: &mut stepper.spec,
             evaluator: &mut stepper.evaluator,
@@ -429,15 +432,15 @@ impl Matcher {
 }
 
 /// The parts of the model that a search borrows.
-struct Context<'m> {
-    spec: &'m mut Spec,
-    evaluator: &'m mut FastEvaluator,
-    matcher: &'m Matcher,
-    initial: StateRef,
+pub struct Context<'m> {
+    pub spec: &'m mut Spec,
+    pub evaluator: &'m mut FastEvaluator,
+    pub matcher: &'m Matcher,
+    pub initial: StateRef,
 }
 
 impl Context<'_> {
-    fn comparer(&self) -> Comparer<'_> {
+    pub fn comparer(&self) -> Comparer<'_> {
         Comparer {
             names: &self.matcher.names,
             spec: self.spec,
@@ -445,11 +448,11 @@ impl Context<'_> {
         }
     }
 
-    fn is_spent(&self) -> bool {
+    pub fn is_spent(&self) -> bool {
         self.matcher.budget.is_spent(self.evaluator)
     }
 
-    fn step(
+    pub fn step(
         &mut self,
         action: ActionId,
         state: StateRef,

@@ -11,9 +11,9 @@ use modelfuzz_tla::fast::{FastEvaluator, Kind, Word};
 
 use super::Context;
 use super::actions::action_of;
-use super::diff::kind_of;
-use super::goal::{Candidate, Goal, MAX_SENT, tick_off};
-use super::network::Packet;
+use super::candidate::{Addressee, Candidate, MAX_SENT, Omission, tick_off};
+use super::goal::Goal;
+use super::network::{Packet, kind_of};
 use crate::failures;
 
 /// The usual names for a message's receiver, for specs whose handlers do not reveal it.
@@ -26,50 +26,6 @@ const RECEIVER_FIELDS: [&str; 7] = [
     "receiver",
     "recipient",
 ];
-
-/// The receiver of a spec message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Addressee {
-    Sender,
-    OtherNode,
-    /// A process that the simulation does not have, such as a client.
-    Environment,
-    /// The message names no receiver, as in most Paxos specs.
-    Anyone,
-}
-
-impl Addressee {
-    /// Returns whether the message must pass through the simulated network.
-    pub fn is_remote(self) -> bool {
-        matches!(self, Addressee::OtherNode | Addressee::Anyone)
-    }
-}
-
-/// A message that only the spec has sent so far. No node but its sender can handle it.
-#[derive(Clone, Debug)]
-pub(super) struct Omission {
-    pub sender: NodeId,
-    /// The message's [`Packet::key`].
-    pub key: u64,
-    pub addressee: Addressee,
-    pub kind: Rc<str>,
-    /// The failure signature.
-    pub detail: Rc<str>,
-    /// The position of the known failure that accepts it, if any.
-    pub accepted: Option<usize>,
-    /// Whether the node need never send it: it is accepted, its kind is declared as unsent, or the node has
-    /// crashed.
-    pub is_excused: bool,
-    /// Whether the node should have sent it by now.
-    pub is_due: bool,
-}
-
-impl Omission {
-    /// Returns whether no further step of the node can make up for it.
-    pub fn is_final(&self) -> bool {
-        self.is_due && self.addressee == Addressee::OtherNode
-    }
-}
 
 impl Goal<'_> {
     pub fn addressee(&self, context: &Context<'_>, packet: &Packet) -> Addressee {

@@ -4,15 +4,16 @@
 //! staged, it takes release steps until the outbox is empty, and then discards them.
 
 use modelfuzz_core::node::NodeId;
+use modelfuzz_spec::{Disjunct, Footprint};
 use modelfuzz_tla::fast::{StateRef, bit};
 use modelfuzz_tla::value::Value;
-use modelfuzz_spec::{Disjunct, Footprint};
 use modelfuzz_tla::{EvalError, State};
 
-use super::actions::Arguments;
-use super::goal::{Goal, MAX_SENT, tick_off};
+use super::arguments::Arguments;
+use super::candidate::{Addressee, MAX_SENT, Staged, tick_off};
+use super::goal::Goal;
 use super::network::Packet;
-use super::omissions::Addressee;
+use super::reported::Outbox;
 use super::{Context, Matcher};
 
 /// Returns the variables that start empty, that one action fills, and whose content another one moves to
@@ -53,23 +54,6 @@ fn is_empty(value: &Value) -> bool {
     }
 }
 
-/// A spec's unreported outboxes.
-#[derive(Debug, Default)]
-pub(super) struct Outbox {
-    pub variables: u64,
-    /// The indices of the release actions.
-    pub releases: Vec<usize>,
-    /// The variables that decide what they send.
-    pub reads: u64,
-    /// Whether only these actions depend on the content. Staging a message is then pointless unless it is
-    /// sent.
-    pub is_dedicated: bool,
-    /// Whether a release may build a new message, so that a staged record need not fit its pattern.
-    pub rewrites: bool,
-    /// Whether a release may take the message out of an envelope, with the same effect on patterns.
-    pub unwraps: bool,
-}
-
 impl Outbox {
     pub fn new(matcher: &Matcher, observed: u64) -> Outbox {
         let (variables, messages) = (matcher.outboxes & !observed, matcher.message_bit());
@@ -101,28 +85,6 @@ impl Outbox {
         // What such a release sends may depend on when it happens.
         outbox.is_dedicated &= !outbox.rewrites;
         outbox
-    }
-}
-
-/// What the acting node would send if it released its outbox now.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Staged {
-    /// Those of the report's messages, as a bit set.
-    pub expected: u128,
-    /// The number of messages that the code sends in a later report.
-    pub foreseen: u8,
-    /// The number of other messages that the node might handle itself.
-    pub loopback: u8,
-    /// The number of the remaining messages.
-    pub surplus: u8,
-    /// Whether they would enter a queue, so that their order matters.
-    pub is_queued: bool,
-}
-
-impl Staged {
-    /// Counts the messages for other nodes that the code does not send in this report.
-    pub fn postponed(self) -> u8 {
-        self.foreseen.saturating_add(self.surplus)
     }
 }
 

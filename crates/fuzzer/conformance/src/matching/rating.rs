@@ -7,15 +7,16 @@ use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::{StateRef, Word};
 use modelfuzz_tla::hash::mix;
 
-use super::goal::{Candidate, Goal, Sequel, tick_off};
+use super::candidate::{Addressee, Omission};
+use super::candidate::{Candidate, Sequel, tick_off};
+use super::goal::Goal;
 use super::large_numbers::is_opaque;
 use super::network::{Network, Packet, Route, Traffic};
-use super::omissions::{Addressee, Omission};
 use super::{Context, Flaw};
 
 /// What is known about a step apart from its states.
 #[derive(Clone, Copy, Default)]
-pub(super) struct StepKind {
+pub struct StepKind {
     pub is_hinted: bool,
     /// Whether this is the spec's action for the fault in the report.
     pub is_fault: bool,
@@ -32,7 +33,7 @@ pub(super) struct StepKind {
 }
 
 /// A step that may be part of the explanation.
-pub(super) struct Step<'a> {
+pub struct Step<'a> {
     pub candidate: Candidate<'a>,
     /// Whether the step sends or stages expected messages and does nothing else.
     pub only_sends: bool,

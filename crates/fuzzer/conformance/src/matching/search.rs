@@ -9,18 +9,18 @@ use std::collections::BinaryHeap;
 use std::rc::Rc;
 
 use modelfuzz_core::state::{FaultAction, Trigger};
-use modelfuzz_tla::EvalError;
-use modelfuzz_tla::cold_sort;
 use modelfuzz_tla::fast::{StateRef, Word, bit};
 use modelfuzz_tla::hash::{Map, Set, mix};
 use modelfuzz_tla::source::Span;
+use modelfuzz_tla::{EvalError, cold_sort};
 use smallvec::SmallVec;
 
 use super::Context;
+use super::candidate::Candidate;
 use super::fate::Fate;
-use super::goal::{Candidate, Goal};
-use super::history::{Entry, Hypothesis};
-use super::stages::Stage;
+use super::focus::Effort;
+use super::goal::Goal;
+use super::history::{Entry, HandledKinds, Hypothesis, Path};
 
 /// The number of candidates at which a search gives up.
 const MAX_CANDIDATES: usize = 50_000;
@@ -28,16 +28,6 @@ const MAX_CANDIDATES: usize = 50_000;
 /// A search with fewer candidates than this continues beyond the bound on detours. Specs with a long
 /// chain of internal steps, such as PlusCal labels, then need no tuning.
 const SMALL_SEARCH: usize = 300;
-
-/// How many explanations to look for.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Effort {
-    /// Stop at the first one.
-    #[default]
-    Greedy,
-    /// Find all that differ in a way that could matter later.
-    Thorough,
-}
 
 /// A stage to run. The fields are in order of priority.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -50,7 +40,7 @@ struct Task {
     stage: Stage,
 }
 
-pub(super) struct Search<'a, 'm> {
+pub struct Search<'a, 'm> {
     pub context: &'a mut Context<'m>,
     pub goal: &'a Goal<'a>,
     pub history: &'a [Rc<Entry>],
@@ -417,4 +407,51 @@ impl Context<'_> {
         }
         hash
     }
+}
+
+impl Search<'_, '_> {
+    /// Returns the steps that lead to a candidate.
+    pub fn steps(&self, index: usize) -> Path {
+        let path = self.path(index);
+        let candidates = path.iter().map(|index| &self.candidates[*index]);
+        let steps = candidates.filter_map(|next| Some((next.step.clone()?.1, next.state)));
+        Path {
+            source: self.candidates[index].source,
+            steps: steps.collect(),
+            variant: self.candidates[index].variant,
+            held: self.candidates[index].held,
+            omitted: self.candidates[index].omitted.clone(),
+            handled: HandledKinds::new(),
+        }
+    }
+}
+
+/// The successors of a candidate are generated in stages, because the first few usually suffice.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Stage {
+    /// The next hinted step.
+    Hint,
+    /// Free steps, from this position in three passes over the actions.
+    Progress(usize),
+    Detours,
+    /// Steps that handle a message from an earlier report. They count as detours.
+    EarlierMessages,
+}
+
+impl Stage {
+    pub fn inbox(self) -> Inbox {
+        match self {
+            Stage::EarlierMessages => Inbox::WithEarlier,
+            _ => Inbox::Current,
+        }
+    }
+}
+
+/// The messages that a step may choose.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Inbox {
+    /// The next input, and what the node has just sent to itself.
+    Current,
+    /// Also the other inputs, and all messages that the node holds.
+    WithEarlier,
 }

@@ -8,34 +8,16 @@ use modelfuzz_tla::hash::mix;
 use modelfuzz_tla::{ActionId, EvalError};
 use smallvec::SmallVec;
 
-use super::actions::{Action, Arguments};
-use super::deliveries::{Evaluation, Inbox};
-use super::goal::{Candidate, Sequel};
-use super::hints::{Hint, HintedSteps};
-use super::omissions::Omission;
+use super::actions::Action;
+use super::arguments::Arguments;
+use super::candidate::{Candidate, Omission, Sequel};
+use super::deliveries::Evaluation;
+use super::focus::Effort;
+use super::history::Hint;
+use super::history::HintedSteps;
 use super::rating::StepKind;
-use super::search::{Effort, Search};
-
-/// The successors of a candidate are generated in stages, because the first few usually suffice.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Stage {
-    /// The next hinted step.
-    Hint,
-    /// Free steps, from this position in three passes over the actions.
-    Progress(usize),
-    Detours,
-    /// Steps that handle a message from an earlier report. They count as detours.
-    EarlierMessages,
-}
-
-impl Stage {
-    fn inbox(self) -> Inbox {
-        match self {
-            Stage::EarlierMessages => Inbox::WithEarlier,
-            _ => Inbox::Current,
-        }
-    }
-}
+use super::search::Inbox;
+use super::search::{Search, Stage};
 
 /// What evaluating an action has added to the search.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

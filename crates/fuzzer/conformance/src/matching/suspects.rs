@@ -3,60 +3,21 @@
 //! Only their alternatives are worth keeping when the reports are explained again. A follower's wrong
 //! reply is then a failure even if its leader's bookkeeping could have millions of values.
 
-use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::{Message, NodeState, Trigger};
 use modelfuzz_core::trace::Value;
+use modelfuzz_spec::RecordField;
+use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::bit;
 use modelfuzz_tla::hash::{Set, mix};
-use modelfuzz_tla::EvalError;
-use modelfuzz_spec::RecordField;
 
 use super::Context;
 use super::actions::Action;
+use super::candidate::Candidate;
 use super::compare::is_collection;
-use super::fields::Observable;
-use super::goal::{Candidate, Goal};
-use super::search::{Effort, Search};
-
-/// The differences between spec states that a thorough search preserves.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Focus {
-    /// The hidden variables that matter as a whole.
-    pub variables: u64,
-    /// The hidden variables that matter only for some nodes, by node.
-    pub entries: Vec<(NodeId, u64)>,
-    /// The variables that any report has shown. None of them is a history variable.
-    pub observed: u64,
-    /// Messages that a node may have staged before the report that sends them.
-    pub foreseen: Vec<Message>,
-    /// The node for which it matters which messages it holds, such as those that it has sent to itself.
-    pub holder: Option<NodeId>,
-    /// The position of the last report whose messages these include.
-    foreseen_until: Option<usize>,
-}
-
-impl Focus {
-    pub fn on_everything() -> Focus {
-        Focus {
-            variables: u64::MAX,
-            ..Focus::default()
-        }
-    }
-
-    pub fn all_variables(&self) -> u64 {
-        self.entries
-            .iter()
-            .fold(self.variables, |all, (_, own)| all | own)
-    }
-
-    fn variables_of(&self, node: Option<NodeId>) -> u64 {
-        let own = self
-            .entries
-            .iter()
-            .filter(|(owner, _)| Some(*owner) == node);
-        own.fold(self.variables, |all, (_, own)| all | own)
-    }
-}
+use super::focus::{Effort, Focus};
+use super::goal::Goal;
+use super::reported::Observable;
+use super::search::Search;
 
 impl Goal<'_> {
     /// Returns the hidden variables whose changes in this report matter.
@@ -81,7 +42,7 @@ impl Goal<'_> {
 }
 
 /// What a mismatch depends on.
-pub(super) struct Causes {
+pub struct Causes {
     /// The indices of the actions that might have led to the report.
     pub actions: Vec<usize>,
     /// The variables that they read.

@@ -3,31 +3,16 @@
 //! A message may wait in an outbox, or behind a PlusCal label, for any length of time. No execution
 //! fails for that, but a run cannot pass unless the code has sent such a message at least once.
 
-use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::{Exception, Trigger};
 use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::{StateRef, Word};
 use modelfuzz_tla::hash::Set;
 
-use super::actions::{Action, Arguments};
+use super::actions::Action;
+use super::arguments::Arguments;
+use super::history::{Delayed, Unsent};
 use super::network::Packet;
 use super::search::Search;
-
-/// What the most likely explanation has left unsent.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Unsent {
-    delayed: Vec<Delayed>,
-    /// The names of the messages that the last report concerns, and whether the code has sent them.
-    pub evidence: Vec<(String, bool)>,
-}
-
-/// A message that the spec is about to send to another node.
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct Delayed {
-    sender: NodeId,
-    fingerprint: u64,
-    name: String,
-}
 
 impl Search<'_, '_> {
     /// Updates `unsent` for the candidate that explains the report.

@@ -6,15 +6,16 @@ use modelfuzz_tla::fast::{StateRef, Word};
 
 use super::Matcher;
 use super::deliveries::Evaluation;
-use super::fields::variable_names;
+use super::effects::{MAX_MESSAGES, describe_trigger};
+use super::focus::Effort;
 use super::follower::StateFollower;
 use super::goal::Goal;
 use super::history::{History, Hypothesis};
-use super::mismatch::{MAX_MESSAGES, describe_trigger};
 use super::network::{Network, Packet};
-use super::search::{Effort, Search};
+use super::search::Search;
 use crate::failure::Failure;
 use crate::failures;
+use crate::variables::variable_names;
 
 impl Matcher {
     /// Rejects a declaration that would have no effect.

@@ -2,10 +2,10 @@
 
 use std::rc::Rc;
 
-use modelfuzz_tla::hash::stable64;
-use modelfuzz_tla::source::Span;
 use modelfuzz_spec::{Case, Disjunct, Spec};
 use modelfuzz_tla::ExprId;
+use modelfuzz_tla::hash::stable64;
+use modelfuzz_tla::source::Span;
 
 /// The user's state predicate, an action's guard, or one case of a condition in an action.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -16,17 +16,17 @@ use std::rc::Rc;
 use modelfuzz_bridge::{ModelState, node_value};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Rng;
+use modelfuzz_spec::{Disjunct, DisjunctOptions, Spec, counterexample};
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::fast::{FastEvaluator, Kind, StateRef, Word, bit};
 use modelfuzz_tla::hash::Set;
 use modelfuzz_tla::value::Value;
-use modelfuzz_spec::{Disjunct, DisjunctOptions, Spec, counterexample};
 use modelfuzz_tla::{Evaluator, ExprId, Limits, State};
 
 use crate::Model;
 use crate::failure::Failure;
 use crate::failures;
-use crate::matching::find_variable;
+use crate::variables::find_variable;
 pub use goals::Goal;
 pub use route::{Progress, Route, Strictness};
 use tracks::Tracks;
@@ -111,7 +111,9 @@ impl Planner {
             let copy = action.cases.as_ref().map(|(copy, _)| copy.id);
             copy.into_iter().chain([action.disjunct.id])
         });
-        model.spec().prepare(&mut planner.evaluator, actions, planner.predicate);
+        model
+            .spec()
+            .prepare(&mut planner.evaluator, actions, planner.predicate);
         Ok(planner)
     }
 

@@ -1,10 +1,10 @@
 //! Random walks through a spec, which end where a goal holds.
 
 use modelfuzz_core::schedule::Rng;
+use modelfuzz_spec::Spec;
+use modelfuzz_tla::ActionId;
 use modelfuzz_tla::fast::{StateRef, Word};
 use modelfuzz_tla::hash::Set;
-use modelfuzz_tla::ActionId;
-use modelfuzz_spec::Spec;
 use smallvec::SmallVec;
 
 use super::{Planner, failed_goal};

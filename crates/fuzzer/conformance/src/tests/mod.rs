@@ -4,7 +4,15 @@ mod memory;
 mod properties;
 mod reports;
 
+use std::collections::BTreeSet;
+
 use super::*;
+use crate::matching::compare::Comparer;
+use crate::matching::explainer::Mismatch;
+use crate::matching::follower::{Observation, StateFollower};
+use crate::matching::history::Belief;
+use crate::matching::search::Search;
+use crate::matching::suspects::Causes;
 use crate::failure;
 use crate::observer::Visit;
 use modelfuzz_core::node::NodeId;
@@ -40,6 +48,27 @@ Helper(x) == x + 1
 const CONFIG: &str =
     "CONSTANTS Server = {n1, n2} Nil = Nil\nINIT Init\nNEXT Next\nINVARIANT FewPasses\nVIEW View\n";
 
+/// These tests report no states, so there is no mismatch to explain.
+struct OnlyEvents;
+
+impl Explainer for OnlyEvents {
+    fn reject(&self, _: &mut Search<'_, '_>, _: &Belief, _: &Causes) -> Result<Mismatch, EvalError> {
+        unreachable!()
+    }
+
+    fn qualify(&self, _: &mut StateFollower<'_>, _: &History, _: Observation<'_>, _: Failure, _: &str) -> Failure {
+        unreachable!()
+    }
+
+    fn advise(&self, _: &mut StateFollower<'_>, _: &History, _: Observation<'_>, _: &Failure, _: &BTreeSet<Rc<str>>) -> Option<String> {
+        unreachable!()
+    }
+
+    fn differences(&self, _: Comparer<'_>, _: &str, _: &Value, _: Word) -> Vec<String> {
+        unreachable!()
+    }
+}
+
 fn files(name: &str, module: &str, config: &str) -> SpecFiles {
     SpecFiles::from_files(
         vec![
@@ -60,7 +89,7 @@ fn load(files: &SpecFiles, frontier: usize) -> Model {
     options.frontier = frontier;
     options.compare_evaluators = true;
 
-    let mut model = match Model::load(files, &["Noise"], &options) {
+    let mut model = match Model::load(files, &["Noise"], &options, &OnlyEvents) {
         Ok(model) => model,
         Err(error) => panic!("{}", error.render()),
     };

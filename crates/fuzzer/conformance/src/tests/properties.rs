@@ -33,7 +33,7 @@ fn with_property(formula: &str) -> Model {
 
     let mut options = Options::default();
     options.compare_evaluators = true;
-    Model::load(&files, &[], &options).unwrap()
+    Model::load(&files, &[], &options, &OnlyEvents).unwrap()
 }
 
 fn follow(formula: &str, events: &[&'static str]) -> Result<Model, Failure> {
@@ -136,6 +136,6 @@ fn each_kind_of_conjunct_is_listed_with_its_status() {
         ]
     );
 
-    let for_logs = Model::from_spec(model.stepper.spec, &[], &Options::default()).unwrap();
+    let for_logs = Model::from_spec(model.stepper.spec, &[], &Options::default(), &OnlyEvents).unwrap();
     assert!(matches!(for_logs.properties()[2].status, Unchecked(_)));
 }

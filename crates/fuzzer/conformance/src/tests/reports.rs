@@ -56,7 +56,7 @@ fn symmetry_makes_the_views_of_all_holders_equal() {
         let mut options = Options::default();
         options.nodes = 2;
         options.symmetry = symmetry;
-        let mut model = Model::load(&files("Token", &module, config), &[], &options).unwrap();
+        let mut model = Model::load(&files("Token", &module, config), &[], &options, &OnlyEvents).unwrap();
         model.begin(&mut ()).unwrap();
         model.step(take(0), &mut ()).unwrap();
 

@@ -29,7 +29,7 @@ const LINES: [(&str, &str); 8] = [
 ///      api KeyValue",
 /// )?;
 /// assert_eq!(declaration.operations().names(), "put, get");
-/// # Ok::<(), crate::TargetError>(())
+/// # Ok::<(), modelfuzz_core::TargetError>(())
 /// ```
 ///
 /// See `docs/guides/c.md` for the full syntax.

@@ -9,7 +9,7 @@ use crate::trace::{Event, Fields, FromValue, Text, Value};
 ///
 /// ```
 /// # mod modelfuzz {
-/// #     pub use super::{AdapterError, Request};
+/// #     pub use modelfuzz_core::operation::{AdapterError, Request};
 /// # }
 /// use modelfuzz::{AdapterError, Request};
 ///

@@ -13,7 +13,7 @@
 //! };
 //! let schedule = format.parse("configure batch=16 pre-vote=off")?;
 //! assert_eq!(format.show(schedule.0[0]), "configure batch=16");
-//! # Ok::<(), super::text::TextError>(())
+//! # Ok::<(), modelfuzz_core::schedule::text::TextError>(())
 //! ```
 
 use super::line::Line;

@@ -13,7 +13,7 @@
 //! let format = TextFormat::from(FAULTS);
 //! let schedule = format.parse("stall n2 writes")?;
 //! assert_eq!(format.show(schedule.0[0]), "stall n2 1 writes");
-//! # Ok::<(), super::text::TextError>(())
+//! # Ok::<(), modelfuzz_core::schedule::text::TextError>(())
 //! ```
 //!
 //! The schedulers, the minimiser, reports and both schedule formats are all driven by this table.

@@ -27,13 +27,13 @@ pub use rng::Rng;
 ///
 /// ```
 /// # mod modelfuzz {
-/// #     pub use crate::schedule::Schedule;
+/// #     pub use modelfuzz_core::schedule::Schedule;
 /// # }
 /// use modelfuzz::Schedule;
 ///
 /// let schedule: Schedule = "timeout n1\ndeliver n1->n2 3".parse()?;
 /// assert_eq!(Schedule::from_bytes(&schedule.to_bytes(), usize::MAX), schedule);
-/// # Ok::<(), crate::schedule::text::TextError>(())
+/// # Ok::<(), modelfuzz_core::schedule::text::TextError>(())
 /// ```
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
 pub struct Schedule(#[doc(hidden)] pub Vec<Choice>);

@@ -29,7 +29,7 @@
 //!
 //! let schedule: Schedule = "timeout n1  # starts an election\n\ndeliver n1->n2\ntick 2".parse()?;
 //! assert_eq!(schedule.to_string(), "timeout n1\ndeliver n1->n2 1\ntick n1 2");
-//! # Ok::<(), super::text::TextError>(())
+//! # Ok::<(), modelfuzz_core::schedule::text::TextError>(())
 //! ```
 //!
 //! Operands are printed as stored. A three-node schedule may therefore contain `n14->n3`, which

@@ -33,6 +33,7 @@ use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_core::{Options, Owner, Profile, Runtime, Target, TargetError};
 use modelfuzz_history::{Explanation, History};
+use modelfuzz_mismatch::Mismatches;
 use modelfuzz_spec::LoadError;
 use modelfuzz_tla::value::Symbol;
 pub(crate) use required::actions;
@@ -126,7 +127,7 @@ impl From<TargetError> for SetUpError {
 /// let failure = execution.run(&schedule, &mut ()).unwrap_err();
 /// assert_eq!(failure.signature.to_string(), "conformance: Add needs value = count + 1");
 /// assert_eq!(failure.choice, Some(1));
-/// # Ok::<(), crate::execution::SetUpError>(())
+/// # Ok::<(), modelfuzz_engine::execution::SetUpError>(())
 /// ```
 pub struct Execution {
     system: Box<dyn System>,
@@ -190,8 +191,15 @@ impl Execution {
         let model = if options.model {
             let files = target.spec(options)?;
             let (ignored, known) = (&profile.ignored_events, KnownFailures::of(&profile));
-            let mut model = Model::load_with(&files, ignored, options, &profile.matching, known)
-                .map_err(SetUpError::Spec)?;
+            let mut model = Model::load_with(
+                &files,
+                ignored,
+                options,
+                &Mismatches,
+                &profile.matching,
+                known,
+            )
+            .map_err(SetUpError::Spec)?;
             if let Some(ignored) = &profile.ignored_fields {
                 model.require_known_fields(ignored);
             }

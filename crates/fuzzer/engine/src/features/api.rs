@@ -8,8 +8,8 @@
 //! This is one feature. Every update to a call is combined with each relation in the API spec's state.
 
 use modelfuzz_history::{Call, Outcome};
-use modelfuzz_tla::hash::stable64;
 use modelfuzz_spec::types::Types;
+use modelfuzz_tla::hash::stable64;
 
 use super::mix;
 use super::relations::Group;

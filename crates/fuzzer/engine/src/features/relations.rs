@@ -4,8 +4,8 @@
 //! node or number, so a spec has finitely many relations.
 
 use modelfuzz_core::node::NodeId;
-use modelfuzz_tla::fast::{FastEvaluator, Word};
 use modelfuzz_spec::types::Type;
+use modelfuzz_tla::fast::{FastEvaluator, Word};
 
 use super::mix;
 use super::scalar::{Content, Scalar, Unit};

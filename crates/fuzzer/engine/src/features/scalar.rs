@@ -3,9 +3,9 @@
 use modelfuzz_conformance::LiteralCache;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::trace::Text;
+use modelfuzz_spec::types::{Part, Type, Types};
 use modelfuzz_tla::fast::Word;
 use modelfuzz_tla::hash::{Map, mix, stable64};
-use modelfuzz_spec::types::{Part, Type, Types};
 
 use super::Vocabulary;
 

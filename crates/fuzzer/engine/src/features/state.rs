@@ -10,8 +10,8 @@
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_spec::Spec;
-use modelfuzz_tla::fast::{FastEvaluator, Kind, Word};
 use modelfuzz_spec::types::{Part, Types};
+use modelfuzz_tla::fast::{FastEvaluator, Kind, Word};
 
 use super::Magnitude;
 use super::scalar::{Content, Groups, MAX_SET_SIZE, Place, Scalar, Unit, Units};

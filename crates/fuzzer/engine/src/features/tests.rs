@@ -9,6 +9,7 @@ use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::system::{Applied, Moved, Movement};
 use modelfuzz_core::trace::{Event, Value};
 use modelfuzz_core::{Options, SpecFiles};
+use modelfuzz_mismatch::Mismatches;
 
 use super::*;
 use crate::observer::Observer;
@@ -76,7 +77,7 @@ fn report(
         "Logs.tla",
         "Logs.cfg",
     );
-    let model = Model::load(&files, &[], &Options::default()).unwrap();
+    let model = Model::load(&files, &[], &Options::default(), &Mismatches).unwrap();
 
     let mut extractor = Extractor::new(source, Some(&model), 2, FAULTS);
     extractor.begin();

@@ -11,8 +11,8 @@ use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::state::STATE_EVENT;
 use modelfuzz_core::system::{Moved, Movement};
 use modelfuzz_core::trace::{Event, Value};
-use modelfuzz_tla::hash::stable64;
 use modelfuzz_spec::types::Part;
+use modelfuzz_tla::hash::stable64;
 
 use super::mix;
 use super::scalar::{Content, Groups, MAX_SET_SIZE, Place, Scalar, Unit, Units};

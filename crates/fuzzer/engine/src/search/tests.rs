@@ -459,6 +459,7 @@ fn a_view_that_is_always_new_adds_no_inputs_and_its_finest_variable_is_named() {
 }
 
 #[test]
+#[ignore = "daily"]
 fn a_view_that_saturates_causes_no_warning() {
     let result = search_with_view("Coarse", CoverageSource::Model);
     assert_eq!(result, (0, Vec::new()));

@@ -6,7 +6,7 @@ use modelfuzz_core::system::System;
 use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::totals::Totals;
-use sha1::{Digest as _, Sha1};
+use sha1_smol::Sha1;
 
 use super::{CheckResult, Severity, run_logged};
 use crate::child::{Message, Task, TaskRunner, executions, send};
@@ -240,10 +240,9 @@ pub(crate) fn send_observations(
 fn hash_of(observations: &[Observations]) -> String {
     let mut hasher = Sha1::new();
     for (kind, text) in observations.iter().flat_map(|it| &it.lines) {
-        hasher.update(format!("{kind}: {text}\n"));
+        hasher.update(format!("{kind}: {text}\n").as_bytes());
     }
-    let start = &hasher.finalize()[..6];
-    start.iter().map(|byte| format!("{byte:02x}")).collect()
+    hasher.digest().to_string()[..12].to_owned()
 }
 
 /// Reruns all schedules in another process, where addresses and hash seeds differ.

@@ -7,6 +7,7 @@ use std::ops::Range;
 use std::ptr::NonNull;
 use std::sync::LazyLock;
 
+use memchr::memmem::Finder;
 use modelfuzz_core::Runtime;
 use modelfuzz_tla::hash::{Map, Set};
 use object::{Object, ObjectSymbol, SymbolKind};
@@ -18,6 +19,12 @@ use crate::warn;
 /// edges say little about it, and some depend on the time.
 static LIBRARIES: LazyLock<Set<&str>> =
     LazyLock::new(|| include_str!("libraries.txt").lines().collect());
+
+/// The libraries that users leave unoptimised, as Rust's symbols spell them. They then have more functions
+/// than all other crates together, and demangling those would delay every start. A function that mentions one parses
+/// a command line or prints an error, so it is hidden whoever owns it.
+static UNOPTIMISED: LazyLock<[Finder<'_>; 2]> =
+    LazyLock::new(|| ["12clap_builder", "17annotate_snippets"].map(Finder::new));
 
 /// The prefixes of the C symbols that modelfuzz defines, apart from those that replace libc's.
 const C_PREFIXES: [&str; 3] = ["LLVMFuzzer", "modelfuzz_", "rust_fuzzer_"];
@@ -90,6 +97,13 @@ fn read_functions(edges: &[Edge]) -> Result<Map<usize, bool>, Box<dyn std::error
 }
 
 fn belongs_to_system(symbol: &str) -> bool {
+    if UNOPTIMISED
+        .iter()
+        .any(|name| name.find(symbol.as_bytes()).is_some())
+    {
+        return false;
+    }
+
     let Ok(path) = rustc_demangle::try_demangle(symbol) else {
         let is_ours = C_PREFIXES.iter().any(|prefix| symbol.starts_with(prefix));
         return !is_ours && !replaces_libc_function(symbol);

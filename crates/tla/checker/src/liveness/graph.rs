@@ -3,9 +3,9 @@
 use std::cell::Cell;
 use std::collections::VecDeque;
 
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::hash::{Map, Set};
 use modelfuzz_tla::{EvalError, Evaluator, SearchStats, State};
-use modelfuzz_spec::Spec;
 
 use super::super::invariants::InvariantChecker;
 use super::super::successors::{Generator, Successor};

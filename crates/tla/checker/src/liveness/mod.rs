@@ -18,9 +18,9 @@ mod tests;
 
 use std::rc::Rc;
 
+use modelfuzz_spec::{Formula, Spec};
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::{EvalError, Evaluator, State};
-use modelfuzz_spec::{Formula, Spec};
 
 use super::invariants::InvariantChecker;
 use super::successors::{Successor, visit_successors};

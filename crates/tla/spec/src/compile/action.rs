@@ -4,20 +4,22 @@
 
 use std::rc::Rc;
 
+use modelfuzz_syntax::resolve::tree::{
+    self, Arg, Body, Builtin, Callee, DeclId, DefId, ExprKind, Path, Quantifier,
+};
 use modelfuzz_tla::diagnostic::Diagnostic;
-use modelfuzz_syntax::resolve::tree::{self, Arg, Body, Builtin, Callee, DeclId, DefId, ExprKind, Path, Quantifier};
 use modelfuzz_tla::source::Span;
 use modelfuzz_tla::standard::Unary;
 use modelfuzz_tla::value::Value;
 
 use super::binders::{Bound, UNBOUNDED};
-use modelfuzz_tla::ir::BranchKind;
 use super::env::{Binding, Env};
 use super::expr::release_bindings;
-use modelfuzz_tla::ir::info::Info;
-use modelfuzz_tla::ir::{Action, ActionId, Argument, CallExpr, Entry, Kind, SlotId, UnitId, VarId};
 use super::replacement::Meaning;
 use super::{Compiler, Replacement, Result};
+use modelfuzz_tla::ir::BranchKind;
+use modelfuzz_tla::ir::info::Info;
+use modelfuzz_tla::ir::{Action, ActionId, Argument, CallExpr, Entry, Kind, SlotId, UnitId, VarId};
 
 /// An action with its dependencies.
 pub(super) type ActionCode = (Action, Info);

@@ -5,14 +5,16 @@
 
 use std::rc::Rc;
 
-use modelfuzz_syntax::resolve::tree::{Binder, Builtin, Callee, DefId, Expr, ExprKind, Path, Quantifier};
+use modelfuzz_syntax::resolve::tree::{
+    Binder, Builtin, Callee, DefId, Expr, ExprKind, Path, Quantifier,
+};
 use modelfuzz_tla::source::Span;
 
 use super::Compiler;
-use modelfuzz_tla::ir::BranchKind;
 use super::env::{Binding, Env};
 use super::expr::release_bindings;
 use super::replacement::Meaning;
+use modelfuzz_tla::ir::BranchKind;
 
 /// The definition that contains the next-state relation.
 #[derive(Clone, Copy)]
@@ -410,7 +412,9 @@ impl<'t> Splitter<'_, 't> {
             for branch in &mut found {
                 branch.owner = Some(call.clone());
                 branch.around.extend_from_slice(&action.around);
-                branch.branches.push((super::branches::action_branch(definition), body));
+                branch
+                    .branches
+                    .push((super::branches::action_branch(definition), body));
                 branch.branches.extend_from_slice(&action.branches);
             }
         }

@@ -3,16 +3,18 @@
 
 use std::rc::Rc;
 
+use modelfuzz_syntax::resolve::tree::{
+    self, Arg, Body, Builtin, Callee, DeclId, DefId, ExprKind, LetDef, Operator,
+};
 use modelfuzz_tla::diagnostic::Diagnostic;
-use modelfuzz_syntax::resolve::tree::{self, Arg, Body, Builtin, Callee, DeclId, DefId, ExprKind, LetDef, Operator};
 use modelfuzz_tla::source::Span;
 
 use super::action::ActionCode;
 use super::env::{Binding, Env};
 use super::expr::release_bindings;
+use super::{Compiler, Replacement, Result};
 use modelfuzz_tla::ir::info::Info;
 use modelfuzz_tla::ir::{Action, Kind};
-use super::{Compiler, Replacement, Result};
 
 /// Assignments.
 impl<'t> Compiler<'t> {
@@ -327,9 +329,11 @@ impl<'t> Compiler<'t> {
         }
         // A recursive call adds nothing to the body that is being examined.
         if seen.contains(&id) {
+            self.skipped_calls += 1;
             return false;
         }
 
+        let skipped_before = self.skipped_calls;
         seen.push(id);
         let mut found = match &self.definition(id).body {
             Body::Expr(body) | Body::Function(_, body) => self.assigns(body, env, seen),
@@ -340,8 +344,8 @@ impl<'t> Compiler<'t> {
         }
         seen.pop();
 
-        // The search skips the definitions in `seen`, so "no" is only certain if there are none.
-        if plain && (found || seen.is_empty()) {
+        // The search skips the definitions in `seen`, so "no" is only certain if it has met none of them.
+        if plain && (found || seen.is_empty() || self.skipped_calls == skipped_before) {
             self.known_assigns.insert(id, found);
         }
         found

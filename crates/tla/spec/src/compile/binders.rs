@@ -2,15 +2,15 @@
 
 use std::rc::Rc;
 
-use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_syntax::resolve::tree::{self, Body, Callee, ExprKind, LocalId, Pattern, Quantifier};
+use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::source::Span;
 
-use super::env::{Binding, Env, Frame};
 use super::code::Code;
+use super::env::{Binding, Env, Frame};
+use super::{Compiler, Result};
 use modelfuzz_tla::ir::info::Info;
 use modelfuzz_tla::ir::{Bind, Binder, Kind, PathAccess, PathExpr, RecursiveExpr, SlotId, Target};
-use super::{Compiler, Result};
 
 /// The error for an unbounded name, as in `\E x : p`.
 pub(super) const UNBOUNDED: &str = "an unbounded name cannot be evaluated: write x \\in S";

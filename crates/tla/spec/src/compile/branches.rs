@@ -11,11 +11,11 @@ use modelfuzz_tla::source::Span;
 use modelfuzz_tla::value::Value;
 
 use super::action::ActionCode;
-use super::env::Env;
 use super::code::Code;
+use super::env::Env;
+use super::{Compiler, Result};
 use modelfuzz_tla::ir::info::Info;
 use modelfuzz_tla::ir::{Action, Branch, BranchId, BranchKind, Expr, Kind, Marked};
-use super::{Compiler, Result};
 
 impl<'t> Compiler<'t> {
     /// Makes the compiler mark branches.
@@ -131,7 +131,6 @@ impl Code {
         self.info = Info::from_parts([&self.info]);
     }
 }
-
 
 /// Returns the kind of branch for the body of an action.
 pub(super) fn action_branch(def: &Def) -> BranchKind {

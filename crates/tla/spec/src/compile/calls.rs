@@ -7,14 +7,14 @@ use modelfuzz_syntax::resolve::tree::{self, Body, Builtin, Def, DefId, Param};
 use modelfuzz_tla::source::Span;
 use modelfuzz_tla::standard::{self, Unary};
 
+use super::code::Code;
 use super::composition::not_in_composition;
 use super::env::{Binding, Env, Frame, RecursiveOperator};
-use super::code::Code;
-use modelfuzz_tla::ir::info::Info;
-use modelfuzz_tla::ir::{Argument, CallExpr, Expr, Kind, Unit, UnitId};
 use super::names::same_instance;
 use super::replacement::Meaning;
 use super::{Compiler, ConstantValue, MAX_INLINE_DEPTH, MAX_INLINE_SITES, Pending, Result};
+use modelfuzz_tla::ir::info::Info;
+use modelfuzz_tla::ir::{Argument, CallExpr, Expr, Kind, Unit, UnitId};
 
 /// Calls.
 impl<'t> Compiler<'t> {

@@ -8,11 +8,11 @@ use modelfuzz_tla::source::Span;
 use modelfuzz_tla::value::Value;
 
 use super::action::{ActionCode, conjoin};
-use super::env::Env;
 use super::code::Code;
+use super::env::Env;
+use super::{Compiler, Result};
 use modelfuzz_tla::ir::info::Info;
 use modelfuzz_tla::ir::{Action, Kind};
-use super::{Compiler, Result};
 
 /// One value of a condition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

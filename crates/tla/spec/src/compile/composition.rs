@@ -1,15 +1,15 @@
 //! Compiles action composition, `A \cdot B`.
 
-use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_syntax::resolve::tree;
+use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::source::Span;
 
 use super::action::ActionCode;
-use super::env::{Env, Suspended};
 use super::code::Code;
+use super::env::{Env, Suspended};
+use super::{Compiler, Result};
 use modelfuzz_tla::ir::info::Info;
 use modelfuzz_tla::ir::{Action, Composition, Kind, UnitId};
-use super::{Compiler, Result};
 
 /// The code size limit for duplicating expressions in the second action of `\cdot`.
 const MAX_REPEATED_CODE: usize = 400_000;

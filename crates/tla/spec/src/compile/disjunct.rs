@@ -6,8 +6,8 @@
 
 use std::rc::Rc;
 
-use modelfuzz_tla::fast::bit;
 use modelfuzz_syntax::resolve::tree::Pattern;
+use modelfuzz_tla::fast::bit;
 use modelfuzz_tla::source::Span;
 use modelfuzz_tla::standard::{Binary, Unary};
 use modelfuzz_tla::value::Value;
@@ -15,16 +15,16 @@ use modelfuzz_tla::value::Value;
 use super::action::{ActionCode, conjoin};
 use super::alternatives::{Alternative, Around, Innermost, Relation};
 use super::cases::Case;
+use super::code::Code;
 use super::env::Binding;
 use super::expr::release_bindings;
 use super::footprint::Footprint;
-use super::code::Code;
-use modelfuzz_tla::ir::info::Info;
-use modelfuzz_tla::ir::{Action, ActionId, Binder, Expr, Kind, SlotId, Target, VarId};
 use super::next_actions::UNNAMED;
 use super::quorums::Quorums;
 use super::sends::sent_records;
 use super::{Compiler, Result, pattern};
+use modelfuzz_tla::ir::info::Info;
+use modelfuzz_tla::ir::{Action, ActionId, Binder, Expr, Kind, SlotId, Target, VarId};
 
 /// The size of the largest constant set that a disjunct enumerates.
 const MAX_ENUMERATED: i64 = 256;

@@ -15,12 +15,12 @@ use modelfuzz_tla::value::Value;
 
 use super::Compiler;
 use super::binders::Bound;
+use super::code::Code;
 use super::env::{Binding, Env, Substitution};
 use super::expr::release_bindings;
-use super::code::Code;
+use super::names::same_instance;
 use modelfuzz_tla::ir::info::Info;
 use modelfuzz_tla::ir::{Expr, Kind, SlotId};
-use super::names::same_instance;
 
 /// The maximum number of expressions that are examined for one quantifier.
 const MAX_EXAMINED: usize = 2_000;

@@ -4,13 +4,15 @@
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-use modelfuzz_syntax::resolve::tree::{self, Arg, Binder, Callee, ExprKind, InstanceId, Lambda, LocalId, Operator};
+use modelfuzz_syntax::resolve::tree::{
+    self, Arg, Binder, Callee, ExprKind, InstanceId, Lambda, LocalId, Operator,
+};
 use modelfuzz_tla::source::Span;
 use modelfuzz_tla::value::Value;
 
 use super::code::Code;
-use modelfuzz_tla::ir::{Delayed, Expr, Kind, LazyId, SlotId, UnitId};
 use super::{Compiler, Result};
+use modelfuzz_tla::ir::{Delayed, Expr, Kind, LazyId, SlotId, UnitId};
 
 /// The names in scope at a given point, and the instances that lead there.
 #[derive(Clone, Default)]

@@ -3,18 +3,18 @@
 use std::cell::Cell;
 use std::rc::Rc;
 
+use modelfuzz_syntax::resolve::tree::{self, Arg, Builtin, Callee, ExprKind, LetDef, LocalId};
 use modelfuzz_tla::cold_sort;
 use modelfuzz_tla::diagnostic::Diagnostic;
-use modelfuzz_syntax::resolve::tree::{self, Arg, Builtin, Callee, ExprKind, LetDef, LocalId};
 use modelfuzz_tla::source::Span;
 use modelfuzz_tla::standard::{self, Compare, Form};
 use modelfuzz_tla::value::{Shape, Symbol, Value};
 
-use super::env::{Binding, Env, RecursiveOperator};
 use super::code::Code;
+use super::env::{Binding, Env, RecursiveOperator};
+use super::{Compiler, Result};
 use modelfuzz_tla::ir::info::Info;
 use modelfuzz_tla::ir::{CaseExpr, ExceptExpr, Expr, Kind, PathAccess, PathExpr, Update};
-use super::{Compiler, Result};
 
 /// Expressions in general, conditionals, and `LET`.
 impl<'t> Compiler<'t> {

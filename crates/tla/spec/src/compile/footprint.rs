@@ -3,10 +3,12 @@
 //! Sets of variables are [bit sets](modelfuzz_tla::fast::bit). A quantified name counts as reading whatever
 //! its set reads.
 
-use modelfuzz_tla::ir::{Action, Argument, Binder, Expr, Kind, LazyId, PathAccess, Program, SlotId, VarId};
 use super::sends::SentRecord;
 use modelfuzz_tla::fast::bit;
 use modelfuzz_tla::hash::Map;
+use modelfuzz_tla::ir::{
+    Action, Argument, Binder, Expr, Kind, LazyId, PathAccess, Program, SlotId, VarId,
+};
 use modelfuzz_tla::source::Span;
 use modelfuzz_tla::value::{Symbol, Value};
 

@@ -2,16 +2,16 @@
 
 use std::rc::Rc;
 
-use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_syntax::resolve::tree::{Binder, Builtin, Expr, ExprKind, Quantifier};
+use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::source::Span;
 use modelfuzz_tla::value::Value;
 
-use super::env::{Binding, Env};
 use super::code::Code;
+use super::env::{Binding, Env};
+use super::{Compiler, Result};
 use modelfuzz_tla::ir::info::Info;
 use modelfuzz_tla::ir::{ExprId, Kind};
-use super::{Compiler, Result};
 
 /// A temporal formula.
 #[derive(Clone, Debug)]

@@ -40,18 +40,20 @@ mod temporal;
 use std::cell::OnceCell;
 use std::rc::Rc;
 
+use modelfuzz_syntax::resolve::tree::{self, DeclId, DefId, InstanceId, Path, Resolved};
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::evaluate_constant;
 use modelfuzz_tla::hash::{Map, Set};
-use modelfuzz_syntax::resolve::tree::{self, DeclId, DefId, InstanceId, Path, Resolved};
 use modelfuzz_tla::source::{FileId, Span};
 use modelfuzz_tla::value::Value;
 
+use crate::compile::code::Code;
 use composition::UnitArguments;
 use env::{Env, Frame, Substitution};
-use crate::compile::code::Code;
 use modelfuzz_tla::ir::info::{Ids, Info};
-use modelfuzz_tla::ir::{Entry, Expr, ExprId, InlinedCall, Kind, Program, Site, SiteInfo, UnitId, VarId};
+use modelfuzz_tla::ir::{
+    Entry, Expr, ExprId, InlinedCall, Kind, Program, Site, SiteInfo, UnitId, VarId,
+};
 
 pub use alternatives::Relation;
 pub use cases::Case;
@@ -149,6 +151,8 @@ pub struct Compiler<'t> {
     pending: Vec<Pending<'t>>,
     /// Whether the bodies of definitions may assign variables.
     known_assigns: Map<DefId, bool>,
+    /// The number of recursive calls that the search for assignments has skipped.
+    skipped_calls: u64,
     /// Whether the bodies of definitions contain temporal operators.
     known_temporal: Map<DefId, bool>,
     /// The instances without arguments, each with the instance around it and its substitution.
@@ -211,6 +215,7 @@ impl<'t> Compiler<'t> {
             action_units: Vec::new(),
             pending: Vec::new(),
             known_assigns: Map::default(),
+            skipped_calls: 0,
             known_temporal: Map::default(),
             instances: Vec::new(),
         }

@@ -3,18 +3,20 @@
 
 use std::rc::Rc;
 
-use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_syntax::resolve::part::{Found, Piece};
-use modelfuzz_syntax::resolve::tree::{self, Arg, Body, Callee, DeclId, ExprKind, LocalId, Part, Path, PathStep};
+use modelfuzz_syntax::resolve::tree::{
+    self, Arg, Body, Callee, DeclId, ExprKind, LocalId, Part, Path, PathStep,
+};
+use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::source::Span;
 
 use super::action::ActionCode;
+use super::code::Code;
 use super::env::{Binding, Env, Substitution};
 use super::expr::release_bindings;
-use super::code::Code;
+use super::{Compiler, Replacement, Result};
 use modelfuzz_tla::ir::info::Info;
 use modelfuzz_tla::ir::{Expr, Kind};
-use super::{Compiler, Replacement, Result};
 
 /// Bound names, constants, variables and operators.
 impl<'t> Compiler<'t> {

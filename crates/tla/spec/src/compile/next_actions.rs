@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use modelfuzz_tla::ast;
 use modelfuzz_syntax::resolve::tree::{Builtin, Expr, ExprKind, Param};
+use modelfuzz_tla::ast;
 use modelfuzz_tla::source::Span;
 use modelfuzz_tla::value::Value;
 

@@ -2,20 +2,22 @@
 
 use std::rc::Rc;
 
-use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_syntax::resolve::tree::{self, Builtin};
+use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::source::Span;
-use modelfuzz_tla::standard::{Arith, Binary, Form, Higher, Native, RandomFn, Special, Unary, java_property};
+use modelfuzz_tla::standard::{
+    Arith, Binary, Form, Higher, Native, RandomFn, Special, Unary, java_property,
+};
 use modelfuzz_tla::value::Value;
 
 use super::action::ActionCode;
 use super::binders::memo;
+use super::code::Code;
 use super::env::{Binding, Env};
 use super::expr::{double_prime, temporal};
-use super::code::Code;
+use super::{Compiler, EnabledScope, Result};
 use modelfuzz_tla::ir::info::Info;
 use modelfuzz_tla::ir::{Expr, HigherExpr, Kind, Members, RegisterUpdate, Site, Test};
-use super::{Compiler, EnabledScope, Result};
 
 /// Built-in operators.
 impl<'t> Compiler<'t> {

@@ -3,16 +3,16 @@
 
 use std::rc::Rc;
 
-use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_syntax::resolve::tree::{DefId, Path};
+use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::source::Span;
 use modelfuzz_tla::value::Value;
 
 use super::action::ActionCode;
 use super::code::Code;
+use super::{Compiler, Result};
 use modelfuzz_tla::ir::info::Info;
 use modelfuzz_tla::ir::{Action, ActionId, Kind, VarId};
-use super::{Compiler, Result};
 
 /// A variable for the results of actions, with its index.
 ///

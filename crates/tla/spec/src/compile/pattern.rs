@@ -11,7 +11,9 @@
 use std::cell::Cell;
 
 use super::Disjunct;
-use modelfuzz_tla::ir::{Action, Binder, Expr, Kind, PathAccess, PathExpr, Program, Site, SlotId, Target, VarId};
+use modelfuzz_tla::ir::{
+    Action, Binder, Expr, Kind, PathAccess, PathExpr, Program, Site, SlotId, Target, VarId,
+};
 use modelfuzz_tla::standard::pattern::{FITS, fits};
 use modelfuzz_tla::standard::{Arith, Binary, Compare};
 use modelfuzz_tla::value::{Symbol, Value};

@@ -2,17 +2,17 @@
 
 use std::rc::Rc;
 
+use modelfuzz_syntax::resolve::tree::{Builtin, DefId, Expr, ExprKind, Path, Quantifier};
 use modelfuzz_tla::ast::Ident;
 use modelfuzz_tla::diagnostic::Diagnostic;
-use modelfuzz_syntax::resolve::tree::{Builtin, DefId, Expr, ExprKind, Path, Quantifier};
 use modelfuzz_tla::source::Span;
 
+use super::code::Code;
 use super::env::{Binding, Env};
 use super::expr::release_bindings;
 use super::formula::{Formula, Surroundings};
-use super::code::Code;
-use modelfuzz_tla::ir::ExprId;
 use super::{Compiler, Result};
+use modelfuzz_tla::ir::ExprId;
 
 /// The parts of all properties that can be checked for each state and step. Each carries the name
 /// of its property.

@@ -8,9 +8,9 @@
 //! differ in `evidence`. A caller that ignores this variable can skip them.
 
 use super::Compiler;
-use modelfuzz_tla::ir::{Action, Bind, Binder, Expr, Kind, Program, SlotId, Target};
 use modelfuzz_tla::fast::bit;
 use modelfuzz_tla::hash::Map;
+use modelfuzz_tla::ir::{Action, Bind, Binder, Expr, Kind, Program, SlotId, Target};
 use modelfuzz_tla::standard::{Arith, Binary, Compare, Unary};
 use modelfuzz_tla::value::Value;
 

@@ -6,18 +6,21 @@
 
 use std::rc::Rc;
 
+use modelfuzz_syntax::resolve::part::Piece;
+use modelfuzz_syntax::resolve::tree::{
+    Arg, Binder, Builtin, Callee, DeclId, DefId, Entity, Expr, ExprKind, InstanceId, Param, Part,
+    Pattern, Quantifier, Update,
+};
 use modelfuzz_tla::ast::{self, Bound, Ident, OpName};
 use modelfuzz_tla::cold_sort;
 use modelfuzz_tla::hash::Map;
-use modelfuzz_syntax::resolve::part::Piece;
-use modelfuzz_syntax::resolve::tree::{Arg, Binder, Builtin, Callee, DeclId, DefId, Entity, Expr, ExprKind, InstanceId, Param, Part, Pattern, Quantifier, Update};
 use modelfuzz_tla::source::{FileId, Span};
 
 use super::Compiler;
 use super::env::{Binding, Env, Substitution};
 use super::expr::release_bindings;
-use modelfuzz_tla::ir::SlotId;
 use super::replacement::Meaning;
+use modelfuzz_tla::ir::SlotId;
 
 /// The maximum number of expressions that one writer converts. Replacing names by their expressions
 /// can make a tree grow exponentially.

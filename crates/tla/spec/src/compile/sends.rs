@@ -1,7 +1,7 @@
 //! Finds the records that a disjunct adds to its message variables, and where it puts them.
 
-use modelfuzz_tla::ir::{Action, Expr, Kind, PathAccess, Program};
 use modelfuzz_tla::fast::bit;
+use modelfuzz_tla::ir::{Action, Expr, Kind, PathAccess, Program};
 use modelfuzz_tla::value::{Symbol, Value};
 
 /// A record that an action adds to a set in a variable, as in `[votes EXCEPT ![r] = @ \cup {[round |-> r]}]`.

@@ -2,15 +2,15 @@
 
 use std::rc::Rc;
 
-use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_syntax::resolve::tree::{Builtin, DefId, Expr, ExprKind, Path};
+use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::source::Span;
 
 use super::env::{Binding, Env};
 use super::expr::release_bindings;
 use super::formula::{Formula, Surroundings};
-use modelfuzz_tla::ir::ActionId;
 use super::{Compiler, Result};
+use modelfuzz_tla::ir::ActionId;
 
 /// An expression with its environment.
 type FormulaPart<'t> = (&'t Expr, Env<'t>);

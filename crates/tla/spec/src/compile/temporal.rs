@@ -3,8 +3,10 @@
 
 use std::rc::Rc;
 
+use modelfuzz_syntax::resolve::tree::{
+    Arg, Binder, Builtin, Callee, DefId, Expr, ExprKind, LocalId, Operator, Pattern, Quantifier,
+};
 use modelfuzz_tla::diagnostic::Diagnostic;
-use modelfuzz_syntax::resolve::tree::{Arg, Binder, Builtin, Callee, DefId, Expr, ExprKind, LocalId, Operator, Pattern, Quantifier};
 use modelfuzz_tla::source::Span;
 use modelfuzz_tla::standard::describe;
 use modelfuzz_tla::value::Value;

@@ -1,15 +1,15 @@
 //! The actions of the next-state relation.
 
-use super::configure::find_def;
-use modelfuzz_tla::ActionId;
 use super::Spec;
+use super::configure::find_def;
+use crate::compile::{Compiler, Context, Disjunct, DisjunctOptions, NextAction, Relation};
+use modelfuzz_syntax::resolve::tree::{DefId, Path, Resolved};
+use modelfuzz_tla::ActionId;
 use modelfuzz_tla::ast::Pattern;
 use modelfuzz_tla::cfg::Config;
-use crate::compile::{Compiler, Context, Disjunct, DisjunctOptions, NextAction, Relation};
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::pretty;
-use modelfuzz_syntax::resolve::tree::{DefId, Path, Resolved};
 
 /// The marked copy of an action, or what to compile it from.
 pub(super) enum MarkedCopy {
@@ -56,7 +56,7 @@ impl Spec {
     /// let receive = &spec.next_actions()[0];
     /// assert_eq!(receive.parameters, ["i".into(), "m".into()]);
     /// assert_eq!(pretty::expression(&receive.occurrences[0].step), "Receive(m.to, m)");
-    /// # Ok::<(), crate::LoadError>(())
+    /// # Ok::<(), modelfuzz_spec::LoadError>(())
     /// ```
     ///
     /// The result includes the actions from [`Spec::action_names`], and also covers the steps that

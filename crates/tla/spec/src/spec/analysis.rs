@@ -4,10 +4,13 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use super::Spec;
-use modelfuzz_tla::ir::{self, ExprId, Kind, PathAccess};
+use modelfuzz_syntax::resolve::tree::{
+    Arg, Body, Builtin, Callee, Def, DefId, Entity, Expr, ExprKind, LetDef, LocalId, Operator,
+    Pattern, Quantifier,
+};
 use modelfuzz_tla::hash::{Map, Set};
+use modelfuzz_tla::ir::{self, ExprId, Kind, PathAccess};
 use modelfuzz_tla::level::Level;
-use modelfuzz_syntax::resolve::tree::{Arg, Body, Builtin, Callee, Def, DefId, Entity, Expr, ExprKind, LetDef, LocalId, Operator, Pattern, Quantifier};
 use modelfuzz_tla::source::{FileId, Span};
 use modelfuzz_tla::value::Value;
 

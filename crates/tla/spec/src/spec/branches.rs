@@ -1,12 +1,16 @@
 //! Counts the branches that a path takes, by repeating its steps with marked code.
 
 use super::Spec;
-use modelfuzz_tla::ir::ActionId;
 use modelfuzz_tla::fast::{BranchCounts, FastEvaluator, StateRef};
+use modelfuzz_tla::ir::ActionId;
 
 impl Spec {
     /// Makes the branches of these actions known, even if no step has taken them.
-    pub fn include_branches(&mut self, actions: impl IntoIterator<Item = ActionId>, counts: &mut BranchCounts) {
+    pub fn include_branches(
+        &mut self,
+        actions: impl IntoIterator<Item = ActionId>,
+        counts: &mut BranchCounts,
+    ) {
         for action in actions {
             self.marked(action);
         }
@@ -14,7 +18,12 @@ impl Spec {
     }
 
     /// Counts the branches of the recorded steps that led to `last`, and makes the evaluator forget all steps.
-    pub fn count_branches(&mut self, evaluator: &mut FastEvaluator, last: StateRef, counts: &mut BranchCounts) {
+    pub fn count_branches(
+        &mut self,
+        evaluator: &mut FastEvaluator,
+        last: StateRef,
+        counts: &mut BranchCounts,
+    ) {
         let path = evaluator.take_path(last);
         let Some(first) = path.first() else {
             return;

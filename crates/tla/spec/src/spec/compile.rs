@@ -4,17 +4,17 @@ use std::rc::Rc;
 
 use super::actions::MarkedCopy;
 use super::configure::find_def;
-use modelfuzz_tla::{ActionId, ExprId};
 use super::{Possible, Spec};
+use crate::compile::{Compiler, Formula, Output, OutputAction, Replacement, Requirement};
+use modelfuzz_syntax::resolve::tree::{DefId, Entity, Path, Resolved};
 use modelfuzz_tla::ast::Ident;
 use modelfuzz_tla::cfg::Config;
-use modelfuzz_tla::ir::Program;
-use crate::compile::{Compiler, Formula, Output, OutputAction, Replacement, Requirement};
 use modelfuzz_tla::diagnostic::Diagnostic;
+use modelfuzz_tla::ir::Program;
 use modelfuzz_tla::level::{Level, Levels};
-use modelfuzz_syntax::resolve::tree::{DefId, Entity, Path, Resolved};
 use modelfuzz_tla::source::{FileId, Span};
 use modelfuzz_tla::value::Value;
+use modelfuzz_tla::{ActionId, ExprId};
 
 impl Spec {
     /// Compiles the definitions that the configuration names. Returns all errors.

@@ -2,13 +2,13 @@
 
 use std::rc::Rc;
 
+use crate::compile::{Replacement, ReplacementScope, Settings};
+use modelfuzz_syntax::resolve::tree::{DeclId, Def, DefId, Entity, Path, Resolved};
 use modelfuzz_tla::ast::Ident;
 use modelfuzz_tla::cfg::{Assignment, Config, Constant, ConstantKind, Substitution};
-use crate::compile::{Replacement, ReplacementScope, Settings};
 use modelfuzz_tla::diagnostic::{Diagnostic, nearest};
 use modelfuzz_tla::hash::Set;
 use modelfuzz_tla::level::{Level, Levels};
-use modelfuzz_syntax::resolve::tree::{DeclId, Def, DefId, Entity, Path, Resolved};
 use modelfuzz_tla::source::{FileId, Span};
 use modelfuzz_tla::value::{Symbols, Value};
 

@@ -2,10 +2,10 @@
 
 use std::rc::Rc;
 
-use modelfuzz_tla::ast::Module;
-use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_syntax::resolve::resolve;
 use modelfuzz_syntax::resolve::tree::{Body, Entity, ExprKind};
+use modelfuzz_tla::ast::Module;
+use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::standard;
 
 /// The names in the root module that a configuration can refer to.

@@ -1,8 +1,8 @@
 //! Selects the initial states in which some variables hold nothing.
 
 use super::Spec;
-use modelfuzz_tla::ir::{Action, Expr, Kind};
 use modelfuzz_tla::fast::bit;
+use modelfuzz_tla::ir::{Action, Expr, Kind};
 use modelfuzz_tla::standard::Unary;
 use modelfuzz_tla::value::Value;
 

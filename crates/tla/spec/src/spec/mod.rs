@@ -4,21 +4,21 @@ use std::ops::Deref;
 use std::path::Path;
 use std::rc::Rc;
 
+use crate::compile::{Constants, Formula, Properties, Replacement, Settings};
+use configure::{Configured, configure};
+use modelfuzz_syntax::resolve::resolve;
+use modelfuzz_syntax::resolve::tree::{DefId, Entity, Param, Resolved};
 use modelfuzz_tla::ast::{Ident, Module};
 use modelfuzz_tla::cfg::{Config, embedded_config, parse_config};
-use modelfuzz_tla::ir::{ActionId, ExprId, Program};
-use crate::compile::{Constants, Formula, Properties, Replacement, Settings};
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::inputs::Inputs;
+use modelfuzz_tla::ir::{ActionId, ExprId, Program};
 use modelfuzz_tla::level::{Level, Levels};
 use modelfuzz_tla::loader::{LoadedModules, Loader, load_modules};
-use modelfuzz_syntax::resolve::resolve;
-use modelfuzz_syntax::resolve::tree::{DefId, Entity, Param, Resolved};
 use modelfuzz_tla::source::{SourceMap, Span};
 use modelfuzz_tla::standard::{self, json};
 use modelfuzz_tla::value::{Interner, Symbol, Value};
-use configure::{Configured, configure};
 
 mod actions;
 mod analysis;
@@ -162,7 +162,7 @@ impl Spec {
     ///
     /// let spec = Spec::load(&loader, "Counter.tla", "Counter.cfg")?;
     /// assert_eq!(spec.invariants().len(), 1);
-    /// # Ok::<(), crate::LoadError>(())
+    /// # Ok::<(), modelfuzz_spec::LoadError>(())
     /// ```
     ///
     /// # Errors
@@ -441,7 +441,6 @@ impl Spec {
         Err(error
             .note("name the spec's initial predicate and next-state relation: INIT Init NEXT Next"))
     }
-
 }
 
 /// Checks the names and the levels in `modules`. Each module must follow the modules that it refers

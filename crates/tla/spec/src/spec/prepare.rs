@@ -1,9 +1,9 @@
 //! Gives the fast evaluator its code.
 
 use super::Spec;
-use modelfuzz_tla::ir::{ActionId, ExprId};
-use modelfuzz_tla::fast::FastEvaluator;
 use crate::translate::{MAX_HEIGHT, Translator};
+use modelfuzz_tla::fast::FastEvaluator;
+use modelfuzz_tla::ir::{ActionId, ExprId};
 
 impl Spec {
     /// Translates the code of actions and expressions for a fast evaluator, which leaves all others to the
@@ -14,11 +14,20 @@ impl Spec {
         actions: impl IntoIterator<Item = ActionId>,
         expressions: impl IntoIterator<Item = ExprId>,
     ) {
-        self.translate(evaluator, &Vec::from_iter(actions), &Vec::from_iter(expressions));
+        self.translate(
+            evaluator,
+            &Vec::from_iter(actions),
+            &Vec::from_iter(expressions),
+        );
     }
 
     /// This function is not generic, so that no optimised crate compiles it.
-    fn translate(&self, evaluator: &mut FastEvaluator, actions: &[ActionId], expressions: &[ExprId]) {
+    fn translate(
+        &self,
+        evaluator: &mut FastEvaluator,
+        actions: &[ActionId],
+        expressions: &[ExprId],
+    ) {
         let program = &self.program;
 
         evaluator.add_code(&mut |entries, heap, code| {

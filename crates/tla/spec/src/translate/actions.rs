@@ -5,8 +5,8 @@
 
 use super::Translator;
 use modelfuzz_tla::cold_sort;
-use modelfuzz_tla::ir::{Action, Binder, Expr, Target};
 use modelfuzz_tla::fast::code::{BACKTRACK, Op, Reg};
+use modelfuzz_tla::ir::{Action, Binder, Expr, Target};
 
 impl<'a> Translator<'a> {
     /// Translates an action. The following code runs once for each way in which the action can be

@@ -1,11 +1,11 @@
-//! Lets an expression reuse a result from the [cache](modelfuzz_tla::fast::cache) while its inputs stay the same.
+//! Lets an expression reuse a result from the fast evaluator's cache while its inputs stay the same.
 //!
 //! Operators are inlined, so a spec has many copies of an expression. Copies with the same [`Outline`] share results.
 
 use super::Translator;
-use modelfuzz_tla::ir::{Bind, Expr, Kind, LazyId, PathAccess, PathExpr, SlotId, Target, VarId};
 use modelfuzz_tla::fast::code::{Cached, Op, Reg};
 use modelfuzz_tla::hash::{mix, stable64};
+use modelfuzz_tla::ir::{Bind, Expr, Kind, LazyId, PathAccess, PathExpr, SlotId, Target, VarId};
 use modelfuzz_tla::standard::Binary;
 
 /// An expression that reads more values than this rarely sees the same ones again.

@@ -1,9 +1,9 @@
 //! Translates conditions into jumps.
 
 use super::Translator;
-use modelfuzz_tla::ir::{Bind, Expr, Kind, Members, Target, Test};
 use modelfuzz_tla::fast::code::{Form, Label, Op, Reg};
 use modelfuzz_tla::fast::standard::EQUAL_SUBSEQUENCES;
+use modelfuzz_tla::ir::{Bind, Expr, Kind, Members, Target, Test};
 use modelfuzz_tla::standard::Unary;
 
 impl<'a> Translator<'a> {

@@ -2,10 +2,10 @@
 
 use super::facts::Computation;
 use super::{Delayed, DelayedKey, MAX_HEIGHT, RESULT, Recursive, SHARED_REGISTERS, Translator};
-use modelfuzz_tla::ir::{self, Argument, Expr, Kind, LazyId, UnitId};
 use modelfuzz_tla::fast::code::{Label, Op, Reg, Unit};
 use modelfuzz_tla::fast::standard::Standard;
 use modelfuzz_tla::fast::word::tag;
+use modelfuzz_tla::ir::{self, Argument, Expr, Kind, LazyId, UnitId};
 use modelfuzz_tla::standard::{Arith, Binary, Compare, StrictFn, Unary};
 use modelfuzz_tla::value::Value;
 

@@ -4,9 +4,9 @@
 //! at every jump to that label.
 
 use super::{DelayedKey, MAX_REGISTERS, RESULT, Translator};
-use modelfuzz_tla::ir::Expr;
 use modelfuzz_tla::fast::code::{Label, Op, Reg};
 use modelfuzz_tla::hash::Map;
+use modelfuzz_tla::ir::Expr;
 use modelfuzz_tla::standard::Arith;
 
 /// A computation without side effects. The operands are registers that keep their values.

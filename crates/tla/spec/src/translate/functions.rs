@@ -1,8 +1,8 @@
 //! Translates functions of several arguments and recursive functions.
 
 use super::Translator;
-use modelfuzz_tla::ir::{Bind, Expr, RecursiveExpr, SlotId, Target};
 use modelfuzz_tla::fast::code::{Collection, Op, Reg};
+use modelfuzz_tla::ir::{Bind, Expr, RecursiveExpr, SlotId, Target};
 
 impl<'a> Translator<'a> {
     /// Translates `[x \in S, y \in T |-> e]`.

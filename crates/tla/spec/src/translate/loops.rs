@@ -1,9 +1,9 @@
 //! Translates expressions that visit the elements of sets and sequences.
 
 use super::Translator;
-use modelfuzz_tla::ir::{Bind, Binder, Expr, HigherExpr, Kind, Target};
 use modelfuzz_tla::fast::code::{Collection, Form, Label, Op, Reg};
 use modelfuzz_tla::fast::standard::COPIES;
+use modelfuzz_tla::ir::{Bind, Binder, Expr, HigherExpr, Kind, Target};
 use modelfuzz_tla::standard::{Binary, Higher, Unary};
 
 /// Translates a loop body, given the element's register and the label for the next iteration.

@@ -12,15 +12,15 @@ mod shortcuts;
 mod tests;
 mod unrolled;
 
+use facts::Facts;
+use modelfuzz_tla::cold_sort;
 use modelfuzz_tla::fast::code::{Code, Field, Label, Op, Reg, Unit};
 use modelfuzz_tla::fast::entries::{Constants, Entry, MAX_REGISTERS, RESULT};
 use modelfuzz_tla::fast::heap::Heap;
 use modelfuzz_tla::fast::word::Word;
-use modelfuzz_tla::cold_sort;
-use modelfuzz_tla::ir::{self, Action, Expr, Kind, Program, Site, UnitId};
 use modelfuzz_tla::hash::Map;
+use modelfuzz_tla::ir::{self, Action, Expr, Kind, Program, Site, UnitId};
 use modelfuzz_tla::value::Value;
-use facts::Facts;
 
 /// The maximum nesting depth of translated code. The complete evaluator limits the stack usage of
 /// deeper code.

@@ -5,13 +5,13 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::test_runner::TestRunner;
 
+use crate::Spec;
 use modelfuzz_tla::fast::heap::Heap;
 use modelfuzz_tla::fast::word::tag;
 use modelfuzz_tla::fast::{FastEvaluator, SharedValues, fingerprint_of_values};
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_tla::value::{Symbol, Value};
 use modelfuzz_tla::{ActionId, ExprId, State};
-use crate::Spec;
 
 /// Expressions with the variables `a`, `b` and `c`.
 const EXPRESSIONS: &[&str] = &[
@@ -322,7 +322,11 @@ fn compare_evaluators(cases: u32) {
     for_random_states(cases, |state, _| {
         let mut evaluator = FastEvaluator::new(spec);
         evaluator.compare_results();
-        spec.prepare(&mut evaluator, actions.iter().copied(), expressions.iter().copied());
+        spec.prepare(
+            &mut evaluator,
+            actions.iter().copied(),
+            expressions.iter().copied(),
+        );
         let imported = evaluator.import(state);
 
         // A mismatch shows up as an error that the complete evaluator does not report.
@@ -389,13 +393,15 @@ fn a_cached_result_is_reused_only_by_the_same_expression_with_the_same_inputs() 
         }
         let state = evaluator.import(&state);
         for (id, code) in expressions.iter().zip(codes) {
-            if let Err(error) = evaluator.eval_word(&spec, *id, state) {
+            if let Err(error) = evaluator.eval_and_keep(&spec, *id, state) {
                 panic!("{code}: {error}");
             }
         }
 
         let size = evaluator.size();
-        evaluator.eval_word(&spec, expressions[0], state).unwrap();
+        evaluator
+            .eval_and_keep(&spec, expressions[0], state)
+            .unwrap();
         assert_eq!(evaluator.size(), size, "the set was built again");
     }
 }
@@ -613,7 +619,11 @@ fn the_fast_evaluator_supports_common_expressions() {
         ..
     } = &load();
     let mut evaluator = FastEvaluator::new(spec);
-    spec.prepare(&mut evaluator, actions.iter().copied(), expressions.iter().copied());
+    spec.prepare(
+        &mut evaluator,
+        actions.iter().copied(),
+        expressions.iter().copied(),
+    );
 
     for state in states {
         let state = evaluator.import(&State::new(state.to_vec()));

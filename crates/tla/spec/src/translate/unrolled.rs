@@ -5,9 +5,9 @@
 
 use super::Translator;
 use super::loops::Body;
-use modelfuzz_tla::ir::{Bind, Binder, Expr, Kind, Target};
 use modelfuzz_tla::fast::code::{Op, Reg};
 use modelfuzz_tla::fast::word::{Word, tag};
+use modelfuzz_tla::ir::{Bind, Binder, Expr, Kind, Target};
 use modelfuzz_tla::standard::Binary;
 
 /// The maximum number of elements.

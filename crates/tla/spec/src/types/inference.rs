@@ -7,7 +7,10 @@ use std::collections::BTreeMap;
 
 use super::{Part, Type, Types};
 use crate::Spec;
-use modelfuzz_tla::ir::{Action, Argument, Bind, Binder, CallExpr, ExceptExpr, Expr, Kind, LazyId, PathAccess, PathExpr, Program, SlotId, Target};
+use modelfuzz_tla::ir::{
+    Action, Argument, Bind, Binder, CallExpr, ExceptExpr, Expr, Kind, LazyId, PathAccess, PathExpr,
+    Program, SlotId, Target,
+};
 use modelfuzz_tla::standard::{Arith, Binary, Unary};
 use modelfuzz_tla::value::Value;
 

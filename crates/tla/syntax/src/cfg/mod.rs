@@ -138,7 +138,7 @@ type Parse<T> = Result<T, Diagnostic>;
 /// let text = "CONSTANT N = 3 INIT Init NEXT Next INVARIANTS TypeOK Safe";
 /// let config = parse_config(FileId(0), text)?;
 /// assert_eq!(config.invariants.len(), 2);
-/// # Ok::<(), crate::diagnostic::Diagnostic>(())
+/// # Ok::<(), modelfuzz_syntax::diagnostic::Diagnostic>(())
 /// ```
 ///
 /// # Errors

@@ -149,7 +149,7 @@ const MAX_NAME_BYTES: usize = 200;
 /// If several candidates are equally similar, the longest is preferred, then the first.
 ///
 /// ```
-/// assert_eq!(crate::nearest("Nxt", ["Nat", "Next"]), Some("Next"));
+/// assert_eq!(modelfuzz_syntax::nearest("Nxt", ["Nat", "Next"]), Some("Next"));
 /// ```
 pub fn nearest<'c>(name: &str, candidates: impl IntoIterator<Item = &'c str>) -> Option<&'c str> {
     if name.len() > MAX_NAME_BYTES {

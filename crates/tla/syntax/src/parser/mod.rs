@@ -47,7 +47,7 @@ type Parse<T> = Result<T, Box<Diagnostic>>;
 /// VARIABLE hour
 /// ====")?;
 /// assert_eq!(&*module.name.name, "Clock");
-/// # Ok::<(), crate::diagnostic::Diagnostic>(())
+/// # Ok::<(), modelfuzz_syntax::diagnostic::Diagnostic>(())
 /// ```
 ///
 /// # Errors
@@ -82,7 +82,7 @@ pub(crate) fn parse_with_references(
 ///
 /// let expr = parse_expression(FileId(0), r"(a \land (b)) => c")?;
 /// assert_eq!(pretty::expression(&expr), r"a /\ b => c");
-/// # Ok::<(), crate::diagnostic::Diagnostic>(())
+/// # Ok::<(), modelfuzz_syntax::diagnostic::Diagnostic>(())
 /// ```
 ///
 /// # Errors

@@ -4,8 +4,8 @@ use std::cmp::Reverse;
 use std::rc::Rc;
 
 use crate::cold_sort;
-use crate::ir::{Bind, Binder, Expr, Kind, Site, Target, Program};
 use crate::difference::Comparison;
+use crate::ir::{Bind, Binder, Expr, Kind, Program, Site, Target};
 use crate::source::Span;
 use crate::value::Value;
 
@@ -123,7 +123,9 @@ impl CulpritSites {
         }
 
         let candidates = self.candidates.into_iter();
-        let candidates: Vec<Culprit> = candidates.map(|found| found.into_culprit(program)).collect();
+        let candidates: Vec<Culprit> = candidates
+            .map(|found| found.into_culprit(program))
+            .collect();
 
         let mismatch = self.operands.mismatch;
         let is_partial = self.operands.is_partial

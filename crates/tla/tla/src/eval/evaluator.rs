@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use crate::ir::{ActionId, BranchId, Expr, ExprId, Site, Program};
+use crate::ir::{ActionId, BranchId, Expr, ExprId, Program, Site};
 use crate::source::Span;
 use crate::standard::describe;
 use crate::state::State;
@@ -182,7 +182,8 @@ impl Evaluator {
         args: &[Value],
         out: &mut Vec<State>,
     ) -> Result<(), EvalError> {
-        self.step_through(program, action, state, args, out).map(drop)
+        self.step_through(program, action, state, args, out)
+            .map(drop)
     }
 
     /// Finds successors like [`Evaluator::step`]. For those that take several spec steps, returns
@@ -306,7 +307,7 @@ impl Evaluator {
         Ok(Some(explanation.into_condition(program, action)))
     }
 
-    /// Finds out why one of the [guards](modelfuzz_spec::Footprint::guards) at these locations is false, even
+    /// Finds out why one of the guards at these locations is false, even
     /// if another branch enables the action. Returns `None` if none of them is evaluated and false.
     ///
     /// # Errors
@@ -418,7 +419,12 @@ impl Evaluator {
     /// # Errors
     ///
     /// Fails if the expression cannot be evaluated.
-    pub fn eval(&mut self, program: &Program, expr: ExprId, state: &State) -> Result<Value, EvalError> {
+    pub fn eval(
+        &mut self,
+        program: &Program,
+        expr: ExprId,
+        state: &State,
+    ) -> Result<Value, EvalError> {
         let result = self.try_eval(program, expr, state);
         if result.is_err() {
             self.reset();
@@ -450,7 +456,12 @@ impl Evaluator {
     /// # Errors
     ///
     /// Fails if the predicate cannot be evaluated, or if it is neither TRUE nor FALSE.
-    pub fn holds(&mut self, program: &Program, expr: ExprId, state: &State) -> Result<bool, EvalError> {
+    pub fn holds(
+        &mut self,
+        program: &Program,
+        expr: ExprId,
+        state: &State,
+    ) -> Result<bool, EvalError> {
         let value = self.eval(program, expr, state)?;
         to_bool(program, expr, value)
     }

@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use crate::ir::{Action, ActionId, Binder, Expr, Kind, Site, VarId, Program};
 use crate::difference::{Comparison, LEFT_AND_RIGHT};
+use crate::ir::{Action, ActionId, Binder, Expr, Kind, Program, Site, VarId};
 use crate::source::Span;
 use crate::value::Value;
 
@@ -20,7 +20,7 @@ const MAX_DEPTH: usize = 6;
 
 /// The labels for an equation's two sides, where one depends on the state and the other only on the
 /// action's arguments. The arguments are the fields of an event.
-const STATE_AND_EVENT: [&str; 2] = ["the program has", "the event has"];
+const STATE_AND_EVENT: [&str; 2] = ["the spec has", "the event has"];
 
 /// The labels for two values of a primed variable.
 const FIRST_AND_SECOND: [&str; 2] = ["an earlier condition has", "this condition has"];

@@ -4,8 +4,10 @@ use std::cell::RefCell;
 use std::ops::Deref;
 use std::rc::Rc;
 
-use crate::ir::{Argument, CallExpr, Expr, LazyId, RecursiveExpr, Site, SlotId, Target, Unit, UnitId};
 use crate::hash::Map;
+use crate::ir::{
+    Argument, CallExpr, Expr, LazyId, RecursiveExpr, Site, SlotId, Target, Unit, UnitId,
+};
 use crate::standard::describe;
 use crate::value::{Set, Value};
 

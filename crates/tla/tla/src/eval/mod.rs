@@ -25,8 +25,8 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::ir::{BranchId, Expr, Program, Site, SlotId};
 use crate::diagnostic::Diagnostic;
+use crate::ir::{BranchId, Expr, Program, Site, SlotId};
 use crate::source::Span;
 use crate::state::State;
 use crate::value::Value;
@@ -431,17 +431,17 @@ impl std::error::Error for EvalError {}
 /// The result of an evaluation step.
 pub(crate) type Eval<T> = Result<T, Box<EvalError>>;
 
-    /// Evaluates code that does not depend on a state, and returns its value and its branches.
-    /// Returns `None` if this fails or takes too long.
-    pub fn evaluate_constant(
-        program: &Program,
-        expr: &Expr,
-        height: u32,
-        frame: usize,
-    ) -> Option<(Value, Box<[BranchId]>)> {
-        let mut scratch = Scratch::default();
-        let mut machine = Machine::new(program, &[], &mut scratch, CONSTANT_LIMITS);
-        machine.start(frame, height, expr.site).ok()?;
-        let value = machine.eval(expr).ok()?;
-        Some((value, machine.taken.since(0)))
-    }
+/// Evaluates code that does not depend on a state, and returns its value and its branches.
+/// Returns `None` if this fails or takes too long.
+pub fn evaluate_constant(
+    program: &Program,
+    expr: &Expr,
+    height: u32,
+    frame: usize,
+) -> Option<(Value, Box<[BranchId]>)> {
+    let mut scratch = Scratch::default();
+    let mut machine = Machine::new(program, &[], &mut scratch, CONSTANT_LIMITS);
+    machine.start(frame, height, expr.site).ok()?;
+    let value = machine.eval(expr).ok()?;
+    Some((value, machine.taken.since(0)))
+}

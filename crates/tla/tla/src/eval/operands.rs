@@ -1,7 +1,7 @@
 //! Collects the operand values that explain a false condition, and names them.
 
-use crate::ir::{Expr, Kind, PathAccess, Site, Program};
 use crate::difference::{Comparison, LEFT_AND_RIGHT};
+use crate::ir::{Expr, Kind, PathAccess, Program, Site};
 use crate::value::{Set, Value};
 
 use super::{Eval, Machine};

@@ -2,8 +2,8 @@
 
 use std::cell::OnceCell;
 
-use crate::ir::{Expr, HigherExpr, Kind, Pair, Site, SlotId};
 use crate::hash::stable64;
+use crate::ir::{Expr, HigherExpr, Kind, Pair, Site, SlotId};
 use crate::standard::{Binary, Higher, InputFn, RandomFn, StrictFn, Unary, bags, describe, text};
 use crate::value::{Seq, Set, Value};
 

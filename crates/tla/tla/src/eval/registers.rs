@@ -7,8 +7,8 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use crate::cold_sort;
-use crate::ir::{Expr, Pair, RegisterUpdate, Site};
 use crate::hash::Map;
+use crate::ir::{Expr, Pair, RegisterUpdate, Site};
 use crate::standard::{describe, java_property};
 use crate::value::{Symbol, Value};
 

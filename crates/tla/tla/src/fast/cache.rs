@@ -9,9 +9,9 @@ use super::machine::apply;
 use super::registers::Registers;
 use super::word::{Word, tag};
 use super::{FastEvaluator, StateRef};
-use crate::ir::{ExprId, Program};
 use crate::eval::EvalError;
 use crate::hash::mix;
+use crate::ir::{ExprId, Program};
 
 /// The number of results. A new one replaces whichever has its slot.
 const SLOTS: usize = 1 << 10;

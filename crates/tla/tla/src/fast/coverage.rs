@@ -123,5 +123,4 @@ impl FastEvaluator {
         let position = steps.binary_search_by_key(&state.0, |step| step.after.0);
         Some(&steps[position.ok()?])
     }
-
 }

@@ -3,8 +3,8 @@
 use super::code::{Label, Reg};
 use super::registers::{COUNT, Registers};
 use super::word::Word;
-use crate::ir::{ActionId, ExprId, Site};
 use crate::hash::Map;
+use crate::ir::{ActionId, ExprId, Site};
 use crate::value::Value;
 
 /// What has been translated so far.

@@ -98,6 +98,10 @@ impl Heap {
 
     /// Returns the number of words in the heap.
     #[inline]
+    #[expect(
+        clippy::len_without_is_empty,
+        reason = "the length is only used as an offset"
+    )]
     pub fn len(&self) -> usize {
         self.words.len()
     }

@@ -98,7 +98,7 @@ impl FastEvaluator {
     }
 
     /// Adds words that begin with the variables of a state.
-    pub(super) fn add_state(&mut self, words: &[Word]) -> StateRef {
+    pub fn add_state(&mut self, words: &[Word]) -> StateRef {
         let place = self.machine.heap.add_words(words);
         StateRef(u32::try_from(place).expect("the heap has fewer than 2^32 words"))
     }

@@ -42,9 +42,9 @@ pub mod word;
 use std::rc::Rc;
 
 use crate::cold_sort;
-use crate::ir::{ActionId, ExprId, Program};
 use crate::eval::{EvalError, Evaluator};
 use crate::hash::{Map, Set};
+use crate::ir::{ActionId, ExprId, Program};
 use crate::source::Span;
 use crate::state::State;
 use crate::value::Value;
@@ -160,7 +160,8 @@ impl FastEvaluator {
     /// supports, in source order.
     pub fn unsupported(&self, program: &Program) -> Vec<Span> {
         let mut spans: Vec<Span> = self
-            .entries.unsupported
+            .entries
+            .unsupported
             .iter()
             .map(|site| program.span_of(*site))
             .collect();
@@ -405,7 +406,12 @@ impl FastEvaluator {
     /// # Errors
     ///
     /// Fails like [`Evaluator::holds`].
-    pub fn holds(&mut self, program: &Program, expr: ExprId, state: StateRef) -> Result<bool, EvalError> {
+    pub fn holds(
+        &mut self,
+        program: &Program,
+        expr: ExprId,
+        state: StateRef,
+    ) -> Result<bool, EvalError> {
         let len = self.machine.heap.len();
         let result = self.try_eval(expr, state).and_then(Word::to_bool);
         // A boolean refers to nothing in the heap, so all new values can be discarded.
@@ -446,7 +452,12 @@ impl FastEvaluator {
         Ok(result)
     }
 
-    fn eval_word(&mut self, program: &Program, expr: ExprId, state: StateRef) -> Result<Word, EvalError> {
+    fn eval_word(
+        &mut self,
+        program: &Program,
+        expr: ExprId,
+        state: StateRef,
+    ) -> Result<Word, EvalError> {
         let Some(value) = self.try_eval(expr, state) else {
             self.give_up();
             let state = self.last_exported(state);
@@ -531,7 +542,7 @@ fn compare_values(
 
 fn difference_error(span: Span, difference: String) -> EvalError {
     let message =
-        format!("internal error: {difference}; please report this bug together with the program");
+        format!("internal error: {difference}; please report this bug together with the spec");
     EvalError {
         message,
         span,

@@ -5,8 +5,8 @@
 
 use super::heap::Heap;
 use super::word::{Word, tag};
-use crate::standard::pattern;
 use crate::standard::StrictFn;
+use crate::standard::pattern;
 use crate::value::Value;
 
 /// The largest number of copies that [`COPIES`] lists for one element.

@@ -2,8 +2,8 @@
 
 use super::code::Reg;
 use super::{FastEvaluator, StateRef, compare_values};
-use crate::ir::{ExprId, Program};
 use crate::eval::EvalError;
+use crate::ir::{ExprId, Program};
 use crate::value::Value;
 
 /// The maximum number of elements that quantifiers visit for one condition. The complete evaluator

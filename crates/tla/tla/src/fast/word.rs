@@ -150,6 +150,7 @@ impl Word {
 
     /// Returns the number of items in a heap value.
     #[inline]
+    #[expect(clippy::len_without_is_empty, reason = "a word is no collection")]
     pub fn len(self) -> usize {
         (self.0 >> 10) as usize & MAX_LENGTH
     }

@@ -7,8 +7,8 @@ use std::rc::Rc;
 
 use serde_json::Value as Json;
 
-use crate::ir::Program;
 use crate::hash::Map;
+use crate::ir::Program;
 use crate::value::{Record, Seq, Shape, Symbol, Value};
 
 use super::io::{read, refused};
@@ -238,6 +238,7 @@ mod tests {
     use crate::value::Set;
 
     #[test]
+    #[ignore = "daily"]
     fn output_is_bounded_for_values_with_shared_parts() {
         let doubled = (0..60).fold(Value::Int(1), |value, _| {
             Value::seq(vec![value.clone(), value])

@@ -16,8 +16,8 @@ mod tlc;
 use modelfuzz_syntax::standard::{Natives, Signature};
 
 use crate::ir::Program;
-use modelfuzz_syntax::resolve::tree::{Body, Def, Resolved};
 use crate::value::{Set, Value};
+use modelfuzz_syntax::resolve::tree::{Body, Def, Resolved};
 
 pub use tlc::java_property;
 
@@ -137,10 +137,6 @@ pub enum Binary {
 
 /// Operators that combine elements with an accumulator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(
-    clippy::enum_variant_names,
-    reason = "these are the names of the operators"
-)]
 pub enum Higher {
     /// `FoldSet(op, base, set)`.
     FoldSet,
@@ -287,11 +283,11 @@ mod tests {
 
     use super::*;
     use crate::ast::Unit;
+    use crate::level::Levels;
     use crate::loader::Memory;
     use crate::source::FileId;
-    use crate::level::Levels;
-    use modelfuzz_syntax::resolve::resolve;
     use crate::{load_modules, parse_module};
+    use modelfuzz_syntax::resolve::resolve;
 
     #[test]
     fn every_module_resolves_and_passes_level_checking() {
@@ -300,7 +296,10 @@ mod tests {
             let loader = Memory::new(vec![("Root.tla".to_owned(), root)]);
             let loaded = load_modules(&loader, "Root").unwrap();
             let tree = resolve(&loaded.modules, signatures());
-            assert!(tree.is_ok_and(|tree| Levels::check(&tree).is_ok()), "{name}");
+            assert!(
+                tree.is_ok_and(|tree| Levels::check(&tree).is_ok()),
+                "{name}"
+            );
         }
     }
 

@@ -158,6 +158,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[ignore = "daily"]
     fn output_is_bounded_for_values_with_shared_parts() {
         let doubled = (0..60).fold(Value::Int(1), |value, _| {
             Value::seq(vec![value.clone(), value])

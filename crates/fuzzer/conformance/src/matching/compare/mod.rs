@@ -43,7 +43,7 @@ enum Key<'v> {
 type Visitor<'f, 'v> = dyn FnMut(Key<'v>, Option<&'v Value>, Option<Word>) + 'f;
 
 /// The innermost parts in which two values differ.
-pub(super) struct Difference<'v> {
+pub struct Difference<'v> {
     /// The path to the parts, such as `[3].term`.
     pub path: String,
     /// The field name at the end of the path, if any.
@@ -55,7 +55,7 @@ pub(super) struct Difference<'v> {
 }
 
 #[derive(Clone, Copy)]
-pub(super) struct Comparer<'a> {
+pub struct Comparer<'a> {
     pub names: &'a Names,
     pub spec: &'a Spec,
     pub evaluator: &'a FastEvaluator,
@@ -409,6 +409,6 @@ fn count_unshared_numbers(items: &[Value], elements: &[Word]) -> Option<usize> {
 }
 
 /// Returns whether a reported value has parts.
-pub(super) fn is_collection(value: &Value) -> bool {
+pub fn is_collection(value: &Value) -> bool {
     matches!(value, Value::Seq(_) | Value::Set(_) | Value::Record(_))
 }

@@ -6,6 +6,7 @@ use modelfuzz::{NodeId, Options, SpecFiles, Value};
 use modelfuzz_conformance::Model;
 use modelfuzz_core::state::{Message, NodeState, StateReport, Trigger};
 use modelfuzz_engine::failure::Failure;
+use modelfuzz_mismatch::Mismatches;
 
 pub(super) const N1: NodeId = NodeId(0);
 pub(super) const N2: NodeId = NodeId(1);
@@ -31,7 +32,8 @@ pub(super) fn load(definitions: &str, config: &str, compare_evaluators: bool) ->
     options.frontier = 10;
     options.compare_evaluators = compare_evaluators;
 
-    let mut model = Model::load(&files, &[], &options).unwrap_or_else(|error| panic!("{error}"));
+    let mut model =
+        Model::load(&files, &[], &options, &Mismatches).unwrap_or_else(|error| panic!("{error}"));
     model.begin(&mut ()).expect("the initial states are valid");
     model
 }

@@ -6,17 +6,14 @@ use std::path::{Path, PathBuf};
 
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_report::{ReproFile, create};
-use sha1::{Digest, Sha1};
+use sha1_smol::Sha1;
 
 use super::{MAGIC, RecorderFile, is_at, location, remove};
 use crate::{CommandError, next_commands, write_text_beside};
 
 /// Returns the name that libFuzzer gives to an input: the SHA-1 of its bytes in hexadecimal.
 pub fn input_name(input: &[u8]) -> String {
-    Sha1::digest(input)
-        .iter()
-        .map(|byte| format!("{byte:02x}"))
-        .collect()
+    Sha1::from(input).digest().to_string()
 }
 
 /// Returns the file to which libFuzzer has written an input, if any.

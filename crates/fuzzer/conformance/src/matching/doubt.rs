@@ -1,0 +1,129 @@
+//! The mismatches for which the system may not be to blame, because matching has reached a limit.
+
+use modelfuzz_tla::cold_sort;
+
+use super::history::Belief;
+use super::reported::Observable;
+use super::search::Search;
+use crate::failure::Doubt;
+use crate::variables::variable_names;
+
+impl Search<'_, '_> {
+    /// Explains why a failed search proves nothing, and what to do about it. Its outcome depends on the
+    /// variables in `causes`.
+    pub fn doubt(&self, belief: &Belief, causes: u64) -> Option<Doubt> {
+        if let Some(variables) = belief.discarded {
+            return Some(Doubt {
+                limit: "too many spec states fit the earlier reports".to_owned(),
+                help: self.advice(variables)
+                    + "; the CLI can also raise the limit with --max-matching-states",
+            });
+        }
+
+        let hidden = self.goal.reported.hidden & causes;
+        if self.gave_up {
+            let count = self.candidates.len();
+            return Some(Doubt {
+                limit: format!("the search gave up after {count} spec states"),
+                help: self.advice(hidden),
+            });
+        }
+
+        if belief.cut_hidden_steps || self.cut_hidden_steps {
+            let bound = self.context.matcher.max_detours;
+            return Some(Doubt {
+                limit: format!(
+                    "the spec can take {bound} or more steps in a row that no report shows"
+                ),
+                help: self.advice(hidden)
+                    + ", or define a higher InternalSteps in a module that extends the spec",
+            });
+        }
+
+        self.unobserved_choice(causes | self.goal.focus.all_variables())
+    }
+
+    /// Returns whether several values from an open set explain a report. Others would have as well,
+    /// but were not tried.
+    pub fn has_guessed(&self, matches: &[usize]) -> bool {
+        let mut choices = Vec::new();
+        for index in matches.iter().flat_map(|index| self.path(*index)) {
+            let Some((parent, name)) = &self.candidates[index].step else {
+                continue;
+            };
+
+            let mut actions = self.context.matcher.actions.iter();
+            if actions.any(|it| it.name == *name && !it.disjunct.footprint.open_sets.is_empty()) {
+                choices.push(((parent, name), index));
+            }
+        }
+
+        cold_sort::sort(&mut choices);
+        choices.dedup();
+        choices.windows(2).any(|pair| pair[0].0 == pair[1].0)
+    }
+
+    fn advice(&self, variables: u64) -> String {
+        let reported = self.goal.reported;
+        let mut hidden = variables
+            & reported.hidden
+            & !reported.transport
+            & !self.context.matcher.program_counter;
+        for part in &reported.parts {
+            if let Observable::Variable(_) = part.observable {
+                hidden &= !part.reads;
+            }
+        }
+        let list = |variables| variable_names(self.context.spec, variables).join(", ");
+
+        // Servers and logs, which have no single actor, cannot report their messages.
+        if hidden != 0 && self.context.matcher.network.is_none() && self.goal.actor.is_some() {
+            format!(
+                "report {} (use `message_variable` for messages)",
+                list(hidden)
+            )
+        } else if hidden != 0 {
+            format!("report {}", list(hidden))
+        } else if variables != 0 {
+            format!(
+                "report more entries or record fields of {}",
+                list(variables)
+            )
+        } else {
+            "emit events that name the steps, or lower InternalSteps".to_owned()
+        }
+    }
+
+    /// Detects an action that can store a value from an infinite set where no report shows it.
+    fn unobserved_choice(&self, causes: u64) -> Option<Doubt> {
+        let reported = self.goal.reported;
+        let wanted = self
+            .goal
+            .wanted_variables(self.context, &self.candidates[0]);
+
+        for (number, action) in self.context.matcher.actions.iter().enumerate() {
+            let shown =
+                reported.observed | reported.transport | self.context.matcher.program_counter;
+            let mut unobserved = action.writes & reported.relevant & causes & !shown;
+
+            // A state function such as a length may show no value at all, which disables the action.
+            let mut subsets = self.subsets.get(&number).into_iter().flatten();
+            if subsets.any(|subset| self.context.evaluator.parts(*subset).is_empty()) {
+                unobserved |= action.writes & reported.hidden & wanted & !reported.transport;
+            }
+
+            if let Some(set) = action.disjunct.footprint.open_sets.first()
+                && unobserved != 0
+            {
+                let limit = format!(
+                    "{} chooses from {}, and only the elements that occur in a report were tried",
+                    action.name,
+                    set.brief(40)
+                );
+                let help = self.advice(unobserved) + ", or make the set small";
+                return Some(Doubt { limit, help });
+            }
+        }
+        None
+    }
+}

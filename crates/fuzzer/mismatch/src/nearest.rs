@@ -1,0 +1,453 @@
+//! Describes a report that the spec cannot explain, as a diff against the nearest spec state.
+
+use super::diff::{Diff, differs_only_in_tags, message_kind};
+use modelfuzz_conformance::failure::Failure;
+use modelfuzz_conformance::failures;
+use modelfuzz_conformance::matching::compare::Difference;
+use modelfuzz_conformance::matching::effects::{MAX_MESSAGES, MAX_VALUE, describe_trigger};
+use modelfuzz_conformance::matching::history::Belief;
+use modelfuzz_conformance::matching::large_numbers::find_large_number;
+use modelfuzz_conformance::matching::suspects::Causes;
+use modelfuzz_core::state::{FaultAction, Message, StateReport, Trigger};
+use modelfuzz_core::trace::Value;
+use modelfuzz_tla::EvalError;
+use modelfuzz_tla::fast::Word;
+
+use crate::FailedSearch;
+
+/// The maximum number of steps that are listed, or searched for the cause of a mismatch.
+pub const MAX_STEPS: usize = 20;
+
+impl FailedSearch<'_, '_, '_> {
+    /// Returns the candidate that comes closest to the report.
+    pub fn nearest(&self) -> usize {
+        let nearest = (0..self.search.candidates.len()).min_by_key(|index| {
+            let candidate = &self.search.candidates[*index];
+
+            // A path that overshoots in one variable to match another would make a confusing diff.
+            let overshot = candidate
+                .distances
+                .iter()
+                .filter(|(distance, smallest)| distance > smallest && *smallest > 0);
+
+            // A wrong message counts once, although the right one is then missing as well.
+            let has_surplus = candidate.staged.surplus > 0 || candidate.due().is_some();
+            let cost = candidate.cost.saturating_sub(has_surplus.into());
+            let is_replaced = candidate.unsent != 0 && candidate.due().is_some();
+            let mismatches =
+                candidate.mismatches() - usize::from(is_replaced) + cost + 2 * overshot.count();
+            (
+                candidate.hints_left,
+                mismatches,
+                cost,
+                candidate.unhandled,
+                candidate.step.is_none(),
+                candidate.distance(),
+            )
+        });
+        nearest.expect("the search starts from a state")
+    }
+
+    /// Reports how far this failed search got.
+    pub fn reject(&mut self, belief: &Belief, causes: &Causes) -> Result<Failure, EvalError> {
+        self.search.context.matcher.budget.reserve_for_explanation();
+
+        // Only a limit can keep the search from a path that handles the input instead of losing it.
+        let nearest = self.nearest();
+        self.search.gave_up |= self.search.candidates[nearest].mismatches() == 0;
+
+        let failure = if self.search.candidates[nearest].hints_left > 0 {
+            self.explain_hint(nearest)?
+        } else {
+            let is_first_report = self.search.history.is_empty() || self.search.is_start_up();
+            let diff = self.diff(nearest, is_first_report)?;
+            if let Some(error) = diff.type_error.clone()
+                && !self.search.context.matcher.names.is_log
+            {
+                return Ok(Failure::from_setup_error(error));
+            }
+            self.explain_diff(nearest, diff, causes)?
+        };
+
+        if let Some(mistake) = self.unmodelled_fault() {
+            return Ok(failures::undecided(&failure, &mistake));
+        }
+
+        // If the user accepts this difference, it does not matter whether it is real.
+        if self
+            .search
+            .context
+            .matcher
+            .known
+            .position(&failure.signature)
+            .is_some()
+        {
+            return Ok(failure);
+        }
+        Ok(match self.search.doubt(belief, causes.variables) {
+            Some(doubt) => failures::undecided_execution(&failure, "hidden-state", doubt),
+            None => failure,
+        })
+    }
+
+    fn explain_diff(
+        &mut self,
+        nearest: usize,
+        diff: Diff,
+        causes: &Causes,
+    ) -> Result<Failure, EvalError> {
+        let mut reason = String::from("the spec cannot reach this state\n");
+        for line in &diff.lines {
+            reason += &format!("    {line}\n");
+        }
+
+        let path = self.search.path(nearest);
+        let steps = path
+            .iter()
+            .filter_map(|index| Some(&*self.search.candidates[*index].step.as_ref()?.1));
+        match Vec::from_iter(steps).as_slice() {
+            [] => reason += "the nearest spec state is the current one\n",
+            steps @ [.., last] if steps.len() > MAX_STEPS => {
+                let count = steps.len();
+                reason +=
+                    &format!("the nearest spec state follows {count} steps, ending with {last}\n");
+            }
+            steps => reason += &format!("the nearest spec state follows {}\n", steps.join(", ")),
+        }
+
+        reason += &self.reactions(nearest)?;
+
+        let mut detail = diff.subject.expect("a failed search leaves a difference");
+        let mut summary = diff.summary;
+        let mut has_cause = self.search.candidates[nearest].due().is_some();
+        if let Some(obstacle) = self.find_obstacle(nearest)? {
+            reason += &obstacle.text;
+            if let Some(signature) = obstacle.signature {
+                (has_cause, detail, summary) = (true, signature, obstacle.summary);
+            }
+        }
+        if !has_cause {
+            reason += &self.exceeded_sets(nearest)?;
+        }
+        reason += &self.notes(causes);
+
+        let bound = self.search.context.matcher.max_detours;
+        if !has_cause && self.was_cut_short(bound) {
+            reason += &format!(
+                "note: not every path with more than {bound} detours was tried; InternalSteps sets this bound\n"
+            );
+        }
+
+        let event = describe_trigger(self.search.goal.report);
+        Ok(Failure::new(failures::signature(detail), event, reason).with_summary(&summary))
+    }
+
+    /// Returns whether the search has left a path beyond the bound that was not leading away from the report.
+    fn was_cut_short(&self, bound: usize) -> bool {
+        let mut beyond = self
+            .search
+            .candidates
+            .iter()
+            .filter(|next| next.cost > bound);
+        beyond.any(|next| {
+            let parent = next
+                .step
+                .as_ref()
+                .map(|(parent, _)| &self.search.candidates[*parent]);
+            parent.is_some_and(|parent| next.distance() <= parent.distance())
+        })
+    }
+
+    /// Points out faults that the spec does not know about.
+    fn notes(&self, causes: &Causes) -> String {
+        let matcher = self.search.context.matcher;
+        let mut notes = String::new();
+
+        if self.search.goal.fault == Some(FaultAction::Restart) && !matcher.models_crashes() {
+            notes += "note: the spec has no Crash or Restart action, so a node must recover all the \
+                      state that it reports\n";
+        }
+
+        if let Trigger::Restart {
+            has_sent_early: true,
+            ..
+        } = self.search.goal.report.trigger
+        {
+            notes += "note: the crash lost a write that came before a message; if the message relies \
+                      on it, use `send_after_sync`\n";
+        }
+
+        // The spec may have used up the first copy, in a message variable that the user has not named.
+        let may_track_messages =
+            matcher.network.is_none() && causes.variables & self.search.goal.reported.hidden != 0;
+        if may_track_messages && !matcher.models(FaultAction::Duplication) && self.is_second_copy()
+        {
+            notes += &format!(
+                "note: this is a duplicate of an earlier message; if the spec rules that out, {}\n",
+                self.advise_disabling("Duplicate")
+            );
+        }
+        notes
+    }
+
+    /// Returns whether the network has duplicated the input, and has delivered it before.
+    fn is_second_copy(&self) -> bool {
+        let Trigger::Received(inputs) = &self.search.goal.report.trigger else {
+            return false;
+        };
+        let has_occurred = |trigger| {
+            self.search
+                .history
+                .iter()
+                .any(|entry| entry.report.trigger == trigger)
+        };
+        has_occurred(Trigger::Duplicated(inputs.clone()))
+            && has_occurred(Trigger::Received(inputs.clone()))
+    }
+
+    fn diff(&mut self, nearest: usize, is_first_report: bool) -> Result<Diff, EvalError> {
+        let mut diff = Diff {
+            is_first_report,
+            ..Diff::default()
+        };
+        let candidate = self.search.candidates[nearest].clone();
+        let occasion = occasion(self.search.goal.report);
+
+        for ((part, value), (distance, _)) in
+            self.search.goal.fields.iter().zip(&candidate.distances)
+        {
+            if *distance > 0 {
+                diff.subject
+                    .get_or_insert(format!("{} differs from the spec{occasion}", part.name));
+                self.search
+                    .context
+                    .read(part, candidate.state, |comparer, word| {
+                        diff.add(comparer, &part.label(), value, word);
+                    })?;
+            }
+        }
+
+        // The messages of a broadcast usually share their mistake, so one is enough.
+        let wrong = if candidate.unstaged() == 0 {
+            candidate.unsent
+        } else {
+            candidate.unstaged()
+        };
+        if let Some(message) = self.search.goal.sent.get(wrong.trailing_zeros() as usize) {
+            let Message { from, to, content } = message;
+            let kind = message_kind(content).map_or_else(String::new, |kind| kind + " ");
+            let mut subject = format!("the spec does not send this {kind}message{occasion}");
+            diff.lines.push(format!(
+                "{from} sent {to} a message that the spec does not: {content}"
+            ));
+
+            if let Some((action, word)) = self.nearest_message(nearest, message)? {
+                let (comparer, first) = (self.search.context.comparer(), diff.lines.len());
+                diff.add(comparer, "message", content, word);
+
+                // The action and the field tell one bug in a kind of message from another.
+                let action = &self.search.context.matcher.actions[action].disjunct.name;
+                let differences = comparer.differences(content, word);
+                let mut fields = differences.iter().filter_map(|it| it.field);
+                if let Some(field) = fields.find(|it| comparer.names.fields.contains(*it)) {
+                    subject += &format!(", whose {field} differs in {action}");
+                }
+                if let (Some(line), None) = (diff.lines.get(first), &diff.subject) {
+                    diff.summary = line.clone();
+                }
+            }
+            diff.subject.get_or_insert(subject);
+            diff.check_field_names(self.search.context.comparer(), content);
+
+            let mut sent = self.search.goal.sent.iter();
+            if let Some(number) = sent.find_map(|it| find_large_number(&it.content)) {
+                diff.type_error = Some(format!(
+                    "a message contains {number}, but only numbers below 2^59 can be matched\n\
+                     help: unless the number is a bug, report a smaller one or a string"
+                ));
+            }
+        } else if let Some(omission) = candidate.due() {
+            diff.subject.get_or_insert(omission.detail.to_string());
+
+            let mut line = format!(
+                "{} did not send a message that the spec does",
+                omission.sender
+            );
+            let packets = self
+                .search
+                .sent_between(self.search.context.initial, candidate.state)?;
+            if let Some(packet) = packets
+                .iter()
+                .find(|packet| omission.key == packet.key(self.search.context.evaluator))
+            {
+                line += &format!(": {}", self.search.show(packet.content));
+            }
+            diff.lines.push(line);
+        } else if candidate.mismatches() == 0 {
+            diff.subject = Some(format!("the code loses its input{occasion}"));
+        }
+        Ok(diff)
+    }
+
+    /// Shows what the code and the spec do with the same input, if the spec can handle it.
+    fn reactions(&mut self, nearest: usize) -> Result<String, EvalError> {
+        let source = self.search.path(nearest)[0];
+        let inputs = self.search.candidates[source].unhandled;
+
+        // Of the shortest ways to handle the input, take the one that is most like the code.
+        let handlers = (0..self.search.candidates.len()).filter(|index| {
+            self.search.candidates[*index].unhandled < inputs
+                && self.search.path(*index)[0] == source
+        });
+        let Some(reaction) = handlers.min_by_key(|index| {
+            let next = &self.search.candidates[*index];
+            (
+                next.unhandled,
+                next.cost,
+                next.distance(),
+                self.search.path(*index).len(),
+            )
+        }) else {
+            return Ok(String::new());
+        };
+
+        let [before, after] = [source, reaction].map(|index| self.search.candidates[index].state);
+        let (mut code, mut spec) = (Vec::new(), Vec::new());
+        for ((part, value), (distance, _)) in self
+            .search
+            .goal
+            .fields
+            .iter()
+            .zip(&self.search.candidates[source].distances)
+        {
+            let mut read = |state| {
+                self.search
+                    .context
+                    .read(part, state, |it, word| it.evaluator.value(word))
+            };
+            let (old, new) = (read(before)?, read(after)?);
+            if *distance > 0 {
+                code.push(format!("sets {} to {value}", part.label()));
+            }
+            if old != new {
+                spec.push(format!("sets {} to {}", part.label(), new.brief(MAX_VALUE)));
+            }
+        }
+
+        for message in self.search.goal.sent.iter().take(MAX_MESSAGES) {
+            code.push(format!("sends {}", message.content));
+        }
+        for packet in self
+            .search
+            .sent_between(before, after)?
+            .iter()
+            .take(MAX_MESSAGES)
+        {
+            spec.push(format!("sends {}", self.search.show(packet.content)));
+        }
+
+        Ok(format!(
+            "with this input, the code\n{}and the spec\n{}{}",
+            list(&code),
+            list(&self.located_steps(reaction)),
+            list(&spec)
+        ))
+    }
+
+    /// Describes the steps that lead to a candidate, each with its place in the spec.
+    fn located_steps(&self, index: usize) -> Vec<String> {
+        let actions = &self.search.context.matcher.actions;
+
+        let mut steps = Vec::new();
+        for (name, _) in self.search.steps(index).steps.iter().take(MAX_STEPS) {
+            steps.push(match actions.iter().find(|it| it.name == *name) {
+                Some(action) => {
+                    format!("takes {name} at {}", action.place(self.search.context.spec))
+                }
+                None => format!("takes {name}"),
+            });
+        }
+
+        steps.dedup();
+        steps
+    }
+
+    /// Returns the most similar message that the spec could have sent on the way to a candidate, with
+    /// the index of its action.
+    fn nearest_message(
+        &mut self,
+        nearest: usize,
+        message: &Message,
+    ) -> Result<Option<(usize, Word)>, EvalError> {
+        let variables =
+            self.search.goal.reported.transport | self.search.goal.reported.outbox.variables;
+
+        let mut packets = Vec::new();
+        for index in self.search.path(nearest).into_iter().rev().take(MAX_STEPS) {
+            let before = self.search.candidates[index].state;
+            for (action, state) in self.search.successors(index, variables)? {
+                if self.search.context.is_spent() {
+                    break;
+                }
+                if self
+                    .search
+                    .goal
+                    .changed_lock(self.search.context, self.search.history, before, state)?
+                    .is_none()
+                {
+                    let sent = self.search.sent_between(before, state)?;
+                    packets.extend(sent.into_iter().map(|packet| (action, packet)));
+                }
+            }
+        }
+
+        // A message with other fields is of another kind, and its differences would mean nothing.
+        let comparer = self.search.context.comparer();
+        let is_comparable = |difference: &Difference<'_>| match difference.field {
+            Some(name) => difference.spec.is_some() || !comparer.names.fields.contains(name),
+            None => !difference.path.is_empty(),
+        };
+
+        let mut similar = Vec::new();
+        for (action, packet) in packets
+            .iter()
+            .filter(|(_, packet)| packet.is_on_route(message))
+        {
+            let differences = comparer.differences(&message.content, packet.content);
+            if differences.iter().all(is_comparable) || differs_only_in_tags(&differences) {
+                let names = differences
+                    .iter()
+                    .filter(|found| matches!(found.reported, Some(Value::Node(_) | Value::Str(_))));
+                similar.push((
+                    (names.count(), differences.len()),
+                    (*action, packet.content),
+                ));
+            }
+        }
+        Ok(similar
+            .into_iter()
+            .min_by_key(|(rank, _)| *rank)
+            .map(|(_, found)| found))
+    }
+}
+
+fn list(effects: &[String]) -> String {
+    if effects.is_empty() {
+        return "    changes nothing that is reported\n".to_owned();
+    }
+    format!("    {}\n", effects.join("\n    "))
+}
+
+/// Returns the part of a signature that names the input, such as ` after Vote`.
+fn occasion(report: &StateReport) -> String {
+    match &report.trigger {
+        Trigger::Received(messages) => {
+            let kind = messages
+                .first()
+                .and_then(|message| message_kind(&message.content));
+            format!(" after {}", kind.as_deref().unwrap_or("a message"))
+        }
+        Trigger::Restart { .. } => " after a restart".to_owned(),
+        _ => String::new(),
+    }
+}

@@ -1,5 +1,0 @@
-//! Exempts this crate from cargo-fuzz's instrumentation.
-
-fn main() {
-    modelfuzz_instrumentation::configure();
-}
