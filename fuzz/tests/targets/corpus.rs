@@ -155,6 +155,7 @@ fn merge_reports_a_schedule_that_fails() {
 }
 
 #[test]
+#[ignore = "daily"]
 fn libfuzzer_merges_keep_nearly_all_features() {
     let directory = Directory::new();
     directory.create("corpus");
@@ -175,6 +176,7 @@ fn libfuzzer_merges_keep_nearly_all_features() {
 }
 
 #[test]
+#[ignore = "daily"]
 fn forked_processes_add_features_to_the_corpus() {
     let directory = Directory::new();
     directory.create("corpus");
@@ -185,6 +187,7 @@ fn forked_processes_add_features_to_the_corpus() {
 }
 
 #[test]
+#[ignore = "daily"]
 fn a_seed_reproduces_a_run_despite_corpus_reloading() {
     let run = |flags: &str| {
         let directory = Directory::new();

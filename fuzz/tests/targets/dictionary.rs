@@ -5,6 +5,7 @@ use crate::runner::{CRASH, Directory, SUCCESS, USAGE, repository};
 /// The search needs tens of thousands of executions for this bug.
 #[cfg(feature = "two_phase_commit")]
 #[test]
+#[ignore = "daily"]
 fn an_entry_leads_to_a_bug_that_the_same_run_misses() {
     let directory = Directory::new();
     let options = "--inject=ack_for_oldest --symptoms-only=on --nodes=7";

@@ -87,6 +87,7 @@ fn stack_overflow() {
 }
 
 #[test]
+#[ignore = "daily"]
 fn endless_loop() {
     find("hang", "libFuzzer: timeout");
 }
@@ -124,6 +125,7 @@ fn inputs_that_crash_can_be_minimised() {
 }
 
 #[test]
+#[ignore = "daily"]
 fn minimize_groups_inputs_that_crash() {
     for (bug, signature) in CRASHES {
         check_directory(bug, signature);

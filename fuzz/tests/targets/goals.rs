@@ -44,6 +44,7 @@ fn a_missing_trace_or_goal_is_an_error() {
 }
 
 #[test]
+#[ignore = "daily"]
 fn an_action_that_has_happened_is_exercised() {
     let output = Directory::new().micro_raft("coverage --derive-goals --runs=3", SUCCESS);
     output.prints("| Apply | it is enabled | exercised |");

@@ -13,6 +13,7 @@ fn cargo_test_finds_a_deep_bug() {
 }
 
 #[test]
+#[ignore = "daily"]
 fn a_pruned_corpus_carries_the_progress_towards_a_deep_bug() {
     let directory = Directory::new();
     let run = |arguments: String| {

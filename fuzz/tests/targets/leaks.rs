@@ -82,6 +82,7 @@ fn a_leak_in_the_last_batch_is_traced_to_its_input() {
 }
 
 #[test]
+#[ignore = "daily"]
 fn libfuzzer_minimises_a_leak() {
     let Some(run) = Sanitized::new() else { return };
     run.directory.write("input", bytes(FAILING_SCHEDULE));

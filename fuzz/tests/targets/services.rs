@@ -21,6 +21,7 @@ fn a_failing_seed_ends_a_forked_run() {
 }
 
 #[test]
+#[ignore = "daily"]
 fn a_forked_run_starts_from_a_text_seed() {
     let directory = with_seed("seed.txt", FAILING_SCHEDULE);
     let output = directory.canary("-fork=1 -runs=1 corpus", SUCCESS);

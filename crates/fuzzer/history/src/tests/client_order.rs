@@ -30,6 +30,7 @@ fn sequential(name: &str) -> Api {
 }
 
 #[test]
+#[ignore = "daily"]
 fn equal_times_order_the_calls_of_one_client_only() {
     let write = "put(key = 1, value = 1)";
     for name in [

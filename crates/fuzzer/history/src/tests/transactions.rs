@@ -254,6 +254,7 @@ fn monotonic_atomic_view_allows_read_skew_but_not_otv() {
 }
 
 #[test]
+#[ignore = "daily"]
 fn a_read_may_follow_many_commits() {
     let writes = statements(&"a=x1 a. ".repeat(1_500));
     let text = writes + "\n" + &statements("a=x2 a. a:x2 a.");
@@ -406,6 +407,7 @@ fn the_order_of_set_elements_does_not_hide_the_writer_of_a_value() {
 }
 
 #[test]
+#[ignore = "daily"]
 fn an_exponential_number_of_cycles_does_not_delay_the_verdict() {
     // Each session misses the write of the next one 30 times, which gives 30^8 cycles.
     let mut text = String::new();

@@ -387,6 +387,7 @@ fn counter(store: fn(&Path, &str) -> io::Result<()>) -> Simulation<Tokio<Count>>
 }
 
 #[test]
+#[ignore = "daily"]
 fn the_search_tells_safe_updates_from_unsafe_ones() {
     let unsynced = counter(|path, text| fs::write(path, text));
     modelfuzz::test(&unsynced).expect_failure("linearizability");

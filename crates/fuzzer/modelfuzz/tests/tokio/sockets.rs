@@ -193,6 +193,7 @@ fn a_connection_keeps_its_order_or_breaks() {
 }
 
 #[test]
+#[ignore = "daily"]
 fn the_stable_phase_of_an_idle_cluster_waits_for_the_default_keepalive() {
     search(
         &echo_cluster(&[(libc::SOL_SOCKET, libc::SO_KEEPALIVE, 1)]),

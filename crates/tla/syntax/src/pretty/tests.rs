@@ -151,6 +151,7 @@ fn assert_minimal(text: &str) {
 }
 
 #[test]
+#[ignore = "daily"]
 fn parentheses_between_two_operators_are_minimal() {
     for outer in &OPERATORS {
         for inner in &OPERATORS {

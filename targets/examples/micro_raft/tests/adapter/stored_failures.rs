@@ -100,16 +100,19 @@ fn bugs_are_found_after_a_new_greeting() {
 }
 
 #[test]
+#[ignore = "daily"]
 fn bugs_are_found_among_extra_messages() {
     assert_eq!(measure(Change::ExtraMessages, Bug::Kept), [0, 12, 0, 0]);
 }
 
 #[test]
+#[ignore = "daily"]
 fn bugs_are_found_with_changed_fields() {
     assert_eq!(measure(Change::Fields, Bug::Kept), [12, 12, 0, 0]);
 }
 
 #[test]
+#[ignore = "daily"]
 fn bugs_are_found_with_a_longer_timeout() {
     assert_eq!(measure(Change::LongerTimeout, Bug::Kept), [0, 12, 0, 0]);
 }

@@ -366,6 +366,7 @@ fn declarations_without_an_effect_are_refused() {
 }
 
 #[test]
+#[ignore = "daily"]
 fn a_goal_may_need_one_particular_forgery() {
     let goal =
         r#"Tricked == phase[n1] = "done" /\ phase[n2] = "idle" /\ M("voted", n3, 77) \in votes"#;

@@ -153,6 +153,7 @@ fn a_goal_that_is_not_reached_is_no_pass() {
 }
 
 #[test]
+#[ignore = "daily"]
 fn a_trace_ends_with_a_schedule_a_failure_or_its_first_unreached_state() {
     let (result, directory) = follow(false, 0..=TOP);
     assert_eq!(result, Ok(()));
@@ -218,6 +219,7 @@ fn climb(simulation: &Simulation<Climber>, rungs: i64) -> Schedule {
 }
 
 #[test]
+#[ignore = "daily"]
 fn derived_goals_need_no_predicate() {
     let simulation = ladder(true);
     let fails = |direction| {

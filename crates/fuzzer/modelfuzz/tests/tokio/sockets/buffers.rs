@@ -233,6 +233,7 @@ fn default_buffers_hide_a_deadlock_as_on_linux() {
 }
 
 #[test]
+#[ignore = "daily"]
 fn a_large_transfer_through_small_buffers_passes() {
     search(&Exchange::Correct.cluster(SMALL, 9 << 20), 2).unwrap();
 }

@@ -8,6 +8,7 @@ use modelfuzz::{NodeId, Options, SpecFiles, Value};
 use modelfuzz_conformance::Model;
 use modelfuzz_core::state::{Exception, Matching, Message, StateReport, Trigger};
 use modelfuzz_engine::failure::{Failure, KnownFailures};
+use modelfuzz_mismatch::Mismatches;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
@@ -48,7 +49,14 @@ fn match_states(protocol: &Protocol, spec: &str, reports: &[Report], offset: usi
         ..Matching::default()
     };
     matching.message_variables.dedup();
-    let model = Model::load_with(&files, &[], &options, &matching, KnownFailures::default());
+    let model = Model::load_with(
+        &files,
+        &[],
+        &options,
+        &Mismatches,
+        &matching,
+        KnownFailures::default(),
+    );
     let mut model = model.unwrap_or_else(|error| panic!("{error}"));
     model.begin(&mut ()).expect("the initial state is valid");
 
@@ -199,11 +207,19 @@ fn matching_agrees_with_brute_force() {
     // In these, it matters whether a node keeps a message to itself before or after it handles its input.
     let kept_before_input = [14_518, 25_413];
 
-    let seeds = (0..100)
+    let seeds = (0..20)
         .chain(held_messages)
         .chain(foreign_handler)
         .chain(kept_before_input);
     compare(Protocol::random, &Vec::from_iter(seeds));
+}
+
+#[test]
+#[ignore = "daily"]
+fn matching_agrees_with_brute_force_on_a_hundred_specs_of_each_kind() {
+    for protocol in [Protocol::random, Protocol::byzantine] {
+        compare(protocol, &Vec::from_iter(0..100));
+    }
 }
 
 #[test]
@@ -218,7 +234,7 @@ fn matching_agrees_with_brute_force_about_faulty_nodes() {
     let unsent_kind = [10_101, 10_180, 10_339];
     compare(
         Protocol::byzantine,
-        &Vec::from_iter((0..100).chain(unsent_kind)),
+        &Vec::from_iter((0..20).chain(unsent_kind)),
     );
 }
 
