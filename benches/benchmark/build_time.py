@@ -1,4 +1,4 @@
-"""Times the first build of `cargo demo` and of the README's example, each from a fresh clone.
+"""Times the first build of the README's example and of its two commands, each from a fresh clone.
 
 The example is a new project, as in the README. Needs cargo-fuzz.
 """
@@ -18,27 +18,7 @@ FOUND_FAILURE = 77
 # Environment variables with these prefixes would affect the build.
 SETTINGS = re.compile(r"CI$|CARGO_(BUILD|INCREMENTAL|PROFILE|TARGET)|RUSTFLAGS|RUSTC_WRAPPER")
 
-# The README's steps before its first `cargo fuzz run`. Our lock file selects the versions.
-EXAMPLE = """
-clone=$PWD
-cargo new --quiet --lib --vcs=none ../example
-cd ../example
-cargo fuzz init -t gossip
-
-cp "$clone"/fuzz/fuzz_targets/gossip/Gossip.* fuzz/fuzz_targets
-cp "$clone/fuzz/fuzz_targets/gossip/main.rs" fuzz/fuzz_targets/gossip.rs
-cp "$clone/Cargo.lock" fuzz
-cat >>fuzz/Cargo.toml <<END
-
-[dependencies.modelfuzz]
-path = "$clone/crates/fuzzer/modelfuzz"
-features = ["libfuzzer"]
-
-[dependencies.serde]
-version = "1"
-features = ["derive"]
-END
-"""
+EXAMPLE = ".ci/lib/readme-example ../example; cd ../example; "
 
 
 def add_arguments(_parser: argparse.ArgumentParser) -> None:
@@ -48,10 +28,13 @@ def add_arguments(_parser: argparse.ArgumentParser) -> None:
 def run(_args: argparse.Namespace) -> bool:
     commit = project.run(["git", "rev-parse", "HEAD"])
     build = "cargo fuzz build -s none"
+    sanitized = "RUSTC_BOOTSTRAP=1 cargo fuzz build"
 
     rows = [
         [f"the README's example, with `{build}`", *measure(commit, EXAMPLE + build, 0)],
+        ["the same with AddressSanitizer", *measure(commit, EXAMPLE + sanitized, 0)],
         ["`cargo demo`, with its search", *measure(commit, "cargo demo", FOUND_FAILURE)],
+        ["`cargo test`, with its tests", *measure(commit, "cargo test", 0)],
     ]
     print_table(["First build", "CPU-minutes", "Gigabytes on disk"], rows)
     return True
