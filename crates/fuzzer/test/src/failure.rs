@@ -68,7 +68,11 @@ fn describe_minimized(
     let (file, explanation) = (minimized.record.file, minimized.record.explanation);
     let mut report = format!(
         ", and {}minimised its schedule to length {}:\n\n{}",
-        if minimized.is_complete { "" } else { "partly " },
+        if minimized.has_converged {
+            ""
+        } else {
+            "partly "
+        },
         file.schedule.0.len(),
         describe(test, explanation.expect("the minimiser explains"))
     );
@@ -91,7 +95,7 @@ fn describe_minimized(
 
     report += &place(&stored, &file);
     if let Ok(path) = stored
-        && !minimized.is_complete
+        && !minimized.has_converged
     {
         report += &how_to_continue(test, target, &path);
     }

@@ -5,7 +5,7 @@
 use modelfuzz::{ChoiceKind, Context, Node, NodeId, Simulation};
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::runner::Runner;
-use modelfuzz_pipeline::{Budget, Minimizer, Settings};
+use modelfuzz_pipeline::{Budget, Minimized, Minimizer, Settings};
 
 /// A node that sends a ball after each timeout, and returns every ball that it gets.
 #[derive(Default)]
@@ -31,8 +31,8 @@ impl Node for Player {
     }
 }
 
-/// Returns the length of the minimised schedule, if a player fails under this condition.
-fn minimized(has_failed: fn(&Player) -> bool, text: &str) -> usize {
+/// Minimises a schedule in which a player fails under this condition.
+fn minimize(has_failed: fn(&Player) -> bool, text: &str, work: Option<u64>) -> Minimized {
     let target = Simulation::new("players", |_| Player::default())
         .disable(&[ChoiceKind::Crash])
         .max_choices(30)
@@ -43,14 +43,21 @@ fn minimized(has_failed: fn(&Player) -> bool, text: &str) -> usize {
     let mut minimizer = Minimizer {
         runner: &mut Runner::new(&target, &settings.options).unwrap(),
         settings: &settings,
-        budget: Budget::default(),
+        budget: Budget {
+            work,
+            ..Budget::default()
+        },
         reporter: &mut (),
         executor: None,
         explains: false,
     };
 
     let schedule: Schedule = text.parse().unwrap();
-    let result = minimizer.minimize(&schedule, None).unwrap().unwrap();
+    minimizer.minimize(&schedule, None).unwrap().unwrap()
+}
+
+fn minimized(has_failed: fn(&Player) -> bool, text: &str) -> usize {
+    let result = minimize(has_failed, text, None);
     result.record.file.schedule.0.len()
 }
 
@@ -62,4 +69,24 @@ fn a_shorter_route_replaces_a_long_one() {
         minimized(|it| it.timeouts == 20 || it.longest == 3, &text),
         4
     );
+}
+
+#[test]
+fn the_random_passes_give_up_in_time_to_finish_within_a_small_budget() {
+    let text = "timeout n1\n".repeat(20);
+    assert!(minimize(|it| it.timeouts == 20, &text, Some(30_000)).has_converged);
+}
+
+#[test]
+fn a_result_has_no_exchanges_whenever_the_minimiser_stops() {
+    let rally = "deliver n1->n2 1\ntimeout n3\ndeliver n2->n1 1\ndeliver n3->n1 1\n".repeat(3);
+    let text = format!("timeout n1\n{rally}{}", "timeout n2\n".repeat(5));
+    let has_failed = |it: &Player| it.longest == 5 && it.timeouts == 5;
+
+    for work in (0..3_000).step_by(100) {
+        let result = minimize(has_failed, &text, Some(work));
+        let choices = result.record.file.schedule.to_string();
+        assert!(result.record.failure.is_some(), "{work}: {choices}");
+        assert!(!choices.contains("exchange"), "{work}: {choices}");
+    }
 }

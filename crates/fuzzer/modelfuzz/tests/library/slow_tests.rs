@@ -89,7 +89,7 @@ fn the_time_limit_covers_minimising() {
 #[test]
 fn the_number_of_runs_limits_minimising() {
     let run = |runs| {
-        let simulation = simulation(70, |_| {});
+        let simulation = simulation(33, |_| {});
         let directory = tempdir().unwrap();
         let test = modelfuzz::test(&simulation).failures(directory.path());
         let text = test.runs(runs).try_run().unwrap_err().to_string();
@@ -104,7 +104,7 @@ fn the_number_of_runs_limits_minimising() {
 
     let text = run(800);
     assert!(
-        text.contains("and minimised its schedule to length 210"),
+        text.contains("and minimised its schedule to length 99"),
         "{text}"
     );
     assert!(!text.contains("not fully"), "{text}");

@@ -1,7 +1,7 @@
 //! Runs the minimiser's candidates, as cheaply as possible and within its budget.
 
 use modelfuzz_core::Runtime;
-use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::schedule::{Choice, Schedule};
 use modelfuzz_engine::execution::{SetUpError, ShortPhase};
 use modelfuzz_engine::failure::Signature;
 use modelfuzz_engine::rerun::{Checkpoints, FailedRun};
@@ -13,8 +13,8 @@ use crate::{Error, Spent, default_work};
 /// Shorter schedules run from the start, because rewinding a cluster is cheaper than copying a snapshot.
 const MIN_CHOICES_FOR_CHECKPOINTS: usize = 8;
 
-/// Starting a process and loading its spec costs the usual work divided by this.
-const PROCESSES_IN_LIMIT: u64 = 500;
+/// After a confirmation, the candidates get this many times its work before the next one.
+const WORK_PER_CONFIRMATION: u64 = 4;
 
 /// The executions that must still be possible if each of them leaks its system: a candidate, and those
 /// that confirm and record the result.
@@ -99,6 +99,8 @@ pub(super) struct Candidates<'m, 'a, 't> {
     pub spent: Spent,
     /// The latest schedule that is known to fail without a shortcut.
     pub confirmed: Schedule,
+    /// The spent work at which the next confirmation is due.
+    next_confirmation: u64,
     /// The length of the best schedule, for the reporter.
     pub shortest: usize,
 }
@@ -110,6 +112,7 @@ impl<'m, 'a, 't> Candidates<'m, 'a, 't> {
             shortcut: None,
             spent: Spent::default(),
             confirmed: schedule.clone(),
+            next_confirmation: 0,
             shortest: schedule.0.len(),
         }
     }
@@ -137,34 +140,44 @@ impl<'m, 'a, 't> Candidates<'m, 'a, 't> {
         };
 
         let result = executor(schedule, self.shortcut.is_none());
-        let (failed, has_started) = result.map_err(Error::Executor)?;
+        let (failed, overhead) = result.map_err(Error::Executor)?;
 
-        let runtime = self.minimizer.runner.target().description().runtime;
-        let start = u64::from(has_started) * default_work(runtime) / PROCESSES_IN_LIMIT;
-        self.spent.work += start + schedule.0.len() as u64;
+        self.spent.work += overhead + schedule.0.len() as u64;
         self.count(|_, _| Ok(failed))
     }
 
-    /// Checks that a library's best schedule also fails without the shortcut, before more work is built on
+    /// Returns whether [`Candidates::confirm_if_due`] ever runs anything.
+    pub fn confirms(&self) -> bool {
+        (self.shortcut.as_ref()).is_some_and(|it| it.checkpoints.is_none())
+    }
+
+    /// Checks that a library's best schedule also fails without the shortcut, before much work is built on
     /// it. For a server that takes minutes, so only its result is checked.
-    pub fn confirm(&mut self, best: &Schedule) -> Result<(), Stop> {
-        let shortcut = self.shortcut.as_ref().filter(|it| it.checkpoints.is_none());
-        let Some(Shortcut { signature, .. }) = shortcut.filter(|_| *best != self.confirmed) else {
+    pub fn confirm_if_due(&mut self, best: &[Choice]) -> Result<(), Stop> {
+        let is_due = self.confirms() && self.spent.work >= self.next_confirmation;
+        let Some(shortcut) = (self.shortcut).take_if(|_| is_due && best != self.confirmed.0) else {
             return Ok(());
         };
-        let signature = signature.clone();
 
-        let shortcut = self.shortcut.take();
-        let failed = self.run(best, true);
-        self.shortcut = shortcut;
-
-        if failed?.is_none_or(|it| it.signature != signature) {
+        let (best, before) = (Schedule(best.to_vec()), self.spent.work);
+        let failed = self.run(&best, true);
+        let signature = &self.shortcut.insert(shortcut).signature;
+        if failed?.is_none_or(|it| it.signature != *signature) {
             return Err(Stop::Misled);
         }
+
+        let cost = self.spent.work - before;
+        self.next_confirmation = self.spent.work + WORK_PER_CONFIRMATION * cost;
         if best.0.len() <= self.confirmed.0.len() {
-            self.confirmed.clone_from(best);
+            self.confirmed = best;
         }
         Ok(())
+    }
+
+    /// Returns the work for which the random passes plan, so that they can finish within a small budget too.
+    pub fn planned_work(&self) -> u64 {
+        let usual = default_work(self.minimizer.runner.target().description().runtime);
+        self.minimizer.budget.work.unwrap_or(usual)
     }
 
     /// Calls a function that runs one execution in this process, if the budget allows it.

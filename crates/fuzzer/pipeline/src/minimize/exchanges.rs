@@ -1,6 +1,6 @@
-//! The passes for nodes that use TCP, where one request takes several deliveries.
+//! Converts between deliveries and exchanges, and shrinks a schedule that has exchanges.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, LinkRef};
@@ -8,96 +8,89 @@ use modelfuzz_core::system::{Moved, Movement};
 use modelfuzz_engine::observer::Observer;
 
 use super::candidates::Stop;
+use super::runs::Runs;
+use super::scheduler::Pass;
 use super::shrinker::Shrinker;
 
 /// Shorter runs are left to the ordinary passes, which also delete exchanges.
 const MIN_RUN_OF_INPUTS: usize = 4;
 
-impl Shrinker<'_, '_, '_, '_> {
-    /// Makes the large cuts in a schedule over TCP, with fewer executions than the ordinary passes would need.
-    pub fn thin_out_traffic(&mut self) -> Result<(), Stop> {
-        if !self.uses_tcp {
-            return Ok(());
-        }
+/// Rewrites each delivery that empties its link as an exchange, which does not change the execution.
+///
+/// Deleting a choice then rarely spoils the later ones: an exchange takes however many messages are waiting, and
+/// does not move to another link if there are none.
+pub(super) fn to_exchanges(shrinker: &mut Shrinker<'_, '_, '_, '_>) -> Result<Vec<Choice>, Stop> {
+    let (best, mut converter) = (&shrinker.best, Converter::default());
+    shrinker.candidates.run_with(|runner| {
+        runner.run_with(|execution| execution.begin_with(best, &mut converter))
+    })?;
+    Ok(converter.choices)
+}
 
-        self.convert_deliveries()?;
-        self.remove_kinds()?;
+/// Rewrites each exchange as the deliveries that it makes.
+pub(super) fn to_deliveries(
+    shrinker: &mut Shrinker<'_, '_, '_, '_>,
+    choices: &[Choice],
+) -> Result<Vec<Choice>, Stop> {
+    let mut expander = Expander::default();
+    shrinker.candidates.run_with(|runner| {
+        runner.run_with(|execution| execution.begin_with(choices, &mut expander))
+    })?;
+    Ok(merge_deliveries(expander.choices))
+}
 
-        let mut length = self.best.len() / 2;
-        while length >= MIN_RUN_OF_INPUTS {
-            self.remove_inputs(length)?;
-            length = length.div_ceil(2).min(self.best.len() / 2);
-        }
-        Ok(())
-    }
+/// The pass that deletes everything but the exchanges from runs of choices. Those that remain still complete the
+/// handshakes and requests on which later choices depend, and the others vanish because they have no effect.
+#[derive(Default)]
+pub(super) struct DeleteInputs(Runs);
 
-    /// Rewrites each delivery that empties its link as an exchange, which does not change the execution.
-    ///
-    /// Deleting a choice then rarely spoils the later ones: an exchange takes however many messages are waiting, and
-    /// does not move to another link if there are none.
-    fn convert_deliveries(&mut self) -> Result<(), Stop> {
-        let (best, mut converter) = (self.best.clone(), Converter::default());
-        self.candidates.run_with(|runner| {
-            runner.run_with(|execution| execution.begin_with(&best, &mut converter))
-        })?;
-
-        self.attempt(converter.choices)?;
-        Ok(())
-    }
-
-    /// Deletes all choices of one kind, such as all timeouts.
-    fn remove_kinds(&mut self) -> Result<(), Stop> {
-        for kind in BTreeSet::from_iter(self.best.iter().map(|choice| choice.kind())) {
-            let mut candidate = self.best.clone();
-            candidate.retain(|choice| choice.kind() != kind);
-            self.attempt(candidate)?;
-        }
-        Ok(())
-    }
-
-    /// Deletes everything but the exchanges from runs of choices. Those that remain still complete the handshakes
-    /// and requests on which later choices depend, and the others vanish because they have no effect.
-    fn remove_inputs(&mut self, length: usize) -> Result<(), Stop> {
+impl Pass for DeleteInputs {
+    fn step(&mut self, shrinker: &mut Shrinker<'_, '_, '_, '_>) -> Result<bool, Stop> {
+        let Some(run) = self.0.next(shrinker.best.len()) else {
+            return Ok(false);
+        };
         let is_input =
             |choice: &mut Choice| !matches!(choice, Choice::Exchange { .. } | Choice::Configure(_));
 
-        let mut start = 0;
-        while start < self.best.len() {
-            let (mut candidate, before) = (self.best.clone(), self.best.len());
-            let end = before.min(start + length);
-            candidate.extract_if(start..end, is_input).for_each(drop);
-
-            self.attempt(candidate)?;
-            start = end.saturating_sub(before - self.best.len());
+        if run.len() >= MIN_RUN_OF_INPUTS {
+            let mut candidate = shrinker.best.clone();
+            candidate.extract_if(run, is_input).for_each(drop);
+            shrinker.attempt(candidate)?;
         }
-        Ok(())
+        Ok(true)
     }
+}
 
-    /// Joins each delivery or exchange with the previous one between the same nodes, in the place of either.
-    pub fn join_exchanges(&mut self) -> Result<(), Stop> {
-        if !self.uses_tcp {
-            return Ok(());
-        }
+/// The pass that joins each delivery or exchange with the previous one between the same nodes, in the place of either.
+#[derive(Default)]
+pub(super) struct JoinExchanges {
+    /// The number of choices at the end that have had their turn.
+    visited: usize,
+}
 
-        let mut later = self.best.len();
-        while later > 1 {
-            // A successful attempt can remove further choices.
-            later = (later - 1).min(self.best.len().saturating_sub(1));
-            let partner = |index| Some((index, joined(self.best[index], self.best[later])?));
-            let Some((earlier, exchange)) = (0..later).rev().find_map(partner) else {
-                continue;
-            };
+impl Pass for JoinExchanges {
+    fn step(&mut self, shrinker: &mut Shrinker<'_, '_, '_, '_>) -> Result<bool, Stop> {
+        self.visited += 1;
+        let Some(later) = shrinker.best.len().checked_sub(self.visited) else {
+            self.visited = 0;
+            return Ok(false);
+        };
 
-            for (kept, gone) in [(earlier, later), (later, earlier)] {
-                let mut candidate = self.best.clone();
-                candidate[kept] = exchange;
-                candidate.remove(gone);
-                if self.attempt(candidate)? {
-                    break;
-                }
+        let partner = |index| Some((index, joined(shrinker.best[index], shrinker.best[later])?));
+        let Some((earlier, exchange)) = (0..later).rev().find_map(partner) else {
+            return Ok(true);
+        };
+
+        for (kept, gone) in [(earlier, later), (later, earlier)] {
+            let mut candidate = shrinker.best.clone();
+            candidate[kept] = exchange;
+            candidate.remove(gone);
+            if shrinker.attempt(candidate)? {
+                self.visited -= 1;
+                break;
             }
         }
-        Ok(())
+        Ok(true)
     }
 }
 
@@ -175,4 +168,53 @@ impl Observer for Converter {
             Moved::Delivered | Moved::Lost | Moved::Unsent => *count -= 1,
         }
     }
+}
+
+/// Copies the choices of an execution, with a delivery for each message of an exchange.
+#[derive(Default)]
+struct Expander {
+    choices: Vec<Choice>,
+    /// The link of the current choice, if that is an exchange.
+    exchange: Option<LinkRef>,
+}
+
+impl Observer for Expander {
+    fn before_choice(&mut self, _: usize, choice: Choice) {
+        if let Choice::Exchange { link, .. } = choice {
+            self.exchange = Some(link);
+        } else {
+            self.exchange = None;
+            self.choices.push(choice);
+        }
+    }
+
+    fn watches_messages(&self) -> bool {
+        true
+    }
+
+    fn movement(&mut self, movement: &Movement) {
+        let link = LinkRef::between(movement.from, movement.to);
+        let is_own = self
+            .exchange
+            .is_some_and(|it| [it, it.reversed()].contains(&link));
+
+        // A delivery to a crashed node loses the message.
+        if is_own && matches!(movement.what, Moved::Delivered | Moved::Lost) {
+            self.choices.push(Choice::Deliver { link, count: 1 });
+        }
+    }
+}
+
+/// Joins consecutive deliveries on the same link.
+pub(super) fn merge_deliveries(mut choices: Vec<Choice>) -> Vec<Choice> {
+    choices.dedup_by(|later, earlier| match (later, earlier) {
+        (Choice::Deliver { link, count: more }, Choice::Deliver { link: same, count })
+            if link == same && *count + *more <= Choice::MAX_COUNT =>
+        {
+            *count += *more;
+            true
+        }
+        _ => false,
+    });
+    choices
 }

@@ -6,14 +6,20 @@
 
 mod candidates;
 mod causality;
-mod escapes;
 mod exchanges;
+mod groups;
 mod normal_form;
+mod pairs;
 mod passes;
+mod routes;
+mod runs;
+mod scheduler;
 mod shrinker;
 mod simpler;
+mod simplify;
 #[cfg(test)]
 mod tests;
+mod walk;
 
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::failure::Signature;
@@ -26,12 +32,12 @@ pub use normal_form::NormalForm;
 use shrinker::Shrinker;
 
 /// Runs a schedule in another process, because it may crash or hang. The flag asks for a process that has
-/// run nothing else. Returns the failure, and whether a process was started.
+/// run nothing else. Returns the failure, and the work for anything but the choices, such as starting a process.
 pub type Executor<'a> =
     &'a mut dyn FnMut(
         &Schedule,
         bool,
-    ) -> Result<(Option<FailedRun>, bool), Box<dyn std::error::Error>>;
+    ) -> Result<(Option<FailedRun>, u64), Box<dyn std::error::Error>>;
 
 /// Finds a short schedule for a failure.
 #[expect(missing_debug_implementations, reason = "a target has nothing to show")]
@@ -59,8 +65,8 @@ pub struct Minimized {
     pub record: Record,
     /// What the candidates have used of the budget.
     pub spent: Spent,
-    /// Whether the budget sufficed to remove every choice that can be removed.
-    pub is_complete: bool,
+    /// Whether every pass has failed to improve the result. Otherwise a limit or the user has stopped them.
+    pub has_converged: bool,
 }
 
 impl Minimizer<'_, '_> {
@@ -117,20 +123,50 @@ fn attempt(candidates: &mut Candidates<'_, '_, '_>) -> Result<Option<Minimized>,
     let Some(failed) = candidates.run_regardless(&start, true)? else {
         return Ok(None);
     };
-    let (signature, is_fatal) = (failed.signature.clone(), failed.is_fatal);
 
-    let mut shrinker = Shrinker::new(candidates, start, &failed);
-    match shrinker.run(failed) {
-        Ok(()) | Err(Stop::Budget) => {}
+    let mut shrinker = Shrinker::new(candidates, start.clone(), &failed);
+    let has_converged = match shrinker.run(failed.clone()) {
+        Ok(()) => true,
+        Err(Stop::Budget) => false,
         Err(Stop::Misled) => return Ok(None),
         Err(Stop::Error(error)) => return Err(error),
+    };
+
+    // Even if the budget has allowed no candidate, the result ends at its failure. Recording it confirms that.
+    let needs_cut = !has_converged
+        && !shrinker.has_stable_phase()
+        && shrinker.best == start.0
+        && failed.done.len() < start.0.len();
+    let best = Schedule(shrinker.best);
+    let has_shortcut = candidates.shortcut.take().is_some();
+
+    let mut result = None;
+    if needs_cut {
+        result = record(candidates, &Schedule(failed.done.clone()), &failed, true)?;
+    }
+    if result.is_none() {
+        result = record(candidates, &best, &failed, has_shortcut)?;
     }
 
-    let (schedule, is_complete) = (Schedule(shrinker.best), shrinker.has_converged);
-    let has_shortcut = candidates.shortcut.take().is_some();
-    if has_shortcut && is_fatal && schedule != candidates.confirmed {
-        let failed = candidates.run_regardless(&schedule, true)?;
-        if failed.is_none_or(|it| it.signature != signature) {
+    Ok(result.map(|record| Minimized {
+        signature: failed.signature,
+        record,
+        spent: candidates.spent,
+        has_converged,
+    }))
+}
+
+/// Records a result for the original failure. Returns `None` if it is doubtful, and turns out not to have that failure.
+fn record(
+    candidates: &mut Candidates<'_, '_, '_>,
+    schedule: &Schedule,
+    original: &FailedRun,
+    is_doubtful: bool,
+) -> Result<Option<Record>, Error> {
+    let signature = &original.signature;
+    if is_doubtful && original.is_fatal && *schedule != candidates.confirmed {
+        let failed = candidates.run_regardless(schedule, true)?;
+        if failed.is_none_or(|it| it.signature != *signature) {
             return Ok(None);
         }
     }
@@ -141,23 +177,13 @@ fn attempt(candidates: &mut Candidates<'_, '_, '_>) -> Result<Option<Minimized>,
         explains,
         ..
     } = &mut *candidates.minimizer;
-    let record = if is_fatal {
-        Record {
-            file: (settings.repro_file(runner, &schedule)).with_signature(&signature),
+    if original.is_fatal {
+        return Ok(Some(Record {
+            file: (settings.repro_file(runner, schedule)).with_signature(signature),
             ..Record::default()
-        }
-    } else {
-        settings.record(runner, &schedule, *explains)?
-    };
-
-    if has_shortcut && !is_fatal && !record.shows(&signature) {
-        return Ok(None);
+        }));
     }
 
-    Ok(Some(Minimized {
-        signature,
-        record,
-        spent: candidates.spent,
-        is_complete,
-    }))
+    let record = settings.record(runner, schedule, *explains)?;
+    Ok((!is_doubtful || record.shows(signature)).then_some(record))
 }

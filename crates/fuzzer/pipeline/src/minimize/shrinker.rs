@@ -1,4 +1,4 @@
-//! Keeps the smallest failing schedule, and decides what to try next.
+//! Keeps the smallest failing schedule, and judges the candidates.
 
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::schedule::{Choice, Schedule, codec};
@@ -7,14 +7,9 @@ use modelfuzz_engine::rerun::FailedRun;
 use modelfuzz_tla::hash::{Set, stable128};
 
 use super::candidates::{Candidates, Stop};
-use super::causality;
+use super::scheduler::Scheduler;
 use super::simpler::{request_length, weight};
-
-/// The passes that try all pairs of choices skip longer schedules.
-pub(super) const MAX_CHOICES_FOR_PAIRS: usize = 60;
-
-/// The same limit until the escapes have run, which gain more on a long schedule for the same work.
-const MAX_CHOICES_FOR_EARLY_PAIRS: usize = 16;
+use super::{causality, exchanges, passes};
 
 /// Whether a candidate became the best schedule.
 pub(super) type Attempt = Result<bool, Stop>;
@@ -28,11 +23,8 @@ pub(super) struct Shrinker<'c, 'm, 'a, 't> {
     pub omits_stable_choices: bool,
     /// Whether the nodes have used TCP, so that deliveries should become exchanges.
     pub uses_tcp: bool,
-    /// Hashes of all candidates so far.
-    pub tried: Set<u128>,
-    pub max_choices_for_pairs: usize,
-    /// Whether the passes have once run until none made progress.
-    pub has_converged: bool,
+    /// Hashes of the candidates that have been rejected.
+    tried: Set<u128>,
 }
 
 /// Orders schedules by length, then weight, then the length of their requests, then bytes.
@@ -45,14 +37,6 @@ pub(super) fn size(choices: &[Choice], format: &TextFormat) -> (usize, usize, us
         choices.iter().map(request).sum(),
         codec::encode(choices),
     )
-}
-
-/// A new schedule may reach a part of the system that cannot be simulated, which only ends that escape.
-fn without_errors(escape: Result<(), Stop>) -> Result<(), Stop> {
-    match escape {
-        Err(Stop::Error(_)) => Ok(()),
-        other => other,
-    }
 }
 
 impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
@@ -74,13 +58,28 @@ impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
             best: schedule.0,
             signature: failed.signature.clone(),
             tried: Set::default(),
-            max_choices_for_pairs: MAX_CHOICES_FOR_PAIRS,
-            has_converged: false,
         }
     }
 
-    /// Shrinks the schedule, whose execution was `failed`.
+    /// Shrinks the schedule, whose execution was `failed`, until no pass can improve it.
     pub fn run(&mut self, failed: FailedRun) -> Result<(), Stop> {
+        self.cut(failed)?;
+        self.attempt(causality::cone(&self.best))?;
+        if self.uses_tcp {
+            let converted = exchanges::to_exchanges(self)?;
+            self.attempt(converted)?;
+        }
+
+        let mut scheduler = Scheduler::new(passes::all(self), self.best.len());
+        while scheduler.turn(self)? {
+            self.candidates.shortest = self.best.len();
+            self.candidates.confirm_if_due(&self.best)?;
+        }
+        Ok(())
+    }
+
+    /// Keeps only the choices that had an effect before the failure.
+    fn cut(&mut self, failed: FailedRun) -> Result<(), Stop> {
         // If the failure needs the stable phase, start with those choices as well, provided they fit.
         let room = self.candidates.minimizer.runner.options().max_choices;
         if self.omits_stable_choices
@@ -91,58 +90,45 @@ impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
         }
 
         self.attempt(failed.done)?;
-        self.attempt(causality::cone(&self.best))?;
-        self.thin_out_traffic()?;
-
-        if self.can_escape() {
-            self.max_choices_for_pairs = MAX_CHOICES_FOR_EARLY_PAIRS;
-            without_errors(self.walk_early())?;
-            self.repeat_passes()?;
-            without_errors(self.escape())?;
-            self.max_choices_for_pairs = MAX_CHOICES_FOR_PAIRS;
-        }
-        self.repeat_passes()
+        self.candidates.shortest = self.best.len();
+        Ok(())
     }
 
-    /// Repeats all passes until none makes progress.
-    pub fn repeat_passes(&mut self) -> Result<(), Stop> {
-        let passes = [
-            Self::join_exchanges,
-            Self::remove_runs,
-            Self::merge_counts,
-            Self::remove_pairs,
-            Self::replace_delayed_crashes,
-            Self::simplify,
-        ];
+    /// Returns whether the candidates need a stable phase to show the failure.
+    pub fn has_stable_phase(&self) -> bool {
+        self.signature.needs_stable_phase() || self.omits_stable_choices
+    }
 
-        loop {
-            let before = self.best.clone();
-            for pass in passes {
-                pass(self)?;
-                self.candidates.confirm(&Schedule(self.best.clone()))?;
-            }
-            if self.best == before {
-                self.has_converged = true;
-                return Ok(());
-            }
-        }
+    pub fn nodes(&self) -> u8 {
+        self.candidates.minimizer.runner.execution().nodes()
+    }
+
+    /// Returns whether a schedule would be better than the best one.
+    pub fn is_smaller(&self, choices: &[Choice]) -> bool {
+        // Most candidates have another length, which is much cheaper to compare.
+        let by_size = || size(choices, &self.format).cmp(&size(&self.best, &self.format));
+        (choices.len().cmp(&self.best.len()).then_with(by_size)).is_lt()
     }
 
     /// Runs a candidate if it is smaller than the best schedule. If it reproduces the failure, it
     /// becomes the best schedule.
     pub fn attempt(&mut self, candidate: Vec<Choice>) -> Attempt {
         let schedule = Schedule(candidate);
-        if size(&schedule.0, &self.format) >= size(&self.best, &self.format)
-            || !self.tried.insert(stable128(&schedule.to_bytes()))
-        {
+        if !self.is_smaller(&schedule.0) || !self.tried.insert(stable128(&schedule.to_bytes())) {
             return Ok(false);
         }
-        let Some(failed) = self.fails(&schedule)? else {
-            return Ok(false);
-        };
 
+        match self.fails(&schedule)? {
+            Some(failed) => self.adopt(schedule, failed),
+            None => Ok(false),
+        }
+    }
+
+    /// Makes a failing schedule the best one, or else the choices that it has really made, if they are smaller.
+    pub fn adopt(&mut self, schedule: Schedule, failed: FailedRun) -> Attempt {
         // The candidate is only shorter because the stable phase makes the missing choices.
-        if failed.needs_stable_phase(&schedule.0) && !self.omits_stable_choices {
+        let is_incomplete = failed.needs_stable_phase(&schedule.0) && !self.omits_stable_choices;
+        if is_incomplete || !self.is_smaller(&schedule.0) {
             return self.attempt(failed.done);
         }
 
@@ -152,19 +138,23 @@ impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
             return self.attempt(failed.done);
         }
 
-        self.candidates.shortest = self.candidates.shortest.min(schedule.0.len());
+        // This may be another route, in which case the best schedule can still need the same candidate.
+        self.tried.remove(&stable128(&schedule.to_bytes()));
         self.best = schedule.0;
 
         // The resolved choices name the nodes that the system really used. Try them too: that costs
-        // one execution.
-        self.attempt(failed.done)?;
+        // one execution, unless a confirmation will follow anyway.
+        if self.candidates.confirms() && self.is_smaller(&failed.done) {
+            self.best = failed.done;
+        } else {
+            self.attempt(failed.done)?;
+        }
         Ok(true)
     }
 
     /// Runs a schedule, and returns the execution if it reproduces the failure.
     pub fn fails(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, Stop> {
-        let has_stable_phase = self.signature.needs_stable_phase() || self.omits_stable_choices;
-        let failed = self.candidates.run(schedule, has_stable_phase)?;
+        let failed = self.candidates.run(schedule, self.has_stable_phase())?;
         Ok(failed.filter(|failed| failed.signature == self.signature))
     }
 }

@@ -5,6 +5,7 @@ use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::Trace;
 use modelfuzz_core::{Options, SpecFiles, Target, TargetError};
 
+use super::scheduler::{Pass, Scheduler};
 use super::*;
 
 /// Panics after timeouts at n3, n2 and n1 in a row, or after 150 timeouts. An executor replaces it in most tests.
@@ -47,6 +48,9 @@ impl Target for ToyTarget {
     }
 }
 
+/// What an executor charges for each of its processes.
+const START_WORK: u64 = 3_000;
+
 /// Returns the choices that had an effect, if the schedule fails.
 type Toy = fn(&[Choice]) -> Option<Vec<Choice>>;
 
@@ -81,13 +85,13 @@ fn minimize_with(
 }
 
 fn minimize(toy: Toy, text: &str, max_choices: usize, budget: Budget) -> Option<Minimized> {
-    let mut executor = |schedule: &Schedule, _| Ok((toy(&schedule.0).map(crash), true));
+    let mut executor = |schedule: &Schedule, _| Ok((toy(&schedule.0).map(crash), START_WORK));
     minimize_with(Some(&mut executor), text, None, max_choices, budget)
 }
 
 fn shortest(toy: Toy, text: &str, max_choices: usize) -> String {
     let minimized = minimize(toy, text, max_choices, Budget::default()).unwrap();
-    assert!(minimized.is_complete && minimized.spent.executions < 500);
+    assert!(minimized.has_converged && minimized.spent.executions < 500);
     minimized.record.file.schedule.to_string()
 }
 
@@ -128,7 +132,7 @@ fn it_stops_at_either_limit_with_the_best_so_far() {
             ..Budget::default()
         };
         let minimized = minimize(sum, &noisy_sum(), 500, budget).unwrap();
-        assert!(!minimized.is_complete && minimized.spent.executions == 10);
+        assert!(!minimized.has_converged && minimized.spent.executions == 10);
 
         let best = minimized.record.file.schedule.0;
         assert!(sum(&best).is_some() && best.len() < noisy_sum().lines().count());
@@ -140,7 +144,7 @@ fn a_crash_that_an_earlier_candidate_has_caused_does_not_count() {
     let mut executor = |schedule: &Schedule, needs_new_process: bool| {
         let is_corrupted = !needs_new_process && schedule.0.len() == 1;
         let done = sum(&schedule.0).or(is_corrupted.then(|| schedule.0.clone()));
-        Ok((done.map(crash), needs_new_process))
+        Ok((done.map(crash), 0))
     };
 
     let minimized = minimize_with(
@@ -230,4 +234,91 @@ fn random_edits_shorten_a_long_schedule_before_the_passes_use_up_the_budget() {
         minimized.unwrap().record.file.schedule.to_string(),
         "timeout n3\ntimeout n2\ntimeout n1"
     );
+}
+
+fn executions(count: u64) -> Budget {
+    Budget {
+        executions: Some(count),
+        ..Budget::default()
+    }
+}
+
+#[test]
+fn even_without_a_budget_the_result_ends_at_its_failure() {
+    let countdown = "timeout n1\ntimeout n3\ntimeout n2\ntimeout n1";
+    let schedule = format!("heal\n{countdown}\n{}", "timeout n2\n".repeat(100));
+    let minimized = minimize_with(None, &schedule, None, 500, executions(1)).unwrap();
+
+    assert!(!minimized.has_converged && minimized.spent.executions == 1);
+    assert_eq!(minimized.record.file.schedule.to_string(), countdown);
+}
+
+#[test]
+fn a_cut_that_loses_the_failure_is_undone() {
+    // The heal seems to have no effect.
+    let needs_heal: Toy = |choices| (choices.len() == 2).then(|| choices[1..].to_vec());
+    let minimized = minimize(needs_heal, "heal\ntimeout n1", 500, executions(1)).unwrap();
+    assert_eq!(minimized.record.file.schedule.0.len(), 2);
+}
+
+#[test]
+fn a_result_has_converged_only_after_the_last_pass() {
+    // Only the pass for pairs can remove the first and the last choice, which must go together.
+    let balanced: Toy = |choices| {
+        let count = |kind| choices.iter().filter(|it| it.kind() == kind).count();
+        let is_failure = count(ChoiceKind::Timeout) == 20
+            && count(ChoiceKind::Crash) == count(ChoiceKind::Restart);
+        is_failure.then(|| choices.to_vec())
+    };
+    let middle = "timeout n1\ntimeout n2\n".repeat(10);
+    let text = format!("crash n1 lose\n{middle}restart n1");
+
+    let whole = minimize(balanced, &text, 500, Budget::default()).unwrap();
+    assert!(whole.has_converged && whole.record.file.schedule.0.len() == 20);
+
+    let all = whole.spent.executions;
+    for count in (1..all).rev().step_by(20) {
+        let part = minimize(balanced, &text, 500, executions(count)).unwrap();
+        assert!(!part.has_converged, "after {count} of {all} executions");
+    }
+}
+
+/// A pass that deletes the first choice, and pays for that with some useless executions.
+struct Costly {
+    useless: usize,
+}
+
+impl Pass for Costly {
+    fn step(&mut self, shrinker: &mut Shrinker<'_, '_, '_, '_>) -> Result<bool, Stop> {
+        for _ in 0..self.useless {
+            shrinker.fails(&Schedule(shrinker.best.clone()))?;
+        }
+        shrinker.attempt(shrinker.best[1..].to_vec())
+    }
+}
+
+#[test]
+fn the_pass_that_gains_most_for_its_work_gets_the_turns() {
+    let mut settings = Settings::defaults(&ToyTarget);
+    settings.options.model = false;
+    let mut executor = |schedule: &Schedule, _| Ok((Some(crash(schedule.0.clone())), 1_000));
+    let mut minimizer = Minimizer {
+        runner: &mut Runner::new(&ToyTarget, &settings.options).unwrap(),
+        settings: &settings,
+        budget: executions(400),
+        reporter: &mut (),
+        executor: Some(&mut executor),
+        explains: false,
+    };
+
+    let schedule: Schedule = "timeout n1\n".repeat(400).parse().unwrap();
+    let mut candidates = Candidates::new(&mut minimizer, &schedule);
+    let mut shrinker = Shrinker::new(&mut candidates, schedule.clone(), &crash(schedule.0));
+
+    let passes = [7, 7, 0, 7].map(|useless| Box::new(Costly { useless }) as Box<dyn Pass>);
+    let mut scheduler = Scheduler::new(passes.into(), 1);
+    while let Ok(true) = scheduler.turn(&mut shrinker) {}
+
+    // Equal turns would leave more than 260 choices, and the list's order 350.
+    assert!(shrinker.best.len() < 160, "{}", shrinker.best.len());
 }

@@ -167,6 +167,9 @@ pub struct MinimizeArgs {
     /// Run every schedule in a child process, because a candidate has crashed or hung
     #[arg(long, hide = true)]
     pub in_child: bool,
+    /// Use only this percentage of the usual work for a file, as the benchmarks do
+    #[arg(long, hide = true, value_name = "N", value_parser = positive)]
+    pub work_percent: Option<u64>,
     #[command(flatten)]
     pub(crate) limits: MinimizeLimits,
     #[command(flatten)]

@@ -82,6 +82,8 @@ pub(crate) struct ChildOutcome {
     pub failure: Option<FailedRun>,
     /// Whether the signal that killed the child usually comes from another process.
     pub was_killed: bool,
+    /// Whether the child had to be stopped, because it made no progress.
+    pub has_hung: bool,
 }
 
 impl ChildRunner {
@@ -221,6 +223,7 @@ fn outcome(messages: &[Message], schedule: &Schedule, child: Option<&Finished>) 
             return ChildOutcome {
                 failure,
                 was_killed: false,
+                has_hung: false,
             };
         }
     }
@@ -244,6 +247,7 @@ fn outcome(messages: &[Message], schedule: &Schedule, child: Option<&Finished>) 
             ..applied.failed_run(schedule, signature)
         }),
         was_killed: signal.is_some_and(|signal| EXTERNAL_SIGNALS.contains(&signal)),
+        has_hung: child.status.is_none(),
     }
 }
 

@@ -67,6 +67,9 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
     };
     let (start, signature) = (Instant::now(), failed.map(|failed| failed.signature));
     let result = turn::with_minimizer(runner, &input.settings, args.limits, &isolation, |it| {
+        if let (Some(work), Some(percent)) = (&mut it.budget.work, args.work_percent) {
+            *work = work.saturating_mul(percent) / 100;
+        }
         it.minimize(&input.schedule, signature.as_ref())
     })?;
     let minimized = result.ok_or_else(|| CommandError::usage(format!("{path} {DOES_NOT_FAIL}")))?;
@@ -83,7 +86,7 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
         "{}",
         input.notes(Some(&minimized.signature), &file.schedule)
     )?;
-    if !minimized.is_complete {
+    if !minimized.has_converged {
         writeln!(console.err, "{INCOMPLETE_NOTE}")?;
     }
 

@@ -14,6 +14,12 @@ use crate::child::{Message, send};
 use crate::fuzz::{jobs, shutdown};
 use crate::{Activity, CommandError, MinimizeLimits, Runner, Settings};
 
+/// Starting a process and loading its spec costs the usual work divided by this.
+const PROCESSES_IN_LIMIT: u64 = 500;
+
+/// The same for waiting until a hung process times out.
+const HANGS_IN_LIMIT: u64 = 30;
+
 /// Where the candidates run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Isolation {
@@ -34,9 +40,10 @@ pub(super) fn with_minimizer<T>(
     work: impl FnOnce(&mut Minimizer<'_, '_>) -> Result<T, modelfuzz_pipeline::Error>,
 ) -> Result<T, CommandError> {
     let target = runner.target();
+    let usual_work = default_work(target.description().runtime);
     let budget = Budget {
         executions: limits.runs,
-        work: (limits.runs.is_none()).then(|| default_work(target.description().runtime)),
+        work: limits.runs.is_none().then_some(usual_work),
         deadline: (limits.seconds)
             .and_then(|it| Instant::now().checked_add(Duration::from_secs(it))),
         is_cancelled: Some(shutdown::is_requested),
@@ -49,7 +56,11 @@ pub(super) fn with_minimizer<T>(
                 child.reset()?;
             }
             let starts = child.starts;
-            return Ok((child.run(schedule)?.failure, child.starts > starts));
+            let outcome = child.run(schedule)?;
+
+            let for_starts = (child.starts - starts) * usual_work / PROCESSES_IN_LIMIT;
+            let for_hang = u64::from(outcome.has_hung) * usual_work / HANGS_IN_LIMIT;
+            return Ok((outcome.failure, for_starts + for_hang));
         };
 
         let sighting = jobs::run_once(target, settings, flags, schedule)?;
@@ -58,7 +69,7 @@ pub(super) fn with_minimizer<T>(
             done: schedule.0.clone(),
             is_fatal: true,
         });
-        Ok((failed, true))
+        Ok((failed, usual_work / PROCESSES_IN_LIMIT))
     };
 
     // Ctrl-C and `kill` end the search, rather than discard its progress.
@@ -132,12 +143,14 @@ impl Turn {
             return send(&Message::Ended(None));
         };
 
-        let is_final = result.is_complete || self.work.is_none() && budget.is_used_up(result.spent);
+        let is_final =
+            result.has_converged || self.work.is_none() && budget.is_used_up(result.spent);
         send(&Message::Minimized {
             file: result.record.file.text(),
             report: result.record.failure.as_ref().map(ToString::to_string),
             spent: [result.spent.executions, result.spent.work],
             is_final,
+            has_converged: result.has_converged,
         })?;
 
         if let Some(explanation) = &result.record.explanation {

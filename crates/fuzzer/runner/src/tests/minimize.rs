@@ -40,7 +40,7 @@ fn minimize_needs_a_failure_and_respects_its_limits() {
     let (out, err, exit) = run_line(&format!("minimize {file} --inject=panic --runs=1"));
     assert_eq!(exit, Exit::Success);
     assert!(
-        err.contains("or at a limit") && out.contains("from 7 to 7 choices in 1 execution,"),
+        err.contains("or at a limit") && out.contains("from 7 to 3 choices in 1 execution,"),
         "{out}"
     );
 
@@ -71,6 +71,7 @@ fn a_time_limit_keeps_the_best_schedule_so_far() {
     let directory = Directory::new();
     let args = MinimizeArgs {
         in_child: false,
+        work_percent: None,
         path: directory.file("found", &writes(7)),
         out: None,
         limits: MinimizeLimits {
@@ -91,6 +92,6 @@ fn a_time_limit_keeps_the_best_schedule_so_far() {
     crate::minimize::run(&Toy, &args, &mut console).unwrap();
 
     let text = String::from_utf8([out, err].concat()).unwrap();
-    assert!(text.contains("to 7 choices in 1 execution,"), "{text}");
+    assert!(text.contains("to 3 choices in 1 execution,"), "{text}");
     assert!(text.contains("or at a limit"), "{text}");
 }

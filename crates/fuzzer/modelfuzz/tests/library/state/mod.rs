@@ -16,3 +16,4 @@ mod reports;
 mod silence;
 mod start_up;
 mod walks;
+mod work;
