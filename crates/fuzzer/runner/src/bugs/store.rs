@@ -151,7 +151,11 @@ pub(crate) struct StoredFailure {
     pub file: Option<String>,
     #[serde(skip)]
     pub page: Option<String>,
+    /// Whether the schedule needs no further turn.
     pub is_minimized: bool,
+    /// Whether a limit or a signal has ended its last turn.
+    #[serde(default)]
+    pub is_unfinished: bool,
     /// The normal form, if it is known.
     pub cause: Option<Cause>,
     /// Whether the schedule failed with its signature when it last ran.
@@ -256,6 +260,7 @@ impl BugStore {
             file: None,
             page: None,
             is_minimized: false,
+            is_unfinished: false,
             cause: None,
             reproduces: true,
         });

@@ -17,6 +17,10 @@ use super::{BugStore, KnownBugs, StoredFailure, needs, sanitizer};
 use crate::Settings;
 use crate::printed_command::shell_command;
 
+/// What to say about a failure that [is unfinished](StoredFailure::is_unfinished).
+pub(crate) const UNFINISHED: &str =
+    "the schedule is only partly minimised, because the minimiser was stopped or reached its limit";
+
 /// Failures with the same normal form.
 #[derive(Debug)]
 pub(crate) struct Bug<'a> {
@@ -99,7 +103,10 @@ impl StoredFailure {
         let command = |name| shell_command(name, target.name(), &[file], &options);
 
         let mut text = String::new();
-        if self.reproduces && !self.is_minimized {
+        if self.reproduces && self.is_unfinished {
+            push_line!(text, "  note: {UNFINISHED}");
+        }
+        if self.reproduces && (self.is_unfinished || !self.is_minimized) {
             push_line!(text, "  minimise: {}", command("minimize"));
         }
         if let Some(page) = &self.page {
@@ -186,6 +193,20 @@ mod tests {
             texts,
             ["stale\n  needs write; 1 choice; 6 files with 2 signatures\n  also: lost\n"]
         );
+    }
+
+    #[test]
+    fn an_unfinished_result_says_how_to_continue_even_if_it_gets_no_further_turn() {
+        let mut store = BugStore::default();
+        let failure = store.insert("lost", failing("heal"));
+        (failure.file, failure.is_minimized) = (Some("short.txt".to_owned()), true);
+
+        for is_unfinished in [false, true] {
+            failure.is_unfinished = is_unfinished;
+            let text = failure.next_steps(&Toy, &Settings::defaults(&Toy));
+            assert_eq!(text.contains("partly minimised"), is_unfinished, "{text}");
+            assert_eq!(text.contains("  minimise: "), is_unfinished, "{text}");
+        }
     }
 
     #[test]

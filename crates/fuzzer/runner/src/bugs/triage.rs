@@ -77,6 +77,7 @@ struct Minimized {
     file: ReproFile,
     report: Option<String>,
     is_final: bool,
+    has_converged: bool,
     cause: Option<Cause>,
     page: Option<String>,
 }
@@ -310,6 +311,7 @@ impl<'a> Triage<'a> {
                     report,
                     spent: [executions, work],
                     is_final,
+                    has_converged,
                 } => {
                     self.spent.executions += executions;
                     self.spent.work += work;
@@ -320,6 +322,7 @@ impl<'a> Triage<'a> {
                         file: self.parse(&file)?,
                         report,
                         is_final: is_final && !self.policy.normalizes,
+                        has_converged,
                         cause: None,
                         page: None,
                     });
@@ -404,6 +407,7 @@ impl Candidate {
         (failure.failing, failure.page) = (failing, None);
         (failure.report, failure.applied) = (minimized.report, None);
         (failure.is_minimized, failure.cause) = (minimized.is_final, minimized.cause);
+        failure.is_unfinished = !minimized.has_converged;
         if let Some(html) = minimized.page {
             storage.save_page(failure, &html)?;
         }

@@ -69,6 +69,8 @@ pub enum Message {
         spent: [u64; 2],
         /// Whether the schedule needs no further turn.
         is_final: bool,
+        /// Whether the minimiser has finished, rather than reached a limit.
+        has_converged: bool,
     },
     /// The normal form of the minimised schedule, and the work that it took.
     Normalized(Cause, u64),

@@ -6,30 +6,37 @@
 use std::time::{Duration, Instant};
 
 use modelfuzz_core::Target;
-use modelfuzz_pipeline::Settings;
 use modelfuzz_report::{counted, printable};
 
 use crate::bugs::triage::{Policy, Triage};
 use crate::bugs::{BugStore, Sighting, sanitizer};
 use crate::fuzz::artifacts::Artifacts;
+use crate::fuzz::flags::CommandLine;
 use crate::{print_message, warn};
 
-/// How long the minimiser searches, not counting the system's start-up.
-const MINIMIZE_SECONDS: u64 = 20;
+/// After a search with a time limit, the minimiser gets as many seconds again, but at least these.
+const MIN_SECONDS: u64 = 20;
 
-/// Minimising is abandoned after this long, even in the middle of an execution.
-const TIMEOUT: Duration = Duration::from_secs(120);
+/// The further time for starting the system and confirming the result, after which even an execution is abandoned.
+const EXTRA_SECONDS: u64 = 100;
 
-/// Prints a failure that a job has saved, and follows up on it.
-#[expect(clippy::disallowed_methods, reason = "a time limit needs a clock")]
-pub(super) fn run(target: &dyn Target, settings: &Settings, sighting: Sighting) {
+/// Unless the user has limited the search's time, only work counts, so that a seed reproduces the result.
+#[expect(clippy::disallowed_methods, reason = "the user limits the time")]
+fn policy(search_seconds: Option<u32>) -> Policy {
+    let seconds = search_seconds.map(|it| u64::from(it).max(MIN_SECONDS));
     let mut policy = Policy {
-        deadline: Some(Instant::now() + TIMEOUT),
+        deadline: seconds.map(|it| Instant::now() + Duration::from_secs(it + EXTRA_SECONDS)),
         writes_pages: true,
         ..Policy::default()
     };
-    policy.limits.seconds = Some(MINIMIZE_SECONDS);
-    let mut triage = Triage::new(target, settings, policy);
+    policy.limits.seconds = seconds;
+    policy
+}
+
+/// Prints a failure that a job has saved, and follows up on it.
+pub(super) fn run(target: &dyn Target, line: &CommandLine, sighting: Sighting) {
+    let settings = &line.settings;
+    let mut triage = Triage::new(target, settings, policy(line.seconds()));
     print_message(format_args!("\n{}", sighting.text(&triage.known_bugs)));
 
     let path = sighting.file.clone().expect("the job has saved it");
@@ -62,4 +69,16 @@ pub(super) fn run(target: &dyn Target, settings: &Settings, sighting: Sighting) 
         ));
     }
     print_message(failure.next_steps(target, settings));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_user_sets_a_time_limit() {
+        let default = policy(None);
+        assert_eq!((default.deadline, default.limits.seconds), (None, None));
+        assert_eq!(policy(Some(60)).limits.seconds, Some(60));
+    }
 }

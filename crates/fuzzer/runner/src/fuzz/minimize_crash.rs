@@ -9,6 +9,7 @@ use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_report::{ReproFile, counted, printable};
 
+use crate::bugs::summary::UNFINISHED;
 use crate::bugs::triage::{Policy, Triage};
 use crate::bugs::{Storage, StoredFailure};
 use crate::fuzz::flags::{CommandLine, flag_value};
@@ -73,6 +74,11 @@ pub fn run(target: &dyn Target, line: &CommandLine) -> Result<ExitCode, CommandE
         schedule.0.len(),
         counted(file.schedule.0.len(), "choice")
     )));
+    if failure.is_unfinished {
+        print_message(format_args!(
+            "note: {UNFINISHED}; to continue, run `tmin` on the result\n"
+        ));
+    }
 
     if shutdown::is_requested() {
         return Ok(Exit::Interrupted.into());

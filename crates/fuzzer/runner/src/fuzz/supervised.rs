@@ -225,7 +225,8 @@ impl<'a> Run<'a> {
             .filter(|it| !before.contains(&it.file))
         {
             let line = format!(
-                "modelfuzz: minimised `{}` to {} in {}\n",
+                "modelfuzz: {}minimised `{}` to {} in {}\n",
+                if failure.is_unfinished { "partly " } else { "" },
                 shorten(&failure.signature),
                 counted(failure.failing.schedule().0.len(), "choice"),
                 failure.file.as_ref().expect("it was saved")
@@ -245,7 +246,7 @@ impl<'a> Run<'a> {
 
         // libFuzzer has codes of its own for timeouts and memory limits.
         if let Some(sighting) = self.only_failure {
-            follow_up::run(self.target, &self.line.settings, sighting);
+            follow_up::run(self.target, self.line, sighting);
             let code = last_code.filter(|&code| code != 0);
             return Ok(ExitCode::from(
                 code.unwrap_or(self.line.failure_code()) as u8

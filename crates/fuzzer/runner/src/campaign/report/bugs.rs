@@ -157,7 +157,7 @@ impl Campaign<'_> {
             Status::New
         };
 
-        let notes = match reason.or(doubt) {
+        let mut notes = match reason.or(doubt) {
             Some(reason) => vec![reason],
             None => self
                 .known_bugs
@@ -168,11 +168,20 @@ impl Campaign<'_> {
         let choices = schedule.0.iter().map(|it| self.format.show(*it)).collect();
         let page = replay_page(stored);
 
+        // The next merge continues with the other unfinished failures.
+        if stored.is_minimized && stored.is_unfinished {
+            let command = crate::command_for(&settings, self.target, "minimize", &file);
+            notes.push(format!(
+                "{}; to continue, run `{command}`",
+                summary::UNFINISHED
+            ));
+        }
+
         Failure {
             signature: stored.signature.clone(),
             status,
             notes,
-            is_minimized: stored.is_minimized,
+            is_minimized: stored.is_minimized && !stored.is_unfinished,
             reproduces: stored.reproduces,
             report: stored.report.clone(),
             schedule: stored.applied.clone().unwrap_or(choices),
