@@ -476,6 +476,7 @@ def test_historical_bugs_are_counted_named_and_minimised_once(tmp_path, monkeypa
         case "$MODELFUZZ_BUG $*" in
             *-runs=0*) exit ;;
             *" replay "*) exit ;;
+            *--work-percent=10*) echo "minimised from 90 to 40 choices"; exit ;;
             *" minimize "*) echo "minimised from 90 to $(cat "$2") choices" | tee -a "$0.log"; exit ;;
             *-seed=3*) ;;
             joint*--no-model* | *-seed=2*) while :; do :; done ;;
@@ -496,6 +497,7 @@ def test_historical_bugs_are_counted_named_and_minimised_once(tmp_path, monkeypa
     assert "| `raft_rs` | 2 | 1 | 1 |" in output
     assert "\n- `raft_rs`: `two_snapshots_in_one_sync` (found with symptoms alone)\n" in output
     assert "| 3 finds |" in output
+    assert "| choices with a tenth of the budget | 40.0 | 40 |" in output
     assert "| choices after minimising | 2.3 | 3 |" in output
 
     assert (main(command), capsys.readouterr().out) == (0, output)

@@ -5,12 +5,14 @@
   bench.py historical joint_left_twice
 
 The names are those of `bench.py find known`, and benches/known_bugs/README.md explains the two
-searches. Every find with the spec is minimised.
+searches. Every find with the spec is minimised twice: with a tenth of the usual budget,
+and with all of it.
 """
 
 import argparse
 import re
 import shutil
+import subprocess
 import tempfile
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -25,6 +27,7 @@ from .project import Error, print_section, print_table
 from .trial import Result
 
 MINIMISED = re.compile(r"minimised from (\d+) to (\d+) choice")
+UNFINISHED = "note: stopped by a signal or at a limit"
 
 
 class Minimised(NamedTuple):
@@ -33,6 +36,10 @@ class Minimised(NamedTuple):
     before: int
     after: int
     cpu_seconds: float
+    # Whether the minimiser ended before its budget did.
+    has_converged: bool
+    # The choices after minimising with a tenth of the budget.
+    early: int
 
 
 @dataclass
@@ -72,14 +79,7 @@ def run(args: argparse.Namespace) -> bool:
     rows = {row: it for one in outcomes for row, it in find.rows_of(one.bug, one.trials).items()}
     find.print_results(rows, with_moments=True)
     print()
-    print_table(
-        ["Bug", "Choices found", "After minimising", "CPU-seconds"],
-        [
-            [f"`{one.bug.name}`", it.before, it.after, f"{it.cpu_seconds:.1f}"]
-            for one in outcomes
-            for it in one.minimised
-        ],
-    )
+    print_finds(outcomes)
 
     print_summary(outcomes)
     print_missed(outcomes)
@@ -101,24 +101,42 @@ def minimise_finds(
 ) -> list[Minimised]:
     finds = [trial.input for trial in trials if trial.input]
     return [
-        Minimised(*journal.run_once(results, f"{bug.name} minimize {it}", minimise, program, it))
+        Minimised(*journal.run_once(results, f"{bug.name} lengths {it}", minimise, program, it))
         for it in finds
     ]
 
 
 def minimise(program: Program, found: str) -> Minimised:
+    _, early, _ = run_minimiser(program, found, "--work-percent=10")
+
+    start = cpu.seconds_of_children()
+    before, after, has_converged = run_minimiser(program, found)
+    return Minimised(before, after, cpu.seconds_of_children() - start, has_converged, early)
+
+
+def run_minimiser(program: Program, found: str, *options: str) -> tuple[int, int, bool]:
+    """Returns the choices before and after minimising, and whether the minimiser has converged."""
     with tempfile.TemporaryDirectory(prefix="modelfuzz-minimize-") as name:
         # Beside the original, a text file has the options of whichever search found it last.
         copy = shutil.copy(found, Path(name, "input"))
-
-        before = cpu.seconds_of_children()
-        output = project.run(program.repeat("minimize", copy, f"--out={name}/result.txt"))
-        seconds = cpu.seconds_of_children() - before
+        command = program.repeat("minimize", copy, f"--out={name}/result.txt", *options)
+        output = project.run(command, stderr=subprocess.STDOUT)
 
     lengths = MINIMISED.search(output)
     if lengths is None:
         raise Error(f"`minimize {found}` printed no result\n{output}")
-    return Minimised(int(lengths[1]), int(lengths[2]), seconds)
+    return int(lengths[1]), int(lengths[2]), UNFINISHED not in output
+
+
+def print_finds(outcomes: list[Outcome]) -> None:
+    rows = []
+    for one in outcomes:
+        for it in one.minimised:
+            after = f"{it.after}" if it.has_converged else f"{it.after} (unfinished)"
+            rows.append([f"`{one.bug.name}`", it.before, it.early, after, f"{it.cpu_seconds:.1f}"])
+
+    columns = ["Choices found", "With a tenth of the budget", "After minimising", "CPU-seconds"]
+    print_table(["Bug", *columns], rows)
 
 
 def by_library(outcomes: list[Outcome]) -> dict[str, list[Outcome]]:
@@ -165,10 +183,12 @@ def print_lengths(results: list[Minimised]) -> None:
         print("The search found nothing to minimise.")
         return
 
-    before, after, seconds = zip(*results, strict=True)
+    before, after, seconds, has_converged, early = zip(*results, strict=True)
     rows = [
         ["choices in the find", f"{mean(before):.1f}", max(before)],
+        ["choices with a tenth of the budget", f"{mean(early):.1f}", max(early)],
         ["choices after minimising", f"{mean(after):.1f}", max(after)],
         ["CPU-seconds", f"{mean(seconds):.1f}", f"{max(seconds):.1f}"],
     ]
     print_table([f"{len(results)} finds", "Mean", "Maximum"], rows)
+    print(f"\nThe budget ran out for {has_converged.count(False)} of them.")
