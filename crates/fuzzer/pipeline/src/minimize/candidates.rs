@@ -140,9 +140,9 @@ impl<'m, 'a, 't> Candidates<'m, 'a, 't> {
         };
 
         let result = executor(schedule, self.shortcut.is_none());
-        let (failed, overhead) = result.map_err(Error::Executor)?;
+        let (failed, work) = result.map_err(Error::Executor)?;
 
-        self.spent.work += overhead + schedule.0.len() as u64;
+        self.spent.work += work;
         self.count(|_, _| Ok(failed))
     }
 
@@ -177,7 +177,7 @@ impl<'m, 'a, 't> Candidates<'m, 'a, 't> {
     /// Returns the work for which the random passes plan, so that they can finish within a small budget too.
     pub fn planned_work(&self) -> u64 {
         let usual = default_work(self.minimizer.runner.target().description().runtime);
-        self.minimizer.budget.work.unwrap_or(usual)
+        self.minimizer.budget.work.unwrap_or(usual).min(usual)
     }
 
     /// Calls a function that runs one execution in this process, if the budget allows it.

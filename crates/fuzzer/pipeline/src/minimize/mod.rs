@@ -32,7 +32,7 @@ pub use normal_form::NormalForm;
 use shrinker::Shrinker;
 
 /// Runs a schedule in another process, because it may crash or hang. The flag asks for a process that has
-/// run nothing else. Returns the failure, and the work for anything but the choices, such as starting a process.
+/// run nothing else. Returns the failure, and the work, including that for starting a process.
 pub type Executor<'a> =
     &'a mut dyn FnMut(
         &Schedule,

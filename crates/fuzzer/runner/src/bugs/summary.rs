@@ -79,9 +79,14 @@ impl StoredFailure {
 
     /// Returns the lines that tell the user what to do next.
     pub(crate) fn next_steps(&self, target: &dyn Target, settings: &Settings) -> String {
+        let mut text = String::new();
+        if self.reproduces && self.is_unfinished {
+            push_line!(text, "  note: {UNFINISHED}");
+        }
+
         // Only `minimize DIR` may have nowhere to write a schedule.
         let Some(file) = &self.file else {
-            return "  help: pass --out=DIR to save this schedule\n".to_owned();
+            return text + "  help: pass --out=DIR to save this schedule\n";
         };
         let options = settings
             .allowing(&self.failing.schedule())
@@ -96,16 +101,12 @@ impl StoredFailure {
             );
             let arguments = arguments.trim_end_matches(" -- ");
             return format!(
-                "  minimise: cargo fuzz tmin {arguments}\n  replay: cargo fuzz run {arguments}\n"
+                "{text}  minimise: cargo fuzz tmin {arguments}\n  replay: cargo fuzz run {arguments}\n"
             );
         }
 
         let command = |name| shell_command(name, target.name(), &[file], &options);
 
-        let mut text = String::new();
-        if self.reproduces && self.is_unfinished {
-            push_line!(text, "  note: {UNFINISHED}");
-        }
         if self.reproduces && (self.is_unfinished || !self.is_minimized) {
             push_line!(text, "  minimise: {}", command("minimize"));
         }

@@ -42,7 +42,9 @@ pub(super) fn send_all(
         };
 
         send(&Message::Began)?;
+        let before = runner.work();
         let failure = runner.run(&schedule, &mut ChoiceSender)?;
+        send(&Message::Worked(runner.work() - before))?;
         send(&Message::Ended(failure.map(|it| it.signature.to_string())))?;
     }
     Ok(())
@@ -84,6 +86,8 @@ pub(crate) struct ChildOutcome {
     pub was_killed: bool,
     /// Whether the child had to be stopped, because it made no progress.
     pub has_hung: bool,
+    /// The execution's work. If the child has died, only its choices are known.
+    pub work: u64,
 }
 
 impl ChildRunner {
@@ -207,7 +211,7 @@ impl Drop for ChildRunner {
 /// Reads the messages about one execution, and the process if that has exited.
 fn outcome(messages: &[Message], schedule: &Schedule, child: Option<&Finished>) -> ChildOutcome {
     let mut applied = AppliedChoices::default();
-    let mut count = 0;
+    let (mut count, mut work) = (0, 0);
 
     for message in messages {
         if let Message::Applied(effect) = message {
@@ -215,6 +219,8 @@ fn outcome(messages: &[Message], schedule: &Schedule, child: Option<&Finished>) 
                 applied.choice(count, choice, &Applied::Done(choice));
             }
             count += 1;
+        } else if let Message::Worked(amount) = message {
+            work = *amount;
         } else if let Message::Ended(signature) = message {
             let failure = signature.as_deref().map(|text| {
                 let signature = Signature::parse(text).expect("the child has the same oracles");
@@ -224,6 +230,7 @@ fn outcome(messages: &[Message], schedule: &Schedule, child: Option<&Finished>) 
                 failure,
                 was_killed: false,
                 has_hung: false,
+                work,
             };
         }
     }
@@ -248,6 +255,7 @@ fn outcome(messages: &[Message], schedule: &Schedule, child: Option<&Finished>) 
         }),
         was_killed: signal.is_some_and(|signal| EXTERNAL_SIGNALS.contains(&signal)),
         has_hung: child.status.is_none(),
+        work: count as u64,
     }
 }
 
@@ -315,5 +323,11 @@ mod tests {
         assert_eq!(failure.signature.detail, "the execution timed out");
         assert_eq!(failure.done, [second, third]);
         assert!(failure.is_fatal);
+    }
+
+    #[test]
+    fn an_execution_in_a_child_costs_the_work_that_it_reports() {
+        let messages = [Message::Began, Message::Worked(700), Message::Ended(None)];
+        assert_eq!(outcome(&messages, &Schedule::default(), None).work, 700);
     }
 }

@@ -54,6 +54,8 @@ pub enum Message {
     Applied(Vec<u8>),
     /// Only the execution's cleanup is left.
     Stopping,
+    /// An execution has taken this much work.
+    Worked(u64),
     /// An execution has ended, with this failure signature.
     Ended(Option<String>),
     /// The kind and description of everything that was observable about an execution.

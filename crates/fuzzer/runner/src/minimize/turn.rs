@@ -60,7 +60,7 @@ pub(super) fn with_minimizer<T>(
 
             let for_starts = (child.starts - starts) * usual_work / PROCESSES_IN_LIMIT;
             let for_hang = u64::from(outcome.has_hung) * usual_work / HANGS_IN_LIMIT;
-            return Ok((outcome.failure, for_starts + for_hang));
+            return Ok((outcome.failure, outcome.work + for_starts + for_hang));
         };
 
         let sighting = jobs::run_once(target, settings, flags, schedule)?;
@@ -69,7 +69,10 @@ pub(super) fn with_minimizer<T>(
             done: schedule.0.clone(),
             is_fatal: true,
         });
-        Ok((failed, usual_work / PROCESSES_IN_LIMIT))
+        Ok((
+            failed,
+            schedule.0.len() as u64 + usual_work / PROCESSES_IN_LIMIT,
+        ))
     };
 
     // Ctrl-C and `kill` end the search, rather than discard its progress.

@@ -181,7 +181,7 @@ impl Campaign<'_> {
             signature: stored.signature.clone(),
             status,
             notes,
-            is_minimized: stored.is_minimized && !stored.is_unfinished,
+            is_minimized: stored.is_minimized,
             reproduces: stored.reproduces,
             report: stored.report.clone(),
             schedule: stored.applied.clone().unwrap_or(choices),
