@@ -14,7 +14,7 @@ jobs:
     container:
       image: rust:1-bookworm
       options: --init --security-opt seccomp=unconfined --security-opt apparmor=unconfined
-    timeout-minutes: 45
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
       - run: git config --global --add safe.directory "$PWD"
