@@ -22,7 +22,7 @@ const GO_RUNTIME: [&str; 5] = [
 ];
 
 /// The packages that do the work of a search.
-const SEARCH: [&str; 9] = [
+const SEARCH: [&str; 10] = [
     "modelfuzz",
     "modelfuzz-bridge",
     "modelfuzz-conformance",
@@ -31,6 +31,7 @@ const SEARCH: [&str; 9] = [
     "modelfuzz-engine",
     "modelfuzz-history",
     "modelfuzz-simulator",
+    "modelfuzz-spec",
     "modelfuzz-tla",
 ];
 
@@ -39,11 +40,10 @@ const SEARCH: [&str; 9] = [
 const SHARED: [&str; 3] = ["memchr", "serde_json", "xxhash-rust"];
 
 /// The parts of the library that do almost no work during a search.
-const UNOPTIMISED: [&str; 6] = [
+const UNOPTIMISED: [&str; 5] = [
     "modelfuzz-mismatch",
     "modelfuzz-pipeline",
     "modelfuzz-report",
-    "modelfuzz-spec",
     "modelfuzz-syntax",
     "modelfuzz-test",
 ];

@@ -22,13 +22,13 @@ use std::path::Path;
 use std::process::Command;
 use std::{env, fs, io};
 
-/// These packages do almost no work during a search, whatever the profile says.
-const UNOPTIMISED: [&str; 7] = [
+/// These packages do almost no work during a search, whatever the profile says. That is also true of
+/// `modelfuzz-spec`, but its unoptimised stack frames are too large for its limits on nesting.
+const UNOPTIMISED: [&str; 6] = [
     "modelfuzz-mismatch",
     "modelfuzz-pipeline",
     "modelfuzz-report",
     "modelfuzz-runner",
-    "modelfuzz-spec",
     "modelfuzz-syntax",
     "modelfuzz-test",
 ];

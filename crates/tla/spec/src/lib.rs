@@ -1,7 +1,7 @@
 //! Loads TLA+ specs, and compiles them for the evaluators in [`modelfuzz_tla`].
 //!
 //! The crate reads the same modules and `.cfg` files as TLC, including the CommunityModules that
-//! specs use most. Its code runs once for each spec, so it is compiled without optimisation.
+//! specs use most. Its code runs once for each spec, so no search waits for it.
 //!
 //! [`Spec::load`] reads a module and its configuration through a [`Loader`](modelfuzz_tla::loader::Loader), here from
 //! memory. An [`Evaluator`](modelfuzz_tla::Evaluator) computes initial states, successors and the values of expressions:

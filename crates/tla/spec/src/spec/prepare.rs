@@ -21,7 +21,7 @@ impl Spec {
         );
     }
 
-    /// This function is not generic, so that no optimised crate compiles it.
+    /// This function is not generic, so that its callers need not compile it again.
     fn translate(
         &self,
         evaluator: &mut FastEvaluator,
