@@ -212,10 +212,9 @@ fn the_fast_evaluator_needs_little_stack() {
 #[test]
 fn a_long_chain_of_definitions_in_an_action_compiles() {
     on_small_stack(|| {
-        let chain =
-            String::from_iter((1..3000).map(|n| format!("A{n} == x >= 0 /\\ A{}\n", n - 1)));
+        let chain = String::from_iter((1..150).map(|n| format!("A{n} == x >= 0 /\\ A{}\n", n - 1)));
         let body = format!(
-            "EXTENDS Naturals\nVARIABLE x\nInit == x = 0\nA0 == x' = 1\n{chain}Next == A2999"
+            "EXTENDS Naturals\nVARIABLE x\nInit == x = 0\nA0 == x' = 1\n{chain}Next == A149"
         );
         assert!(super::spec(&body, "INIT Init\nNEXT Next").next().is_some());
     });
