@@ -1,5 +1,4 @@
-//! The spec definitions that control the stable phase: [`AFTER_HEALING`], [`TOLERATED`],
-//! [`SERVING_NODES`] and [`STABLE_ROUNDS`].
+//! Evaluates the [definitions](super::definitions) that control the stable phase.
 
 use modelfuzz_bridge::node_value;
 use modelfuzz_core::node::NodeId;
