@@ -22,8 +22,7 @@ use std::path::Path;
 use std::process::Command;
 use std::{env, fs, io};
 
-/// These packages do almost no work during a search, whatever the profile says. That is also true of
-/// `modelfuzz-spec`, but its unoptimised stack frames are too large for its limits on nesting.
+/// These packages do almost no work during a search, whatever the profile says.
 const UNOPTIMISED: [&str; 6] = [
     "modelfuzz-mismatch",
     "modelfuzz-pipeline",
@@ -32,6 +31,10 @@ const UNOPTIMISED: [&str; 6] = [
     "modelfuzz-syntax",
     "modelfuzz-test",
 ];
+
+/// No search waits for this package either, but its unoptimised stack frames are too large for its limits
+/// on nesting.
+const ALWAYS_OPTIMISED: &str = "modelfuzz-spec";
 
 /// Replaces LLVM's standard passes, which run in full on every small generic function before it is inlined
 /// and thrown away. The first round here only inlines, and the costly passes then run once on what is left.
@@ -83,11 +86,12 @@ pub fn configure() {
 
 /// Returns the flags that make an optimised build cheaper.
 fn optimisation(rustflags: &str) -> Vec<&'static str> {
-    if variable("OPT_LEVEL") == "0" {
+    let package = variable("CARGO_PKG_NAME");
+    if variable("OPT_LEVEL") == "0" && package != ALWAYS_OPTIMISED {
         return Vec::new();
     }
 
-    if UNOPTIMISED.contains(&&*variable("CARGO_PKG_NAME")) {
+    if UNOPTIMISED.contains(&&*package) {
         // Cargo leaves debug assertions to rustc's default, which enables them at this level.
         return vec!["-Copt-level=0", "-Cdebug-assertions=off"];
     }

@@ -129,6 +129,17 @@ fn a_release_build_neither_optimises_a_cold_crate_nor_gives_it_assertions() {
     assert!(!build.assembly.contains("has_assertions"));
 }
 
+#[test]
+fn a_debug_build_optimises_only_the_spec_compiler() {
+    let is_optimised = |package| {
+        let build = build_as(package, "", &["--config=profile.dev.debug=false"], "");
+        !build.assembly.contains("SliceIndex")
+    };
+
+    assert!(is_optimised("modelfuzz-spec"));
+    assert!(!is_optimised("modelfuzz-engine"));
+}
+
 /// A new LLVM may rename a pass. Users would not notice, except that their first build takes twice as long.
 #[test]
 fn this_toolchain_accepts_our_passes() {

@@ -227,6 +227,14 @@ mod tests {
     }
 
     #[test]
+    fn a_function_that_mentions_an_unoptimised_library_is_hidden() {
+        let parser = |library| format!("_RINvCs1234_4raft5parseNtCs5678_{library}7CommandE");
+
+        assert!(belongs_to_system(&parser("12clap_bundler")));
+        assert!(!belongs_to_system(&parser("12clap_builder")));
+    }
+
+    #[test]
     fn c_functions_belong_to_the_system_unless_modelfuzz_defines_them() {
         assert!(belongs_to_system("raft_step"));
         for symbol in ["clock_gettime", "modelfuzz_send", "LLVMFuzzerInitialize"] {
