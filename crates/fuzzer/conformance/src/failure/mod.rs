@@ -1,5 +1,6 @@
 //! Failures: executions that a check rejects.
 
+mod facts;
 mod known;
 pub mod stable_calls;
 
@@ -13,6 +14,7 @@ use modelfuzz_tla::shorten;
 
 pub use modelfuzz_bridge::{one_line, place};
 
+pub use facts::{ComparedField, Facts, Guard};
 pub use known::KnownFailures;
 
 /// A failure signature. Failures with equal signatures are usually the same bug.
@@ -125,6 +127,8 @@ pub struct Failure {
     pub summary: Box<str>,
     /// An explanation for the user, in one or more lines.
     pub reason: String,
+    /// The same for programs, if the spec has rejected a step.
+    pub facts: Option<Box<Facts>>,
 }
 
 /// The failures that a caller does not simply report.
@@ -281,7 +285,14 @@ impl Failure {
             event,
             summary: Box::default(),
             reason,
+            facts: None,
         }
+    }
+
+    /// Sets [`Failure::facts`].
+    pub fn with_facts(mut self, facts: Facts) -> Failure {
+        self.facts = Some(Box::new(facts));
+        self
     }
 
     /// Sets [`Failure::summary`].
