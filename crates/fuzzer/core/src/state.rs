@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use crate::node::NodeId;
+use crate::operation::Request;
 use crate::trace::{Event, Text, Value};
 
 /// The longest `Debug` output of a message that the default `Node::describe` reads.
@@ -70,7 +71,7 @@ pub enum Trigger {
     /// The reason is unknown, as for a log line. The spec may take any action, including a fault.
     #[default]
     Unknown,
-    /// A node started, or handled a timer, a call or a disk sync.
+    /// A node started, or handled something that has no variant of its own, such as a disk sync.
     Local,
     /// A node received these messages.
     Received(Vec<Message>),
@@ -88,6 +89,22 @@ pub enum Trigger {
         /// Whether the crash has lost a write that came before a message.
         has_sent_early: bool,
     },
+    /// A node handled a timeout, or one of its timers fired.
+    Timeout,
+    /// A node handled a tick of its clock.
+    Tick,
+    /// A node handled a client's call.
+    Called(Box<Request>),
+}
+
+impl Trigger {
+    /// Returns whether a node has acted without a message or a fault.
+    pub fn is_local(&self) -> bool {
+        matches!(
+            self,
+            Trigger::Local | Trigger::Timeout | Trigger::Tick | Trigger::Called(_)
+        )
+    }
 }
 
 /// A message in the spec's terms. One message in the code may stand for several, or for none.
@@ -146,6 +163,8 @@ pub struct Matching {
     pub urgent: Vec<&'static str>,
     /// The actions that model faults, in addition to those with a conventional name.
     pub fault_actions: Vec<(FaultAction, &'static str)>,
+    /// The operations, each with an action that only its calls can cause.
+    pub request_actions: Vec<(&'static str, &'static str)>,
     /// The kinds of message to which the default rules do not apply.
     pub exceptions: Vec<(Exception, Text)>,
     /// Whether the user gives these settings on the command line, rather than in Rust.
@@ -249,7 +268,7 @@ impl FaultAction {
             Trigger::Restart { .. } => Some(FaultAction::Restart),
             Trigger::Lost(_) => Some(FaultAction::Loss),
             Trigger::Duplicated(_) => Some(FaultAction::Duplication),
-            Trigger::Unknown | Trigger::Local | Trigger::Received(_) => None,
+            _ => None,
         }
     }
 

@@ -8,8 +8,11 @@ use modelfuzz_conformance::matching::candidate::Addressee;
 use modelfuzz_conformance::matching::exceptions::by_exception;
 use modelfuzz_conformance::matching::follower::{Observation, StateFollower};
 use modelfuzz_conformance::matching::history::History;
-use modelfuzz_core::state::{Exception, Trigger};
+use modelfuzz_conformance::matching::rating::StepKind;
+use modelfuzz_conformance::matching::search::Inbox;
+use modelfuzz_core::state::{Exception, FaultAction, Trigger};
 use modelfuzz_core::trace::Text;
+use modelfuzz_tla::EvalError;
 
 use crate::FailedSearch;
 
@@ -29,6 +32,64 @@ impl FailedSearch<'_, '_, '_> {
             }
         }
         kinds
+    }
+
+    /// Points out each action that would explain the report if it were declared differently.
+    pub fn misdeclared_actions(&mut self) -> Result<String, EvalError> {
+        let (matcher, goal) = (self.search.context.matcher, self.search.goal);
+        let is_restart = goal.fault == Some(FaultAction::Restart) && !matcher.models_crashes();
+
+        let mut help = BTreeSet::new();
+        for (number, action) in matcher.actions.iter().enumerate() {
+            let name = &action.name;
+            let is_withheld = !action.operations.is_empty() && !self.search.allows(0, number);
+            if action.fault.is_some()
+                || !(is_restart || is_withheld)
+                || !self.explains_alone(number)?
+            {
+                continue;
+            }
+
+            help.insert(if is_withheld {
+                format!(
+                    "note: {name} would lead to this state, but it is the request action of {}, and there is no such call\n",
+                    action.operations.join(" and ")
+                )
+            } else {
+                let advice = matcher.settings.advise(
+                    &format!(".fault_action(FaultAction::Restart, {name:?})"),
+                    &format!("--fault-actions=restart={name}"),
+                );
+                format!("help: {name} leads to this state; if it models a restart, {advice}\n")
+            });
+        }
+        Ok(help.into_iter().collect())
+    }
+
+    /// Returns whether a first step of an action leads to the report, whichever messages it reads.
+    fn explains_alone(&mut self, number: usize) -> Result<bool, EvalError> {
+        let action = &self.search.context.matcher.actions[number];
+        let inbox = self.search.inbox(0, Inbox::Current);
+        let mut arguments = self.search.arguments(number, inbox)?;
+        self.search.pin_actor(number, &mut arguments);
+
+        let (start, kind) = (self.search.candidates[0].clone(), StepKind::default());
+        let states = (self.search.context).step(action.disjunct.id, start.state, &arguments.0);
+        for state in states.unwrap_or_default() {
+            if !self.search.is_locked(kind, start.state, state)?
+                && let Some(step) = (self.search.goal).rate(
+                    self.search.context,
+                    &start,
+                    (&action.name, state),
+                    kind,
+                )?
+                && step.candidate.explains_more_than(&start)
+                && self.search.leads_to_match(step.candidate, None)
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 }
 

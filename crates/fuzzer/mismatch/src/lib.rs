@@ -8,8 +8,10 @@ mod bounds;
 mod diff;
 mod nearest;
 mod obstacle;
+mod reaction;
 mod remote_reads;
 mod unmodelled;
+mod unnamed_nodes;
 
 use std::collections::BTreeSet;
 use std::rc::Rc;

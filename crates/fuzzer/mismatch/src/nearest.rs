@@ -1,19 +1,22 @@
 //! Describes a report that the spec cannot explain, as a diff against the nearest spec state.
 
-use super::diff::{Diff, differs_only_in_tags, message_kind};
-use modelfuzz_conformance::failure::Failure;
+use super::diff::{Diff, diff_lines, differs_only_in_tags, message_kind};
+use modelfuzz_conformance::failure::{Facts, Failure};
 use modelfuzz_conformance::failures;
+use modelfuzz_conformance::matching::candidate::Candidate;
 use modelfuzz_conformance::matching::compare::Difference;
-use modelfuzz_conformance::matching::effects::{MAX_MESSAGES, MAX_VALUE, describe_trigger};
+use modelfuzz_conformance::matching::effects::describe_trigger;
 use modelfuzz_conformance::matching::history::Belief;
 use modelfuzz_conformance::matching::large_numbers::find_large_number;
 use modelfuzz_conformance::matching::suspects::Causes;
-use modelfuzz_core::state::{FaultAction, Message, StateReport, Trigger};
+use modelfuzz_core::state::{FaultAction, Message, Trigger};
 use modelfuzz_core::trace::Value;
 use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::Word;
 
 use crate::FailedSearch;
+use crate::reaction::occasion;
+use crate::unmodelled::Blame;
 
 /// The maximum number of steps that are listed, or searched for the cause of a mismatch.
 pub const MAX_STEPS: usize = 20;
@@ -33,9 +36,9 @@ impl FailedSearch<'_, '_, '_> {
             // A wrong message counts once, although the right one is then missing as well.
             let has_surplus = candidate.staged.surplus > 0 || candidate.due().is_some();
             let cost = candidate.cost.saturating_sub(has_surplus.into());
-            let is_replaced = candidate.unsent != 0 && candidate.due().is_some();
-            let mismatches =
-                candidate.mismatches() - usize::from(is_replaced) + cost + 2 * overshot.count();
+            let is_replaced = candidate.missing() != 0 && candidate.due().is_some();
+            let replaced = self.replaced_messages(candidate).max(is_replaced.into());
+            let mismatches = candidate.mismatches() - replaced + cost + 2 * overshot.count();
             (
                 candidate.hints_left,
                 mismatches,
@@ -48,6 +51,19 @@ impl FailedSearch<'_, '_, '_> {
         nearest.expect("the search starts from a state")
     }
 
+    /// Counts the code's messages in whose place a path has sent another of the same kind.
+    fn replaced_messages(&self, candidate: &Candidate<'_>) -> usize {
+        let is_replaced = |message: &Message| {
+            let kind = message_kind(&message.content);
+            let mut omitted = candidate.omitted.iter().filter(|it| it.is_due);
+            omitted.any(|it| Some(&*it.kind) == kind.as_deref())
+        };
+
+        let sent = self.search.goal.sent.iter().enumerate();
+        sent.filter(|(at, message)| candidate.missing() & 1 << at != 0 && is_replaced(message))
+            .count()
+    }
+
     /// Reports how far this failed search got.
     pub fn reject(&mut self, belief: &Belief, causes: &Causes) -> Result<Failure, EvalError> {
         self.search.context.matcher.budget.reserve_for_explanation();
@@ -56,21 +72,16 @@ impl FailedSearch<'_, '_, '_> {
         let nearest = self.nearest();
         self.search.gave_up |= self.search.candidates[nearest].mismatches() == 0;
 
-        let failure = if self.search.candidates[nearest].hints_left > 0 {
-            self.explain_hint(nearest)?
-        } else {
-            let is_first_report = self.search.history.is_empty() || self.search.is_start_up();
-            let diff = self.diff(nearest, is_first_report)?;
-            if let Some(error) = diff.type_error.clone()
-                && !self.search.context.matcher.names.is_log
-            {
-                return Ok(Failure::from_setup_error(error));
-            }
-            self.explain_diff(nearest, diff, causes)?
-        };
+        let mut failure = self.describe()?;
+        if failure.is_setup_error() {
+            return Ok(failure);
+        }
 
-        if let Some(mistake) = self.unmodelled_fault() {
-            return Ok(failures::undecided(&failure, &mistake));
+        match self.blame_network(belief, causes)? {
+            Some(Blame::Setup(mistake)) => return Ok(failures::undecided(&failure, &mistake)),
+            Some(Blame::Note(note)) => failure.reason += &note,
+            Some(Blame::Code(clearer)) => failure = *clearer,
+            None => {}
         }
 
         // If the user accepts this difference, it does not matter whether it is real.
@@ -90,12 +101,24 @@ impl FailedSearch<'_, '_, '_> {
         })
     }
 
-    fn explain_diff(
-        &mut self,
-        nearest: usize,
-        diff: Diff,
-        causes: &Causes,
-    ) -> Result<Failure, EvalError> {
+    /// Describes the difference between the report and the nearest state.
+    pub fn describe(&mut self) -> Result<Failure, EvalError> {
+        let nearest = self.nearest();
+        if self.search.candidates[nearest].hints_left > 0 {
+            return self.explain_hint(nearest);
+        }
+
+        let is_first_report = self.search.history.is_empty() || self.search.is_start_up();
+        let diff = self.diff(nearest, is_first_report)?;
+        if !self.search.context.matcher.names.is_log
+            && let Some(error) = self.unnamed_nodes(nearest)?.or(diff.type_error.clone())
+        {
+            return Ok(Failure::from_setup_error(error));
+        }
+        self.explain_diff(nearest, diff)
+    }
+
+    fn explain_diff(&mut self, nearest: usize, diff: Diff) -> Result<Failure, EvalError> {
         let mut reason = String::from("the spec cannot reach this state\n");
         for line in &diff.lines {
             reason += &format!("    {line}\n");
@@ -119,17 +142,27 @@ impl FailedSearch<'_, '_, '_> {
 
         let mut detail = diff.subject.expect("a failed search leaves a difference");
         let mut summary = diff.summary;
-        let mut has_cause = self.search.candidates[nearest].due().is_some();
-        if let Some(obstacle) = self.find_obstacle(nearest)? {
-            reason += &obstacle.text;
-            if let Some(signature) = obstacle.signature {
-                (has_cause, detail, summary) = (true, signature, obstacle.summary);
-            }
+        let mut facts = Facts {
+            action: self.handler(nearest).map(str::to_owned),
+            guard: None,
+            fields: self.compared_fields(nearest)?,
+        };
+
+        let obstacle = self.find_obstacle(nearest)?;
+        reason += obstacle.as_ref().map_or("", |it| &it.text);
+        if let Some(cause) = obstacle.and_then(|it| it.cause) {
+            (detail, summary) = (cause.signature, cause.summary);
+            (facts.action, facts.guard) = (Some(cause.action), Some(cause.guard));
+        } else {
+            reason += &self.unreported_values(self.reaction(nearest).unwrap_or(nearest))?;
         }
+
+        let has_cause = facts.guard.is_some() || self.search.candidates[nearest].due().is_some();
         if !has_cause {
             reason += &self.exceeded_sets(nearest)?;
         }
-        reason += &self.notes(causes);
+        reason += &self.notes();
+        reason += &self.misdeclared_actions()?;
 
         let bound = self.search.context.matcher.max_detours;
         if !has_cause && self.was_cut_short(bound) {
@@ -139,7 +172,8 @@ impl FailedSearch<'_, '_, '_> {
         }
 
         let event = describe_trigger(self.search.goal.report);
-        Ok(Failure::new(failures::signature(detail), event, reason).with_summary(&summary))
+        let failure = Failure::new(failures::signature(detail), event, reason);
+        Ok(failure.with_summary(&summary).with_facts(facts))
     }
 
     /// Returns whether the search has left a path beyond the bound that was not leading away from the report.
@@ -159,7 +193,7 @@ impl FailedSearch<'_, '_, '_> {
     }
 
     /// Points out faults that the spec does not know about.
-    fn notes(&self, causes: &Causes) -> String {
+    fn notes(&self) -> String {
         let matcher = self.search.context.matcher;
         let mut notes = String::new();
 
@@ -176,33 +210,7 @@ impl FailedSearch<'_, '_, '_> {
             notes += "note: the crash lost a write that came before a message; if the message relies \
                       on it, use `send_after_sync`\n";
         }
-
-        // The spec may have used up the first copy, in a message variable that the user has not named.
-        let may_track_messages =
-            matcher.network.is_none() && causes.variables & self.search.goal.reported.hidden != 0;
-        if may_track_messages && !matcher.models(FaultAction::Duplication) && self.is_second_copy()
-        {
-            notes += &format!(
-                "note: this is a duplicate of an earlier message; if the spec rules that out, {}\n",
-                self.advise_disabling("Duplicate")
-            );
-        }
         notes
-    }
-
-    /// Returns whether the network has duplicated the input, and has delivered it before.
-    fn is_second_copy(&self) -> bool {
-        let Trigger::Received(inputs) = &self.search.goal.report.trigger else {
-            return false;
-        };
-        let has_occurred = |trigger| {
-            self.search
-                .history
-                .iter()
-                .any(|entry| entry.report.trigger == trigger)
-        };
-        has_occurred(Trigger::Duplicated(inputs.clone()))
-            && has_occurred(Trigger::Received(inputs.clone()))
     }
 
     fn diff(&mut self, nearest: usize, is_first_report: bool) -> Result<Diff, EvalError> {
@@ -212,13 +220,17 @@ impl FailedSearch<'_, '_, '_> {
         };
         let candidate = self.search.candidates[nearest].clone();
         let occasion = occasion(self.search.goal.report);
+        let handler = self.handler(nearest).filter(|_| !occasion.is_empty());
+        let handler = handler.map_or_else(String::new, |name| format!(", which {name} handles"));
 
         for ((part, value), (distance, _)) in
             self.search.goal.fields.iter().zip(&candidate.distances)
         {
             if *distance > 0 {
-                diff.subject
-                    .get_or_insert(format!("{} differs from the spec{occasion}", part.name));
+                diff.subject.get_or_insert(format!(
+                    "{} differs from the spec{occasion}{handler}",
+                    part.name
+                ));
                 self.search
                     .context
                     .read(part, candidate.state, |comparer, word| {
@@ -228,10 +240,9 @@ impl FailedSearch<'_, '_, '_> {
         }
 
         // The messages of a broadcast usually share their mistake, so one is enough.
-        let wrong = if candidate.unstaged() == 0 {
-            candidate.unsent
-        } else {
-            candidate.unstaged()
+        let wrong = match candidate.unstaged() & candidate.missing() {
+            0 => candidate.missing(),
+            unstaged => unstaged,
         };
         if let Some(message) = self.search.goal.sent.get(wrong.trailing_zeros() as usize) {
             let Message { from, to, content } = message;
@@ -281,95 +292,35 @@ impl FailedSearch<'_, '_, '_> {
                 .find(|packet| omission.key == packet.key(self.search.context.evaluator))
             {
                 line += &format!(": {}", self.search.show(packet.content));
+
+                // A wrong message needs no step of its own if the node has sent it before.
+                let comparer = self.search.context.comparer();
+                let is_rival = |it: &&Message| {
+                    packet.is_on_route(it)
+                        && message_kind(&it.content).as_deref() == Some(&*omission.kind)
+                };
+                let rivals = self.search.goal.sent.iter().filter(is_rival);
+                let differences =
+                    |it: &&Message| comparer.differences(&it.content, packet.content).len();
+                let receiver = self.search.goal.receiver(self.search.context, packet);
+                let receiver = receiver.and_then(|word| comparer.node(word));
+                if let Some(rival) = rivals
+                    .filter(|it| receiver.is_none_or(|node| node == it.to))
+                    .min_by_key(differences)
+                    && differences(&rival) > 0
+                {
+                    let lines = diff_lines(comparer, "message", &rival.content, packet.content);
+                    line += &format!(
+                        "\n    it repeated an earlier one instead\n    {}",
+                        lines.join("\n    ")
+                    );
+                }
             }
             diff.lines.push(line);
         } else if candidate.mismatches() == 0 {
             diff.subject = Some(format!("the code loses its input{occasion}"));
         }
         Ok(diff)
-    }
-
-    /// Shows what the code and the spec do with the same input, if the spec can handle it.
-    fn reactions(&mut self, nearest: usize) -> Result<String, EvalError> {
-        let source = self.search.path(nearest)[0];
-        let inputs = self.search.candidates[source].unhandled;
-
-        // Of the shortest ways to handle the input, take the one that is most like the code.
-        let handlers = (0..self.search.candidates.len()).filter(|index| {
-            self.search.candidates[*index].unhandled < inputs
-                && self.search.path(*index)[0] == source
-        });
-        let Some(reaction) = handlers.min_by_key(|index| {
-            let next = &self.search.candidates[*index];
-            (
-                next.unhandled,
-                next.cost,
-                next.distance(),
-                self.search.path(*index).len(),
-            )
-        }) else {
-            return Ok(String::new());
-        };
-
-        let [before, after] = [source, reaction].map(|index| self.search.candidates[index].state);
-        let (mut code, mut spec) = (Vec::new(), Vec::new());
-        for ((part, value), (distance, _)) in self
-            .search
-            .goal
-            .fields
-            .iter()
-            .zip(&self.search.candidates[source].distances)
-        {
-            let mut read = |state| {
-                self.search
-                    .context
-                    .read(part, state, |it, word| it.evaluator.value(word))
-            };
-            let (old, new) = (read(before)?, read(after)?);
-            if *distance > 0 {
-                code.push(format!("sets {} to {value}", part.label()));
-            }
-            if old != new {
-                spec.push(format!("sets {} to {}", part.label(), new.brief(MAX_VALUE)));
-            }
-        }
-
-        for message in self.search.goal.sent.iter().take(MAX_MESSAGES) {
-            code.push(format!("sends {}", message.content));
-        }
-        for packet in self
-            .search
-            .sent_between(before, after)?
-            .iter()
-            .take(MAX_MESSAGES)
-        {
-            spec.push(format!("sends {}", self.search.show(packet.content)));
-        }
-
-        Ok(format!(
-            "with this input, the code\n{}and the spec\n{}{}",
-            list(&code),
-            list(&self.located_steps(reaction)),
-            list(&spec)
-        ))
-    }
-
-    /// Describes the steps that lead to a candidate, each with its place in the spec.
-    fn located_steps(&self, index: usize) -> Vec<String> {
-        let actions = &self.search.context.matcher.actions;
-
-        let mut steps = Vec::new();
-        for (name, _) in self.search.steps(index).steps.iter().take(MAX_STEPS) {
-            steps.push(match actions.iter().find(|it| it.name == *name) {
-                Some(action) => {
-                    format!("takes {name} at {}", action.place(self.search.context.spec))
-                }
-                None => format!("takes {name}"),
-            });
-        }
-
-        steps.dedup();
-        steps
     }
 
     /// Returns the most similar message that the spec could have sent on the way to a candidate, with
@@ -428,26 +379,5 @@ impl FailedSearch<'_, '_, '_> {
             .into_iter()
             .min_by_key(|(rank, _)| *rank)
             .map(|(_, found)| found))
-    }
-}
-
-fn list(effects: &[String]) -> String {
-    if effects.is_empty() {
-        return "    changes nothing that is reported\n".to_owned();
-    }
-    format!("    {}\n", effects.join("\n    "))
-}
-
-/// Returns the part of a signature that names the input, such as ` after Vote`.
-fn occasion(report: &StateReport) -> String {
-    match &report.trigger {
-        Trigger::Received(messages) => {
-            let kind = messages
-                .first()
-                .and_then(|message| message_kind(&message.content));
-            format!(" after {}", kind.as_deref().unwrap_or("a message"))
-        }
-        Trigger::Restart { .. } => " after a restart".to_owned(),
-        _ => String::new(),
     }
 }

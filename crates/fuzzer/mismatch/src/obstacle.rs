@@ -5,7 +5,7 @@
 use std::ops::Range;
 
 use modelfuzz_conformance::describe::describe;
-use modelfuzz_conformance::failure::Failure;
+use modelfuzz_conformance::failure::{Failure, Guard};
 use modelfuzz_conformance::matching::arguments::Arguments;
 use modelfuzz_conformance::matching::candidate::Candidate;
 use modelfuzz_conformance::matching::hints::MAX_DOMAIN;
@@ -25,11 +25,17 @@ use crate::nearest::MAX_STEPS;
 
 /// Why the spec does not get from the nearest state to the report.
 pub struct Obstacle {
-    /// The action and its false guard, if there is one.
-    pub signature: Option<String>,
-    /// The values for which that guard is false.
-    pub summary: String,
+    pub cause: Option<Cause>,
     pub text: String,
+}
+
+/// An action that would explain the report, and its false guard.
+pub struct Cause {
+    pub action: String,
+    pub guard: Guard,
+    pub signature: String,
+    /// The values for which the guard is false.
+    pub summary: String,
 }
 
 /// Ranks a forbidden step: the cost of the path to it, and the mismatches and distance after it.
@@ -50,6 +56,12 @@ impl<'a> FailedSearch<'_, 'a, '_> {
 
         let mut forbidden = Vec::new();
         for candidate in self.search.path(nearest).into_iter().rev().take(MAX_STEPS) {
+            // If a step has spoilt a field, that step is the cause, and not another that could repair it.
+            let mut distances = self.search.candidates[candidate].distances.iter();
+            if distances.any(|(distance, smallest)| distance > smallest) {
+                continue;
+            }
+
             for action in 0..self.search.context.matcher.actions.len() {
                 if self.may_be_meant(action) {
                     forbidden.extend(self.forbidden_steps(nearest, candidate, action)?);
@@ -239,8 +251,12 @@ impl<'a> FailedSearch<'_, 'a, '_> {
             format!("({})", bound.join(", "))
         };
         Ok(Some(Obstacle {
-            signature: Some(format!("{} needs {}", disjunct.name, condition.cause())),
-            summary: summary::of_condition(&condition, self.search.context.spec.sources()),
+            cause: Some(Cause {
+                action: disjunct.name.to_string(),
+                guard: Guard::new(&condition, self.search.context.spec.sources()),
+                signature: format!("{} needs {}", disjunct.name, condition.cause()),
+                summary: summary::of_condition(&condition, self.search.context.spec.sources()),
+            }),
             text: format!(
                 "the nearest action is {name}{bound}, but this is false\n{}{}",
                 describe(&condition, self.search.context.spec.sources()),
@@ -313,10 +329,10 @@ impl<'a> FailedSearch<'_, 'a, '_> {
                         part.node
                     )
                 }
+                None if !self.may_be_meant(number) => continue,
                 None if mismatches == 0 && self.search.kind(action).inspects_messages => {
                     "only with messages that the node has not received".to_owned()
                 }
-                None if !self.may_be_meant(number) => continue,
                 None if changes_the_gap && !is_unrelated && mismatches <= parent.mismatches() => {
                     "computes a different value".to_owned()
                 }
@@ -343,8 +359,7 @@ impl<'a> FailedSearch<'_, 'a, '_> {
             }
         }
         Ok((!lines.is_empty()).then(|| Obstacle {
-            signature: None,
-            summary: String::new(),
+            cause: None,
             text: lines.concat(),
         }))
     }

@@ -1,12 +1,165 @@
-//! Recognises mismatches that are due to a fault which the spec does not model.
+//! Recognises mismatches that are due to something that the network does, and the spec does not model.
+//!
+//! The network is blamed only if the report conforms once the spec has the input at hand.
 
+use modelfuzz_conformance::failure::Failure;
+use modelfuzz_conformance::matching::focus::Effort;
+use modelfuzz_conformance::matching::history::{Belief, Entry, Hypothesis};
+use modelfuzz_conformance::matching::network::{Keep, Packet};
+use modelfuzz_conformance::matching::search::Search;
+use modelfuzz_conformance::matching::suspects::Causes;
 use modelfuzz_core::state::{FaultAction, Message, Trigger};
+use modelfuzz_tla::EvalError;
+use modelfuzz_tla::fast::{StateRef, bit};
 
 use crate::FailedSearch;
 
-impl FailedSearch<'_, '_, '_> {
+/// What the network has to do with a mismatch.
+pub enum Blame {
+    /// The spec does not fit the simulated network. This says how.
+    Setup(String),
+    /// The mismatch is a failure, but this may explain it.
+    Note(String),
+    /// The report differs in this way even if the spec has the input.
+    Code(Box<Failure>),
+}
+
+impl<'a> FailedSearch<'_, 'a, '_> {
+    pub fn blame_network(
+        &mut self,
+        belief: &Belief,
+        causes: &Causes,
+    ) -> Result<Option<Blame>, EvalError> {
+        let suspicion = (self.unmodelled_fault().map(Blame::Setup))
+            .or_else(|| self.second_copy(causes).map(Blame::Note));
+        let Some(suspicion) = suspicion else {
+            return Ok(None);
+        };
+
+        let mut sources = belief.states.to_vec();
+        for Hypothesis { checked, .. } in &mut sources {
+            match self.with_input(checked.state, causes) {
+                Some(state) => checked.state = state,
+                None => return Ok(Some(suspicion)),
+            }
+        }
+
+        let Search {
+            context,
+            goal,
+            history,
+            ..
+        } = self.search;
+        context.matcher.budget.reserve_for_explanation();
+        let mut trial = Search::new(context, goal, history, Effort::Thorough);
+        if !trial.run(&sources)?.is_empty() || trial.gave_up {
+            return Ok(Some(suspicion));
+        }
+
+        let has_network = trial.context.matcher.network.is_some();
+        let clearer = has_network.then(|| FailedSearch { search: &mut trial }.describe());
+        Ok(clearer
+            .transpose()?
+            .map(|failure| Blame::Code(Box::new(failure))))
+    }
+
+    /// Returns a state in which the spec has the input, and no queue holds an undelivered message before it.
+    fn with_input(&mut self, mut state: StateRef, causes: &Causes) -> Option<StateRef> {
+        let Some(network) = self.search.context.matcher.network else {
+            // Any unreported variable may hold the messages.
+            let earlier = self.first_delivery()?.before.states[0].checked.state;
+            return Some(self.copy(
+                causes.variables & self.search.goal.reported.hidden,
+                earlier,
+                state,
+            ));
+        };
+
+        let (comparer, inputs) = (self.search.context.comparer(), self.search.goal.inputs);
+        let is_input = |packet: &Packet| inputs.iter().any(|it| packet.matches(comparer, it));
+        let earlier = self
+            .search
+            .history
+            .iter()
+            .rev()
+            .map(|it| it.before.states[0].checked.state);
+        let (source, mut packets) = std::iter::once(state)
+            .chain(earlier)
+            .map(|state| (state, network.packets(comparer, state)))
+            .find(|(_, packets)| packets.iter().any(is_input))?;
+
+        let (kept, others): (Vec<_>, Vec<_>) = packets.drain(..).partition(is_input);
+        let current = network.packets(comparer, state);
+        packets = kept;
+        for packet in others.into_iter().filter(|it| current.contains(it)) {
+            if !packet.is_queued
+                || self
+                    .search
+                    .fate(packet)
+                    .receivers
+                    .has(self.search.goal.actor)
+            {
+                packets.push(packet);
+            }
+        }
+
+        let keep = Keep {
+            packets: &packets,
+            contents: &[],
+        };
+        let restricted = network.restrict(self.search.context, source, &keep);
+        state = self.copy(network.bit(), restricted, state);
+        Some(state)
+    }
+
+    /// Returns the state `to`, with the values that some variables have in `from`.
+    fn copy(&mut self, variables: u64, from: StateRef, mut to: StateRef) -> StateRef {
+        let evaluator = &mut *self.search.context.evaluator;
+        for (index, value) in evaluator.values(from).to_vec().into_iter().enumerate() {
+            if variables & bit(index) != 0 {
+                to = evaluator.with_value(to, index, value);
+            }
+        }
+        to
+    }
+
+    /// Returns the report that has delivered the same input before, if any.
+    fn first_delivery(&self) -> Option<&'a Entry> {
+        let trigger = &self.search.goal.report.trigger;
+        let mut earlier = self.search.history.iter().map(|entry| &**entry);
+        earlier.find(|entry| {
+            matches!(trigger, Trigger::Received(_)) && entry.report.trigger == *trigger
+        })
+    }
+
+    /// Returns a note if the spec may have used up the input when the node first received it.
+    fn second_copy(&self, causes: &Causes) -> Option<String> {
+        let (matcher, goal) = (self.search.context.matcher, self.search.goal);
+        self.first_delivery()?;
+
+        if matcher.network.is_some() {
+            let is_missing = self.search.candidates[0].inputs.len() < goal.inputs.len();
+            return is_missing.then(|| {
+                "note: the sender has sent this message again, and the node has handled it twice, but the spec has only one copy\n\
+                 help: if that is intended, let a DuplicateMessage action add another copy\n"
+                    .to_owned()
+            });
+        }
+
+        // The user has not named the message variable.
+        let duplication = Trigger::Duplicated(goal.inputs.to_vec());
+        let mut reports = self.search.history.iter().map(|entry| &entry.report);
+        let is_suspect = causes.variables & goal.reported.hidden != 0
+            && !matcher.models(FaultAction::Duplication)
+            && reports.any(|report| report.trigger == duplication);
+        is_suspect.then(|| {
+            let advice = self.advise_disabling("Duplicate");
+            format!("note: this is a duplicate of an earlier message; if the spec rules that out, {advice}\n")
+        })
+    }
+
     /// Detects a message that the spec cannot receive because of a fault that it does not model.
-    pub fn unmodelled_fault(&self) -> Option<String> {
+    fn unmodelled_fault(&self) -> Option<String> {
         let matcher = self.search.context.matcher;
         let source = &self.search.candidates[0];
         let input = self.search.goal.inputs.first()?;
@@ -70,7 +223,7 @@ impl FailedSearch<'_, '_, '_> {
         (is_missing && !matcher.network?.counts_copies).then(|| advice.to_owned())
     }
 
-    pub fn advise_disabling(&self, kind: &str) -> String {
+    fn advise_disabling(&self, kind: &str) -> String {
         self.search.context.matcher.settings.advise(
             &format!(".disable(&[ChoiceKind::{kind}])"),
             &format!("--disable={}", kind.to_lowercase()),

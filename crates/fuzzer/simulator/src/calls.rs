@@ -7,6 +7,7 @@ use super::node::{Context, Node};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::{Operations, Request, Workload};
 use modelfuzz_core::schedule::{Call, Choice, NodeRef};
+use modelfuzz_core::state::Trigger;
 use modelfuzz_core::trace::{Event, Trace, Value, call_number};
 
 const RETURNED: &str = "observe Returned";
@@ -103,8 +104,16 @@ impl<N: Node> Cluster<N> {
         self.sync_before_input(id, trace);
         trace.push(request.event(id));
 
+        let trigger = if self.reports_state() {
+            Trigger::Called(Box::new(request.clone()))
+        } else {
+            Trigger::Local
+        };
+
         let mut handled = Ok(());
-        self.call(id, trace, |node, cx| handled = node.call(request, cx));
+        self.call_for(trigger, id, trace, |node, cx| {
+            handled = node.call(request, cx)
+        });
         if let Err(error) = handled {
             self.mistake.get_or_insert(error.0);
         }

@@ -392,12 +392,13 @@ impl<N: Node> Cluster<N> {
     /// Passes an input to a node.
     pub(crate) fn handle(
         &mut self,
+        trigger: Trigger,
         id: NodeId,
         trace: &mut Trace,
         act: impl FnOnce(&mut N, &mut Context<'_, N>),
     ) {
         self.sync_before_input(id, trace);
-        self.call(id, trace, act);
+        self.call_for(trigger, id, trace, act);
     }
 
     /// Syncs a node's disk until it is clean, unless the disk is slow.
@@ -601,6 +602,8 @@ impl<N: Node> System for Cluster<N> {
         let _scope = Owner::Modelfuzz.enter();
         let _environment = self.enter_environment();
 
+        self.cancel_crashes_beyond_budget();
+
         let first_event = trace.len();
         let Some(resolved) = self.try_apply(choice, trace) else {
             return Applied::Skipped;
@@ -754,7 +757,7 @@ impl<N: Node> Cluster<N> {
         unsynced: Unsynced,
         trace: &mut Trace,
     ) -> Option<Choice> {
-        let id = self.pick_node(node, |_| true)?;
+        let id = node.resolve(self.size(), |id| self.is_up(id) && self.may_crash(id))?;
         self.crash(id, unsynced, trace);
 
         Some(Choice::Crash {

@@ -187,13 +187,16 @@ impl<N: Node> Cluster<N> {
         // A plan for a node that is down interrupts its recovery.
         let can_plan =
             |id| plan.is_some() && !self.has_atomic_steps && self.directory_of(id).is_some();
-        let id = fault
-            .node
-            .resolve(self.size(), |id| self.is_up(id) || can_plan(id))?;
+        let can_crash = |id| (self.is_up(id) || can_plan(id)) && self.may_crash(id);
+        let id = fault.node.resolve(self.size(), can_crash)?;
         let node = NodeRef::to(id);
 
         match self.directory_of(id) {
             Some((directories, instance)) if can_plan(id) => {
+                // Two plans could take effect in one choice.
+                if self.faults.budget.is_some() {
+                    self.cancel_planned_crashes();
+                }
                 directories.plan_crash(instance, plan);
             }
             Some((directories, instance)) if plan.is_none() => {

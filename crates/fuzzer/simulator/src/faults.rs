@@ -37,6 +37,8 @@ pub struct Faults {
     pub can_forge: bool,
     /// Whether nodes may have directories.
     pub has_directories: bool,
+    /// How many correct nodes may be down or recovering at once, if that is limited.
+    pub budget: Option<u8>,
     /// A decision that this build of the nodes would ignore, so that a schedule cannot make it.
     pub impossible_decision: Option<&'static str>,
 }

@@ -34,6 +34,7 @@ mod debug_output;
 mod delivery;
 mod directories;
 mod disk;
+mod fault_budget;
 mod faults;
 pub mod foreign;
 mod gaps;

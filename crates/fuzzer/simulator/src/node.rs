@@ -253,6 +253,12 @@ pub trait Node: Sized {
         cx.lacks_method = true;
     }
 
+    /// Returns whether the node has restarted, but does not have its state back yet. It then still counts
+    /// as failed in `Simulation::fault_budget`.
+    fn is_recovering(&self) -> bool {
+        false
+    }
+
     /// Returns whether the node currently accepts calls to this operation. If not, the client tries
     /// another node.
     fn accepts_call(&self, operation: &str) -> bool {

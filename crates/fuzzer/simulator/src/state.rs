@@ -199,7 +199,7 @@ impl<N: Node> Cluster<N> {
         let step = Step {
             id,
             is_restart: matches!(trigger, Trigger::Restart { .. }),
-            is_quiet: matches!(trigger, Trigger::Local) && !has_hints && self.sent.is_empty(),
+            is_quiet: trigger.is_local() && !has_hints && self.sent.is_empty(),
             is_disk_dirty: self.hosts[id.index()].disk.is_dirty(),
             has_reports: self.reports_state(),
         };
@@ -229,7 +229,7 @@ impl<N: Node> Cluster<N> {
         reported.push(state, trigger, sent, awaited_writes, trace);
     }
 
-    fn reports_state(&self) -> bool {
+    pub(crate) fn reports_state(&self) -> bool {
         self.hosts.iter().any(|host| host.reported.last.is_some())
     }
 

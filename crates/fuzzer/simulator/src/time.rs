@@ -8,6 +8,7 @@ use super::gaps::Handler;
 use super::node::Node;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, NodeRef};
+use modelfuzz_core::state::Trigger;
 use modelfuzz_core::trace::Trace;
 
 /// Limits for a single `timeout` whose timers have no visible effect.
@@ -34,7 +35,7 @@ impl<N: Node> Cluster<N> {
             has_effect |= self.hosts[id.index()].faults != LastingFaults::default();
 
             let (mut has_timer, mut has_handler) = (false, false);
-            self.handle(id, trace, |node, cx| {
+            self.handle(Trigger::Timeout, id, trace, |node, cx| {
                 let timer = cx.clock.take_next(id);
                 has_timer = timer.is_some();
                 match timer {
@@ -67,7 +68,7 @@ impl<N: Node> Cluster<N> {
             let Some(handler) = self.clock.take_next(id) else {
                 break;
             };
-            self.call(id, trace, |node, cx| handler(node, cx));
+            self.call_for(Trigger::Timeout, id, trace, |node, cx| handler(node, cx));
 
             let has_effect = before != (trace.len(), self.network.newest())
                 || self.hosts[id.index()].disk.is_dirty();
@@ -94,7 +95,7 @@ impl<N: Node> Cluster<N> {
                 self.gaps.add_call(Handler::Tick);
             }
             for _ in 0..count {
-                self.handle(id, trace, N::tick);
+                self.handle(Trigger::Tick, id, trace, N::tick);
             }
         }
 

@@ -14,6 +14,8 @@ pub struct Action {
     /// The name of its steps. For a branch of a PlusCal label, this includes the line, as in `loop:12`.
     pub name: Rc<str>,
     pub fault: Option<FaultAction>,
+    /// The operations whose calls cause it. If there are none, it needs no call.
+    pub operations: Vec<&'static str>,
     /// The variables that the action may change.
     pub writes: u64,
     /// The nodes over which the first parameter ranges, as a bit set.

@@ -18,7 +18,8 @@ impl Arguments {
     pub fn new(Matcher { words, .. }: &Matcher, action: &Action, inbox: Word) -> Arguments {
         let mut all = SmallVec::new();
         all.extend([inbox, words.empty_set, words.any_message, Word::bool(false)]);
-        all.extend(action.disjunct.parameters.iter().map(|_| words.any));
+        let pins = action.disjunct.parameters.len() + action.disjunct.indices;
+        all.extend((0..pins).map(|_| words.any));
         Arguments(all)
     }
 

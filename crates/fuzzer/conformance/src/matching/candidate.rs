@@ -32,6 +32,8 @@ pub struct Candidate<'a> {
     pub distances: SmallVec<(u64, u64), 8>,
     /// The messages that the spec has yet to send, as a bit set.
     pub unsent: u128,
+    /// The report's messages that the code has sent before. Sending them is optional, but preferred.
+    pub resent: u128,
     /// The messages that a set seems to hold already, although it may belong to the opposite direction.
     /// Sending them is optional, but preferred.
     pub maybe_unsent: u128,
@@ -55,6 +57,8 @@ pub struct Candidate<'a> {
     pub uses_earlier: bool,
     /// Whether the path is a match, followed by steps that can be left to the report that needs them.
     pub is_overrun: bool,
+    /// Whether a request action has taken the report's call.
+    pub has_request: bool,
     pub hints_left: usize,
     /// The messages that the path has sent, and that the node may have handled itself.
     pub loopback: Vec<Word>,
@@ -80,11 +84,21 @@ pub enum Sequel {
 impl Candidate<'_> {
     /// Returns whether the path explains the report.
     pub fn is_match(&self) -> bool {
-        self.unsent == 0
+        self.missing() == 0
             && self.hints_left == 0
             && self.lost() <= self.may_lose
             && self.distances.iter().all(|(distance, _)| *distance == 0)
             && self.due().is_none()
+    }
+
+    /// Returns the messages that the spec must still send.
+    pub fn missing(&self) -> u128 {
+        self.unsent & !self.resent
+    }
+
+    /// Returns the messages that the code has sent again, and the spec has not.
+    pub fn extra_copies(&self) -> u128 {
+        self.unsent & self.resent
     }
 
     /// Counts the inputs that are lost if the path ends here.
@@ -96,14 +110,14 @@ impl Candidate<'_> {
     pub fn mismatches(&self) -> usize {
         let fields = self.distances.iter().filter(|(distance, _)| *distance > 0);
         fields.count()
-            + self.unsent.count_ones() as usize
+            + self.missing().count_ones() as usize
             + self.hints_left
             + usize::from(self.due().is_some())
     }
 
     /// Counts the inputs and messages that a match need not explain, and that the path has not.
     pub fn loose_ends(&self) -> usize {
-        self.unhandled + self.maybe_unsent.count_ones() as usize
+        self.unhandled + (self.maybe_unsent | self.extra_copies()).count_ones() as usize
     }
 
     /// Returns a message that the code should have sent by now.

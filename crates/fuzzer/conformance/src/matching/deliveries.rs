@@ -14,7 +14,7 @@ use smallvec::SmallVec;
 use super::arguments::Arguments;
 use super::candidate::{Addressee, Candidate, Sequel};
 use super::fate::Fate;
-use super::network::{Keep, Network, Packet};
+use super::network::{Keep, Network, Packet, find_packets};
 use super::rating::StepKind;
 use super::search::{Inbox, Search};
 
@@ -283,7 +283,7 @@ impl Search<'_, '_> {
                     || goal.addressee(context, &packet) == Addressee::Sender
             } else if network.counts_copies {
                 // A copy that is still in flight must stay in the spec for its real delivery.
-                let is_spare = same.len() as i64 > fate.in_flight + fate.vanished;
+                let is_spare = same.len() as i64 + fate.extra > fate.in_flight + fate.vanished;
                 let is_local = || {
                     fate.senders.has_only(goal.actor)
                         && goal.addressee(context, &packet) == Addressee::Sender
@@ -313,20 +313,27 @@ impl Search<'_, '_> {
                 || self.context.is_declared(Exception::Buffered, packet))
     }
 
-    /// Keeps the spec from losing an element of a set that also stands for another copy: one that is
-    /// in flight, as after a broadcast, or one that a node has received and may use later.
+    /// Keeps the spec from losing a message that also stands for another copy: one that is in flight, as after a
+    /// broadcast or a resend, or one in a set that a node has received and may use later.
     pub fn spare_shared_messages(&mut self, start: &mut Candidate<'_>) {
-        let Some(network) = self
-            .context
-            .matcher
-            .network
-            .filter(|network| !network.counts_copies)
-        else {
+        let Some(network) = self.context.matcher.network else {
             return;
         };
 
         let mut lost = Vec::new();
-        for input @ (message, _) in start.inputs.iter() {
+        for input @ (message, matching) in start.inputs.iter() {
+            if network.counts_copies {
+                let (fate, packets) = (
+                    self.fate(matching[0]),
+                    network.packets(self.context.comparer(), start.state),
+                );
+                let copies = find_packets(self.context.comparer(), &packets, message);
+                if fate.extra == 0 || copies.count() as i64 > fate.in_flight {
+                    lost.push(input.clone());
+                }
+                continue;
+            }
+
             let comparer = self.context.comparer();
             let find = |state| {
                 let mut packets = network.packets(comparer, state).into_iter();
@@ -369,7 +376,7 @@ impl Search<'_, '_> {
             entries.find_map(|(at, entry)| Some((at + 1, *entry.fates.borrow().get(&key)?)));
         let (start, mut earlier) = known.unwrap_or_default();
         for entry in &self.history[start..] {
-            earlier.add(self.context, &packet, &entry.report, entry.is_undone);
+            earlier.add_entry(self.context, &packet, entry);
         }
         if let Some(last) = self.history.last() {
             last.fates.borrow_mut().insert(key, earlier);

@@ -21,6 +21,7 @@ impl Context<'_> {
             skips_guards,
             has_cases: false,
             splits_branches: self.spec.is_pluscal(),
+            pins_indices: true,
         });
         let disjuncts =
             disjuncts.map_err(|error| failures::uncompilable(&error, self.spec.sources()))?;
@@ -65,7 +66,11 @@ impl Context<'_> {
             .fault_of(&name)
             .or(settings.fault_of(&disjunct.name));
 
+        let requests = settings.request_actions.iter();
+        let requests = requests.filter(|(_, action)| [&*name, &*disjunct.name].contains(action));
+
         Action {
+            operations: requests.map(|(operation, _)| *operation).collect(),
             disjunct,
             name,
             fault: fault.filter(|fault| touches_network || !fault.affects_network()),
@@ -96,20 +101,9 @@ impl Matcher {
     }
 
     /// Rejects a declaration that would have no effect.
-    pub(super) fn check_fault_actions(&self) -> Result<(), Failure> {
+    pub(super) fn check_declared_actions(&self) -> Result<(), Failure> {
         for (_, name) in &self.settings.fault_actions {
-            let is_named =
-                |action: &&Action| *action.name == **name || action_of(&action.name) == *name;
-            let named = Vec::from_iter(self.actions.iter().filter(is_named));
-
-            if named.is_empty() {
-                let mut names = Vec::from_iter(self.step_names().map(|(name, _)| name));
-                names.dedup();
-                return Err(Failure::from_setup_error(format!(
-                    "the fault action `{name}` is not a disjunct of the next-state relation: expected one of {}",
-                    names.join(", ")
-                )));
-            }
+            let named = self.declared_actions("fault", name)?;
             if named.iter().all(|action| action.fault.is_none()) {
                 return Err(Failure::from_setup_error(format!(
                     "the network fault `{name}` does not change the message variable\n\
@@ -117,6 +111,26 @@ impl Matcher {
                 )));
             }
         }
+
+        for (_, name) in &self.settings.request_actions {
+            self.declared_actions("request", name)?;
+        }
         Ok(())
+    }
+
+    /// Returns the actions that a declaration of some `kind` names, and fails if there are none.
+    fn declared_actions(&self, kind: &str, name: &str) -> Result<Vec<&Action>, Failure> {
+        let is_named = |action: &&Action| *action.name == *name || action_of(&action.name) == name;
+        let named = Vec::from_iter(self.actions.iter().filter(is_named));
+        if !named.is_empty() {
+            return Ok(named);
+        }
+
+        let mut names = Vec::from_iter(self.step_names().map(|(name, _)| name));
+        names.dedup();
+        Err(Failure::from_setup_error(format!(
+            "the {kind} action `{name}` is not a disjunct of the next-state relation: expected one of {}",
+            names.join(", ")
+        )))
     }
 }

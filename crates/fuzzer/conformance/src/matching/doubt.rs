@@ -1,7 +1,9 @@
 //! The mismatches for which the system may not be to blame, because matching has reached a limit.
 
 use modelfuzz_tla::cold_sort;
+use modelfuzz_tla::fast::bit;
 
+use super::actions::Action;
 use super::history::Belief;
 use super::reported::Observable;
 use super::search::Search;
@@ -11,7 +13,7 @@ use crate::variables::variable_names;
 impl Search<'_, '_> {
     /// Explains why a failed search proves nothing, and what to do about it. Its outcome depends on the
     /// variables in `causes`.
-    pub fn doubt(&self, belief: &Belief, causes: u64) -> Option<Doubt> {
+    pub fn doubt(&mut self, belief: &Belief, causes: u64) -> Option<Doubt> {
         if let Some(variables) = belief.discarded {
             return Some(Doubt {
                 limit: "too many spec states fit the earlier reports".to_owned(),
@@ -40,7 +42,7 @@ impl Search<'_, '_> {
             });
         }
 
-        self.unobserved_choice(causes | self.goal.focus.all_variables())
+        self.unobserved_choice(belief, causes | self.goal.focus.all_variables())
     }
 
     /// Returns whether several values from an open set explain a report. Others would have as well,
@@ -53,7 +55,10 @@ impl Search<'_, '_> {
             };
 
             let mut actions = self.context.matcher.actions.iter();
-            if actions.any(|it| it.name == *name && !it.disjunct.footprint.open_sets.is_empty()) {
+            let samples = |it: &Action| {
+                it.operations.is_empty() && !it.disjunct.footprint.open_sets.is_empty()
+            };
+            if actions.any(|it| it.name == *name && samples(it)) {
                 choices.push(((parent, name), index));
             }
         }
@@ -95,7 +100,7 @@ impl Search<'_, '_> {
     }
 
     /// Detects an action that can store a value from an infinite set where no report shows it.
-    fn unobserved_choice(&self, causes: u64) -> Option<Doubt> {
+    fn unobserved_choice(&mut self, belief: &Belief, causes: u64) -> Option<Doubt> {
         let reported = self.goal.reported;
         let wanted = self
             .goal
@@ -114,6 +119,8 @@ impl Search<'_, '_> {
 
             if let Some(set) = action.disjunct.footprint.open_sets.first()
                 && unobserved != 0
+                && (belief.unseen_choices & bit(number) != 0
+                    || (0..self.candidates.len()).any(|index| self.may_hide_choice(index, number)))
             {
                 let limit = format!(
                     "{} chooses from {}, and only the elements that occur in a report were tried",

@@ -76,6 +76,19 @@ pub fn describe_trigger(report: &StateReport) -> String {
             )
         }
         Trigger::Restart { .. } => format!("{nodes} restarted"),
+        Trigger::Timeout => format!("{nodes} handled a timeout"),
+        Trigger::Tick => format!("{nodes} handled a tick"),
+        Trigger::Called(call) => {
+            let arguments = call
+                .arguments
+                .iter()
+                .map(|(name, value)| format!("{name} = {value}"));
+            format!(
+                "{nodes} handled the call {}({})",
+                call.name(),
+                Vec::from_iter(arguments).join(", ")
+            )
+        }
         _ => format!("{nodes} reported a new state"),
     }
 }

@@ -4,6 +4,7 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::state::{FaultAction, Message, StateReport, Trigger, Waiting};
 
 use super::Context;
+use super::history::Entry;
 use super::network::Packet;
 
 /// The history of the messages in the code that match one spec message.
@@ -19,6 +20,8 @@ pub struct Fate {
     /// The nodes that have sent one, or received one from a correct node, and have not crashed since.
     pub holders: Nodes,
     pub in_flight: i64,
+    /// The number of copies that the code has sent again, and the spec has not.
+    pub extra: i64,
     /// The number of copies that the network has lost without the spec knowing.
     pub vanished: i64,
 }
@@ -44,6 +47,18 @@ impl Nodes {
 impl Fate {
     pub fn was_sent(&self) -> bool {
         self.senders != Nodes::default()
+    }
+
+    /// Adds what an explained report has done with the message.
+    pub fn add_entry(&mut self, context: &Context<'_>, packet: &Packet, entry: &Entry) {
+        self.add(context, packet, &entry.report, entry.is_undone);
+
+        if entry.extra_copies != 0 && !entry.is_undone {
+            for (index, message) in entry.report.sent.iter().enumerate() {
+                let is_extra = entry.extra_copies & 1 << index != 0;
+                self.extra += i64::from(is_extra && packet.matches(context.comparer(), message));
+            }
+        }
     }
 
     /// Adds what a report does with the message. A power failure may have undone its sends.

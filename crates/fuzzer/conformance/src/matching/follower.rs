@@ -359,13 +359,20 @@ impl StateFollower<'_> {
             ..history.belief
         };
 
+        let (position, mut extra_copies) = (history.entries.len(), 0);
         let fault = FaultAction::from_trigger(&report.trigger);
         if fault.is_some_and(|fault| fault.affects_network() && !self.matcher.models(fault))
             && hints.is_empty()
         {
             after.states = history.belief.states.clone();
         } else {
-            let paths = self.find_paths(history, seen, effort, &mut after, examine);
+            let mut resent = 0;
+            if self.matcher.counts_copies() {
+                history.sent.truncate(position);
+                resent = history.sent.add(position, &report.sent);
+            }
+
+            let paths = self.find_paths(history, (seen, resent), effort, &mut after, examine);
             let paths = paths.map_err(|error| self.faulty(report, &error))?;
             let Some(first) = paths.first() else {
                 return Ok(false);
@@ -375,6 +382,7 @@ impl StateFollower<'_> {
                 *history.unsent.entry(name).or_default() |= was_sent;
             }
             self.take_note(history, report, first);
+            extra_copies = first.extra_copies;
             after.states = self.check_paths(&history.belief, paths, report, observer)?;
         }
 
@@ -387,6 +395,7 @@ impl StateFollower<'_> {
             reported: after.reported.clone(),
             before: std::mem::replace(&mut history.belief, after),
             is_undone: false,
+            extra_copies,
             fates: RefCell::default(),
         }));
         Ok(true)
@@ -396,7 +405,7 @@ impl StateFollower<'_> {
     fn find_paths(
         &mut self,
         history: &History,
-        seen: Observation<'_>,
+        (seen, resent): (Observation<'_>, u128),
         effort: Effort,
         after: &mut Belief,
         examine: impl FnOnce(&mut Search<'_, '_>, &Belief) -> Result<(), EvalError>,
@@ -408,13 +417,14 @@ impl StateFollower<'_> {
 
         let size = self.stepper.evaluator.size();
         let mut context = self.matcher.context(self.stepper);
-        let goal = Goal::new(
+        let mut goal = Goal::new(
             &context,
             seen.report,
             &after.reported,
             seen.hints,
             &history.focus,
         );
+        goal.resent = resent;
         let mut search = Search::new(&mut context, &goal, &history.entries, effort);
         let matches = search.run(&history.belief.states)?;
 
@@ -425,6 +435,7 @@ impl StateFollower<'_> {
 
         if effort == Effort::Thorough {
             after.cut_hidden_steps |= search.cut_hidden_steps;
+            after.unseen_choices |= search.unseen_choices(&matches);
             if matches.len() > limit || search.gave_up || search.has_guessed(&matches) {
                 let states = matches.iter().map(|index| search.candidates[*index].state);
                 let differing = differing_variables(search.context.evaluator, states);

@@ -28,6 +28,8 @@ pub struct Goal<'a> {
     pub locked: SmallVec<&'a Part, 32>,
     /// The messages that the spec must send. Empty if there is no message variable.
     pub sent: &'a [Message],
+    /// See [`Candidate::resent`].
+    pub resent: u128,
     /// The messages that were received, lost or duplicated.
     pub inputs: &'a [Message],
     pub fault: Option<FaultAction>,
@@ -92,6 +94,7 @@ impl<'a> Goal<'a> {
             } else {
                 &[]
             },
+            resent: 0,
             inputs,
             fault: FaultAction::from_trigger(&report.trigger),
             actor,
@@ -124,6 +127,7 @@ impl<'a> Goal<'a> {
             hidden_cost: 0,
             distances,
             unsent: 0,
+            resent: self.resent,
             maybe_unsent: 0,
             staged: Staged::default(),
             omitted: source.omitted.clone(),
@@ -135,6 +139,7 @@ impl<'a> Goal<'a> {
             is_quiet: true,
             uses_earlier: false,
             is_overrun: false,
+            has_request: false,
             inputs: Rc::default(),
             hints_left: self.hints.len(),
             loopback: Vec::new(),

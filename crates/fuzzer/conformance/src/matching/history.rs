@@ -18,6 +18,7 @@ use super::fate::Fate;
 use super::focus::Focus;
 use super::limits::Allowance;
 use super::reported::{Part, Reported};
+use super::resends::SentMessages;
 use crate::frontier::CheckedState;
 
 /// One spec state in which the system may be.
@@ -55,6 +56,8 @@ pub struct Belief {
     pub discarded: Option<u64>,
     /// Whether more hidden steps than the bound allows would have led to further states.
     pub cut_hidden_steps: bool,
+    /// A bit for each action that may have chosen a value from an open set without showing it.
+    pub unseen_choices: u64,
     pub unsent: Unsent,
 }
 
@@ -68,6 +71,8 @@ pub struct Entry {
     pub reported: Rc<Reported>,
     /// Whether a power failure has undone the report's steps.
     pub is_undone: bool,
+    /// The messages that the code has sent again, and the spec has not, as a bit set.
+    pub extra_copies: u128,
     /// Caches the fates of messages as of this report.
     pub fates: RefCell<Map<u64, Fate>>,
 }
@@ -90,6 +95,7 @@ impl Entry {
 pub struct History {
     pub entries: Vec<Rc<Entry>>,
     pub belief: Belief,
+    pub(super) sent: SentMessages,
     pub(super) focus: Rc<Focus>,
     /// The number of entries for which all alternatives within the focus were kept.
     pub(super) reconsidered: usize,
@@ -115,6 +121,8 @@ pub struct Path {
     pub variant: u64,
     pub held: u64,
     pub omitted: Rc<Vec<Omission>>,
+    /// See [`Entry::extra_copies`].
+    pub extra_copies: u128,
     /// See [`Search::handled_kinds`].
     pub handled: HandledKinds,
 }
@@ -138,6 +146,7 @@ impl History {
         }
 
         earlier.entries.truncate(position);
+        earlier.sent.truncate(position);
         earlier.reconsidered = self.reconsidered.min(position);
         earlier
     }

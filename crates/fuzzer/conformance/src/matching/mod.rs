@@ -76,10 +76,12 @@ mod locks;
 mod logs;
 pub mod network;
 pub mod omissions;
+mod open_sets;
 mod outbox;
 mod patterns;
 pub mod rating;
 mod reported;
+mod resends;
 pub mod search;
 mod stages;
 pub mod suspects;
@@ -341,7 +343,7 @@ impl Matcher {
         }
         (matcher.actions, matcher.relaxed, matcher.sent_records) = (actions, relaxed, sent_records);
 
-        matcher.check_fault_actions()?;
+        matcher.check_declared_actions()?;
         matcher.check_urgent_actions()?;
         matcher.fault_like = matcher.fault_like_actions();
 

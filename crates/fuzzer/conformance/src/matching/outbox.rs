@@ -5,7 +5,7 @@
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_spec::{Disjunct, Footprint};
-use modelfuzz_tla::fast::{StateRef, bit};
+use modelfuzz_tla::fast::{FastEvaluator, StateRef, bit};
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{EvalError, State};
 
@@ -52,6 +52,14 @@ fn is_empty(value: &Value) -> bool {
             .range()
             .is_some_and(|parts| parts.iter().all(is_empty)),
     }
+}
+
+/// Counts the parts of some variables, and the parts of those.
+fn size_of(evaluator: &FastEvaluator, state: StateRef, variables: u64) -> usize {
+    let values = evaluator.values(state).iter().enumerate();
+    let own = values.filter(|(index, _)| variables & bit(*index) != 0);
+    let parts = own.flat_map(|(_, value)| evaluator.parts(*value));
+    parts.map(|part| 1 + evaluator.parts(*part).len()).sum()
 }
 
 impl Outbox {
@@ -162,7 +170,11 @@ impl Goal<'_> {
             arguments.pin_first(matcher, action, node);
 
             for next in context.step(action.disjunct.id, state, &arguments.0)? {
-                if context.evaluator.changed_variables(state, next) & outbox.variables != 0 {
+                // An action that only reads and extends a variable may look like a release.
+                let size = |state| size_of(context.evaluator, state, outbox.variables);
+                if context.evaluator.changed_variables(state, next) & outbox.variables != 0
+                    && size(next) <= size(state)
+                {
                     packets.extend(network.traffic(context.comparer(), state, next).added);
                     return Ok(Some(next));
                 }

@@ -20,6 +20,8 @@ pub struct StepKind {
     pub is_hinted: bool,
     /// Whether this is the spec's action for the fault in the report.
     pub is_fault: bool,
+    /// Whether the action takes the report's call.
+    pub is_request: bool,
     /// Whether the action chooses a message from its inbox argument.
     pub chooses_message: bool,
     /// Whether the action reads the message variable in any other way.
@@ -74,6 +76,7 @@ impl<'a> Goal<'a> {
         let mut next = Candidate {
             state,
             sequel: Sequel::Any,
+            has_request: parent.has_request || kind.is_request,
             ..parent.clone()
         };
 
@@ -181,7 +184,10 @@ impl<'a> Goal<'a> {
             || next.unsent != parent.unsent
             || next.debts() != parent.debts();
         next.is_quiet &= !is_visible && !uses_input;
-        next.is_overrun = !uses_input && (parent.is_overrun || parent.is_match());
+
+        // No later report can take these steps.
+        let is_due = uses_input || sends_expected || kind.is_request;
+        next.is_overrun = !is_due && (parent.is_overrun || parent.is_match());
 
         // Staged messages that fit the same one in the code differ only in the outbox.
         let mut reading = delivery.reading;

@@ -8,7 +8,7 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::rc::Rc;
 
-use modelfuzz_core::state::{FaultAction, Trigger};
+use modelfuzz_core::state::FaultAction;
 use modelfuzz_tla::fast::{StateRef, Word, bit};
 use modelfuzz_tla::hash::{Map, Set, mix};
 use modelfuzz_tla::source::Span;
@@ -242,7 +242,7 @@ impl<'a, 'm> Search<'a, 'm> {
     /// Returns whether this is a simulated node's first report.
     pub fn is_start_up(&self) -> bool {
         let mut earlier = self.history.iter().flat_map(|entry| &entry.report.nodes);
-        self.goal.report.trigger == Trigger::Local
+        self.goal.report.trigger.is_local()
             && !earlier.any(|state| state.node.to_node() == self.goal.actor)
     }
 
@@ -261,8 +261,18 @@ impl<'a, 'm> Search<'a, 'm> {
             return !is_done && task.cost <= cheapest;
         }
 
+        let Some(cheapest) = self.cheapest_match() else {
+            return is_bounded;
+        };
         let may_differ = self.may_differ(&self.candidates[task.candidate.0]);
         task.cost <= cheapest || (is_bounded && self.goal.has_hidden_steps() && may_differ)
+    }
+
+    /// Returns the cost of the first match. For a thorough search, that must send all that the code has sent.
+    fn cheapest_match(&self) -> Option<usize> {
+        let mut matches = self.matches.iter().map(|index| &self.candidates[*index]);
+        let first = matches.find(|it| self.effort == Effort::Greedy || it.extra_copies() == 0);
+        first.map(|candidate| candidate.cost)
     }
 
     /// Returns whether a match has handled its input, and has not made the code owe another message.
@@ -272,12 +282,10 @@ impl<'a, 'm> Search<'a, 'm> {
 
     /// Once there is a match, a costlier path matters only if it changes hidden variables, or in the last attempt.
     pub fn may_differ(&self, candidate: &Candidate<'_>) -> bool {
-        let cheapest = self
-            .matches
-            .first()
-            .map(|first| self.candidates[*first].cost);
         self.goal.tracks_held_messages()
-            || cheapest.is_none_or(|cheapest| candidate.cost - candidate.hidden_cost <= cheapest)
+            || self
+                .cheapest_match()
+                .is_none_or(|cheapest| candidate.cost - candidate.hidden_cost <= cheapest)
     }
 
     /// Adds a candidate unless an equal one has cost no more, and returns whether it did.
@@ -344,7 +352,7 @@ impl<'a, 'm> Search<'a, 'm> {
             candidate.may_lose.min(candidate.lost()).into(),
             (candidate.is_quiet && candidate.may_lose < candidate.lost()).into(),
             candidate.hints_left as u64,
-            candidate.debts() as u64,
+            (candidate.debts() as u64) << 1 | u64::from(candidate.has_request),
         ];
         let relevant = self.goal.reported.relevant;
         let state = self
@@ -363,7 +371,7 @@ impl<'a, 'm> Search<'a, 'm> {
         let rank = |index: &usize| {
             let candidate = &self.candidates[*index];
             (
-                candidate.cost,
+                (candidate.extra_copies().count_ones(), candidate.cost),
                 candidate.debts(),
                 candidate.unhandled,
                 candidate.loose_ends(),
@@ -421,6 +429,7 @@ impl Search<'_, '_> {
             variant: self.candidates[index].variant,
             held: self.candidates[index].held,
             omitted: self.candidates[index].omitted.clone(),
+            extra_copies: self.candidates[index].extra_copies(),
             handled: HandledKinds::new(),
         }
     }

@@ -108,7 +108,9 @@ impl Search<'_, '_> {
             }
 
             let may_handle = has_input && (action.fault.is_some() || self.tests_messages(action));
-            let is_due = if may_handle || action.writes & direct != 0 {
+            let is_due = if self.stands_for_resend(action) {
+                pass == 2
+            } else if may_handle || action.writes & direct != 0 {
                 pass == 0
             } else if self.goal.reported.outbox.releases.contains(&number) {
                 pass == 2 && may_release
@@ -146,6 +148,7 @@ impl Search<'_, '_> {
         }
 
         if !candidate.is_match()
+            || (self.effort == Effort::Thorough && candidate.extra_copies() != 0)
             || self.awaits_node_fault(candidate)
             || self.has_perishable_steps(candidate)
         {
@@ -183,7 +186,17 @@ impl Search<'_, '_> {
         self.effort == Effort::Thorough
             && self.goal.fault.is_none()
             && self.goal.has_hidden_steps()
-            && inputs.any(|(position, _)| candidate.perishable & 1 << position != 0)
+            && (self.awaits_request(candidate)
+                || inputs.any(|(position, _)| candidate.perishable & 1 << position != 0))
+    }
+
+    /// Returns whether the report's call has a request action, which the path has not taken.
+    fn awaits_request(&self, candidate: &Candidate<'_>) -> bool {
+        let Trigger::Called(call) = &self.goal.report.trigger else {
+            return false;
+        };
+        let mut declared = self.context.matcher.settings.request_actions.iter();
+        !candidate.has_request && declared.any(|(operation, _)| *operation == call.name())
     }
 
     fn take_detours(&mut self, index: usize, stage: Stage) -> Result<(), EvalError> {
@@ -215,6 +228,9 @@ impl Search<'_, '_> {
 
         let mut arguments = self.arguments(number, inbox)?;
         let kind = self.kind(action);
+        if self.stands_for_resend(action) {
+            arguments.set_inbox(self.resent_messages(index));
+        }
 
         let mut step = (action.disjunct.id, &action.name);
         if self.ignored_guard.is_some() {
@@ -302,10 +318,22 @@ impl Search<'_, '_> {
 
         match action.fault {
             _ if let Trigger::Unknown = self.goal.report.trigger => true,
+            _ if !action.operations.is_empty() => match &self.goal.report.trigger {
+                Trigger::Called(call) => {
+                    action.operations.contains(&call.name()) && !candidate.has_request
+                }
+                _ => false,
+            },
+            _ if self.stands_for_resend(action) => candidate.extra_copies() != 0,
             None if self.awaits_node_fault(candidate) => true,
             None => matches!(self.goal.fault, None | Some(FaultAction::Restart)),
             fault => fault == self.goal.fault && candidate.unhandled > 0,
         }
+    }
+
+    /// Returns whether an action duplicates messages, in a report in which only the code can have done that.
+    fn stands_for_resend(&self, action: &Action) -> bool {
+        action.fault == Some(FaultAction::Duplication) && self.goal.resent != 0
     }
 
     fn tests_messages(&self, action: &Action) -> bool {
@@ -318,6 +346,8 @@ impl Search<'_, '_> {
         let is_protocol = action.fault.is_none();
         StepKind {
             is_fault: !is_protocol && action.fault == self.goal.fault,
+            is_request: !action.operations.is_empty(),
+            must_send: self.stands_for_resend(action),
             chooses_message: is_protocol && footprint.chooses_message,
             inspects_messages: is_protocol
                 && footprint.inspected & self.context.matcher.message_bit() != 0,

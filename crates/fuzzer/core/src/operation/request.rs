@@ -22,7 +22,7 @@ use crate::trace::{Event, Fields, FromValue, Text, Value};
 ///     }
 /// }
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Request {
     pub(super) number: u64,
     /// The name of the operation.

@@ -340,6 +340,22 @@ impl<N> Simulation<N> {
         self
     }
 
+    /// Declares the spec action in which a node takes a client's request:
+    ///
+    /// ```ignore
+    /// simulation.request_action("write", "ReceiveClientRequest")
+    /// ```
+    ///
+    /// State matching then takes the action only when a node handles a call of that operation, and at most once
+    /// for each call. If the action chooses from an infinite set, as in `\E v \in Nat`, it gets the call's
+    /// arguments, or the call's number if the set has none of them. Several operations may share an action.
+    ///
+    /// Do not declare an action that the code takes later, for example after forwarding the request.
+    pub fn request_action(mut self, operation: &'static str, action: &'static str) -> Self {
+        self.matching.request_actions.push((operation, action));
+        self
+    }
+
     /// Treats every `tracing` event with this target as if it had been passed to `cx.emit`:
     ///
     /// ```ignore
@@ -537,6 +553,20 @@ fn only_once(method: &str, was_called: bool, help: &str) {
     assert!(!was_called, "`{method}` was called twice: {help}");
 }
 
+fn check_request_actions(profile: &Profile) -> Result<(), TargetError> {
+    let known = Vec::from_iter(profile.operations.iter().map(|it| &*it.name));
+    let mut declared = profile.matching.request_actions.iter();
+
+    match declared.find(|(operation, _)| !known.contains(operation)) {
+        Some((operation, action)) => Err(format!(
+            "the request action `{action}` belongs to `{operation}`, but the operations are {known:?}\n\
+             help: correct the name, or add the operation"
+        )
+        .into()),
+        None => Ok(()),
+    }
+}
+
 #[doc(hidden)]
 impl<N> Target for Simulation<N> {
     fn name(&self) -> &'static str {
@@ -557,6 +587,7 @@ impl<N> Target for Simulation<N> {
         profile.ignored_events.extend(&self.ignored_events);
         profile.ignored_fields = Some(self.ignored_fields.clone());
         profile.matching = self.matching.clone();
+        check_request_actions(&profile)?;
         profile.known_failures = self.known_failures.clone();
         profile.required = self.required.clone();
         profile.waivers = self.waivers.clone();

@@ -133,6 +133,27 @@ impl<N: Node + 'static> Simulation<N> {
         self.update_faults()
     }
 
+    /// Lets at most this many nodes be down or [recovering](Node::is_recovering) at once:
+    ///
+    /// ```ignore
+    /// simulation.nodes(3).fault_budget(1)
+    /// ```
+    ///
+    /// A protocol without disks needs this, because it loses data if too many nodes forget it together. A crash
+    /// that would exceed the budget is skipped, also when a schedule is replayed or minimised.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the budget is 0.
+    pub fn fault_budget(mut self, nodes: u8) -> Self {
+        assert!(
+            nodes > 0,
+            "the fault budget is 0: call `.disable(&[ChoiceKind::Crash])` instead"
+        );
+        self.rust_nodes().faults.budget = Some(nodes);
+        self
+    }
+
     /// Declares the names that nodes may pass to [`Context::decide`](crate::Context::decide).
     ///
     /// Use single words such as `slow-read`, or text schedules will show numbers instead. Add new

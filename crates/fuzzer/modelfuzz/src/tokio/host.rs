@@ -34,6 +34,8 @@ pub(super) struct State {
     pub late_events: Vec<Event>,
     /// The last value passed to [`Host::set_state`].
     pub reported: Value,
+    /// The last argument of [`Host::set_recovering`].
+    pub is_recovering: bool,
     has_yielded: bool,
 }
 
@@ -44,6 +46,7 @@ impl Host {
             disk,
             late_events: Vec::new(),
             reported: Value::NIL,
+            is_recovering: false,
             has_yielded: false,
         };
 
@@ -113,6 +116,12 @@ impl Host {
     /// the latest value is checked like [`Node::state`](crate::Node::state).
     pub fn set_state(&self, state: &impl Serialize) {
         self.state().reported = Value::from_serde(state);
+    }
+
+    /// Says whether the node is still getting its state back after a restart. It then counts as failed in
+    /// [`Simulation::fault_budget`](crate::Simulation::fault_budget).
+    pub fn set_recovering(&self, is_recovering: bool) {
+        self.state().is_recovering = is_recovering;
     }
 
     pub(super) fn state(&self) -> MutexGuard<'_, State> {

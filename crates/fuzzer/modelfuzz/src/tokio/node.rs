@@ -383,6 +383,10 @@ impl Node for AsyncNode {
         self.step(cx);
     }
 
+    fn is_recovering(&self) -> bool {
+        self.host.state().is_recovering
+    }
+
     fn accepts_call(&self, _: &str) -> bool {
         self.handle().is_some()
     }

@@ -9,6 +9,7 @@ mod corpus;
 mod determinism;
 mod directories;
 mod events;
+mod fault_budget;
 mod late_messages;
 mod liveness;
 mod local_minima;

@@ -39,7 +39,7 @@ const MAX_ENUMERATED: i64 = 256;
 ///    to overrule, or -1.
 /// 3. A pattern for the message that it sends, or [`Disjunct::any`] for an explanation.
 /// 4. Whether the caller ignores the [evidence](Footprint::evidence), so that the whole set may stand for each quorum.
-/// 5. The value of each parameter, or [`Disjunct::any`].
+/// 5. The value of each parameter and then of each [index](Disjunct::indices), or [`Disjunct::any`].
 /// 6. A finite subset of each open set.
 ///
 /// A pattern is a record such as `[to |-> <<n2>>, entries |-> 3]`, or `<<>>`. A field either lists the
@@ -55,6 +55,9 @@ pub struct Disjunct {
     pub branch: Option<Span>,
     /// The definition's parameters, each with its domain if it ranges over a constant set.
     pub parameters: Vec<(Rc<str>, Option<Value>)>,
+    /// The number of other quantified names that index a variable, as in `\E r \in Node : term[r] > 0`, if the
+    /// options [ask for them](DisjunctOptions::pins_indices).
+    pub indices: usize,
     /// The names of the definitions that the step applies as actions, at any depth.
     pub applied: Vec<Rc<str>>,
     /// What the action reads, writes and chooses.
@@ -77,6 +80,8 @@ pub struct DisjunctOptions {
     pub has_cases: bool,
     /// Whether each branch of `\/` and `IF` within an action is a disjunct of its own.
     pub splits_branches: bool,
+    /// Whether arguments can also narrow the [indices](Disjunct::indices).
+    pub pins_indices: bool,
 }
 
 impl Disjunct {
@@ -179,8 +184,8 @@ impl<'t> Compiler<'t> {
         self.compile_pending()?;
 
         let mut open = self.disjunct.take().expect("a disjunct is being compiled");
-        let pin_slots = Vec::from_iter(pins.iter().map(|pin| pin.slot));
-        open.footprint.analyse(
+        let mut pin_slots = Vec::from_iter(pins.iter().map(|pin| pin.slot));
+        let unnamed = open.footprint.analyse(
             self.program,
             &action,
             (open.inbox, &pin_slots),
@@ -200,6 +205,15 @@ impl<'t> Compiler<'t> {
         self.narrow_quorums(&mut action, &mut quorums);
         open.footprint.evidence = quorums.evidence;
 
+        for (entries, name) in unnamed.into_iter().filter(|_| options.pins_indices) {
+            let pin = self.frame.slot();
+            if pattern::add_pin(&mut action, name, pin) {
+                open.footprint.entries[entries].parameter = Some(pin_slots.len());
+                pin_slots.push(pin);
+            }
+        }
+        let indices = pin_slots.len() - pins.len();
+
         let extra @ [pattern, _] = [self.frame.slot(), self.frame.slot()];
         let slots = [
             vec![open.inbox, open.skipped_guards, pattern, switch],
@@ -216,6 +230,7 @@ impl<'t> Compiler<'t> {
             name,
             branch: alternative.branch,
             parameters: pins.into_iter().map(|pin| (pin.name, pin.domain)).collect(),
+            indices,
             applied: open.applied,
             footprint: open.footprint,
             cases: open.cases,

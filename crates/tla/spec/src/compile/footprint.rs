@@ -60,7 +60,8 @@ pub struct Entries {
     pub used: u64,
     /// The variables whose entry is written.
     pub written: u64,
-    /// The parameter that equals the index, if any.
+    /// The parameter that equals the index, if any. The [other indices](super::Disjunct::indices) count as
+    /// further parameters.
     pub parameter: Option<usize>,
     /// The field of a chosen record that equals the index, as in `term[m.to]` or `m.to = i`.
     pub field: Option<Symbol>,
@@ -115,13 +116,15 @@ impl Footprint {
     }
 
     /// Adds what only the finished code shows. `reads` are all variables that it may read.
+    ///
+    /// Returns the positions of the entries whose index is a quantified name but no parameter, each with that name.
     pub(super) fn analyse(
         &mut self,
         program: &Program,
         action: &Action,
         (inbox, pins): (SlotId, &[SlotId]),
         reads: u64,
-    ) {
+    ) -> Vec<(usize, SlotId)> {
         let mut analysis = Analysis {
             program,
             everything: reads,
@@ -135,6 +138,16 @@ impl Footprint {
         };
         analysis.action(action);
         analysis.name_indices();
+
+        let mut unnamed = Vec::new();
+        for (position, index) in analysis.indices.iter().enumerate() {
+            if let (Index::Chosen(name), None) =
+                (index, analysis.footprint.entries[position].parameter)
+            {
+                unnamed.push((position, *name));
+            }
+        }
+        unnamed
     }
 }
 

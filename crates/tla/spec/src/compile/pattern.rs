@@ -57,6 +57,31 @@ pub(super) fn add_tests(
     has_fields
 }
 
+/// Tests `pin = any \/ pin = name` as soon as a name is bound. Returns false if no quantifier of the action
+/// itself binds it.
+pub(super) fn add_pin(action: &mut Action, name: SlotId, pin: SlotId) -> bool {
+    match action {
+        Action::Exists(binders, body) => {
+            let Some(binder) = binders.iter().find(|it| it.target.slots().contains(&name)) else {
+                return add_pin(body, name, pin);
+            };
+
+            let site = binder.set.site;
+            let code = |kind| Expr { kind, site };
+            let equals = |value| code(Kind::Equal(Box::new([code(Kind::Slot(pin)), value])));
+            let values = [constant(Disjunct::any(), site), code(Kind::Slot(name))];
+            let test = Action::Guard(code(Kind::Or(Box::new(values.map(equals)))));
+
+            let rest = std::mem::replace(&mut **body, Action::And(Box::new([])));
+            **body = Action::And(Box::new([test, rest]));
+            true
+        }
+        Action::And(parts) | Action::Or(parts) => parts.iter_mut().any(|it| add_pin(it, name, pin)),
+        Action::Let(_, body) | Action::Marked(_, body) => add_pin(body, name, pin),
+        _ => false,
+    }
+}
+
 /// Returns whether the quantifiers continue in a conjunct.
 fn continues(action: &Action) -> bool {
     !matches!(action, Action::Guard(_) | Action::Unchanged(..))

@@ -7,7 +7,7 @@ use modelfuzz_core::trace::Text;
 use super::reports::{N1, N2, Outcome, assert_failure, assert_setup_error, follow, model, state};
 
 /// Follows reports of one number per node. The message variable `y` starts as `empty`.
-fn exchange(empty: &str, next: &str, reports: &[StateReport]) -> Outcome {
+pub(super) fn exchange(empty: &str, next: &str, reports: &[StateReport]) -> Outcome {
     exchange_with(&[], empty, next, reports)
 }
 
@@ -31,26 +31,26 @@ fn exchange_with(
     follow(model, [&start, reports].concat())
 }
 
-fn message(from: NodeId, to: NodeId, number: i64) -> Message {
+pub(super) fn message(from: NodeId, to: NodeId, number: i64) -> Message {
     let content = number.into();
     Message { from, to, content }
 }
 
-fn send(message: &Message, x: i64) -> StateReport {
+pub(super) fn send(message: &Message, x: i64) -> StateReport {
     StateReport {
         sent: vec![message.clone()],
         ..state(message.from, "x", x)
     }
 }
 
-fn receive(message: &Message, x: i64) -> StateReport {
+pub(super) fn receive(message: &Message, x: i64) -> StateReport {
     StateReport {
         trigger: Trigger::Received(vec![message.clone()]),
         ..state(message.to, "x", x)
     }
 }
 
-fn lose(message: &Message) -> StateReport {
+pub(super) fn lose(message: &Message) -> StateReport {
     StateReport {
         trigger: Trigger::Lost(vec![message.clone()]),
         ..StateReport::default()

@@ -13,6 +13,8 @@ mod outboxes;
 mod phantom_message;
 mod power_failures;
 mod reports;
+mod requests;
+mod resends;
 mod silence;
 mod start_up;
 mod walks;

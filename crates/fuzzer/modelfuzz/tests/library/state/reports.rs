@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use modelfuzz::{NodeId, Options, SpecFiles, Value};
+use modelfuzz::{NodeId, Options, Request, SpecFiles, Value};
 use modelfuzz_conformance::Model;
 use modelfuzz_core::state::{Message, NodeState, StateReport, Trigger};
 use modelfuzz_engine::failure::Failure;
@@ -45,6 +45,16 @@ pub(super) fn state(node: NodeId, name: &'static str, value: impl Into<Value>) -
         trigger: Trigger::Local,
         ..StateReport::default()
     }
+}
+
+pub(super) fn call(operation: &'static str, values: &[i64]) -> Trigger {
+    let mut request = Request::without_operation();
+    request.operation = operation.into();
+    request.arguments = values
+        .iter()
+        .map(|it| ("value".into(), Value::Int(*it)))
+        .collect();
+    Trigger::Called(Box::new(request))
 }
 
 pub(super) fn follow(mut model: Model, reports: impl IntoIterator<Item = StateReport>) -> Outcome {

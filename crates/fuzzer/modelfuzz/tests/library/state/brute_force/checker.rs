@@ -1,7 +1,7 @@
 //! Decides conformance by exhaustive search, as "What conformance means" in the book defines it.
 //!
 //! It shares nothing with the matcher or the evaluator. A node can use only what was delivered to it, so
-//! each node's reports are checked on their own.
+//! each node's reports are checked on their own, once it is decided which resends have no step.
 
 use std::collections::BTreeSet;
 
@@ -30,6 +30,10 @@ struct State {
     sent: Vec<Packet>,
     /// The elements of the set that the spec has sent, but the code has not.
     unsent: BTreeSet<Packet>,
+    /// The inputs that the node has used up, among those that were resent.
+    used: Vec<Packet>,
+    /// Whether a request action has taken the report's call.
+    has_request: bool,
 }
 
 /// One report, with the messages that its node sends in other reports.
@@ -38,28 +42,83 @@ struct Goal<'a> {
     report: &'a Report,
     sent_before: &'a [Packet],
     sent_ever: &'a [Packet],
+    /// How many copies of the input the spec has sent so far, if the code ever sends more.
+    copies: Option<usize>,
 }
 
-/// Returns whether some behaviour of the spec explains the reports.
+/// A message, as the positions of its report and within that.
+type Position = (usize, usize);
+
+/// Returns whether some behaviour of the spec explains the reports, with a step for every message but the
+/// resends that the code has marked.
 pub fn conforms(protocol: &Protocol, reports: &[Report]) -> bool {
+    let marked = reports
+        .iter()
+        .enumerate()
+        .filter(|(_, it)| it.has_resend && protocol.network.is_bag());
+    let marked = Vec::from_iter(marked.map(|(at, report)| (at, report.sent.len() - 1)));
+    conforms_without(protocol, reports, &marked)
+}
+
+/// Like [`conforms`], but any message that its node has sent before may do without a step.
+pub fn conforms_with_any_resends(protocol: &Protocol, reports: &[Report]) -> bool {
+    let (mut seen, mut repeated) = (BTreeSet::new(), Vec::new());
+    for (at, report) in reports
+        .iter()
+        .enumerate()
+        .filter(|_| protocol.network.is_bag())
+    {
+        for (index, packet) in report.sent.iter().enumerate() {
+            if !seen.insert((report.node, *packet)) {
+                repeated.push((at, index));
+            }
+        }
+    }
+
+    (0..1_u32 << repeated.len()).any(|subset| {
+        let chosen = (0..repeated.len()).filter(|bit| subset & 1 << bit != 0);
+        conforms_without(
+            protocol,
+            reports,
+            &Vec::from_iter(chosen.map(|bit| repeated[bit])),
+        )
+    })
+}
+
+/// Returns whether the reports conform if no step sends the `extra` messages.
+fn conforms_without(protocol: &Protocol, reports: &[Report], extra: &[Position]) -> bool {
+    let mut reports = reports.to_vec();
+    let mut resent = Vec::new();
+    for (at, index) in extra.iter().rev() {
+        resent.push((reports[*at].sent.remove(*index), reports[*at].node));
+    }
+
     (0..NODES).all(|node| {
         let start = Report {
             node,
-            input: None,
-            count: 0,
-            mode: 0,
-            sent: Vec::new(),
+            ..Report::default()
         };
-        let own = Vec::from_iter(reports.iter().filter(|report| report.node == node));
-        let sent_ever = &Vec::from_iter(own.iter().flat_map(|report| report.sent.clone()));
+        let own = Vec::from_iter(reports.iter().enumerate().filter(|(_, it)| it.node == node));
+        let sent_ever = &Vec::from_iter(own.iter().flat_map(|(_, report)| report.sent.clone()));
 
         let (mut states, mut sent) = (BTreeSet::from([State::default()]), 0);
-        for report in [&start].into_iter().chain(own) {
+        for (at, report) in [(0, &start)].into_iter().chain(own) {
+            let copies = report
+                .input
+                .filter(|it| resent.contains(it))
+                .map(|(packet, from)| {
+                    let earlier = reports[..at].iter().filter(|it| it.node == from);
+                    earlier
+                        .flat_map(|it| &it.sent)
+                        .filter(|it| **it == packet)
+                        .count()
+                });
             let goal = Goal {
                 protocol,
                 report,
                 sent_before: &sent_ever[..sent],
                 sent_ever,
+                copies,
             };
             states = goal.explain(states);
             sent += report.sent.len();
@@ -71,6 +130,13 @@ pub fn conforms(protocol: &Protocol, reports: &[Report]) -> bool {
 impl Goal<'_> {
     fn input(&self) -> Option<Kind> {
         self.report.input.map(|((kind, _), _)| kind)
+    }
+
+    /// Returns whether the spec still has a copy of the input.
+    fn has_copy(&self, state: &State) -> bool {
+        let packet = self.report.input.map(|(packet, _)| packet);
+        let used = state.used.iter().filter(|it| Some(**it) == packet);
+        self.copies.is_none_or(|copies| used.count() < copies)
     }
 
     /// Returns the states in which the node may be after the report.
@@ -90,14 +156,21 @@ impl Goal<'_> {
                 }
 
                 let is_used_up = state.has_handled && self.protocol.network.is_bag();
-                if let Some(kind) = self.input().filter(|_| is_buffered && !is_used_up) {
+                let is_held = is_buffered && !is_used_up && self.has_copy(&state);
+                if let Some(kind) = self.input().filter(|_| is_held) {
                     self.hold(&mut state, kind);
+                }
+                if let (Some((packet, _)), Some(_)) = (self.report.input, self.copies)
+                    && (is_used_up || is_held)
+                {
+                    state.used.push(packet);
                 }
 
                 state
                     .unsent
                     .retain(|packet| !self.report.sent.contains(packet));
                 (state.has_handled, state.has_strayed) = (false, false);
+                state.has_request = false;
                 state.sent.clear();
                 after.insert(state);
             }
@@ -157,12 +230,16 @@ impl Goal<'_> {
             .iter()
             .filter(|rule| rule.mode == state.mode)
         {
+            if rule.is_request && (!self.report.is_call || state.has_request) {
+                continue;
+            }
             let Some(kind) = rule.receives else {
                 successors.push(self.take(state.clone(), rule));
                 continue;
             };
 
-            if self.input() == Some(kind) && !(is_bag && state.has_handled) {
+            if self.input() == Some(kind) && !(is_bag && state.has_handled) && self.has_copy(state)
+            {
                 let next = State {
                     has_handled: true,
                     ..state.clone()
@@ -217,6 +294,7 @@ impl Goal<'_> {
         let was_right = !self.protocol.hides_mode && state.mode == self.report.mode;
         state.has_strayed |= was_right && rule.next_mode != state.mode;
 
+        state.has_request |= rule.is_request;
         state.count += rule.increment;
         state.mode = rule.next_mode;
         state

@@ -9,8 +9,8 @@ use super::protocol::{KINDS, Kind, MODES, NODES, Network, Protocol, Rule, random
 /// A message's kind, and its sender's counter.
 pub type Packet = (Kind, i64);
 
-/// What a node has done with a timeout or a message.
-#[derive(Clone, Debug)]
+/// What a node has done with a timeout, a call or a message.
+#[derive(Clone, Debug, Default)]
 pub struct Report {
     pub node: usize,
     /// The message and its sender.
@@ -19,6 +19,9 @@ pub struct Report {
     pub mode: i64,
     /// A broadcast counts once.
     pub sent: Vec<Packet>,
+    pub is_call: bool,
+    /// Whether the last of these messages is an old one, for which the node has taken no step.
+    pub has_resend: bool,
 }
 
 #[derive(Default)]
@@ -28,6 +31,10 @@ struct Node {
     /// The messages that it has sent to itself or buffered.
     held: Vec<Kind>,
     outbox: Vec<Packet>,
+    /// All that it has sent.
+    sent: Vec<Packet>,
+    /// What the steps of other nodes have sent to it, and it has not handled.
+    unhandled: Vec<Packet>,
 }
 
 /// Changes how the code behaves, without changing the spec.
@@ -35,7 +42,13 @@ pub fn mutate(code: &mut Protocol, rng: &mut StdRng) {
     let position = rng.random_range(0..code.rules.len());
     let rule = &mut code.rules[position];
 
-    match rng.random_range(0..9) {
+    match rng.random_range(0..if code.has_clients { 14 } else { 9 }) {
+        9..12 => code.handles_resends = true,
+        12.. => {
+            for rule in &mut code.rules {
+                rule.is_request = false;
+            }
+        }
         0 => rule.mode = (rule.mode + 1) % MODES,
         1 => rule.next_mode = (rule.next_mode + 1) % MODES,
         2 => rule.increment = (rule.increment + 1) % 3,
@@ -85,17 +98,34 @@ pub fn run(code: &Protocol, rng: &mut StdRng) -> Vec<Report> {
         }
 
         let node = &mut nodes[index];
-        let sent = node.react(code, input.map(|((kind, _), _)| kind), rng);
+        let is_call = code.has_clients && input.is_none() && rng.random_bool(0.5);
+        let mut sent = node.react(code, input.map(|(packet, _)| packet), is_call, rng);
+
+        // No step can send a message with an earlier count.
+        let old = node.sent.iter().filter(|(_, count)| *count < node.count);
+        let old = old.filter(|packet| !sent.contains(packet));
+        let resend = (code.has_clients && rng.random_bool(0.5)).then(|| old.copied().choose(rng));
+        let (resend, count, mode) = (resend.flatten(), node.count, node.mode);
+        node.sent.extend(&sent);
+
         for to in receivers(code.network, index) {
-            in_flight.extend(sent.iter().map(|packet| (*packet, index, to)));
+            nodes[to].unhandled.extend(&sent);
+            in_flight.extend(
+                sent.iter()
+                    .chain(&resend)
+                    .map(|packet| (*packet, index, to)),
+            );
         }
+        sent.extend(resend);
 
         reports.push(Report {
             node: index,
             input,
-            count: node.count,
-            mode: node.mode,
+            count,
+            mode,
             sent,
+            is_call,
+            has_resend: resend.is_some(),
         });
     }
     reports
@@ -103,24 +133,37 @@ pub fn run(code: &Protocol, rng: &mut StdRng) -> Vec<Report> {
 
 impl Node {
     /// Handles the input if a rule can, and takes a few more steps. Returns the messages to send.
-    fn react(&mut self, code: &Protocol, input: Option<Kind>, rng: &mut StdRng) -> Vec<Packet> {
+    fn react(
+        &mut self,
+        code: &Protocol,
+        packet: Option<Packet>,
+        mut is_call: bool,
+        rng: &mut StdRng,
+    ) -> Vec<Packet> {
+        let input = packet.map(|(kind, _)| kind);
+        let copy = self.unhandled.iter().position(|it| Some(*it) == packet);
+        let is_extra = code.has_clients && code.network.is_bag() && copy.is_none();
+
         if input.is_some() && input == code.buffered {
             self.held.extend(input);
-        } else if input.is_some() {
-            let handlers = code
-                .rules
-                .iter()
-                .filter(|rule| rule.mode == self.mode && rule.receives == input);
+        } else if input.is_some() && (!is_extra || code.handles_resends) {
+            let handlers = code.rules.iter().filter(|rule| {
+                rule.mode == self.mode && rule.receives == input && !rule.is_request
+            });
             if let Some(rule) = handlers.choose(rng) {
+                copy.map(|position| self.unhandled.remove(position));
                 self.take(code, rule, input.is_some());
             }
         }
 
         for _ in 0..rng.random_range(0..2) + usize::from(input.is_none()) {
             let enabled = code.rules.iter().filter(|rule| {
-                rule.mode == self.mode && rule.receives.is_none_or(|kind| self.held.contains(&kind))
+                rule.mode == self.mode
+                    && (is_call || !rule.is_request)
+                    && rule.receives.is_none_or(|kind| self.held.contains(&kind))
             });
             if let Some(rule) = enabled.choose(rng) {
+                is_call &= !rule.is_request;
                 if let Some(position) = self
                     .held
                     .iter()

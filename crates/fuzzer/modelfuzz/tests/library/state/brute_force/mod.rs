@@ -12,7 +12,7 @@ use modelfuzz_mismatch::Mismatches;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
-use super::reports::{Outcome, follow, state, with};
+use super::reports::{Outcome, call, follow, state, with};
 use code::{Packet, Report};
 use protocol::{KINDS, NODES, Protocol};
 
@@ -42,7 +42,14 @@ fn match_states(protocol: &Protocol, spec: &str, reports: &[Report], offset: usi
             .map(|kind| (Exception::Unsent, KINDS[kind].into())),
     );
 
+    let rules = protocol
+        .rules
+        .iter()
+        .zip(["R0", "R1", "R2", "R3", "R4", "R5", "R6", "R7"]);
+    let requests = rules.filter(|(rule, _)| rule.is_request);
+
     let mut matching = Matching {
+        request_actions: requests.map(|(_, name)| ("write", name)).collect(),
         message_variables: protocol.variables.to_vec(),
         faulty,
         exceptions,
@@ -62,10 +69,7 @@ fn match_states(protocol: &Protocol, spec: &str, reports: &[Report], offset: usi
 
     let start = Vec::from_iter((0..NODES).map(|node| Report {
         node: (node + NODES - offset) % NODES,
-        input: None,
-        count: 0,
-        mode: 0,
-        sent: Vec::new(),
+        ..Report::default()
     }));
     let all = start
         .iter()
@@ -99,6 +103,9 @@ fn translate(protocol: &Protocol, report: &Report, offset: usize) -> StateReport
     let mut result = state(id(report.node), "count", report.count);
     if !protocol.hides_mode {
         result = with(result, "mode", report.mode);
+    }
+    if report.is_call {
+        result.trigger = call("write", &[]);
     }
     if let Some((packet, from)) = report.input {
         result.trigger = Trigger::Received(vec![message(packet, from, report.node)]);
@@ -156,7 +163,9 @@ fn compare(generate: fn(&mut StdRng) -> Protocol, seeds: &[u64]) {
             };
 
             let (count, is_wrong) = match &outcome {
-                Ok(()) if conforms => (&mut counts.passed, false),
+                Ok(()) if conforms || checker::conforms_with_any_resends(&protocol, &reports) => {
+                    (&mut counts.passed, false)
+                }
                 Ok(()) => (&mut counts.false_passes, true),
                 Err(failure) if failure.is_undecided() => (&mut counts.undecided, false),
                 Err(failure) if conforms && needs_more_detours(failure) => {
@@ -217,7 +226,11 @@ fn matching_agrees_with_brute_force() {
 #[test]
 #[ignore = "daily"]
 fn matching_agrees_with_brute_force_on_a_hundred_specs_of_each_kind() {
-    for protocol in [Protocol::random, Protocol::byzantine] {
+    for protocol in [
+        Protocol::random,
+        Protocol::byzantine,
+        Protocol::with_clients,
+    ] {
         compare(protocol, &Vec::from_iter(0..100));
     }
 }
@@ -242,4 +255,15 @@ fn matching_agrees_with_brute_force_about_faulty_nodes() {
 #[ignore = "slow"]
 fn matching_agrees_with_brute_force_about_many_faulty_nodes() {
     compare(Protocol::byzantine, &Vec::from_iter(10_000..15_000));
+}
+
+#[test]
+fn matching_agrees_with_brute_force_about_calls_and_resends() {
+    compare(Protocol::with_clients, &Vec::from_iter(0..20));
+}
+
+#[test]
+#[ignore = "slow"]
+fn matching_agrees_with_brute_force_about_many_calls_and_resends() {
+    compare(Protocol::with_clients, &Vec::from_iter(10_000..13_000));
 }

@@ -73,6 +73,8 @@ pub struct Rule {
     pub sends: Option<Kind>,
     /// Whether the message goes to the node itself instead.
     pub is_loopback: bool,
+    /// Whether the action is declared as the request action of calls.
+    pub is_request: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -90,6 +92,10 @@ pub struct Protocol {
     pub is_indexed: bool,
     /// Whether the last node sends whatever it likes.
     pub has_faulty_node: bool,
+    /// Whether clients call the nodes, and nodes send old messages again.
+    pub has_clients: bool,
+    /// Whether a node handles every copy of a message, although its sender has taken only one step.
+    pub handles_resends: bool,
 }
 
 pub fn random_kind(probability: f64, rng: &mut StdRng) -> Option<Kind> {
@@ -111,6 +117,7 @@ impl Protocol {
                 next_mode: rng.random_range(0..MODES),
                 sends: random_kind(0.5, rng),
                 is_loopback: has_loopback && rng.random_bool(0.1),
+                is_request: false,
             });
         }
 
@@ -133,6 +140,25 @@ impl Protocol {
             variables: ["msgs"; KINDS.len()],
             is_indexed: false,
             has_faulty_node: false,
+            has_clients: false,
+            handles_resends: false,
+        }
+    }
+
+    /// Returns a protocol with calls and resends.
+    pub fn with_clients(rng: &mut StdRng) -> Protocol {
+        let mut protocol = Protocol::random(rng);
+        if protocol.network.has_outbox() || rng.random_bool(0.4) {
+            (protocol.network, protocol.unsent) = (Network::Bag, None);
+        }
+
+        for rule in &mut protocol.rules {
+            rule.is_request = rule.receives.is_none() && rng.random_bool(0.4);
+        }
+        Protocol {
+            buffered: None,
+            has_clients: true,
+            ..protocol
         }
     }
 
@@ -201,6 +227,7 @@ impl Protocol {
                     next_mode: 0,
                     sends: Some(kind),
                     is_loopback: false,
+                    is_request: false,
                 };
                 lies += &format!("\n  \\/ (\\E i \\in Faulty : {})", self.action(&lie));
             }

@@ -1,0 +1,238 @@
+//! Tests a spec in the style of many public ones: its replicas are numbers in a variable, each action picks its own
+//! replica, and a history variable keeps the requests fresh.
+
+use modelfuzz::{
+    AdapterError, ChoiceKind, Context, Node, NodeId, Operation, Request, Simulation, SpecFiles,
+    Value,
+};
+use modelfuzz_core::Target;
+use modelfuzz_engine::failure::Failure;
+use modelfuzz_engine::runner::Runner;
+use modelfuzz_testkit::parse_schedule;
+use serde::Serialize;
+
+const SPEC: &str = r#"---- MODULE Copy ----
+EXTENDS Naturals, Sequences, FiniteSets, TLC
+VARIABLES replicas, log, issued, epoch, messages
+Init == /\ replicas = 1..3 /\ log = [r \in 1..3 |-> <<>>] /\ epoch = [r \in 1..3 |-> 5]
+        /\ issued = {} /\ messages = <<>>
+
+Stores(v, at) == {[type |-> "Store", value |-> v, index |-> at, dest |-> d] : d \in {2, 3}}
+Write == \E r \in replicas, v \in Values :
+  /\ r = 1
+  /\ v \notin issued
+  /\ issued' = issued \cup {v}
+  /\ log' = [log EXCEPT ![r] = Append(@, v)]
+  /\ messages' = messages @@ [m \in Stores(v, Len(log[r]) + 1) |-> 1]
+  /\ UNCHANGED <<replicas, epoch>>
+
+Store == \E r \in replicas, m \in DOMAIN messages :
+  /\ m.dest = r /\ messages[m] > 0 /\ epoch[r] > 0
+  /\ m.index = Len(log[r]) + 1
+  /\ log' = [log EXCEPT ![r] = Append(@, m.value)]
+  /\ messages' = [messages EXCEPT ![m] = @ - 1]
+  /\ UNCHANGED <<replicas, issued, epoch>>
+
+Wipe == \E r \in replicas :
+  /\ Cardinality(DOMAIN messages) > 1
+  /\ log' = [log EXCEPT ![r] = <<>>] /\ epoch' = [epoch EXCEPT ![r] = @ + 1]
+  /\ UNCHANGED <<replicas, issued, messages>>
+
+Next == Write \/ Store \/ Wipe
+===="#;
+
+const NAMES: &str = "n1 == 1  n2 == 2  n3 == 3";
+
+#[derive(Clone, Copy, PartialEq)]
+enum Bug {
+    None,
+    /// A backup stores a message that is not the next one.
+    Gap,
+    /// A backup stores 0.
+    WrongValue,
+    /// The primary writes 99 at each timeout.
+    Invention,
+}
+
+#[derive(Serialize)]
+struct Replica {
+    log: Vec<u64>,
+    #[serde(skip)]
+    bug: Bug,
+}
+
+impl Replica {
+    fn write(&mut self, value: u64, cx: &mut Context<'_, Self>) {
+        self.log.push(value);
+        for peer in cx.peers() {
+            cx.send(peer, (self.log.len(), value));
+        }
+    }
+}
+
+impl Node for Replica {
+    type Message = (usize, u64);
+
+    fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
+        self.write(request.argument("value")?, cx);
+        Ok(())
+    }
+
+    fn timeout(&mut self, cx: &mut Context<'_, Self>) {
+        if self.bug == Bug::Invention {
+            self.write(99, cx);
+        }
+    }
+
+    fn receive(&mut self, _: NodeId, (index, value): Self::Message, _: &mut Context<'_, Self>) {
+        if index == self.log.len() + 1 || self.bug == Bug::Gap {
+            self.log.push(if self.bug == Bug::WrongValue {
+                0
+            } else {
+                value
+            });
+        }
+    }
+
+    fn state(&self) -> impl Serialize {
+        self
+    }
+
+    fn spec_messages(_: NodeId, to: NodeId, &(index, value): &Self::Message) -> Vec<Value> {
+        let (index, value) = (
+            ("index", Value::uint(index as u64)),
+            ("value", Value::uint(value)),
+        );
+        vec![Value::record([
+            ("type", "Store".into()),
+            index,
+            value,
+            ("dest", to.into()),
+        ])]
+    }
+}
+
+fn simulation(bug: Bug, definitions: &str) -> Simulation<Replica> {
+    let spec = SPEC.replace(
+        "Stores(v, at) ==",
+        &format!("{definitions}\nStores(v, at) =="),
+    );
+    let config = ("Copy.cfg", "INIT Init NEXT Next");
+
+    Simulation::new("copy", move |_| Replica {
+        log: Vec::new(),
+        bug,
+    })
+    .operation(Operation::write())
+    .stable_calls(&[])
+    .spec(SpecFiles::new([("Copy.tla", &*spec)], "Copy.tla", config))
+    .message_variable("messages")
+    .disable(&[ChoiceKind::Duplicate])
+}
+
+fn infinite(bug: Bug) -> Simulation<Replica> {
+    simulation(bug, &format!("{NAMES}  Values == Nat"))
+}
+
+/// Returns the failure, the setup error or the undecided mismatch as text.
+fn run(simulation: &Simulation<Replica>, schedule: &str) -> Result<Option<Failure>, String> {
+    let schedule = parse_schedule(simulation, schedule);
+    let mut runner =
+        Runner::new(simulation, &simulation.defaults()).map_err(|it| it.to_string())?;
+    let failure = runner
+        .run(&schedule, &mut ())
+        .map_err(|it| it.to_string())?;
+    runner
+        .undecided()
+        .map_or(Ok(failure), |it| Err(it.to_string()))
+}
+
+#[track_caller]
+fn failure(simulation: &Simulation<Replica>, schedule: &str) -> Failure {
+    run(simulation, schedule)
+        .unwrap()
+        .expect("the schedule fails")
+}
+
+const ONE: &str = "call n1 write\ndeliver n1->n2 1";
+const GAP: &str = "call n1 write\ncall n1 write\ndrop n1->n2 1\ndeliver n1->n2 1";
+
+#[test]
+fn an_action_that_plays_no_part_leaves_a_mismatch_decided() {
+    assert_eq!(run(&infinite(Bug::None), GAP), Ok(None));
+
+    let failure = failure(&infinite(Bug::Gap), GAP);
+    assert_eq!(
+        failure.signature.detail,
+        "Store needs m.index = Len(log[r]) + 1"
+    );
+    assert!(!failure.to_string().contains("Write"), "{failure}");
+
+    let guard = failure.facts.unwrap().guard.unwrap();
+    assert_eq!(guard.place, "Copy.tla:19:6");
+}
+
+#[test]
+fn a_wrong_result_names_the_input_its_handler_and_what_no_node_reports() {
+    let failure = failure(&infinite(Bug::WrongValue), ONE);
+    assert_eq!(
+        failure.signature.detail,
+        "log differs from the spec after Store, which Store handles"
+    );
+    assert!(failure.reason.contains("epoch[n2] = 5"), "{failure}");
+    assert!(!failure.reason.contains("replicas ="), "{failure}");
+}
+
+#[test]
+fn a_counter_of_requests_is_no_outbox() {
+    let counted = format!("{NAMES}  Values == {{Cardinality(issued) + 1001}}");
+    let failure = failure(&simulation(Bug::WrongValue, &counted), ONE);
+    assert!(!failure.reason.contains("sends"), "{failure}");
+}
+
+#[test]
+fn a_request_action_needs_a_call() {
+    let declared = |bug| infinite(bug).request_action("write", "Write");
+    assert_eq!(run(&declared(Bug::Invention), ONE), Ok(None));
+    assert_eq!(run(&infinite(Bug::Invention), "timeout n1"), Ok(None));
+
+    let text = failure(&declared(Bug::Invention), "timeout n1").to_string();
+    assert!(text.contains("event: n1 handled a timeout"), "{text}");
+    assert!(text.contains("it is the request action of write"), "{text}");
+}
+
+#[test]
+fn a_request_action_must_name_an_operation_and_an_action() {
+    let simulation = infinite(Bug::None).request_action("put", "Write");
+    let error = simulation
+        .profile(&simulation.defaults())
+        .err()
+        .expect("the setup is wrong");
+    assert!(
+        error.to_string().contains("the operations are [\"write\"]"),
+        "{error}"
+    );
+
+    let error = run(&infinite(Bug::None).request_action("write", "Put"), ONE).unwrap_err();
+    assert!(error.contains("`Put` is not a disjunct"), "{error}");
+}
+
+#[test]
+fn numbered_replicas_need_names() {
+    let error = run(&simulation(Bug::None, "Values == Nat"), ONE).unwrap_err();
+    assert!(
+        error.contains("define `n1 == 1`, `n2 == 2`, `n3 == 3`"),
+        "{error}"
+    );
+}
+
+#[test]
+fn an_action_that_would_explain_a_restart_is_suggested() {
+    let schedule = format!("{ONE}\ncrash n2 lose\nrestart n2");
+    let text = failure(&infinite(Bug::None), &schedule).to_string();
+    let help = "call `.fault_action(FaultAction::Restart, \"Wipe\")`";
+    assert!(text.contains(help), "{text}");
+
+    let declared = infinite(Bug::None).fault_action(modelfuzz::FaultAction::Restart, "Wipe");
+    assert_eq!(run(&declared, &schedule), Ok(None));
+}
