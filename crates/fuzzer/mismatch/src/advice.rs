@@ -34,6 +34,41 @@ impl FailedSearch<'_, '_, '_> {
         kinds
     }
 
+    /// Returns help if a delivered message has matched several of the spec's, because it omits a field.
+    pub fn ambiguous_inputs(&self) -> Option<String> {
+        let (network, comparer) = (
+            self.search.context.matcher.network?,
+            self.search.context.comparer(),
+        );
+        let evaluator = comparer.evaluator;
+
+        for entry in self.search.history.iter().rev() {
+            let Trigger::Received(inputs) = &entry.report.trigger else {
+                continue;
+            };
+            let mut packets = network.packets(comparer, entry.before.states[0].checked.state);
+            packets.retain(|packet| {
+                inputs
+                    .first()
+                    .is_some_and(|it| packet.matches(comparer, it))
+            });
+
+            for pair in packets.windows(2) {
+                let [one, other] = [pair[0].content, pair[1].content];
+                let mut parts = evaluator.parts(one).iter().zip(evaluator.parts(other));
+                if let Some(at) = parts.position(|(one, other)| !evaluator.same(*one, *other))
+                    && let Some(field) = evaluator.text(evaluator.key(one, at))
+                {
+                    let kind = pair[0].kind(evaluator);
+                    return Some(format!(
+                        "add the field `{field}` to each {kind}, which now matches several of the spec's"
+                    ));
+                }
+            }
+        }
+        None
+    }
+
     /// Points out each action that would explain the report if it were declared differently.
     pub fn misdeclared_actions(&mut self) -> Result<String, EvalError> {
         let (matcher, goal) = (self.search.context.matcher, self.search.goal);

@@ -36,9 +36,13 @@ impl FailedSearch<'_, '_, '_> {
             // A wrong message counts once, although the right one is then missing as well.
             let has_surplus = candidate.staged.surplus > 0 || candidate.due().is_some();
             let cost = candidate.cost.saturating_sub(has_surplus.into());
-            let is_replaced = candidate.missing() != 0 && candidate.due().is_some();
-            let replaced = self.replaced_messages(candidate).max(is_replaced.into());
-            let mismatches = candidate.mismatches() - replaced + cost + 2 * overshot.count();
+            let replaced = self.replaced_messages(candidate);
+            let mut mismatches = candidate.mismatches() - replaced + cost + 2 * overshot.count();
+            if replaced == 0 && self.sends_unrelated_message(*index) {
+                mismatches += 1;
+            } else if replaced == 0 && candidate.missing() != 0 && candidate.due().is_some() {
+                mismatches -= 1;
+            }
             (
                 candidate.hints_left,
                 mismatches,
@@ -49,6 +53,25 @@ impl FailedSearch<'_, '_, '_> {
             )
         });
         nearest.expect("the search starts from a state")
+    }
+
+    /// Returns whether a path goes on after the input, sends a message that the code has not, and still leaves a
+    /// field wrong. It has then taken an action that only happens to move another field the right way.
+    fn sends_unrelated_message(&self, index: usize) -> bool {
+        let candidates = &self.search.candidates;
+        let path = self.search.path(index);
+        let last_without = path
+            .iter()
+            .map(|at| &candidates[*at])
+            .take_while(|it| it.due().is_none())
+            .last();
+
+        candidates[index].due().is_some()
+            && candidates[index]
+                .distances
+                .iter()
+                .any(|(distance, _)| *distance > 0)
+            && last_without.is_some_and(|it| it.unhandled < candidates[path[0]].unhandled)
     }
 
     /// Counts the code's messages in whose place a path has sent another of the same kind.
@@ -96,7 +119,12 @@ impl FailedSearch<'_, '_, '_> {
             return Ok(failure);
         }
         Ok(match self.search.doubt(belief, causes.variables) {
-            Some(doubt) => failures::undecided_execution(&failure, "hidden-state", doubt),
+            Some(mut doubt) => {
+                if let Some(help) = self.ambiguous_inputs() {
+                    doubt.help = format!("{help}; otherwise {}", doubt.help);
+                }
+                failures::undecided_execution(&failure, "hidden-state", doubt)
+            }
             None => failure,
         })
     }
@@ -220,15 +248,18 @@ impl FailedSearch<'_, '_, '_> {
         };
         let candidate = self.search.candidates[nearest].clone();
         let occasion = occasion(self.search.goal.report);
-        let handler = self.handler(nearest).filter(|_| !occasion.is_empty());
-        let handler = handler.map_or_else(String::new, |name| format!(", which {name} handles"));
+        let handlers = if occasion.is_empty() {
+            String::new()
+        } else {
+            self.name_handlers(nearest)
+        };
 
         for ((part, value), (distance, _)) in
             self.search.goal.fields.iter().zip(&candidate.distances)
         {
             if *distance > 0 {
                 diff.subject.get_or_insert(format!(
-                    "{} differs from the spec{occasion}{handler}",
+                    "{} differs from the spec{occasion}{handlers}",
                     part.name
                 ));
                 self.search

@@ -55,7 +55,8 @@ impl<'a> FailedSearch<'_, 'a, '_> {
         self.search.context.matcher.budget.reserve_for_explanation();
 
         let mut forbidden = Vec::new();
-        for candidate in self.search.path(nearest).into_iter().rev().take(MAX_STEPS) {
+        let path = self.search.path(nearest);
+        for (depth, &candidate) in path.iter().enumerate().rev().take(MAX_STEPS) {
             // If a step has spoilt a field, that step is the cause, and not another that could repair it.
             let mut distances = self.search.candidates[candidate].distances.iter();
             if distances.any(|(distance, smallest)| distance > smallest) {
@@ -63,7 +64,14 @@ impl<'a> FailedSearch<'_, 'a, '_> {
             }
 
             for action in 0..self.search.context.matcher.actions.len() {
-                if self.may_be_meant(action) {
+                // If the path takes the action once further steps have enabled it, only its result is wrong.
+                let name = &self.search.context.matcher.actions[action].name;
+                let mut later = path[depth + 1..]
+                    .iter()
+                    .map(|at| &self.search.candidates[*at].step);
+                let position = later.position(|step| step.as_ref().is_some_and(|it| it.1 == *name));
+
+                if self.may_be_meant(action) && position.is_none_or(|position| position == 0) {
                     forbidden.extend(self.forbidden_steps(nearest, candidate, action)?);
                 }
             }

@@ -2,6 +2,7 @@
 
 use modelfuzz_conformance::action_of;
 use modelfuzz_conformance::failure::ComparedField;
+use modelfuzz_conformance::matching::actions::Action;
 use modelfuzz_conformance::matching::effects::{MAX_MESSAGES, MAX_VALUE};
 use modelfuzz_core::state::{StateReport, Trigger};
 use modelfuzz_core::trace::Value;
@@ -50,6 +51,48 @@ impl FailedSearch<'_, '_, '_> {
             let is_handler = next.unhandled < candidates[*parent].unhandled || next.has_request;
             is_handler.then(|| action_of(name))
         })
+    }
+
+    /// Returns the first action on the way to a candidate that sends a wrong message, or else the last that gives a
+    /// field a wrong value.
+    fn culprit(&self, index: usize) -> Option<&str> {
+        let candidates = &self.search.candidates;
+        let mut culprit = None;
+
+        for next in self
+            .search
+            .path(index)
+            .into_iter()
+            .map(|at| &candidates[at])
+        {
+            let Some((parent, name)) = &next.step else {
+                continue;
+            };
+            if next.due().is_some() {
+                return Some(action_of(name));
+            }
+
+            let changes = next.distances.iter().zip(&candidates[*parent].distances);
+            let mut fields = changes.zip(&candidates[index].distances);
+            if fields.any(|((new, old), last)| new.0 != old.0 && last.0 > 0) {
+                culprit = Some(action_of(name));
+            }
+        }
+        culprit
+    }
+
+    /// Returns the end of a signature, such as `, which Vote and Elect handle`.
+    pub fn name_handlers(&self, nearest: usize) -> String {
+        let culprit = self
+            .culprit(nearest)
+            .filter(|_| self.reaction(nearest) == Some(nearest));
+        match (self.handler(nearest), culprit) {
+            (None, _) => String::new(),
+            (Some(first), Some(last)) if first != last => {
+                format!(", which {first} and {last} handle")
+            }
+            (Some(first), _) => format!(", which {first} handles"),
+        }
     }
 
     /// Shows what the code and the spec do with the same input, if the spec can handle it.
@@ -131,16 +174,31 @@ impl FailedSearch<'_, '_, '_> {
         let wrong = fields.filter(|(_, (distance, _))| *distance > 0);
         let wrong = wrong.fold(0, |all, ((part, _), _)| all | part.reads);
 
-        let mut steps = Vec::new();
+        let read = |action: &Action| {
+            let footprint = &action.disjunct.footprint;
+            footprint.tested | footprint.sources(wrong | goal.reported.transport)
+        };
+
+        // Each entry has a candidate, and the variables that matter in its state.
+        let mut uses = Vec::new();
         for (number, _) in self.search.successors(index, wrong)? {
-            steps.push((index, &matcher.actions[number]));
+            uses.push((index, read(&matcher.actions[number])));
         }
+
+        let mut written_on_the_way = 0;
         for at in self.search.path(index).into_iter().rev() {
             if let Some((parent, name)) = &self.search.candidates[at].step {
-                let actions = matcher.actions.iter().filter(|it| it.name == *name);
-                steps.extend(actions.map(|action| (*parent, action)));
+                for action in matcher.actions.iter().filter(|it| it.name == *name) {
+                    uses.push((*parent, read(action)));
+                    written_on_the_way |= action.writes;
+                }
             }
         }
+
+        // What the input has left in hidden state may be what keeps the next step from happening.
+        let writers = matcher.protocol().filter(|it| it.writes & wrong != 0);
+        let awaited = writers.fold(0, |all, it| all | it.disjunct.footprint.tested);
+        uses.push((index, awaited & written_on_the_way));
 
         // A variable that nothing changes is really a constant.
         let written = matcher.actions.iter().fold(0, |all, it| all | it.writes);
@@ -148,10 +206,8 @@ impl FailedSearch<'_, '_, '_> {
         let mut left = goal.reported.hidden & written & !shown;
 
         let mut lines = Vec::new();
-        for (before, action) in steps {
-            let footprint = &action.disjunct.footprint;
-            let read =
-                left & (footprint.tested | footprint.sources(wrong | goal.reported.transport));
+        for (before, variables) in uses {
+            let read = left & variables;
             left &= !read;
 
             let comparer = self.search.context.comparer();

@@ -28,12 +28,11 @@ impl FailedSearch<'_, '_, '_> {
     pub fn remote_read(&self, causes: &Causes) -> Option<String> {
         let (matcher, reported) = (self.search.context.matcher, self.search.goal.reported);
         let own = self.search.goal.own_variables();
-        let remote = self
-            .search
-            .goal
-            .locked
+        let locked = reported
+            .parts
             .iter()
-            .fold(0, |all, part| all | part.reads);
+            .filter(|part| self.search.goal.is_locked(part));
+        let remote = locked.fold(0, |all, part| all | part.reads);
         let names = |variables| variable_names(self.search.context.spec, variables).join(", ");
 
         let mut reads = Vec::new();

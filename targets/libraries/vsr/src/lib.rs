@@ -4,10 +4,11 @@ mod journal;
 mod messages;
 mod server;
 
+use std::cell::Cell;
 use std::error::Error;
 use std::path::Path;
 
-use modelfuzz::{ApiSpec, ChoiceKind, FaultAction, Operation, Simulation, SpecFiles};
+use modelfuzz::{ApiSpec, ChoiceKind, Context, FaultAction, Operation, Simulation, SpecFiles};
 
 pub use server::Server;
 
@@ -36,7 +37,14 @@ impl Bug {
 
 /// Returns the target without a spec. The adapter steers around every bug but these.
 pub fn simulation(bugs: &'static [Bug]) -> Simulation<Server> {
-    Simulation::new("vsr", move |cx| Server::start(bugs, cx))
+    // The spec numbers the restarts of the whole cluster.
+    let restarts = Cell::new(0);
+    let start = move |cx: &mut Context<'_, Server>| {
+        restarts.update(|count| if cx.is_restarting() { count + 1 } else { 0 });
+        Server::start(bugs, restarts.get(), cx)
+    };
+
+    Simulation::new("vsr", start)
         .operation(Operation::write())
         .operation(Operation::read())
         .api(ApiSpec::built_in("Log"))
@@ -63,8 +71,9 @@ pub fn with_spec(bugs: &'static [Bug], path: &Path) -> Result<Simulation<Server>
     // No node can tell that its log is stale, so the adapter cannot avoid this bug.
     let mut simulation = simulation(bugs);
     if !bugs.contains(&Bug::StaleLog) {
-        simulation =
-            simulation.known_failure("after DoViewChangeMsg", "a stale log wins the view change");
+        for signature in ["and SendSV handle", "differs in SendSV"] {
+            simulation = simulation.known_failure(signature, "a stale log wins the view change");
+        }
     }
 
     Ok(simulation

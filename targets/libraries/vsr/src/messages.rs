@@ -1,6 +1,6 @@
 //! Translates the crate's messages to those of the spec.
 
-use modelfuzz::{NodeId, Value};
+use modelfuzz::Value;
 use serde::Serialize;
 use viewstamped_replication::buffer::ProtocolPayload;
 
@@ -33,11 +33,12 @@ fn entry(command: Command) -> Value {
 }
 
 /// Returns a message without its sender and receiver. The spec counts views from 1, and the crate from 0.
-pub fn describe(message: &Message) -> Vec<(&'static str, Value)> {
+pub fn describe(message: &Message, restart: u64) -> Vec<(&'static str, Value)> {
     let kind = |name: &'static str| ("type", Value::from(name));
     let view = |view| ("view_number", Value::Int(number(view) + 1));
     let op = |op| ("op_number", Value::Int(number(op)));
     let commit = |op| ("commit_number", Value::Int(number(op)));
+    let nonce = ("x", Value::uint(restart));
 
     match message {
         Message::Prepare(m) => vec![
@@ -70,13 +71,14 @@ pub fn describe(message: &Message) -> Vec<(&'static str, Value)> {
             commit(m.committed),
             ("log", entries!(m.log)),
         ],
-        Message::Recovery(_) => vec![kind("RecoveryMsg")],
-        Message::RecoveryResponse(m) => vec![kind("RecoveryResponseMsg"), view(m.view)],
+        Message::Recovery(_) => vec![kind("RecoveryMsg"), nonce],
+        Message::RecoveryResponse(m) if !m.log.is_empty() => vec![
+            kind("RecoveryResponseMsg"),
+            view(m.view),
+            nonce,
+            op(m.log.last_op_number()),
+            commit(m.committed),
+        ],
+        Message::RecoveryResponse(m) => vec![kind("RecoveryResponseMsg"), view(m.view), nonce],
     }
-}
-
-pub fn translate(from: NodeId, to: NodeId, message: &Message) -> Value {
-    let mut fields = describe(message);
-    fields.extend([("source", from.into()), ("dest", to.into())]);
-    Value::record(fields)
 }

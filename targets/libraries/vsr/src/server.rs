@@ -11,6 +11,9 @@ use crate::Bug;
 use crate::journal::{Command, Journal};
 use crate::messages::{self, Message, number};
 
+/// The number of uncommitted requests at which a primary refuses calls. It sends them all again at each timeout.
+const MAX_PENDING: i64 = 16;
+
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 enum Status {
     #[default]
@@ -34,12 +37,18 @@ pub struct Server {
     mailbox: BufferedMailbox<Journal>,
     state: State,
     bugs: &'static [Bug],
+    /// The number of the restart that began this life. It stands for the crate's random nonce in the spec.
+    restart: u64,
     /// The view of the last answer from each node, during recovery.
     answers: BTreeMap<usize, i64>,
 }
 
 impl Server {
-    pub(crate) fn start(bugs: &'static [Bug], cx: &mut Context<'_, Server>) -> Server {
+    pub(crate) fn start(
+        bugs: &'static [Bug],
+        restart: u64,
+        cx: &mut Context<'_, Server>,
+    ) -> Server {
         let (configuration, index) = (
             Configuration::from(usize::from(cx.nodes())),
             cx.id().index(),
@@ -56,9 +65,10 @@ impl Server {
             mailbox,
             state: State::default(),
             bugs,
+            restart,
             answers: BTreeMap::new(),
         };
-        server.flush(cx);
+        server.flush(restart, cx);
         server
     }
 
@@ -78,15 +88,15 @@ impl Server {
         }
     }
 
-    /// Passes on the replica's messages and replies, and updates its state.
-    fn flush(&mut self, cx: &mut Context<'_, Server>) {
+    /// Passes on the replica's messages and replies, and updates its state. Any that are about a recovery belong to `restart`.
+    fn flush(&mut self, restart: u64, cx: &mut Context<'_, Server>) {
         while !self.mailbox.is_empty() {
             // The replica puts back a message that it cannot handle yet. Its sender will repeat it.
             self.mailbox.drain_inbound().for_each(drop);
 
             for message in self.mailbox.drain_broadcast() {
                 for peer in cx.peers() {
-                    cx.send(peer, message.clone());
+                    cx.send(peer, (message.clone(), restart));
                 }
             }
             for reply in self.mailbox.drain_replies() {
@@ -98,7 +108,7 @@ impl Server {
             for envelope in Vec::from_iter(self.mailbox.drain_send()) {
                 match NodeId(envelope.destination as u8) {
                     to if to == cx.id() => self.handle(envelope.payload),
-                    to => cx.send(to, envelope.payload),
+                    to => cx.send(to, (envelope.payload, restart)),
                 }
             }
         }
@@ -132,7 +142,7 @@ impl Server {
     }
 
     /// Returns whether a message could trigger a bug that is to be avoided. The network may lose any message.
-    fn must_lose(&mut self, message: &Message) -> bool {
+    fn must_lose(&mut self, message: &Message, restart: u64) -> bool {
         let State {
             rep_view_number,
             rep_op_number,
@@ -145,7 +155,9 @@ impl Server {
             Message::PrepareOk(m) => m.view,
             Message::Commit(m) => m.view,
             Message::GetState(m) => m.view,
-            Message::RecoveryResponse(m) if !self.bugs.contains(&Bug::StaleAnswer) => {
+            Message::RecoveryResponse(m)
+                if restart == self.restart && !self.bugs.contains(&Bug::StaleAnswer) =>
+            {
                 let mut answers = self.answers.clone();
                 answers.insert(m.index, number(m.view));
 
@@ -168,18 +180,23 @@ impl Server {
 }
 
 impl Node for Server {
-    type Message = Message;
+    type Message = (Message, u64);
 
-    fn receive(&mut self, _: NodeId, message: Message, cx: &mut Context<'_, Server>) {
-        if !self.must_lose(&message) {
+    fn receive(
+        &mut self,
+        _: NodeId,
+        (message, restart): Self::Message,
+        cx: &mut Context<'_, Server>,
+    ) {
+        if !self.must_lose(&message, restart) {
             self.handle(message);
-            self.flush(cx);
+            self.flush(restart, cx);
         }
     }
 
     fn timeout(&mut self, cx: &mut Context<'_, Server>) {
         self.replica.idle(&mut self.mailbox);
-        self.flush(cx);
+        self.flush(self.restart, cx);
     }
 
     fn is_recovering(&self) -> bool {
@@ -188,6 +205,7 @@ impl Node for Server {
 
     fn accepts_call(&self, _: &str) -> bool {
         self.replica.is_primary()
+            && self.state.rep_op_number - self.state.rep_commit_number < MAX_PENDING
             && (self.state.rep_status == Status::Normal || self.bugs.contains(&Bug::EarlyRequest))
     }
 
@@ -202,7 +220,7 @@ impl Node for Server {
         let request = Client::new(self.replica.configuration()).new_request(command);
         self.replica.handle_request(request, &mut self.mailbox);
         self.state.rep_op_number += 1;
-        self.flush(cx);
+        self.flush(self.restart, cx);
         Ok(())
     }
 
@@ -210,11 +228,13 @@ impl Node for Server {
         &self.state
     }
 
-    fn describe(message: &Message) -> Value {
-        Value::record(messages::describe(message))
+    fn describe((message, restart): &Self::Message) -> Value {
+        Value::record(messages::describe(message, *restart))
     }
 
-    fn spec_messages(from: NodeId, to: NodeId, message: &Message) -> Vec<Value> {
-        vec![messages::translate(from, to, message)]
+    fn spec_messages(from: NodeId, to: NodeId, (message, restart): &Self::Message) -> Vec<Value> {
+        let mut fields = messages::describe(message, *restart);
+        fields.extend([("source", from.into()), ("dest", to.into())]);
+        vec![Value::record(fields)]
     }
 }

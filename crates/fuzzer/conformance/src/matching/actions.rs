@@ -3,8 +3,12 @@
 use std::rc::Rc;
 
 use modelfuzz_core::state::FaultAction;
+use modelfuzz_core::trace::Text;
 use modelfuzz_spec::{Disjunct, Spec};
 
+use modelfuzz_tla::fast::{Kind, Word};
+
+use super::compare::Comparer;
 use super::reported::Reported;
 use crate::failure::place;
 
@@ -18,6 +22,8 @@ pub struct Action {
     pub operations: Vec<&'static str>,
     /// The variables that the action may change.
     pub writes: u64,
+    /// Like [`Footprint::needed_message`](modelfuzz_spec::Footprint::needed_message), with the values' fingerprints.
+    pub needed_message: Option<Vec<(Text, u64)>>,
     /// The nodes over which the first parameter ranges, as a bit set.
     pub actors: u64,
 }
@@ -26,6 +32,21 @@ impl Action {
     /// Returns whether the action changes nothing but messages and outboxes.
     pub fn only_sends(&self, reported: &Reported) -> bool {
         self.writes & !reported.transport == 0
+    }
+
+    /// Returns whether the action needs a message, and the inbox has none of the right kind.
+    pub fn lacks_message(&self, comparer: Comparer<'_>, inbox: Word) -> bool {
+        let fits = |message: &Word, (name, value): &(Text, u64)| {
+            // An action fails on a message without the field, and that error must be seen.
+            let field = comparer.field(*message, name);
+            field.is_none_or(|field| comparer.evaluator.fingerprint(field) == *value)
+        };
+
+        self.needed_message.as_ref().is_some_and(|fields| {
+            let mut messages = comparer.evaluator.parts(inbox).iter();
+            comparer.evaluator.kind(inbox) == Kind::Set
+                && !messages.any(|message| fields.iter().all(|field| fits(message, field)))
+        })
     }
 
     /// Returns the file, line and column.

@@ -269,7 +269,17 @@ impl Search<'_, '_> {
 
         let mut held = Vec::new();
         for same in packets.chunk_by(|one, other| one == other) {
-            let (packet, fate) = (same[0], self.fate(same[0]));
+            // Finding a fate takes long, and only its receiver's handlers can use such a message.
+            let packet = same[0];
+            if !is_read
+                && self.goal.reported.locality.destination.is_some()
+                && self.goal.reported.locality.all_report
+                && self.goal.addressee(self.context, &packet) == Addressee::OtherNode
+            {
+                continue;
+            }
+
+            let fate = self.fate(packet);
             let (goal, context) = (self.goal, &*self.context);
             let key = packet.key(context.evaluator);
             let mut omitted = self.candidates[index].omitted.iter();

@@ -69,7 +69,15 @@ impl Context<'_> {
         let requests = settings.request_actions.iter();
         let requests = requests.filter(|(_, action)| [&*name, &*disjunct.name].contains(action));
 
+        let needed_message = disjunct.footprint.needed_message.as_ref().map(|fields| {
+            let fields = fields
+                .iter()
+                .map(|(name, value)| (name.to_string().into(), value.fingerprint()));
+            fields.collect()
+        });
+
         Action {
+            needed_message,
             operations: requests.map(|(operation, _)| *operation).collect(),
             disjunct,
             name,

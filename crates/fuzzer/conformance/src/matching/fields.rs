@@ -128,6 +128,7 @@ impl Context<'_> {
 
         let mut part = Part {
             name: name.clone(),
+            name_hash: stable64(name.as_bytes()),
             node: node.clone(),
             observable,
             is_entry: false,
@@ -206,26 +207,37 @@ impl Context<'_> {
 
     /// Returns a part's value, which is valid until the memory is truncated.
     pub fn value_of(&mut self, part: &Part, state: StateRef) -> Result<Word, EvalError> {
-        let whole = match part.observable {
+        let whole = self.whole_of(part, state)?;
+        Ok(self.entry_of(part, whole))
+    }
+
+    /// Returns the value of a part's observable.
+    #[inline]
+    pub fn whole_of(&mut self, part: &Part, state: StateRef) -> Result<Word, EvalError> {
+        match part.observable {
             Observable::Variable(index)
                 if let whole = self.evaluator.values(state)[index]
                     && !is_opaque(self.evaluator, whole) =>
             {
-                whole
+                Ok(whole)
             }
-            _ => self.derived_value(part, state)?,
-        };
+            _ => self.derived_value(part, state),
+        }
+    }
 
+    /// Selects a part from its observable's value.
+    #[inline]
+    pub fn entry_of(&self, part: &Part, whole: Word) -> Word {
         // If the spec has removed the node's entry, the mismatch shows what is left.
         let entry = part
             .is_entry
             .then(|| self.comparer().entry(whole, &part.node));
-        Ok(entry.flatten().unwrap_or(whole))
+        entry.flatten().unwrap_or(whole)
     }
 
     /// Returns the value of a state function, or that of a variable with large numbers.
     fn derived_value(&mut self, part: &Part, state: StateRef) -> Result<Word, EvalError> {
-        let key = self.hash_variables(state, part.reads, stable64(part.name.as_bytes()));
+        let key = self.hash_variables(state, part.reads, part.name_hash);
         if let Some(known) = self.evaluator.cached(key) {
             return Ok(known);
         }

@@ -18,7 +18,7 @@ use super::focus::Effort;
 use super::focus::Focus;
 use super::goal::Goal;
 use super::history::Hint;
-use super::history::{Belief, Entry, History, Hypotheses, Hypothesis, Path};
+use super::history::{Belief, Entry, History, Hypotheses, Hypothesis, Path, Paths};
 use super::reported::Reported;
 use super::search::Search;
 use crate::failure::Failure;
@@ -409,7 +409,7 @@ impl StateFollower<'_> {
         effort: Effort,
         after: &mut Belief,
         examine: impl FnOnce(&mut Search<'_, '_>, &Belief) -> Result<(), EvalError>,
-    ) -> Result<Vec<Path>, EvalError> {
+    ) -> Result<Paths, EvalError> {
         let limit = match effort {
             Effort::Greedy => history.belief.states.len(),
             Effort::Thorough => self.stepper.max_frontier.max(history.belief.states.len()),
@@ -425,6 +425,12 @@ impl StateFollower<'_> {
             &history.focus,
         );
         goal.resent = resent;
+        if effort == Effort::Greedy
+            && let Some(path) = goal.direct_path(&mut context, history)?
+        {
+            return Ok(self.compact(size, Paths::from([path])));
+        }
+
         let mut search = Search::new(&mut context, &goal, &history.entries, effort);
         let matches = search.run(&history.belief.states)?;
 
@@ -447,24 +453,28 @@ impl StateFollower<'_> {
         }
 
         let mut paths =
-            Vec::from_iter(matches.iter().take(limit).map(|index| search.steps(*index)));
+            Paths::from_iter(matches.iter().take(limit).map(|index| search.steps(*index)));
         if let Some(first) = paths.first_mut() {
             first.handled = search.handled_kinds(matches[0], &history.handled);
         }
+        Ok(self.compact(size, paths))
+    }
 
+    /// Frees the memory beyond `size` that the paths do not need.
+    fn compact(&mut self, size: usize, mut paths: Paths) -> Paths {
         let evaluator = &mut self.stepper.evaluator;
         if evaluator.size() > size + MIN_COMPACTED {
             let steps = paths.iter_mut().flat_map(|path| &mut path.steps);
             evaluator.compact(size, &mut Vec::from_iter(steps.map(|(_, state)| state)));
         }
-        Ok(paths)
+        paths
     }
 
     /// Checks the properties along each path. The observer sees only the first one.
     fn check_paths(
         &mut self,
         before: &Belief,
-        paths: Vec<Path>,
+        paths: Paths,
         report: &StateReport,
         observer: &mut dyn StepObserver,
     ) -> Result<Hypotheses, Failure> {

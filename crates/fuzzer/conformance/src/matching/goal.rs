@@ -24,8 +24,6 @@ pub struct Goal<'a> {
     pub hints: &'a [Hint],
     /// The values to reach.
     pub fields: SmallVec<(&'a Part, &'a Value), 16>,
-    /// The parts that belong to other nodes, which no step may change.
-    pub locked: SmallVec<&'a Part, 32>,
     /// The messages that the spec must send. Empty if there is no message variable.
     pub sent: &'a [Message],
     /// See [`Candidate::resent`].
@@ -54,23 +52,6 @@ impl<'a> Goal<'a> {
             fields.extend(parts.zip(state.fields.iter().map(|(_, value)| value)));
         }
 
-        let mut locked = SmallVec::new();
-        for part in &reported.parts {
-            let has_acted = report
-                .nodes
-                .iter()
-                .any(|state| part.belongs_to(&state.node));
-            let is_shared = || {
-                !part.is_entry
-                    && fields
-                        .iter()
-                        .any(|(own, _)| own.observable == part.observable)
-            };
-            if !report.nodes.is_empty() && !has_acted && !is_shared() {
-                locked.push(part);
-            }
-        }
-
         let inputs = match &report.trigger {
             Trigger::Received(inputs) | Trigger::Lost(inputs) | Trigger::Duplicated(inputs) => {
                 &inputs[..]
@@ -88,7 +69,6 @@ impl<'a> Goal<'a> {
             focus,
             hints,
             fields,
-            locked,
             sent: if context.matcher.network.is_some() {
                 &report.sent
             } else {

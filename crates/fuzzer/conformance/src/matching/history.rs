@@ -127,6 +127,24 @@ pub struct Path {
     pub handled: HandledKinds,
 }
 
+impl From<&Hypothesis> for Path {
+    /// Returns the path that stays in the only state of a belief.
+    fn from(source: &Hypothesis) -> Path {
+        Path {
+            source: 0,
+            steps: SmallVec::new(),
+            variant: source.variant,
+            held: source.held,
+            omitted: source.omitted.clone(),
+            extra_copies: 0,
+            handled: HandledKinds::new(),
+        }
+    }
+}
+
+/// There is nearly always just one.
+pub(super) type Paths = SmallVec<Path, 1>;
+
 impl History {
     pub fn new(states: &[CheckedState]) -> History {
         let mut history = History::default();

@@ -70,6 +70,9 @@ impl Context<'_> {
             all_report: all_report && per_node & !indexed == 0,
             is_local: !has_other_handlers && hidden & shared == 0,
             own_parameters,
+            reads_others: (self.matcher.actions.iter())
+                .map(|action| action.disjunct.footprint.shared(per_node) & per_node != 0)
+                .collect(),
             has_sender_containers: self.has_sender_containers(per_node),
             destination,
         }

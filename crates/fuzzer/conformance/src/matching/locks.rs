@@ -4,13 +4,14 @@ use std::rc::Rc;
 
 use modelfuzz_core::state::FaultAction;
 use modelfuzz_tla::EvalError;
-use modelfuzz_tla::fast::StateRef;
+use modelfuzz_tla::fast::{StateRef, Word};
+use smallvec::SmallVec;
 
 use super::Context;
 use super::goal::Goal;
 use super::history::Entry;
 use super::rating::StepKind;
-use super::reported::Part;
+use super::reported::{Observable, Part};
 use super::search::Search;
 
 impl Search<'_, '_> {
@@ -24,7 +25,11 @@ impl Search<'_, '_> {
         // A crash reports no state, but the node cannot have done anything visible before it.
         if self.goal.fault == Some(FaultAction::Crash) && !kind.is_fault && !kind.is_hinted {
             for part in &self.goal.reported.parts {
-                if has_changed(self.context, self.history, part, before, after)? {
+                let wholes = [
+                    self.context.whole_of(part, before)?,
+                    self.context.whole_of(part, after)?,
+                ];
+                if has_changed(self.context, self.history, part, wholes) {
                     return Ok(true);
                 }
             }
@@ -39,6 +44,19 @@ impl Search<'_, '_> {
 }
 
 impl<'a> Goal<'a> {
+    /// Returns whether a part belongs to another node, so that no step may change it.
+    pub fn is_locked(&self, part: &Part) -> bool {
+        let has_acted = (self.report.nodes.iter()).any(|state| part.belongs_to(&state.node));
+        let is_shared = || {
+            !part.is_entry
+                && self
+                    .fields
+                    .iter()
+                    .any(|(own, _)| own.observable == part.observable)
+        };
+        !self.report.nodes.is_empty() && !has_acted && !is_shared()
+    }
+
     /// Returns a part of another node that a step has changed.
     pub fn changed_lock(
         &self,
@@ -48,8 +66,29 @@ impl<'a> Goal<'a> {
         after: StateRef,
     ) -> Result<Option<&'a Part>, EvalError> {
         let changed = context.evaluator.changed_variables(before, after);
-        for part in self.locked.iter().filter(|part| part.reads & changed != 0) {
-            if has_changed(context, history, part, before, after)? {
+
+        // Each node has a part of the same few observables, and finding their values takes most of the time.
+        let mut wholes = SmallVec::<(Observable, [Word; 2]), 8>::new();
+        for part in &self.reported.parts {
+            if part.reads & changed == 0 || !self.is_locked(part) {
+                continue;
+            }
+
+            let known = wholes
+                .iter()
+                .find(|(observable, _)| *observable == part.observable);
+            let values = match known {
+                Some((_, values)) => *values,
+                None => {
+                    let values = [
+                        context.whole_of(part, before)?,
+                        context.whole_of(part, after)?,
+                    ];
+                    wholes.push((part.observable, values));
+                    values
+                }
+            };
+            if has_changed(context, history, part, values) {
                 return Ok(Some(part));
             }
         }
@@ -59,18 +98,18 @@ impl<'a> Goal<'a> {
 
 /// Returns whether a step has changed a part in a way that its node's report would show.
 fn has_changed(
-    context: &mut Context<'_>,
+    context: &Context<'_>,
     history: &[Rc<Entry>],
     part: &Part,
-    before: StateRef,
-    after: StateRef,
-) -> Result<bool, EvalError> {
-    let (old, new) = (
-        context.value_of(part, before)?,
-        context.value_of(part, after)?,
-    );
+    wholes: [Word; 2],
+) -> bool {
+    if wholes[0] == wholes[1] {
+        return false;
+    }
+
+    let [old, new] = wholes.map(|whole| context.entry_of(part, whole));
     if old == new || context.evaluator.fingerprint(old) == context.evaluator.fingerprint(new) {
-        return Ok(false);
+        return false;
     }
 
     let mut last = None;
@@ -80,5 +119,5 @@ fn has_changed(
 
     // All values that match the last report look the same.
     let comparer = context.comparer();
-    Ok(!last.is_some_and(|last| comparer.matches(last, old) && comparer.matches(last, new)))
+    !last.is_some_and(|last| comparer.matches(last, old) && comparer.matches(last, new))
 }

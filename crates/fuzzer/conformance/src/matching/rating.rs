@@ -20,6 +20,8 @@ pub struct StepKind {
     pub is_hinted: bool,
     /// Whether this is the spec's action for the fault in the report.
     pub is_fault: bool,
+    /// Whether the action is independent of all that has been sent or staged.
+    pub commutes: bool,
     /// Whether the action takes the report's call.
     pub is_request: bool,
     /// Whether the action chooses a message from its inbox argument.

@@ -17,6 +17,7 @@ pub enum Observable {
 #[derive(Clone, Debug)]
 pub struct Part {
     pub name: Text,
+    pub name_hash: u64,
     pub node: Value,
     pub observable: Observable,
     /// Whether the observable is indexed by node, so that the part is only the node's entry.
@@ -95,6 +96,8 @@ pub struct Locality {
     pub all_report: bool,
     /// For each action, the parameter that selects the node whose state it uses.
     pub own_parameters: Vec<Option<usize>>,
+    /// For each action, whether it uses another node's entries.
+    pub reads_others: Vec<bool>,
     /// Whether the message variable has a container for each sender, rather than for each receiver.
     pub has_sender_containers: bool,
     /// The message field that selects the receiver's state in every handler.

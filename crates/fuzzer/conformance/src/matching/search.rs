@@ -9,7 +9,7 @@ use std::collections::BinaryHeap;
 use std::rc::Rc;
 
 use modelfuzz_core::state::FaultAction;
-use modelfuzz_tla::fast::{StateRef, Word, bit};
+use modelfuzz_tla::fast::{StateRef, Word};
 use modelfuzz_tla::hash::{Map, Set, mix};
 use modelfuzz_tla::source::Span;
 use modelfuzz_tla::{EvalError, cold_sort};
@@ -269,7 +269,7 @@ impl<'a, 'm> Search<'a, 'm> {
     }
 
     /// Returns the cost of the first match. For a thorough search, that must send all that the code has sent.
-    fn cheapest_match(&self) -> Option<usize> {
+    pub(super) fn cheapest_match(&self) -> Option<usize> {
         let mut matches = self.matches.iter().map(|index| &self.candidates[*index]);
         let first = matches.find(|it| self.effort == Effort::Greedy || it.extra_copies() == 0);
         first.map(|candidate| candidate.cost)
@@ -408,10 +408,18 @@ impl<'a, 'm> Search<'a, 'm> {
 impl Context<'_> {
     /// Adds the values of some variables to a hash.
     pub fn hash_variables(&self, state: StateRef, variables: u64, mut hash: u64) -> u64 {
-        for (index, value) in self.evaluator.values(state).iter().enumerate() {
-            if variables & bit(index) != 0 {
+        // The last bit stands for all further variables.
+        let values = self.evaluator.values(state);
+        let mut left = variables;
+        while left != 0
+            && let index = left.trailing_zeros() as usize
+            && index < values.len()
+        {
+            let end = if index == 63 { values.len() } else { index + 1 };
+            for value in &values[index..end] {
                 hash = mix(hash, self.evaluator.fingerprint(*value));
             }
+            left &= left - 1;
         }
         hash
     }

@@ -141,9 +141,7 @@ impl Search<'_, '_> {
         }
 
         let candidate = &self.candidates[index];
-        if self.goal.reported.locality.destination.is_some()
-            && candidate.omitted.iter().any(Omission::is_final)
-        {
+        if self.is_hopeless(candidate) {
             return Ok(());
         }
 
@@ -166,6 +164,12 @@ impl Search<'_, '_> {
             }
         }
         Ok(())
+    }
+
+    /// Returns whether a path has sent another node a message that the code has not.
+    fn is_hopeless(&self, candidate: &Candidate<'_>) -> bool {
+        self.goal.reported.locality.destination.is_some()
+            && candidate.omitted.iter().any(Omission::is_final)
     }
 
     /// Returns whether a crash or restart is still to come. Hidden steps that were postponed, such as
@@ -207,11 +211,25 @@ impl Search<'_, '_> {
 
         let inbox = self.inbox(index, stage.inbox());
         for (number, action) in self.context.matcher.actions.iter().enumerate() {
-            if !with_earlier || action.disjunct.footprint.chooses_message {
+            if (!with_earlier || action.disjunct.footprint.chooses_message)
+                && self.is_worth_a_detour(index, action)
+            {
                 self.take_action(index, stage, number, inbox)?;
             }
         }
         Ok(())
+    }
+
+    /// Once there is a match, a costlier path matters only if its detours change hidden state.
+    fn is_worth_a_detour(&self, index: usize, action: &Action) -> bool {
+        let (candidate, focus) = (&self.candidates[index], self.goal.focus);
+        let is_costlier = |cheapest| candidate.cost - candidate.hidden_cost >= cheapest;
+
+        action.writes & self.goal.tracked() != 0
+            || self.goal.tracks_held_messages()
+            || !focus.foreseen.is_empty()
+            || (candidate.unhandled > 0 && (action.fault.is_some() || self.tests_messages(action)))
+            || !self.cheapest_match().is_some_and(is_costlier)
     }
 
     fn take_action(
@@ -219,18 +237,27 @@ impl Search<'_, '_> {
         index: usize,
         stage: Stage,
         number: usize,
-        inbox: Word,
+        mut inbox: Word,
     ) -> Result<Added, EvalError> {
         let action = &self.context.matcher.actions[number];
         if !self.allows(index, number) {
             return Ok(Added::Nothing);
         }
 
+        if self.stands_for_resend(action) {
+            // A duplicate is no detour, and trying it among them would try every order.
+            if stage >= Stage::Detours {
+                return Ok(Added::Nothing);
+            }
+            inbox = self.resent_messages(index);
+        } else if self.ignored_guard.is_none()
+            && action.lacks_message(self.context.comparer(), inbox)
+        {
+            return Ok(Added::Nothing);
+        }
+
         let mut arguments = self.arguments(number, inbox)?;
         let kind = self.kind(action);
-        if self.stands_for_resend(action) {
-            arguments.set_inbox(self.resent_messages(index));
-        }
 
         let mut step = (action.disjunct.id, &action.name);
         if self.ignored_guard.is_some() {
@@ -346,6 +373,7 @@ impl Search<'_, '_> {
         let is_protocol = action.fault.is_none();
         StepKind {
             is_fault: !is_protocol && action.fault == self.goal.fault,
+            commutes: (footprint.tested | footprint.inspected) & self.goal.reported.transport == 0,
             is_request: !action.operations.is_empty(),
             must_send: self.stands_for_resend(action),
             chooses_message: is_protocol && footprint.chooses_message,
@@ -380,6 +408,7 @@ impl Search<'_, '_> {
 
         let mut added = Added::Nothing;
         let mut readings = SmallVec::<(u128, usize, u64), 4>::new();
+        let mut first_sent = 0;
         for (state, kind) in successors {
             if self.is_exhausted() {
                 self.gave_up = true;
@@ -400,6 +429,10 @@ impl Search<'_, '_> {
             if self.is_at_once && next.strays_from(&self.candidates[index]) {
                 continue;
             }
+            // A path without a future only serves to explain a mismatch.
+            if self.is_hopeless(&next) && self.cheapest_match().is_some() {
+                continue;
+            }
             if stage == Stage::EarlierMessages && next.cost == cost {
                 next.cost += 1;
                 next.hidden_cost += 1;
@@ -410,6 +443,17 @@ impl Search<'_, '_> {
                 && readings
                     .iter()
                     .all(|(unsent, ..)| *unsent != next.unstaged());
+
+            // Detours try the other orders too, unless sending one message cannot affect another.
+            let sent = self.candidates[index].unstaged() & !next.unstaged();
+            if step.only_sends && kind.commutes && next.hints_left == 0 && !kind.is_hinted {
+                if first_sent == 0 {
+                    first_sent = sent;
+                } else if sent & first_sent == 0 {
+                    continue;
+                }
+            }
+
             if stage < Stage::Detours && (next.cost > cost || is_postponed)
                 || !self.may_differ(&next)
             {

@@ -100,15 +100,18 @@ impl<'m> Search<'_, 'm> {
             focus.foreseen.splice(..0, self.goal.sent.iter().cloned());
         }
 
-        let suspects = self.with_origins(suspects);
+        let (suspects, carried) = (self.with_origins(suspects), self.carried_by_messages());
+        let carried = self.with_origins(carried);
+        let idle = self.idle_bounds((suspects | carried) & !focus.all_variables());
+
+        let suspects = suspects & !idle;
         match self.sole_actor() {
             Some(_) if suspects & !focus.variables_of(self.goal.actor) == 0 => {}
             Some(actor) => focus.entries.push((actor, suspects)),
             None => focus.variables |= suspects,
         }
 
-        let carried = self.carried_by_messages();
-        focus.variables |= self.with_origins(carried);
+        focus.variables |= carried & !idle;
         focus
     }
 

@@ -22,7 +22,11 @@ impl Search<'_, '_> {
             return Ok(());
         };
 
-        if best.step.is_none() || goal.report.trigger == Trigger::Unknown {
+        let can_delay = goal.reported.outbox.variables | self.context.matcher.program_counter != 0;
+        if (!can_delay && unsent.delayed.is_empty())
+            || best.step.is_none()
+            || goal.report.trigger == Trigger::Unknown
+        {
             return Ok(());
         }
         let (before, after) = (self.candidates[self.path(index)[0]].state, best.state);

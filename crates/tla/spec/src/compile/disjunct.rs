@@ -21,6 +21,7 @@ use super::expr::release_bindings;
 use super::footprint::Footprint;
 use super::next_actions::UNNAMED;
 use super::quorums::Quorums;
+use super::replacement::Meaning;
 use super::sends::sent_records;
 use super::{Compiler, Result, pattern};
 use modelfuzz_tla::ir::info::Info;
@@ -168,7 +169,13 @@ impl<'t> Compiler<'t> {
         let (name, span) = match &alternative.owner {
             Some(owner) => {
                 let definition = self.definition(owner.def);
-                (definition.name.clone(), definition.span)
+
+                // The step is written in whichever definition the configuration puts in its place.
+                let span = match self.meaning(owner.def, owner.env.clone(), owner.span) {
+                    Meaning::Definition(id, _) => self.definition(id).span,
+                    Meaning::Value(_) => definition.span,
+                };
+                (definition.name.clone(), span)
             }
             None => (Rc::from(UNNAMED), super::next_actions::place(alternative)),
         };

@@ -7,7 +7,7 @@ use super::sends::SentRecord;
 use modelfuzz_tla::fast::bit;
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::ir::{
-    Action, Argument, Binder, Expr, Kind, LazyId, PathAccess, Program, SlotId, VarId,
+    Action, Argument, Binder, Expr, Kind, LazyId, PathAccess, Program, SlotId, Target, VarId,
 };
 use modelfuzz_tla::source::Span;
 use modelfuzz_tla::value::{Symbol, Value};
@@ -21,6 +21,8 @@ pub struct Footprint {
     pub closed_sets: Vec<(Span, Value)>,
     /// Whether it chooses a message from the message variable.
     pub chooses_message: bool,
+    /// If every step chooses a message, the fields that it requires to have certain values.
+    pub needed_message: Option<Vec<(Symbol, Value)>>,
     /// The variables on whose content it depends, other than by choosing a message or by updating them.
     pub inspected: u64,
     /// The records that it adds to the message variables.
@@ -135,8 +137,10 @@ impl Footprint {
             indices: Vec::new(),
             equal: Vec::new(),
             lazies: Map::default(),
+            messages: Vec::new(),
         };
         analysis.action(action);
+        analysis.find_needed_message(action, &mut None);
         analysis.name_indices();
 
         let mut unnamed = Vec::new();
@@ -196,6 +200,8 @@ struct Analysis<'a> {
     /// The indices that a guard equates, in both orders.
     equal: Vec<(Index, Index)>,
     lazies: Map<u32, Uses>,
+    /// The names that range over the inbox.
+    messages: Vec<SlotId>,
 }
 
 impl Analysis<'_> {
@@ -216,6 +222,9 @@ impl Analysis<'_> {
             Action::Exists(binders, body) => {
                 for Binder { target, set, .. } in binders {
                     let reads = self.choice(set.written_set());
+                    if self.is_inbox(set.written_set()) {
+                        self.messages.extend(target.slots());
+                    }
                     self.chosen
                         .extend(target.slots().iter().map(|slot| (*slot, reads)));
                 }
@@ -242,6 +251,71 @@ impl Analysis<'_> {
                 self.footprint.with_new_records |= self.everything;
             }
         }
+    }
+
+    /// Follows the parts that every step passes. `message` is the first name that ranges over the inbox.
+    fn find_needed_message(&mut self, action: &Action, message: &mut Option<SlotId>) {
+        match action {
+            Action::Exists(binders, body) => {
+                for Binder { target, set, .. } in binders {
+                    if let (Target::Slot(slot), None) = (target, *message)
+                        && self.is_inbox(set.written_set())
+                    {
+                        (*message, self.footprint.needed_message) = (Some(*slot), Some(Vec::new()));
+                    }
+                }
+                self.find_needed_message(body, message);
+            }
+            Action::And(parts) => {
+                for part in parts {
+                    self.find_needed_message(part, message);
+                }
+            }
+            Action::Let(_, body) | Action::Marked(_, body) => {
+                self.find_needed_message(body, message)
+            }
+            Action::Guard(guard) => self.find_needed_fields(guard, *message),
+            _ => {}
+        }
+    }
+
+    fn find_needed_fields(&mut self, guard: &Expr, message: Option<SlotId>) {
+        match &self.program.resolve(guard).kind {
+            Kind::And(parts) => {
+                for part in parts {
+                    self.find_needed_fields(part, message);
+                }
+            }
+            Kind::Equal(pair) => {
+                if let [Some(Index::Field(slot, name)), Some(Index::Constant(value))] =
+                    pair.each_ref().map(|it| self.index(it))
+                    && Some(slot) == message
+                    && let Some(fields) = &mut self.footprint.needed_message
+                {
+                    fields.push((name, value));
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns the variable if an expression only looks up a chosen message in it, as in `m \in msgs` or `msgs[m]`.
+    fn lookup(&self, expr: &Expr) -> Option<u64> {
+        let (message, container) = match &expr.kind {
+            Kind::In(pair) | Kind::InDomain(pair) => (&pair[0], &pair[1]),
+            Kind::Path(path) if let [PathAccess::Index(index, _)] = &*path.steps => {
+                (index, &path.root)
+            }
+            _ => return None,
+        };
+
+        let (Kind::Var(variable), Some(Index::Chosen(slot))) =
+            (&self.program.resolve(container).kind, self.index(message))
+        else {
+            return None;
+        };
+        let variable = bit(*variable as usize);
+        (self.messages.contains(&slot) && self.chosen[&slot] == variable).then_some(variable)
     }
 
     fn choice(&mut self, set: &Expr) -> u64 {
@@ -329,6 +403,11 @@ impl Analysis<'_> {
 
     fn expr(&mut self, expr: &Expr) -> Uses {
         let mut uses = Uses::default();
+        if let Some(variable) = self.lookup(expr) {
+            uses.indirect = variable;
+            return uses;
+        }
+
         let mut parts = Vec::new();
         expr.operands(&mut |operand| parts.push(operand));
 

@@ -27,7 +27,12 @@ impl Heap {
         }
 
         if items.len() > MAX_LINEAR_SEARCH {
-            return self.search(set, element).ok();
+            // A loop over a function's domain looks up one key after another.
+            let last = self.last_position.get();
+            let near = (last..last + 2).find(|at| items.get(*at) == Some(&element));
+            let at = near.or_else(|| self.search(set, element).ok())?;
+            self.last_position.set(at);
+            return Some(at);
         }
 
         let fingerprint = self.fingerprint(element);

@@ -4,6 +4,7 @@
 //! record's shape number or the function's domain), and its items. Values never change, and the
 //! heap only grows until it is [reset](Heap::reset).
 
+use std::cell::Cell;
 use std::cmp::Ordering;
 use std::rc::Rc;
 
@@ -61,6 +62,8 @@ pub struct Heap {
     imported: Vec<Word>,
     /// The numbers of words and foreign values that survive [`Heap::reset`].
     kept: (usize, usize),
+    /// Where [`Heap::position`] last found an element of a large set.
+    pub(super) last_position: Cell<usize>,
 }
 
 /// Storage.

@@ -2,6 +2,7 @@
 
 use modelfuzz_core::trace::Value;
 use modelfuzz_tla::fast::Word;
+use smallvec::SmallVec;
 
 use super::Comparer;
 
@@ -13,10 +14,8 @@ pub struct Sieve<'a> {
     reported: &'a Value,
     /// The shape of the last record. In a sorted set, records with the same fields are neighbours.
     shape: Option<u32>,
-    /// Whether that shape has all of the reported numbers' fields.
-    has_fields: bool,
-    /// The positions of these fields, with their numbers.
-    tests: [Option<(usize, Word)>; TESTS],
+    /// The positions of the reported numbers' fields in that shape, with the numbers. It is `None` if one is missing.
+    tests: Option<SmallVec<(usize, Word), TESTS>>,
 }
 
 impl<'a> Sieve<'a> {
@@ -25,8 +24,7 @@ impl<'a> Sieve<'a> {
             comparer,
             reported,
             shape: None,
-            has_fields: false,
-            tests: [None; TESTS],
+            tests: None,
         }
     }
 
@@ -40,20 +38,17 @@ impl<'a> Sieve<'a> {
             self.prepare(shape);
         }
 
-        let parts = self.comparer.evaluator.parts(word);
-        let mut tests = self.tests.iter().flatten();
-        self.has_fields && tests.all(|(at, number)| parts[*at] == *number)
+        self.tests.as_ref().is_some_and(|tests| {
+            let parts = self.comparer.evaluator.parts(word);
+            tests.iter().all(|(at, number)| parts[*at] == *number)
+        })
     }
 
     #[inline(never)]
     fn prepare(&mut self, shape: u32) {
-        (self.shape, self.has_fields, self.tests) = (Some(shape), true, [None; TESTS]);
-
-        let numbers = self.comparer.numbers_by_name(self.reported);
-        for (test, (name, number)) in self.tests.iter_mut().zip(numbers) {
-            let at = self.comparer.field_position(shape, name);
-            self.has_fields &= at.is_some();
-            *test = at.map(|at| (at, number));
-        }
+        let numbers = self.comparer.numbers_by_name(self.reported).take(TESTS);
+        let tests = numbers
+            .map(|(name, number)| Some((self.comparer.field_position(shape, name)?, number)));
+        (self.shape, self.tests) = (Some(shape), tests.collect());
     }
 }

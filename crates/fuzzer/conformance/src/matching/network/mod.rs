@@ -104,8 +104,8 @@ pub(super) fn find_packets<'p>(
     let mut rest = packets.iter();
     std::iter::from_fn(move || {
         rest.find(|packet| {
-            packet.is_on_route(message)
-                && sieve.admits(packet.content)
+            sieve.admits(packet.content)
+                && packet.is_on_route(message)
                 && comparer.matches(&message.content, packet.content)
         })
     })
