@@ -97,12 +97,22 @@ pub fn call(body: &mut Body, id: Id, name: &str, args: &[Expr]) -> Result<String
             ))
         }
         _ => {
-            let args = body.arguments(args)?;
+            let args = body.arguments(args, operator_parameters(name))?;
             from_tables(name, &args)
                 .or_else(|| value(name, &args))
                 .or_else(|| formula(name, &args, body.assigns))
                 .ok_or_else(|| body.unsupported(id, &format!("this use of `{name}`")))
         }
+    }
+}
+
+/// Returns the signature of a built-in operator that takes another operator.
+fn operator_parameters(name: &str) -> &'static [usize] {
+    match name {
+        "select" => &[0, 1],
+        "setBy" => &[0, 0, 1],
+        "fold" | "foldl" | "foldr" => &[0, 0, 2],
+        _ => &[],
     }
 }
 

@@ -2,8 +2,11 @@
 //!
 //! The generated code is always atomic or parenthesised, so neither precedence nor indentation can
 //! change its meaning.
+//!
+//! In Quint, an operator is a value like any other. In TLA+, it can only be called, or passed to a
+//! parameter that is declared as an operator. Every use of a name must therefore fit its [`Signature`].
 
-use crate::ir::{Definition, Expr, ExprKind, Id, Named, Qualifier};
+use crate::ir::{Definition, Expr, ExprKind, Id, Named, Qualifier, Signature};
 use crate::scope::ScopeId;
 use crate::sources::mark;
 use crate::translator::{Assigns, Translator};
@@ -14,8 +17,14 @@ pub struct Body<'t, 'p> {
     translator: &'t mut Translator<'p>,
     scope: ScopeId,
     pub assigns: Assigns,
-    /// The parameters and local definitions, with their names in Quint and in TLA+.
-    locals: Vec<(String, String)>,
+    locals: Vec<Local>,
+}
+
+/// A parameter or a local definition.
+struct Local {
+    quint_name: String,
+    name: String,
+    signature: Signature,
 }
 
 impl<'t, 'p> Body<'t, 'p> {
@@ -31,7 +40,10 @@ impl<'t, 'p> Body<'t, 'p> {
     /// Translates a definition to `name(parameters) == body`.
     pub fn definition(&mut self, name: &str, body: &Expr) -> Result<String> {
         let (params, code) = match &body.kind {
-            ExprKind::Lambda { params, expr } => self.lambda(params, expr)?,
+            ExprKind::Lambda { params, expr } => {
+                let signature = self.translator.compiled.program.signature(body);
+                self.lambda(params, &signature, expr)?
+            }
             _ => match self.translator.compiled.program.arity(body.id) {
                 0 => (Vec::new(), self.expression(body)?),
                 arity => self.operator(body, arity)?,
@@ -56,20 +68,16 @@ impl<'t, 'p> Body<'t, 'p> {
                 self.nondet(opdef, expr)?
             }
             ExprKind::Let { opdef, expr } => self.local_definition(opdef, expr)?,
-            ExprKind::Lambda { .. } => return Err(self.unsupported(id, "an operator as a value")),
+            ExprKind::Lambda { .. } => return Err(self.operator_as_value(id)),
         };
         Ok(mark(id, &code))
     }
 
-    /// Translates the arguments of a call, which may be operators.
-    pub fn arguments(&mut self, args: &[Expr]) -> Result<Vec<String>> {
+    /// Translates the arguments of a call. Those beyond the end of `arities` are values.
+    pub fn arguments(&mut self, args: &[Expr], arities: &[usize]) -> Result<Vec<String>> {
         let mut codes = Vec::new();
-        for arg in args {
-            let arity = match &arg.kind {
-                ExprKind::Lambda { params, .. } => params.len(),
-                _ => self.translator.compiled.program.arity(arg.id),
-            };
-
+        for (position, arg) in args.iter().enumerate() {
+            let arity = arities.get(position).copied().unwrap_or(0);
             if arity == 0 {
                 codes.push(self.expression(arg)?);
             } else {
@@ -83,9 +91,9 @@ impl<'t, 'p> Body<'t, 'p> {
     /// Returns the parameters and the body for a lambda, or for the name of an operator.
     pub fn operator(&mut self, operator: &Expr, arity: usize) -> Result<(Vec<String>, String)> {
         let name = match &operator.kind {
-            ExprKind::Lambda { params, expr } => return self.lambda(params, expr),
+            ExprKind::Lambda { params, expr } => return self.lambda(params, &[], expr),
             ExprKind::Name { name } => name,
-            _ => return Err(self.unsupported(operator.id, "an operator as a value")),
+            _ => return Err(self.operator_as_value(operator.id)),
         };
 
         // Quint never uses 0 as an expression ID, and its names cannot contain spaces.
@@ -108,36 +116,43 @@ impl<'t, 'p> Body<'t, 'p> {
             id: operator.id,
             kind: ExprKind::App { opcode, args },
         };
-        self.lambda(&params, &call)
+        self.lambda(&params, &[], &call)
     }
 
-    fn lambda(&mut self, params: &[Named], body: &Expr) -> Result<(Vec<String>, String)> {
+    fn lambda(&mut self, params: &[Named], arities: &[usize], body: &Expr) -> Result<(Vec<String>, String)> {
         let outer = self.locals.len();
-        let params = self.bind_all(params);
+        let params = self.bind_all(params, arities);
         let code = self.expression(body)?;
 
         self.locals.truncate(outer);
         Ok((params, code))
     }
 
-    /// Adds parameters to the scope, and returns their declarations.
-    pub fn bind_all(&mut self, params: &[Named]) -> Vec<String> {
+    /// Adds parameters to the scope, and returns their declarations. Those beyond the end of
+    /// `arities` are values.
+    pub fn bind_all(&mut self, params: &[Named], arities: &[usize]) -> Vec<String> {
         let mut declarations = Vec::new();
-        for param in params {
+        for (position, param) in params.iter().enumerate() {
+            let arity = arities.get(position).copied().unwrap_or(0);
             let name = self.unused_name(&param.name);
-            declarations.push(parameter(
-                &name,
-                self.translator.compiled.program.arity(param.id),
-            ));
-            self.locals.push((param.name.clone(), name));
+            declarations.push(parameter(&name, arity));
+            self.bind(&param.name, &name, vec![0; arity]);
         }
         declarations
+    }
+
+    fn bind(&mut self, quint_name: &str, name: &str, signature: Signature) {
+        self.locals.push(Local {
+            quint_name: quint_name.to_owned(),
+            name: name.to_owned(),
+            signature,
+        });
     }
 
     fn unused_name(&self, name: &str) -> String {
         names::unused(name, |name| {
             self.translator.global_names.contains(name)
-                || self.locals.iter().any(|(_, local)| local == name)
+                || self.locals.iter().any(|local| local.name == name)
         })
     }
 
@@ -148,7 +163,7 @@ impl<'t, 'p> Body<'t, 'p> {
         translate: impl FnOnce(&mut Self, &str) -> Result<String>,
     ) -> Result<String> {
         let name = self.unused_name(name);
-        self.locals.push((String::new(), name.clone()));
+        self.bind("", &name, Signature::new());
         let code = translate(self, &name)?;
 
         self.locals.pop();
@@ -156,8 +171,8 @@ impl<'t, 'p> Body<'t, 'p> {
     }
 
     /// Translates an expression in which the Quint name `local` stands for `name`.
-    fn with_local(&mut self, local: &str, name: &str, expr: &Expr) -> Result<String> {
-        self.locals.push((local.to_owned(), name.to_owned()));
+    fn with_local(&mut self, local: &str, name: &str, signature: Signature, expr: &Expr) -> Result<String> {
+        self.bind(local, name, signature);
         let code = self.expression(expr)?;
 
         self.locals.pop();
@@ -167,7 +182,8 @@ impl<'t, 'p> Body<'t, 'p> {
     fn local_definition(&mut self, local: &Definition, rest: &Expr) -> Result<String> {
         self.with_new_name(&local.name, |body, name| {
             let definition = body.definition(name, &local.expr)?;
-            let rest = body.with_local(&local.name, name, rest)?;
+            let signature = body.translator.compiled.program.signature(&local.expr);
+            let rest = body.with_local(&local.name, name, signature, rest)?;
             Ok(format!("(LET {definition}\n    IN {rest})"))
         })
     }
@@ -183,19 +199,20 @@ impl<'t, 'p> Body<'t, 'p> {
 
         self.with_new_name(&choice.name, |body, name| {
             let set = body.expression(set)?;
-            let rest = body.with_local(&choice.name, name, rest)?;
+            let rest = body.with_local(&choice.name, name, Signature::new(), rest)?;
             Ok(format!("(\\E {name} \\in {set} :\n    {rest})"))
         })
     }
 
     fn call(&mut self, id: Id, name: &str, args: &[Expr]) -> Result<String> {
-        let defined = match self.locals.iter().rfind(|(local, _)| local == name) {
-            Some((_, local)) => Some(local.clone()),
+        let defined = match self.locals.iter().rfind(|local| local.quint_name == name) {
+            Some(local) => Some((local.name.clone(), local.signature.clone())),
             None => self.translator.global(self.scope, name, self.assigns, id)?,
         };
 
         match defined {
-            Some(name) => Ok(with_arguments(&name, &self.arguments(args)?)),
+            Some((_, signature)) if signature.len() != args.len() => Err(self.operator_as_value(id)),
+            Some((name, signature)) => Ok(with_arguments(&name, &self.arguments(args, &signature)?)),
             None => builtin::call(self, id, name, args),
         }
     }
@@ -214,6 +231,13 @@ impl<'t, 'p> Body<'t, 'p> {
             return Err(self.unsupported(id, "a control character in a string"));
         }
         Ok(literal)
+    }
+
+    fn operator_as_value(&self, id: Id) -> Error {
+        let message = "modelfuzz does not support an operator as a value";
+        let help = "call the operator by its name, or pass it to a parameter that has an operator type; \
+                    to store it, use a map or a variant instead";
+        self.translator.compiled.sources.error(id, message, help)
     }
 
     /// Creates the error for a construct that has no exact translation.

@@ -9,6 +9,10 @@ use serde::de::IgnoredAny;
 /// The ID of a declaration or an expression.
 pub type Id = u64;
 
+/// For each parameter of an operator, the number of arguments that it takes itself. A value has no
+/// parameters.
+pub type Signature = Vec<usize>;
+
 /// The output of `quint typecheck`.
 #[derive(Deserialize)]
 pub struct Program {
@@ -22,6 +26,14 @@ impl Program {
         match self.types.get(&id) {
             Some(scheme) if scheme.r#type.kind == "oper" => scheme.r#type.args.len(),
             _ => 0,
+        }
+    }
+
+    /// Returns the signature of a definition with this body.
+    pub fn signature(&self, body: &Expr) -> Signature {
+        match &body.kind {
+            ExprKind::Lambda { params, .. } => params.iter().map(|it| self.arity(it.id)).collect(),
+            _ => vec![0; self.arity(body.id)],
         }
     }
 }

@@ -6,7 +6,7 @@ use modelfuzz_tla::cfg::Config;
 
 use crate::compiler::Compiled;
 use crate::expression::{Body, parameter, with_arguments};
-use crate::ir::{Declaration, ExprKind, Id, Qualifier};
+use crate::ir::{Declaration, Expr, ExprKind, Id, Qualifier, Signature};
 use crate::scope::{MAIN, ScopeId, Scopes, SymbolId, SymbolKind};
 use crate::{Error, Result, names};
 
@@ -224,22 +224,25 @@ impl<'p> Translator<'p> {
     fn add_other_definitions(&mut self) {
         let visible: BTreeSet<_> = self.scopes.scopes[MAIN].visible.values().collect();
         for &symbol in visible {
-            let params: &[_] = match self.scopes.symbols[symbol].kind {
-                _ if self.init == Some(symbol) => continue,
-                SymbolKind::Variable => continue,
-                // TLA+ has no runs, and forbids some temporal formulas even if nothing uses them.
-                SymbolKind::Definition(Qualifier::Run | Qualifier::Temporal, _) => continue,
-                SymbolKind::Constant(_) => &[],
-                SymbolKind::Definition(_, expr) => match &expr.kind {
-                    ExprKind::Lambda { params, .. } => params,
-                    _ => &[],
-                },
-            };
+            // TLA+ has no runs, and forbids some temporal formulas even if nothing uses them.
+            let is_skipped = matches!(
+                self.scopes.symbols[symbol].kind,
+                SymbolKind::Variable
+                    | SymbolKind::Definition(Qualifier::Run | Qualifier::Temporal, _)
+            );
+            if is_skipped || self.init == Some(symbol) {
+                continue;
+            }
 
             // An unsupported definition fails when something evaluates it. It must still exist,
             // because modelfuzz skips some checks if the spec lacks their operators.
             if let Err(error) = self.symbol(symbol, Assigns::NextState) {
-                let params = Body::new(self, MAIN, Assigns::NextState).bind_all(params);
+                let params: &[_] = match self.scopes.symbols[symbol].kind {
+                    SymbolKind::Definition(_, Expr { kind: ExprKind::Lambda { params, .. }, .. }) => params,
+                    _ => &[],
+                };
+                let signature = self.signature(symbol);
+                let params = Body::new(self, MAIN, Assigns::NextState).bind_all(params, &signature);
                 let head = with_arguments(&self.names[&symbol], &params);
                 let message = names::quote(error.to_string().lines().next().unwrap_or_default());
                 self.code += &format!("{head} == Quint_fail({message})\n\n");
@@ -247,14 +250,14 @@ impl<'p> Translator<'p> {
         }
     }
 
-    /// Returns the name in TLA+ for a name in a module, or `None` for a built-in name.
+    /// Returns the TLA+ name and the signature of a name in a module, or `None` for a built-in name.
     pub fn global(
         &mut self,
         scope: ScopeId,
         name: &str,
         assigns: Assigns,
         at: Id,
-    ) -> Result<Option<String>> {
+    ) -> Result<Option<(String, Signature)>> {
         let Some(&symbol) = self.scopes.scopes[scope].visible.get(name) else {
             return Ok(None);
         };
@@ -266,7 +269,16 @@ impl<'p> Translator<'p> {
             let help = "assign the variable in the initial action";
             return Err(self.compiled.sources.error(at, &message, help));
         }
-        self.symbol(symbol, assigns).map(Some)
+        Ok(Some((self.symbol(symbol, assigns)?, self.signature(symbol))))
+    }
+
+    fn signature(&self, symbol: SymbolId) -> Signature {
+        let program = &self.compiled.program;
+        match self.scopes.symbols[symbol].kind {
+            SymbolKind::Variable => Signature::new(),
+            SymbolKind::Constant(id) => vec![0; program.arity(id)],
+            SymbolKind::Definition(_, body) => program.signature(body),
+        }
     }
 
     /// Adds a symbol to the module if necessary, and returns its name.

@@ -349,7 +349,7 @@ fn logs_and_strings() {
         "{error}"
     );
 
-    for refused in ["IOEnv", "IOExec(<<\"ls\">>)", "ndJsonSerialize(\"f\", 1)"] {
+    for refused in ["IOExec(<<\"ls\">>)", "ndJsonSerialize(\"f\", 1)"] {
         let error = value_in("Json, IOUtils", "", refused, &[]).unwrap_err();
         assert!(
             error

@@ -14,7 +14,7 @@ use crate::loader::{self, ReadError};
 /// assert!(inputs.read("Cargo.toml").is_err());
 /// ```
 ///
-/// The default allows nothing. A spec never sees the process environment.
+/// The default has no variables and allows no files. A spec never sees the process environment.
 #[derive(Clone, Debug, Default)]
 pub struct Inputs {
     /// `None` if the command offers no inputs at all.
@@ -48,9 +48,9 @@ impl Inputs {
         self
     }
 
-    /// Returns the environment variables, or `None` if the spec must not read any.
-    pub fn variables(&self) -> Option<&[(String, String)]> {
-        self.variables.as_deref()
+    /// Returns the environment variables.
+    pub fn variables(&self) -> &[(String, String)] {
+        self.variables.as_deref().unwrap_or_default()
     }
 
     /// Reads an allowed file. A relative path is resolved against the current directory, an allowed

@@ -21,7 +21,7 @@ pub(super) fn run(
 ) -> Ended {
     check_options(args, &format!("{} reads the log itself", source.root))?;
     let inputs = inputs(&args.env, &args.allow_read)?;
-    let log_variable = log_variable(text, inputs.variables().unwrap_or_default())?;
+    let log_variable = log_variable(text, inputs.variables())?;
     if args.input.logs.is_empty() {
         return Err(CommandError::usage(
             "no log given\nhelp: pass one or more files",

@@ -27,10 +27,7 @@ pub(super) static IO_UTILS: &[Native] = &[
 
 /// Returns the environment variables as a record.
 fn environment(_: &[Value], program: &Program) -> Result<Value, String> {
-    let Some(variables) = program.inputs.variables() else {
-        return Err(refused("reads the environment"));
-    };
-
+    let variables = program.inputs.variables();
     let field = |(name, value): &(String, String)| (Symbol::new(name), Value::string(value));
     Ok(Value::record(variables.iter().map(field).collect()))
 }
