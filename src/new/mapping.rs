@@ -26,11 +26,11 @@ pub fn module(outline: &Outline) -> String {
     let dashes = "-".repeat(28);
     let header = format!("{dashes} MODULE {} {dashes}", outline.mapping_module);
 
-    let body = if outline.state.is_some() {
+    let body = if let Some(state) = &outline.state {
         format!(
             "\\* Definitions that only fuzzing needs go here, so that the spec stays unmodified.\n\
-             EXTENDS {}\n{}",
-            outline.module, outline.node_definitions
+             EXTENDS {}\n{}{}",
+            outline.module, outline.node_definitions, state.state_functions()
         )
     } else {
         event_definitions(outline)

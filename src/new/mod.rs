@@ -56,7 +56,7 @@ use crate::project::current_directory;
 use changes::Changes;
 pub use command::NewCommand;
 use destination::Destination;
-use outline::{Outline, Reporting};
+use outline::{Outline, Reporting, Request};
 use source::Source;
 use summary::Summary;
 use target_files::{System, TargetFiles, provide_library};
@@ -76,6 +76,9 @@ pub struct NewArgs {
     /// Additional directory to search for TLA+ modules (repeatable)
     #[arg(long, value_name = "DIR", requires = "spec")]
     module_path: Vec<PathBuf>,
+    /// The spec's set of nodes, such as `Server` or `1..N` [default: the set that indexes its variables]
+    #[arg(long, value_name = "SET", requires = "spec", value_parser = parse_node_set)]
+    node_set: Option<String>,
     /// Language the system is written in; new targets use Rust unless this is given
     #[arg(long, value_enum)]
     system: Option<System>,
@@ -91,6 +94,11 @@ pub struct NewArgs {
 
 fn parse_name(name: &str) -> Result<String, String> {
     names::check_name(name).map(|()| name.to_owned())
+}
+
+/// Puts the expression on one line, because a comment records it.
+fn parse_node_set(text: &str) -> Result<String, String> {
+    Ok(Vec::from_iter(text.split_whitespace()).join(" "))
 }
 
 /// Runs the command.
@@ -126,12 +134,17 @@ fn run_in(directory: &Path, args: &NewArgs, console: &mut Console<'_>) -> Ended 
     } else {
         target.reporting()
     };
+    let node_set = args.node_set.clone().or_else(|| target.node_set());
+    let request = Request {
+        reporting,
+        node_set: node_set.as_deref(),
+    };
     let outline = match &args.spec {
         Some(spec) => Some(Outline::from_files(
             spec,
             args.config.as_deref(),
             &args.module_path,
-            reporting,
+            request,
         )?),
         None => None,
     };
@@ -145,8 +158,9 @@ fn run_in(directory: &Path, args: &NewArgs, console: &mut Console<'_>) -> Ended 
     if target.system == System::Rust {
         dependencies::update(&destination, &mut changes)?;
     }
+    let mut tokio_advice = None;
     if target.system == System::Rust && is_new {
-        tokio::configure(&destination, &mut changes)?;
+        tokio_advice = tokio::configure(&destination, &mut changes)?;
     }
 
     let written = changes.apply()?;
@@ -163,6 +177,7 @@ fn run_in(directory: &Path, args: &NewArgs, console: &mut Console<'_>) -> Ended 
         is_new,
         source: &source,
         outline: outline.as_ref(),
+        tokio_advice,
         written: &written,
         conflicts: &changes.conflicts,
         current_directory: &paths::real(directory),

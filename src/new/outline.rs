@@ -3,6 +3,7 @@
 mod bounds;
 mod draft;
 mod guess;
+mod node_set;
 mod nodes;
 #[cfg(test)]
 pub mod tests;
@@ -33,12 +34,17 @@ use super::mapping;
 use super::names::distinct_names;
 use super::state::{StateOutline, omit_faulty_messages};
 use draft::Draft;
+use node_set::NodeSet;
+pub use node_set::option as node_set_option;
 pub use nodes::Nodes;
 use nodes::{DEFAULT_NODES, node_name};
 use usage::Usages;
 
 /// The maximum number of initial states. A target keeps all of them in memory.
 const MAX_INITIAL_STATES: usize = 1_000_000;
+
+/// The start of the line in which `Fuzz.cfg` records `--node-set` for later runs.
+pub const NODE_SET_COMMENT: &str = r"\* Generated with --node-set=";
 
 /// What a target's nodes report to the spec.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,6 +53,14 @@ pub enum Reporting {
     State,
     /// One event per step.
     Events,
+}
+
+/// The user's choices for a target.
+#[derive(Clone, Copy, Debug)]
+pub struct Request<'a> {
+    pub reporting: Reporting,
+    /// A TLA+ expression for the set of nodes, unless modelfuzz should find it.
+    pub node_set: Option<&'a str>,
 }
 
 /// A module's source file.
@@ -73,8 +87,10 @@ pub struct Outline {
     pub actions: Vec<Action>,
     /// The steps of the next-state relation that have no event, shortened.
     pub unnamed: Vec<String>,
-    /// The constant or the operator that is the set of nodes, if any.
+    /// The name or the expression of the set of nodes, if any.
     pub nodes: Option<String>,
+    /// The other sets that might hold the nodes.
+    pub other_node_sets: Vec<String>,
     /// The part of the mapping module that assigns values to the nodes, such as `n1 == 1`.
     pub node_definitions: String,
     pub node_count: u8,
@@ -109,7 +125,7 @@ impl Outline {
         spec: &Path,
         config: Option<&Path>,
         libraries: &[PathBuf],
-        reporting: Reporting,
+        request: Request,
     ) -> Result<Outline, CommandError> {
         regular(spec)?;
         if config.is_none() {
@@ -117,14 +133,14 @@ impl Outline {
         }
 
         if let Some(quint) = read_quint(spec, config, libraries)? {
-            return Outline::from_quint(quint, reporting).map_err(CommandError::usage);
+            return Outline::from_quint(quint, request).map_err(CommandError::usage);
         }
 
         let path = config.map_or_else(|| default_config(spec), Path::to_owned);
         if config.is_none() && !path.exists() {
             check_libraries(libraries)?;
             let loader = Directories::new([&[directory(spec)], libraries].concat());
-            return Outline::read(&loader, &name(spec), None, reporting)
+            return Outline::read(&loader, &name(spec), None, request)
                 .map_err(CommandError::usage);
         }
 
@@ -136,7 +152,7 @@ impl Outline {
             .map_err(|error| CommandError::usage(error.to_string()))?;
 
         let config = Some((&*path.to_string_lossy(), &*text));
-        let mut outline = Outline::read(&*source.loader, &source.root, config, reporting)
+        let mut outline = Outline::read(&*source.loader, &source.root, config, request)
             .map_err(CommandError::usage)?;
 
         if path != spec {
@@ -145,12 +161,12 @@ impl Outline {
         Ok(outline)
     }
 
-    fn from_quint(quint: QuintSpec, reporting: Reporting) -> Result<Outline, String> {
+    fn from_quint(quint: QuintSpec, request: Request) -> Result<Outline, String> {
         let config = quint.load(&quint.config).and_then(Result::ok);
         let (path, text) = config.expect("a translation has a configuration");
 
         let config = Some((&*path.to_string_lossy(), &*text));
-        let mut outline = Outline::read(&quint, &quint.root, config, reporting)?;
+        let mut outline = Outline::read(&quint, &quint.root, config, request)?;
 
         outline.quint_files = quint.sources;
         outline.source_config = quint.own_config;
@@ -169,8 +185,9 @@ impl Outline {
         loader: &dyn Loader,
         root: &str,
         config: Option<(&str, &str)>,
-        reporting: Reporting,
+        request: Request,
     ) -> Result<Outline, String> {
+        let reporting = request.reporting;
         let render = |sources, diagnostics| {
             let error = LoadError {
                 sources,
@@ -195,12 +212,13 @@ impl Outline {
             config: Config::default(),
         };
 
+        let usages = Usages::find(&loaded.modules);
         let mut guessed = Vec::new();
         if let Some((name, text)) = config {
             draft.config = read_config(name, text, &mut loaded.sources)?;
             guess::override_choices(&mut draft.config, &declarations);
         } else {
-            guessed = guess_config(&mut draft, &declarations, &Usages::find(&loaded.modules))?;
+            guessed = guess_config(&mut draft, &declarations, &usages, request.node_set)?;
         }
 
         let spec = draft.load().map_err(|error| {
@@ -218,20 +236,28 @@ impl Outline {
             assignment.module.is_some() || spec.has_name(&assignment.name.name)
         });
 
-        let omitted = draft.omit_unsupported_properties(&spec);
+        let mut omitted = draft.omit_unsupported_properties(&spec);
+        omitted.extend(draft.omit_unsupported_fairness());
 
-        let nodes = Nodes::adopt(&mut draft, &spec, &declarations);
+        let node_set = match request.node_set {
+            Some(expression) => NodeSet::given(&draft, expression)?,
+            None => NodeSet::find(spec, &declarations, &usages)?,
+        };
+        let nodes = Nodes::adopt(&mut draft, node_set);
         let mut spec = draft.load().map_err(|error| error.to_string())?;
         let mut outline = Outline::of(&draft, &spec, &nodes, guessed, reporting);
         if outline.actions.is_empty() {
             return Err(no_action(&outline, root));
         }
 
+        if let Some(expression) = request.node_set {
+            outline.config += &format!("{NODE_SET_COMMENT}{expression}\n");
+        }
         outline.notes.extend(omitted);
         outline.notes.extend(omission_note(&draft.config));
 
         if reporting == Reporting::State {
-            omit_faulty_messages(&mut spec, &nodes.values);
+            omit_faulty_messages(&mut spec);
         }
         let initial = initial_states(&spec, root)?;
         match reporting {
@@ -278,6 +304,7 @@ impl Outline {
             actions: events.actions,
             unnamed: events.unnamed,
             nodes: nodes.name.clone(),
+            other_node_sets: nodes.others.clone(),
             node_definitions: nodes.definitions(spec),
             node_count: u8::try_from(node_count).expect("a cluster has few nodes"),
             resizable_nodes: nodes.name.clone().filter(|_| nodes.is_resizable),
@@ -342,6 +369,7 @@ fn guess_config(
     draft: &mut Draft,
     declarations: &Declarations,
     usages: &Usages,
+    node_set: Option<&str>,
 ) -> Result<Vec<String>, String> {
     let module = draft.module;
     draft.config = guess::behaviour(declarations).ok_or_else(|| {
@@ -352,7 +380,11 @@ fn guess_config(
         )
     })?;
 
-    guess::constants(draft, declarations, usages).map_err(|obstacle| {
+    let nodes = match node_set {
+        Some(given) => Some(given.to_owned()),
+        None => guess::node_set(draft, declarations, usages)?,
+    };
+    guess::constants(draft, declarations, usages, nodes.as_deref()).map_err(|obstacle| {
         format!(
             "{}help: modelfuzz could not guess a configuration; \
              write {module}.cfg with the right values, starting from this guess:\n\n{}",

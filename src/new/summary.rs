@@ -4,12 +4,12 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use super::changes::proposal_path;
-use super::outline::Outline;
+use super::outline::{Outline, node_set_option};
 use super::paths::relative;
 use super::source::Source;
 use super::state::StateOutline;
 use super::target_files::{System, TargetFiles};
-use super::{archive, dependencies, mapping, tokio};
+use super::{archive, dependencies, mapping};
 
 pub struct Summary<'a> {
     pub target: &'a TargetFiles<'a>,
@@ -17,6 +17,8 @@ pub struct Summary<'a> {
     pub is_new: bool,
     pub source: &'a Source,
     pub outline: Option<&'a Outline>,
+    /// A note or a warning about tokio's unstable hooks.
+    pub tokio_advice: Option<String>,
     pub written: &'a [PathBuf],
     /// Generated files that are outdated but have been edited.
     pub conflicts: &'a [PathBuf],
@@ -45,15 +47,8 @@ impl Summary<'_> {
                  build takes a few minutes; existing entries are unchanged"
             )?;
         }
-        if self
-            .written
-            .contains(&tokio::config_path(self.target.destination))
-        {
-            writeln!(
-                out,
-                "note: `build.rustflags` now enables `tokio_unstable` in all builds, so that schedules \
-                 can switch tasks; cargo-fuzz needs that flag in RUSTFLAGS"
-            )?;
+        if let Some(advice) = &self.tokio_advice {
+            writeln!(out, "{advice}")?;
         }
         if self.is_new && self.target.system != System::Rust && self.target.shares_profile() {
             writeln!(
@@ -148,10 +143,48 @@ impl Summary<'_> {
             writeln!(out, "note: {note}")?;
         }
 
+        self.print_node_advice(outline, out)?;
+
         match &outline.state {
             Some(state) => self.print_state(state, out),
             None => self.print_events(outline, out),
         }
+    }
+
+    /// Says what to pass if the choice of nodes is in doubt.
+    fn print_node_advice(&self, outline: &Outline, out: &mut dyn Write) -> io::Result<()> {
+        // The user's `main.rs` fits the first choice.
+        if !self.is_new {
+            return Ok(());
+        }
+        let directory = self.shown(&self.target.directory());
+        let again = format!("delete {directory} and run the command again with");
+
+        let others = &outline.other_node_sets;
+        let option = node_set_option(others.first().map_or("SET", |other| other));
+
+        if (outline.state.as_ref()).is_some_and(|state| !state.has_node_state()) {
+            let reason = match &outline.nodes {
+                Some(nodes) => format!("no variable in `State` is indexed by `{nodes}`"),
+                None => "no set indexes the spec's variables".to_owned(),
+            };
+            writeln!(
+                out,
+                "warning: modelfuzz found no state for each node, because {reason}\n\
+                 help: {again} `{option}` to name the set of nodes, or with `--events` to report \
+                 actions instead of state\n\
+                 help: or define each node's state in {}.tla, as in \
+                 `isHolder == [i \\in Node |-> holder = i]`, and add it to `State`",
+                outline.mapping_module
+            )?;
+        } else if !others.is_empty() {
+            writeln!(
+                out,
+                "note: the nodes might also be the elements of `{}`\nhelp: if so, {again} `{option}`",
+                others.join("` or `")
+            )?;
+        }
+        Ok(())
     }
 
     fn print_state(&self, state: &StateOutline, out: &mut dyn Write) -> io::Result<()> {
@@ -167,7 +200,7 @@ impl Summary<'_> {
         for omission in state.omissions() {
             writeln!(out, "note: {omission}")?;
         }
-        if let Some(warning) = state.scope_warning() {
+        for warning in [state.global_step_warning(), state.scope_warning()].into_iter().flatten() {
             writeln!(out, "warning: {warning}")?;
         }
 

@@ -12,7 +12,7 @@ use toml_edit::DocumentMut;
 
 use super::changes::{Changes, already_exists, exists};
 use super::destination::{Destination, manifest_in};
-use super::outline::{Outline, Reporting};
+use super::outline::{NODE_SET_COMMENT, Outline, Reporting};
 use super::paths::relative;
 use super::source::Source;
 use super::spec_files::{NO_SPEC, SpecDirectory};
@@ -85,6 +85,13 @@ impl<'a> TargetFiles<'a> {
             return Reporting::Events;
         }
         Reporting::State
+    }
+
+    /// Returns the `--node-set` with which the target was last generated.
+    pub fn node_set(&self) -> Option<String> {
+        let config = fs::read_to_string(self.spec_directory().join("Fuzz.cfg")).ok()?;
+        let mut lines = config.lines();
+        lines.find_map(|line| Some(line.strip_prefix(NODE_SET_COMMENT)?.to_owned()))
     }
 
     /// Writes the files that depend on the spec.

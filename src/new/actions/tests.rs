@@ -9,6 +9,7 @@ use modelfuzz_tla::{Evaluator, State};
 
 use super::{Action, Domain};
 use crate::new::mapping;
+use crate::new::outline::tests::request;
 use crate::new::outline::{Outline, Reporting};
 
 const NET: &str = r#"---- MODULE Net ----
@@ -55,7 +56,7 @@ fn outline(next: &str) -> Outline {
         &Memory::new(files(next)),
         "Net.tla",
         Some(("Net.cfg", config)),
-        Reporting::Events,
+        request(Reporting::Events),
     );
     outline.unwrap_or_else(|error| panic!("{next}\n{error}"))
 }

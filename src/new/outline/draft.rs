@@ -2,16 +2,21 @@
 
 use modelfuzz_core::SpecFiles;
 use modelfuzz_spec::{LoadError, Spec};
+use modelfuzz_tla::ast::Ident;
 use modelfuzz_tla::cfg::Config;
 use modelfuzz_tla::diagnostic::Diagnostic;
+use modelfuzz_tla::level::Level;
 use modelfuzz_tla::loader::Memory;
-use modelfuzz_tla::{Evaluator, State};
+use modelfuzz_tla::{Evaluator, Limits, State};
 
 use super::SpecFile;
 use crate::new::constants::config_text;
 
 /// The file name of the fuzzing configuration.
 const CONFIG: &str = "Fuzz.cfg";
+
+/// The number of definitions to try as the next-state relation of a `SPECIFICATION`.
+const MAX_RELATIONS: usize = 5;
 
 /// A spec with a configuration that may still change.
 #[derive(Clone)]
@@ -46,8 +51,13 @@ impl Draft<'_> {
     /// Loads the spec through an empty mapping module, so that only names available to a mapping
     /// module are visible. This excludes `LOCAL` definitions.
     pub fn load(&self) -> Result<Spec, LoadError> {
+        self.load_with("")
+    }
+
+    /// Loads the spec through a mapping module with these definitions.
+    pub fn load_with(&self, definitions: &str) -> Result<Spec, LoadError> {
         let (module, name) = (self.module, &self.mapping_module);
-        let mapping = format!("---- MODULE {name} ----\nEXTENDS {module}\n====\n");
+        let mapping = format!("---- MODULE {name} ----\nEXTENDS {module}\n{definitions}\n====\n");
 
         let target = self.target_files(&mapping, &config_text(&self.config, &[]));
         Spec::load(&Memory::new(target.files), &target.root, &target.config)
@@ -70,6 +80,39 @@ impl Draft<'_> {
         notes
     }
 
+    /// If a target could not compile the fairness conditions, which `check` needs only for liveness,
+    /// removes them together with the liveness properties. Returns a note in that case.
+    pub fn omit_unsupported_fairness(&mut self) -> Option<String> {
+        let specification = self.config.specification.clone()?.name;
+        let mut spec = self.load().ok()?;
+        let error = spec.requirements().err()?;
+
+        let mut unfair = self.clone();
+        let config = &mut unfair.config;
+        config.specification = None;
+        config.init = Some(Ident::new(&spec.definition(&spec.initial_predicate()?)?.name));
+
+        let liveness = &spec.properties().liveness;
+        let is_live = |name: &mut Ident| liveness.iter().any(|part| part.name.name == name.name);
+        let mut omitted = format!("the fairness conditions of {specification}");
+        for property in config.properties.extract_if(.., is_live) {
+            omitted += &format!(" and PROPERTY {}", property.name);
+        }
+
+        // The next-state relation is defined after the actions that it lists.
+        let used = spec.uses(&specification);
+        let mut relations = spec.definitions();
+        relations.retain(|it| it.level == Level::Action && it.params.is_empty() && used.contains(&it.name));
+        for relation in relations.iter().rev().take(MAX_RELATIONS) {
+            unfair.config.next = Some(Ident::new(&relation.name));
+            if unfair.load().is_ok_and(|it| it.hash_next_actions() == spec.hash_next_actions()) {
+                *self = unfair;
+                return Some(format!("Fuzz.cfg omits {omitted}, which a target cannot check: {}", error.message));
+            }
+        }
+        None
+    }
+
     /// Checks that the spec loads, that all assumptions hold, and that there is an initial state.
     pub fn first_obstacle(&self) -> Option<Obstacle> {
         let obstacle = |progress, message| Obstacle {
@@ -83,7 +126,10 @@ impl Draft<'_> {
             Err(error) => return Some(obstacle(0, error.to_string())),
         };
         let sources = spec.sources();
-        let mut evaluator = Evaluator::new(&spec);
+        let mut evaluator = Evaluator::with_limits(&spec, trial_limits());
+
+        // Assumptions may set up registers for the model checker.
+        evaluator.set_progress(Default::default());
 
         let mut progress = 1;
         for (_, assumption) in spec.assumptions() {
@@ -117,6 +163,15 @@ impl Draft<'_> {
             Ok(_) if !has_state => Some(obstacle(progress, NO_INITIAL_STATE.to_owned())),
             Ok(_) => None,
         }
+    }
+}
+
+/// Returns the limits for trying a configuration, which happens hundreds of times.
+fn trial_limits() -> Limits {
+    Limits {
+        steps: 500_000,
+        elements: 100_000,
+        ..Limits::default()
     }
 }
 

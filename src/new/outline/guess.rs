@@ -5,13 +5,18 @@ use modelfuzz_tla::ast::Ident;
 use modelfuzz_tla::cfg::{Config, Constant, ConstantKind};
 
 use super::draft::{Draft, Obstacle};
-use super::nodes::{DEFAULT_NODES, common_name, node_constant, node_name};
+use super::node_set::NodeSet;
+use super::nodes::{DEFAULT_NODES, node_constant, node_name};
 use super::usage::{Usage, Usages};
 use crate::new::constants::{assignment, constant, model_value, set_of};
 use crate::new::names::words;
 
 /// The maximum number of configurations to try per obstacle.
 const MAX_ATTEMPTS: usize = 300;
+
+/// The bytes of TLA+ that all attempts together may load, and the least that one attempt counts as.
+const BUDGET: usize = 5_000_000;
+const MIN_COST: usize = 10_000;
 
 /// Selects `Init` and `Next`, or else `Spec`. Returns `None` if the spec does not define them.
 pub fn behaviour(declarations: &Declarations) -> Option<Config> {
@@ -32,6 +37,34 @@ pub fn behaviour(declarations: &Declarations) -> Option<Config> {
     Some(config)
 }
 
+/// Returns the set of nodes, which is needed before the constants can have their final values.
+///
+/// # Errors
+///
+/// Fails like [`NodeSet::find`].
+pub fn node_set(
+    draft: &Draft,
+    declarations: &Declarations,
+    usages: &Usages,
+) -> Result<Option<String>, String> {
+    // Each set gets values of its own, which show where the spec uses it.
+    let mut trial = draft.clone();
+    for name in &declarations.constants {
+        let value = match usages.get(name) {
+            Usage::Set => set_of([1, 2, 3].map(|n| model_value(&format!("{name}_{n}")))),
+            _ => first_guess(name, declarations, usages),
+        };
+        trial.config.assignments.push(assignment(name, value));
+    }
+    override_choices(&mut trial.config, declarations);
+
+    match trial.load() {
+        Ok(spec) => Ok(NodeSet::find(spec, declarations, usages)?.name),
+        // The final guess has the same error, and reports it.
+        Err(_) => Ok(None),
+    }
+}
+
 /// Adds a value for each constant to the configuration. Returns the names of the constants whose
 /// values the user must check.
 ///
@@ -42,35 +75,41 @@ pub fn constants(
     draft: &mut Draft,
     declarations: &Declarations,
     usages: &Usages,
+    nodes: Option<&str>,
 ) -> Result<Vec<String>, Obstacle> {
-    let nodes = common_name(&declarations.constants, |name| {
-        usages.get(name) != Usage::Number
-    });
-
     let mut guessed = Vec::new();
     for name in &declarations.constants {
         let value = if Some(&**name) == nodes {
             node_constant(0..DEFAULT_NODES)
         } else {
             guessed.push(name.to_string());
-            match usages.get(name) {
-                Usage::Number => number(3),
-                Usage::Set => set_of([1, 2, 3].map(number)),
-                Usage::Other => model_value(name),
-            }
+            first_guess(name, declarations, usages)
         };
         draft.config.assignments.push(assignment(name, value));
     }
+    let has_nodes = guessed.len() < declarations.constants.len();
 
     override_choices(&mut draft.config, declarations);
 
+    let size: usize = draft.files.iter().map(|file| file.text.len()).sum();
+    let mut attempts_left = BUDGET / size.max(MIN_COST);
     while let Some(obstacle) = draft.first_obstacle() {
-        match overcome(draft, &obstacle, &guessed, nodes.is_some()) {
+        match overcome(draft, &obstacle, &guessed, has_nodes, &mut attempts_left) {
             Some(config) => draft.config = config,
             None => return Err(obstacle),
         }
     }
     Ok(guessed)
+}
+
+fn first_guess(name: &str, declarations: &Declarations, usages: &Usages) -> Constant {
+    let alternative = usages.first_alternative(name);
+    let alternative = alternative.filter(|other| declarations.constants.contains(other));
+    match usages.get(name) {
+        Usage::Number => number(3),
+        Usage::Set => set_of([1, 2, 3].map(number)),
+        Usage::Other => model_value(alternative.map_or(name, |other| other)),
+    }
 }
 
 /// Replaces definitions such as `None == CHOOSE v : v \notin Value`, which cannot be evaluated, with
@@ -91,6 +130,7 @@ fn overcome(
     obstacle: &Obstacle,
     guessed: &[String],
     has_nodes: bool,
+    attempts_left: &mut usize,
 ) -> Option<Config> {
     // Different values cannot fix a spec that does not load.
     if obstacle.progress == 0 {
@@ -126,6 +166,8 @@ fn overcome(
     }
 
     for changes in attempts.into_iter().take(MAX_ATTEMPTS) {
+        *attempts_left = attempts_left.checked_sub(1)?;
+
         let mut changed = draft.clone();
         for line in &mut changed.config.assignments {
             if let Some(change) = changes.iter().find(|change| change.name == line.name) {

@@ -1,4 +1,4 @@
-//! Finds a spec's nodes and maps them to the names `n1`, `n2`, ... that events use.
+//! Maps a spec's nodes to the names `n1`, `n2`, ... that events use.
 //!
 //! The configuration renames nodes that are model values. Numbers and strings stay as they are,
 //! because the spec may contain them. For these nodes, the mapping module defines `n1 == 1`.
@@ -6,42 +6,16 @@
 use std::rc::Rc;
 
 use modelfuzz_bridge::NODE_SEQUENCE;
-use modelfuzz_spec::{Declarations, Spec};
+use modelfuzz_spec::Spec;
 use modelfuzz_tla::cfg::{Config, Constant};
 use modelfuzz_tla::value::Value;
 
 use super::draft::Draft;
+use super::node_set::NodeSet;
 use crate::new::constants::{model_value, model_values, rename, set_of};
 
-/// Common names for the node set, in lower case and in order of preference. The PlusCal translator
-/// defines `ProcSet`.
-const NODE_SETS: [&str; 22] = [
-    "server",
-    "servers",
-    "node",
-    "nodes",
-    "replica",
-    "replicas",
-    "proc",
-    "procs",
-    "process",
-    "processes",
-    "rm",
-    "acceptor",
-    "acceptors",
-    "participant",
-    "participants",
-    "host",
-    "hosts",
-    "peers",
-    "validator",
-    "validators",
-    "allprocs",
-    "procset",
-];
-
 /// The maximum number of nodes in a library target.
-const MAX_NODES: usize = 16;
+pub const MAX_NODES: usize = 16;
 
 /// Smaller node sets are grown to this size if the spec allows it.
 ///
@@ -52,8 +26,10 @@ pub const DEFAULT_NODES: usize = 3;
 /// The nodes of a spec.
 #[derive(Clone, Debug, Default)]
 pub struct Nodes {
-    /// The constant or the definition that is a set of nodes, if any.
+    /// The name or the expression of the set of nodes, if any.
     pub name: Option<String>,
+    /// The other sets that might hold the nodes.
+    pub others: Vec<String>,
     /// The value of each node in the fuzzing configuration.
     pub values: Vec<Value>,
     /// Whether `name` contains every node, which is not so in `Server = n1 Client = {n2, n3}`.
@@ -65,17 +41,24 @@ pub struct Nodes {
 }
 
 impl Nodes {
-    /// Finds the nodes of a spec, and renames them in its configuration.
-    pub fn adopt(draft: &mut Draft, spec: &Spec, declarations: &Declarations) -> Nodes {
-        let (name, members) = node_set(spec, declarations).unzip();
-        let members = members.unwrap_or_default();
+    /// Renames the nodes in a spec's configuration.
+    pub fn adopt(draft: &mut Draft, set: NodeSet) -> Nodes {
+        let members = set.members;
 
         // If the configuration already uses `n1`, `n2` and so on, keep its author's assignment.
-        let numbered = numbered_nodes(&draft.config);
+        let mut numbered = numbered_nodes(&draft.config);
         let is_numbered = !numbered.is_empty() && members.iter().all(|one| numbered.contains(one));
 
+        // A configuration may declare spare nodes, which have no state.
+        if is_numbered && set.indexes_everything {
+            while numbered.last().is_some_and(|last| !members.contains(last)) {
+                numbered.pop();
+            }
+        }
+
         let mut nodes = Nodes {
-            name,
+            name: set.name,
+            others: set.others,
             ..Nodes::default()
         };
         if is_numbered {
@@ -175,52 +158,8 @@ impl Nodes {
     }
 }
 
-/// Selects the likeliest name for the node set among those that satisfy `accepts`.
-pub fn common_name(names: &[Rc<str>], accepts: impl Fn(&str) -> bool) -> Option<&str> {
-    for common in NODE_SETS {
-        for name in names {
-            if name.eq_ignore_ascii_case(common) && accepts(name) {
-                return Some(name);
-            }
-        }
-    }
-    None
-}
-
-/// Returns the name and the elements of the set of nodes.
-fn node_set(spec: &Spec, declarations: &Declarations) -> Option<(String, Vec<Value>)> {
-    let is_possible = |name: &str| elements(spec, name).is_some();
-    let common = common_name(&declarations.constants, is_possible)
-        .or_else(|| common_name(&declarations.definitions, is_possible));
-    if let Some(name) = common {
-        return Some((name.to_owned(), elements(spec, name)?));
-    }
-
-    // If only one constant is a set of names, its own name does not matter.
-    let mut sets = Vec::new();
-    for name in &declarations.constants {
-        if let Some(values) = elements(spec, name)
-            && !values.iter().any(|value| matches!(value, Value::Int(_)))
-        {
-            sets.push((name.to_string(), values));
-        }
-    }
-    sets.pop().filter(|_| sets.is_empty())
-}
-
-/// Returns the elements of a constant or a definition if they can be nodes.
-fn elements(spec: &Spec, name: &str) -> Option<Vec<Value>> {
-    let set = spec.constant(name)?.enumerate(MAX_NODES).ok()?;
-    let is_simple = |one: &Value| matches!(one, Value::Int(_) | Value::Str(_) | Value::Model(_));
-
-    if (1..=MAX_NODES).contains(&set.len()) && set.iter().all(is_simple) {
-        return Some(set.as_slice().to_vec());
-    }
-    None
-}
-
 /// Returns the model values `n1`, `n2` and so on of a configuration, up to the first gap.
-fn numbered_nodes(config: &Config) -> Vec<Value> {
+pub fn numbered_nodes(config: &Config) -> Vec<Value> {
     let names = model_values(&config.assignments);
     let indices = (0..MAX_NODES).take_while(|index| names.contains(&node_name(*index)));
     indices.map(node_model).collect()

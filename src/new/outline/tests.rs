@@ -11,7 +11,7 @@ use modelfuzz_tla::loader::Memory;
 
 use crate::new::actions::Domain;
 use crate::new::mapping;
-use crate::new::outline::{Outline, Reporting};
+use crate::new::outline::{Outline, Reporting, Request};
 
 /// A spec with parameters of all types and with a step that has no name.
 pub const VOTES: &str = r#"---- MODULE Votes ----
@@ -38,13 +38,17 @@ Spec == Init /\ [][Next]_vars
 ====
 "#;
 
+pub fn request(reporting: Reporting) -> Request<'static> {
+    Request { reporting, node_set: None }
+}
+
 fn outline(config: Option<&str>) -> Outline {
     let loader = Memory::new(vec![("Votes.tla".to_owned(), VOTES.to_owned())]);
     Outline::read(
         &loader,
         "Votes.tla",
         config.map(|text| ("Votes.cfg", text)),
-        Reporting::Events,
+        request(Reporting::Events),
     )
     .unwrap()
 }
@@ -82,7 +86,7 @@ fn actions_are_found_in_the_next_state_relation() {
 /// Reads a spec in `tests/new`.
 fn case(module: &str) -> Outline {
     let path = format!("{}/tests/new/{module}.tla", env!("CARGO_MANIFEST_DIR"));
-    Outline::from_files(Path::new(&path), None, &[], Reporting::Events).unwrap()
+    Outline::from_files(Path::new(&path), None, &[], request(Reporting::Events)).unwrap()
 }
 
 fn read(body: &str, config: Option<&str>) -> Result<Outline, String> {
@@ -97,7 +101,7 @@ pub fn read_for(reporting: Reporting, body: &str, config: Option<&str>) -> Resul
         &loader,
         "A.tla",
         config.map(|text| ("A.cfg", text)),
-        reporting,
+        request(reporting),
     )
 }
 
@@ -181,7 +185,7 @@ fn the_configuration_may_be_in_the_file_of_the_spec() {
     )
     .unwrap();
 
-    let outline = Outline::from_files(&path, None, &[], Reporting::Events).unwrap();
+    let outline = Outline::from_files(&path, None, &[], request(Reporting::Events)).unwrap();
     assert!(outline.config.contains("Max = 9"), "{}", outline.config);
 }
 
@@ -455,7 +459,7 @@ fn substitutions_of_the_configuration_apply() {
         &loader,
         "Votes.tla",
         Some(("Votes.cfg", config)),
-        Reporting::Events,
+        request(Reporting::Events),
     )
     .unwrap();
     assert_eq!(shown(&outline), ["Timeout(i)", "Receive(m)"]);
@@ -465,7 +469,7 @@ fn substitutions_of_the_configuration_apply() {
 fn errors_in_a_spec_are_reported() {
     let read = |text: &str| {
         let loader = Memory::new(vec![("A.tla".to_owned(), text.to_owned())]);
-        Outline::read(&loader, "A.tla", None, Reporting::State).unwrap_err()
+        Outline::read(&loader, "A.tla", None, request(Reporting::State)).unwrap_err()
     };
 
     let none = read("---- MODULE A ----\nVARIABLE x\n====");

@@ -18,7 +18,11 @@ pub enum Usage {
 
 /// The usage of every name in a spec, regardless of scope.
 #[derive(Default)]
-pub struct Usages(BTreeMap<Rc<str>, Usage>);
+pub struct Usages {
+    kinds: BTreeMap<Rc<str>, Usage>,
+    domains: BTreeMap<Rc<str>, usize>,
+    alternatives: BTreeMap<Rc<str>, Rc<str>>,
+}
 
 impl Usages {
     pub fn find(modules: &[Module]) -> Usages {
@@ -30,7 +34,28 @@ impl Usages {
     }
 
     pub fn get(&self, name: &str) -> Usage {
-        self.0.get(name).copied().unwrap_or_default()
+        self.kinds.get(name).copied().unwrap_or_default()
+    }
+
+    /// Counts the functions with this domain, as in `[i \in C |-> 0]`.
+    pub fn domains(&self, name: &str) -> usize {
+        self.domains.get(name).copied().unwrap_or_default()
+    }
+
+    /// Returns `A` if the spec has `ASSUME C \in {A, B}`.
+    pub fn first_alternative(&self, name: &str) -> Option<&Rc<str>> {
+        self.alternatives.get(name)
+    }
+
+    fn visit_assumption(&mut self, expr: &Expr) {
+        if let ExprKind::Apply { op, args } = &*expr.kind
+            && let (r"\in", [element, set]) = (&*op.name.name, &args[..])
+            && let ExprKind::SetEnum(values) = &*set.kind
+            && let Some((name, first)) = name_of(element).zip(values.first().and_then(name_of))
+        {
+            self.alternatives.insert(name, first);
+        }
+        self.visit(expr, Usage::Other);
     }
 
     fn visit_units(&mut self, units: &[Unit]) {
@@ -38,7 +63,7 @@ impl Usages {
             match unit {
                 Unit::Operator(operator) => self.visit(&operator.body, Usage::Other),
                 Unit::Function(function) => self.visit_binder(&function.bounds, &function.body),
-                Unit::Assume { expr, .. } => self.visit(expr, Usage::Other),
+                Unit::Assume { expr, .. } => self.visit_assumption(expr),
                 Unit::Module(module) => self.visit_units(&module.units),
                 _ => {}
             }
@@ -58,9 +83,15 @@ impl Usages {
 
     /// Visits an expression whose value is used as `usage`.
     fn visit(&mut self, expr: &Expr, usage: Usage) {
+        if let ExprKind::Function { bounds, .. } = &*expr.kind {
+            for name in bounds.iter().flat_map(|it| &it.set).filter_map(name_of) {
+                *self.domains.entry(name).or_default() += 1;
+            }
+        }
+
         match &*expr.kind {
             ExprKind::Apply { op, args } => {
-                let known = self.0.entry(op.name.name.clone()).or_default();
+                let known = self.kinds.entry(op.name.name.clone()).or_default();
                 *known = usage.max(*known);
 
                 for (position, argument) in args.iter().enumerate() {
@@ -115,6 +146,13 @@ impl Usages {
             | ExprKind::Square { action: body, .. } => self.visit(body, usage),
             _ => {}
         }
+    }
+}
+
+fn name_of(expr: &Expr) -> Option<Rc<str>> {
+    match &*expr.kind {
+        ExprKind::Apply { op, args } if args.is_empty() => Some(op.name.name.clone()),
+        _ => None,
     }
 }
 

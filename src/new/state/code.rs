@@ -18,15 +18,16 @@ const SPEC_MESSAGES: &str = "
 ";
 
 impl Role {
-    /// Returns why `State` has no field for the variable, or `None` if it has one.
+    /// Returns why `State` omits a variable whose role is reason enough.
     fn omission(self) -> Option<&'static str> {
         match self {
-            Role::PerNode | Role::SomeNodes | Role::Global => None,
+            Role::PerNode | Role::SomeNodes | Role::Global | Role::Shared => None,
             Role::Messages => Some("holds the messages"),
+            Role::NestedMessages => Some("holds messages; they are not compared, because `message_variable` takes only a whole variable"),
             Role::Outbox => Some("holds messages until they are sent"),
             Role::ProgramCounter => Some("is PlusCal's program counter"),
             Role::History => Some("looks like a history variable"),
-            Role::Channel => Some("is changed by other nodes"),
+            Role::Channel => Some("holds what other nodes have sent"),
         }
     }
 }
@@ -34,13 +35,14 @@ impl Role {
 impl Variable {
     fn rust_type(&self) -> String {
         match self.role {
-            Role::PerNode => self.values.rust_at(&self.name),
+            Role::PerNode => self.values.rust_at(&self.part.name),
             _ => format!("Option<{}>", self.values.rust()),
         }
     }
 
     fn declaration(&self, field: &str) -> String {
-        let Variable { name, values, role } = self;
+        let Variable { part, values, role, .. } = self;
+        let name = &part.name;
         let description = match role {
             Role::PerNode if values.fields().is_some() => format!("`{name}[i]`"),
             Role::PerNode => format!(r"`{name}[i] \in {values}`"),
@@ -103,20 +105,52 @@ impl StateOutline {
         let reported = self
             .variables
             .iter()
-            .filter(|variable| variable.role.omission().is_none());
-        let names = distinct_names(reported.clone().map(|variable| &*variable.name));
+            .filter(|variable| variable.role.is_per_node() || variable.role == Role::Global);
+        let names = distinct_names(reported.clone().map(|variable| &*variable.part.name));
         names.into_iter().zip(reported).collect()
     }
 
     /// Explains each variable that `State` omits.
     pub fn omissions(&self) -> Vec<String> {
         let mut omissions = Vec::new();
-        for Variable { name, role, .. } in &self.variables {
+        for Variable { part, role, .. } in &self.variables {
             if let Some(reason) = role.omission() {
-                omissions.push(format!("`State` omits `{name}`, which {reason}"));
+                omissions.push(format!("`State` omits `{}`, which {reason}", part.expression));
             }
         }
+
+        let shared = &self.sharing.omitted;
+        for group in shared.chunk_by(|(_, first), (_, second)| first == second) {
+            let paths = Vec::from_iter(group.iter().map(|(path, _)| format!("`{path}`")));
+            let (paths, action) = (paths.join(", "), &group[0].1);
+            omissions.push(format!("`State` omits {paths}, which `{action}` changes for other nodes"));
+        }
         omissions
+    }
+
+    /// Returns the mapping module's definitions for the fields of variables that nodes report.
+    pub fn state_functions(&self) -> String {
+        let mut text = String::new();
+        for (_, Variable { part, .. }) in self.fields() {
+            if part.is_field() {
+                text += &format!("{} == {}\n", part.name, part.expression);
+            }
+        }
+
+        if text.is_empty() {
+            return text;
+        }
+        format!("\n\\* The parts of variables that nodes report.\n{text}")
+    }
+
+    /// Returns a warning if an action changes the reported state of several nodes.
+    pub fn global_step_warning(&self) -> Option<String> {
+        let action = self.sharing.global_action.as_ref()?;
+        Some(format!(
+            "`{action}` changes the state of several nodes at once, so no step of the code can match it\n\
+             help: if your code needs this action, replace it in the configuration with one that \
+             changes a single node"
+        ))
     }
 
     /// Returns a warning if state matching may reject correct code.
@@ -138,7 +172,7 @@ impl StateOutline {
             fields += &format!("\n{}", variable.declaration(&field));
             types += &format!("{} ", variable.rust_type());
             if variable.role == Role::PerNode {
-                structs += &variable.values.structs(&variable.name);
+                structs += &variable.values.structs(&variable.part.name);
             }
         }
         types.extend(structs.lines().filter(|line| line.starts_with("    pub ")));
@@ -154,7 +188,7 @@ impl StateOutline {
 
         let mut comments = structs;
         for omission in self.omissions() {
-            comments += &format!("// {omission}.\n");
+            comments += &comment("// ", "// ", &format!("{omission}."));
         }
         comments += &self.message_comment();
 
@@ -196,7 +230,7 @@ impl StateOutline {
         for (field, variable) in self.fields() {
             fields += &format!(
                 "            {field}: todo!(\"report {}\"),\n",
-                variable.name
+                variable.part.name
             );
         }
         if fields.is_empty() {
@@ -238,7 +272,7 @@ impl StateOutline {
         }
 
         for (kind, reason) in self.disabled_faults() {
-            text += &format!("    // {reason}\n");
+            text += &comment("    // ", "    // ", &reason);
             text += &format!(
                 "    let simulation = simulation.disable(&[modelfuzz::ChoiceKind::{kind}]);\n"
             );

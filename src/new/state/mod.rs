@@ -4,6 +4,8 @@
 
 mod code;
 mod network;
+mod parts;
+mod sharing;
 #[cfg(test)]
 mod tests;
 mod types;
@@ -18,11 +20,12 @@ use modelfuzz_spec::{Disjunct, DisjunctOptions, Spec};
 use modelfuzz_tla::State;
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::fast::bit;
-use modelfuzz_tla::value::Value;
+use modelfuzz_tla::value::{Set, Value};
 
-use network::{Network, named_variables};
+use network::{Consumer, Network, holds_messages, named_variables};
+use parts::Part;
+use sharing::Sharing;
 use types::{SpecialValues, Type, keys};
-use walks::Step;
 
 /// How a variable relates to the nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,20 +37,26 @@ enum Role {
     /// The variable is not indexed by node.
     Global,
     Messages,
+    /// A field of a variable holds the messages.
+    NestedMessages,
     /// The variable holds messages until an action sends them.
     Outbox,
     /// PlusCal's `pc`.
     ProgramCounter,
     /// The variable collects old values for a proof.
     History,
-    /// A node's step changes another node's entry, such as a count of messages in transit.
+    /// Other nodes add to a node's entry what it then receives, as with a count of messages in transit.
     Channel,
+    /// A node's step changes another node's entry in some other way.
+    Shared,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Variable {
-    name: String,
+    part: Part,
     role: Role,
+    /// Whether nodes have entries, other than in a message variable.
+    is_indexed: bool,
     /// The type of one node's entry, or of the whole variable if it has no such entries.
     values: Type,
 }
@@ -57,6 +66,7 @@ struct Variable {
 pub struct StateOutline {
     variables: Vec<Variable>,
     network: Option<Network>,
+    sharing: Sharing,
     /// The actions that seem to model faults.
     faults: Vec<(FaultAction, String)>,
     /// A phrase for each action that uses more than its node can know.
@@ -67,20 +77,25 @@ pub struct StateOutline {
 }
 
 /// Common names for the set of Byzantine nodes.
-const FAULTY_SETS: [&str; 4] = ["Faulty", "FAULTY", "Byzantine", "Byz"];
+const FAULTY_SETS: [&str; 5] = ["Faulty", "FAULTY", "Byzantine", "BYZANTINE", "Byz"];
+
+/// Returns the name and the elements of the set of Byzantine nodes, unless there are none.
+pub fn faulty_set(spec: &Spec) -> Option<(&'static str, Set)> {
+    FAULTY_SETS.into_iter().find_map(|name| {
+        let set = spec.constant(name)?.enumerate(u8::MAX.into()).ok()?;
+        (!set.is_empty()).then_some((name, set))
+    })
+}
 
 fn faulty_nodes(spec: &Spec, nodes: &[Value]) -> Vec<usize> {
-    let set = FAULTY_SETS.iter().find_map(|name| spec.constant(name));
-    let is_faulty = |node| {
-        set.as_ref()
-            .is_some_and(|set| set.contains(node) == Ok(true))
-    };
+    let set = faulty_set(spec);
+    let is_faulty = |node| set.as_ref().is_some_and(|(_, set)| set.as_slice().contains(node));
     Vec::from_iter((0..nodes.len()).filter(|index| is_faulty(&nodes[*index])))
 }
 
 /// Leaves the messages of faulty nodes out of the initial states, as a target does.
-pub fn omit_faulty_messages(spec: &mut Spec, nodes: &[Value]) {
-    if !faulty_nodes(spec, nodes).is_empty() {
+pub fn omit_faulty_messages(spec: &mut Spec) {
+    if faulty_set(spec).is_some() {
         let variables = named_variables(spec, |_| true).into_iter();
         spec.start_empty(variables.fold(0, |all, variable| all | bit(variable)));
     }
@@ -116,42 +131,47 @@ impl StateOutline {
         let faulty = faulty_nodes(spec, nodes);
         let network = Network::find(spec, &initial[0], &steps, &special);
 
-        let mut variables = Vec::new();
-        for (index, name) in spec.variables().iter().enumerate() {
-            let states = initial.iter().chain(steps.iter().map(|step| &step.after));
-            let mut samples = Vec::from_iter(states.map(|state| &state.values()[index]));
-            samples.dedup();
-            variables.push(Variable::from_samples(
-                name.as_str(),
-                &samples,
-                &special,
-                nodes.len() - faulty.len(),
-            ));
-        }
+        let messages = network.as_ref().map_or(0, Network::bits);
+        let is_message = |index| network.iter().any(|it| it.variables.contains(&index));
 
-        let mut observed = checked_variables(spec);
-        if let Some(network) = &network {
-            for variable in &network.variables {
-                variables[*variable].role = Role::Messages;
+        let states = Vec::from_iter(initial.iter().chain(steps.iter().map(|step| &step.after)));
+        let correct = nodes.len() - faulty.len();
+        let is_per_node = |value: &Value| Role::of(value, nodes, correct) == Role::PerNode;
+
+        let mut parts = Vec::new();
+        for index in 0..spec.variables().len() {
+            let whole = Part::whole(spec, index);
+            if is_message(index) {
+                parts.push(whole);
+            } else {
+                whole.split(spec, &states, &is_per_node, &mut parts);
             }
-            observed |= network.bits();
         }
-        mark_history(
-            &mut variables,
-            relevant_variables(disjuncts.iter(), observed),
-        );
-        mark_channels(&mut variables, &steps, nodes);
+        let describe = |part| Variable::from_samples(part, &states, &special, correct);
+        let mut variables = Vec::from_iter(parts.into_iter().map(describe));
 
-        let outboxes = network
-            .as_ref()
-            .map_or(0, |it| outbox_variables(&protocol, &initial[0], it.bits()));
-        for (index, variable) in variables.iter_mut().enumerate() {
-            if outboxes & bit(index) != 0 && has_one_reader(&protocol, bit(index)) {
-                variable.role = Role::Outbox;
+        let observed = checked_variables(spec) | messages;
+        mark_history(&mut variables, relevant_variables(disjuncts.iter(), observed));
+
+        let outboxes = match network {
+            Some(_) => outbox_variables(&protocol, &initial[0], messages),
+            None => 0,
+        };
+        for Variable { part, role, is_indexed, .. } in &mut variables {
+            let index = part.variable;
+            if part.is_field() {
+                if holds_messages(&part.name, part.value(&initial[0])) {
+                    *role = Role::NestedMessages;
+                }
+            } else if is_message(index) {
+                (*role, *is_indexed) = (Role::Messages, false);
+            } else if outboxes & bit(index) != 0 && has_one_reader(&protocol, bit(index)) {
+                *role = Role::Outbox;
             } else if spec.program_counter() == Some(index) {
-                variable.role = Role::ProgramCounter;
+                *role = Role::ProgramCounter;
             }
         }
+        let sharing = Sharing::remove_from(&mut variables, &steps, nodes);
 
         faults.dedup();
 
@@ -159,6 +179,7 @@ impl StateOutline {
             remote_reads: remote_reads(&protocol, &variables, network.as_ref()),
             variables,
             network,
+            sharing,
             faults,
             has_liveness: !spec.requirements()?.is_empty(),
             faulty,
@@ -167,10 +188,10 @@ impl StateOutline {
 
     /// Returns the settings that affect how a target loads the spec.
     pub fn matching(&self) -> Matching {
-        let variables = self.network.iter().flat_map(|it| &it.variables);
+        let variables = self.variables.iter().filter(|it| it.role == Role::Messages);
         Matching {
             message_variables: variables
-                .map(|it| permanent(&self.variables[*it].name))
+                .map(|it| permanent(&it.part.name))
                 .collect(),
             faulty: self
                 .faulty
@@ -187,69 +208,86 @@ impl StateOutline {
             .is_some_and(|network| network.is_queue)
     }
 
+    /// Returns whether `State` has an entry of a variable that is indexed by node.
+    pub fn has_node_state(&self) -> bool {
+        self.variables.iter().any(|it| it.role.is_per_node())
+    }
+
     /// Returns the choice kinds under which correct code might not match the spec, with reasons.
-    fn disabled_faults(&self) -> Vec<(&'static str, &'static str)> {
+    fn disabled_faults(&self) -> Vec<(&'static str, String)> {
         let lacks = |fault| self.faults.iter().all(|(known, _)| *known != fault);
-        let consumes = self
-            .network
-            .as_ref()
-            .is_some_and(|network| network.consumes)
-            || self
-                .variables
-                .iter()
-                .any(|variable| variable.role == Role::Channel);
 
         let mut disabled = Vec::new();
         if lacks(FaultAction::Crash) && lacks(FaultAction::Restart) {
-            disabled.push(("Crash", "The spec has no crashes. Enable them if nodes restore all reported state from disk."));
+            let reason = "No action is named like a crash or a restart. If the spec has one, declare it with \
+                          `fault_action`, and enable crashes. They also work if nodes restore all reported state from disk.";
+            disabled.push(("Crash", reason.to_owned()));
         }
 
-        // Otherwise a lost message can simply stay in the spec's network.
-        if lacks(FaultAction::Loss) && consumes && (self.is_ordered() || self.has_liveness) {
-            disabled.push(("Drop", "The spec relies on every message being delivered."));
+        // Without a consumer, a message stays in the spec's network, whether it arrives twice or never.
+        let consumer = self.network.as_ref().and_then(|it| it.consumer.as_ref());
+        let Some(Consumer { action, variable }) = consumer.or(self.sharing.consumer.as_ref()) else {
+            return disabled;
+        };
+
+        if lacks(FaultAction::Loss) && self.is_ordered() {
+            let reason = format!("A lost message would block its queue in `{variable}`.");
+            disabled.push(("Drop", reason));
+        } else if lacks(FaultAction::Loss) && self.has_liveness {
+            let reason = format!("A lost message would stay in `{variable}`, and the spec has fairness or liveness conditions.");
+            disabled.push(("Drop", reason));
         }
 
         // Ordered links never duplicate a message.
-        if lacks(FaultAction::Duplication) && consumes && !self.is_ordered() {
-            disabled.push(("Duplicate", "The spec can receive each message only once."));
+        if lacks(FaultAction::Duplication) && !self.is_ordered() {
+            let reason = format!("`{action}` removes a message from `{variable}`, so the spec cannot receive it again.");
+            disabled.push(("Duplicate", reason));
         }
         disabled
     }
 }
 
-impl Variable {
-    /// Describes a variable of a spec with this many `correct` nodes. The first sample is its initial value.
-    fn from_samples(
-        name: &str,
-        samples: &[&Value],
-        special: &SpecialValues,
-        correct: usize,
-    ) -> Variable {
-        let keys = keys(samples[0]);
-        let (owners, others): (Vec<_>, Vec<_>) =
-            keys.iter().partition(|key| special.nodes.contains(key));
+impl Role {
+    /// Returns how an initial value is indexed, in a spec with this many `correct` nodes.
+    fn of(value: &Value, nodes: &[Value], correct: usize) -> Role {
+        let keys = keys(value);
+        let (owners, others): (Vec<_>, Vec<_>) = keys.iter().partition(|key| nodes.contains(key));
 
         // If the nodes are 1..3, a function over 1..10 is indexed by something else.
-        let role = if owners.is_empty() || others.iter().any(|key| matches!(key, Value::Int(_))) {
+        if owners.is_empty() || others.iter().any(|key| matches!(key, Value::Int(_))) {
             Role::Global
         } else if owners.len() < correct {
             Role::SomeNodes
         } else {
             Role::PerNode
-        };
+        }
+    }
+
+    fn is_per_node(self) -> bool {
+        matches!(self, Role::PerNode | Role::SomeNodes)
+    }
+}
+
+impl Variable {
+    /// Describes a variable of a spec with this many `correct` nodes. The first state is an initial one.
+    fn from_samples(part: Part, states: &[&State], special: &SpecialValues, correct: usize) -> Variable {
+        let mut samples = Vec::from_iter(states.iter().map(|state| part.value(state)));
+        samples.dedup();
+        let role = Role::of(samples[0], special.nodes, correct);
 
         let mut values = Vec::new();
         for sample in samples {
             if role == Role::Global {
-                values.push(*sample);
+                values.push(sample);
             } else {
-                values.extend(owners.iter().filter_map(|node| sample.apply(node)));
+                values.extend(special.nodes.iter().filter_map(|node| sample.apply(node)));
             }
         }
 
         Variable {
-            name: name.to_owned(),
+            part,
             role,
+            is_indexed: role.is_per_node(),
             values: special.type_of(values.into_iter().cloned()),
         }
     }
@@ -273,36 +311,10 @@ fn checked_variables(spec: &Spec) -> u64 {
 /// No action depends on them, but that is also true of outputs such as `decision[i]` or
 /// `delivered[i]`, which must be compared. Only global or nested collections therefore qualify.
 fn mark_history(variables: &mut [Variable], relevant: u64) {
-    for (index, variable) in variables.iter_mut().enumerate() {
+    for variable in variables {
         let output_nesting = usize::from(variable.role != Role::Global);
-        if relevant & bit(index) == 0 && variable.values.nesting() > output_nesting {
+        if relevant & bit(variable.part.variable) == 0 && variable.values.nesting() > output_nesting {
             variable.role = Role::History;
-        }
-    }
-}
-
-/// Marks the variables in which a node changes another node's entry along with its own state.
-fn mark_channels(variables: &mut [Variable], steps: &[Step], nodes: &[Value]) {
-    let mut indexed = Vec::from_iter(0..variables.len());
-    indexed.retain(|index| matches!(variables[*index].role, Role::PerNode | Role::SomeNodes));
-
-    for step in steps {
-        let changes = |index: &usize, node: &Value| {
-            let (before, after) = step.values(*index);
-            before.apply(node) != after.apply(node)
-        };
-
-        if let Some(actor) = &step.actor
-            && indexed.iter().any(|index| changes(index, actor))
-        {
-            for index in &indexed {
-                if nodes
-                    .iter()
-                    .any(|node| node != actor && changes(index, node))
-                {
-                    variables[*index].role = Role::Channel;
-                }
-            }
         }
     }
 }
@@ -322,11 +334,10 @@ fn remote_reads(
     variables: &[Variable],
     network: Option<&Network>,
 ) -> Vec<String> {
-    let owned = Vec::from_iter(
-        (0..variables.len())
-            .filter(|index| matches!(variables[*index].role, Role::PerNode | Role::SomeNodes)),
-    );
-    let per_node = owned.iter().fold(0, |all, index| all | bit(*index));
+    // A footprint does not tell the fields of a variable apart.
+    let parts = variables.iter().filter(|it| it.role.is_per_node()).map(|it| &it.part);
+    let owned = Vec::from_iter(parts.filter(|part| !part.is_field()));
+    let per_node = owned.iter().fold(0, |all, part| all | bit(part.variable));
 
     let mut reads = Vec::new();
     for Disjunct {
@@ -339,15 +350,15 @@ fn remote_reads(
 
         let shared = owned
             .iter()
-            .filter(|index| footprint.shared(per_node) & bit(**index) != 0);
-        let shared = Vec::from_iter(shared.map(|index| format!("`{}`", variables[*index].name)));
+            .filter(|part| footprint.shared(per_node) & bit(part.variable) != 0);
+        let shared = Vec::from_iter(shared.map(|part| format!("`{}`", part.name)));
         if !shared.is_empty() {
             reads.push(format!(
                 "`{name}` reads another node's {}",
                 shared.join(", ")
             ));
         } else if let Some(network) = network
-            && !network.consumes
+            && network.consumer.is_none()
             && footprint.sources(per_node) & network.bits() != 0
         {
             reads.push(format!(

@@ -22,8 +22,24 @@ pub struct Network {
     pub variables: Vec<usize>,
     pub message: Type,
     pub is_queue: bool,
-    /// Whether an action other than a fault removes messages.
-    pub consumes: bool,
+    pub consumer: Option<Consumer>,
+}
+
+/// An action that removes the message that it handles.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Consumer {
+    pub action: String,
+    /// Where the message was.
+    pub variable: String,
+}
+
+impl Consumer {
+    pub fn new(step: &Step, variable: &str) -> Consumer {
+        Consumer {
+            action: step.action.name.to_string(),
+            variable: variable.to_owned(),
+        }
+    }
 }
 
 impl Network {
@@ -37,13 +53,13 @@ impl Network {
             variables: Vec::new(),
             message: Type::Unknown,
             is_queue: false,
-            consumes: false,
+            consumer: None,
         };
         let has_containers = |index: usize| container_depth(&initial.values()[index]).is_some();
 
         let (mut sent, mut has_only_sets) = (Set::new(Vec::new()), true);
         for variable in named_variables(spec, has_containers) {
-            let traffic = Traffic::of(variable, initial, steps);
+            let traffic = Traffic::of(spec, variable, initial, steps);
             has_only_sets &= traffic.has_sets;
 
             // Only sets can be combined, and a variable that repeats another's messages is a history.
@@ -51,7 +67,7 @@ impl Network {
             if network.variables.is_empty() || (has_only_sets && is_new) {
                 network.variables.push(variable);
                 network.is_queue |= traffic.is_queue;
-                network.consumes |= traffic.consumes;
+                network.consumer = network.consumer.or(traffic.consumer);
                 sent = Set::new([sent.as_slice(), traffic.sent.as_slice()].concat());
             }
         }
@@ -71,18 +87,19 @@ struct Traffic {
     sent: Set,
     has_sets: bool,
     is_queue: bool,
-    consumes: bool,
+    consumer: Option<Consumer>,
 }
 
 impl Traffic {
-    fn of(variable: usize, initial: &State, steps: &[Step]) -> Traffic {
+    fn of(spec: &Spec, variable: usize, initial: &State, steps: &[Step]) -> Traffic {
         let first = &initial.values()[variable];
         let depth = container_depth(first).expect("the variable has containers");
 
         let mut sent = Vec::new();
-        let (mut is_queue, mut consumes) = (false, false);
+        let (mut is_queue, mut consumer) = (false, None);
         for step in steps {
             let (before, after) = step.values(variable);
+            let (sent_before, mut removes) = (sent.len(), false);
             for (old, new) in containers(before, depth)
                 .iter()
                 .zip(containers(after, depth))
@@ -95,8 +112,15 @@ impl Traffic {
                 is_queue |= matches!(&new, Value::Seq(queue) if !queue.is_empty());
 
                 let (old, new) = (messages(old), messages(&new));
-                consumes |= !old.difference(&new).is_empty();
+                removes |= !old.difference(&new).is_empty();
                 sent.extend_from_slice(new.difference(&old).as_slice());
+            }
+
+            // A step that does nothing else only loses the message, whatever its name.
+            let mut others = (0..spec.variables().len()).filter(|other| *other != variable);
+            let changes = |other| step.before.values()[other] != step.after.values()[other];
+            if removes && (sent.len() > sent_before || others.any(changes)) {
+                consumer.get_or_insert_with(|| Consumer::new(step, spec.variables()[variable].as_str()));
             }
         }
 
@@ -104,25 +128,30 @@ impl Traffic {
             sent: Set::new(sent),
             has_sets: matches!(containers(first, depth)[0], Value::Set(_)),
             is_queue,
-            consumes,
+            consumer,
         }
     }
 }
 
 /// Returns the indices of the accepted variables whose names have the likeliest word.
 pub fn named_variables(spec: &Spec, accepts: impl Fn(usize) -> bool) -> Vec<usize> {
-    let has_word = |index: usize, word: &str| {
-        let name = snake(spec.variables()[index].as_str());
-        let mut endings = name.split('_').filter_map(|part| part.strip_prefix(word));
-        endings.any(|ending| ["", "s", "es"].contains(&ending))
-    };
-
     let with_word = |word| {
         let all = 0..spec.variables().len();
-        Vec::from_iter(all.filter(|index| has_word(*index, word) && accepts(*index)))
+        Vec::from_iter(all.filter(|index| has_word(spec.variables()[*index].as_str(), word) && accepts(*index)))
     };
     let mut groups = WORDS.into_iter().map(with_word);
     groups.find(|group| !group.is_empty()).unwrap_or_default()
+}
+
+/// Returns whether a field's name and its value suggest messages.
+pub fn holds_messages(field: &str, value: &Value) -> bool {
+    WORDS.iter().any(|word| has_word(field, word)) && container_depth(value).is_some()
+}
+
+fn has_word(name: &str, word: &str) -> bool {
+    let name = snake(name);
+    let mut endings = name.split('_').filter_map(|part| part.strip_prefix(word));
+    endings.any(|ending| ["", "s", "es"].contains(&ending))
 }
 
 /// Counts the function applications that lead to a set, or to an empty bag or queue.
@@ -146,7 +175,7 @@ fn containers(value: &Value, depth: usize) -> Vec<Value> {
 }
 
 /// Returns the distinct messages in a set, queue or bag.
-fn messages(container: &Value) -> Set {
+pub fn messages(container: &Value) -> Set {
     if let Value::Set(_) | Value::Seq(_) = container {
         return Set::new(items(container));
     }

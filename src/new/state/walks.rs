@@ -20,19 +20,26 @@ const MAX_IDLE_WALKS: usize = 150;
 const ACTION_BUDGET: u64 = 2_000;
 const TOTAL_BUDGET: u64 = 2_000_000;
 
+/// The largest set such as `SUBSET votes` that an action may enumerate. Building it counts no steps.
+const MAX_ELEMENTS: usize = 256;
+
+/// The steps that are added for each attempt, since even a cheap action may build such a set.
+const ATTEMPT_COST: u64 = 40;
+
 /// The largest and the deepest value that a walk handles.
 const MAX_PARTS: usize = 256;
 const MAX_DEPTH: u32 = 10;
 
 /// A step that changes the state.
-pub struct Step {
-    /// The action's first argument, if it ranges over nodes.
+pub struct Step<'a> {
+    pub action: &'a Disjunct,
+    /// The first of the action's arguments that ranges over nodes.
     pub actor: Option<Value>,
     pub before: State,
     pub after: State,
 }
 
-impl Step {
+impl Step<'_> {
     /// Returns a variable's old and new value.
     pub fn values(&self, variable: usize) -> (&Value, &Value) {
         (
@@ -43,9 +50,10 @@ impl Step {
 }
 
 /// Returns steps of these actions. The same spec always yields the same steps.
-pub fn sample(spec: &Spec, actions: &[&Disjunct], initial: &[State], nodes: &[Value]) -> Vec<Step> {
+pub fn sample<'a>(spec: &Spec, actions: &[&'a Disjunct], initial: &[State], nodes: &[Value]) -> Vec<Step<'a>> {
     let limits = Limits {
         steps: ACTION_BUDGET,
+        elements: MAX_ELEMENTS,
         ..Limits::default()
     };
     let mut walker = Walker {
@@ -53,13 +61,14 @@ pub fn sample(spec: &Spec, actions: &[&Disjunct], initial: &[State], nodes: &[Va
         nodes,
         evaluator: Evaluator::with_limits(spec, limits),
         rng: Rng::new(0),
+        work: 0,
     };
 
     let mut steps = Vec::new();
     let mut starts = Vec::new();
     let mut kinds = BTreeSet::new();
     let mut idle_walks = 0;
-    while idle_walks < MAX_IDLE_WALKS && walker.evaluator.action_steps() < TOTAL_BUDGET {
+    while idle_walks < MAX_IDLE_WALKS && walker.work < TOTAL_BUDGET {
         idle_walks += 1;
 
         // Each walk omits some actions, or constant timeouts would prevent any progress.
@@ -71,7 +80,8 @@ pub fn sample(spec: &Spec, actions: &[&Disjunct], initial: &[State], nodes: &[Va
         let mut state = pool[walker.rng.below(pool.len())].clone();
 
         for _ in 0..WALK_LENGTH {
-            if let Some(action) = walker.rng.pick(&enabled)
+            if walker.work < TOTAL_BUDGET
+                && let Some(action) = walker.rng.pick(&enabled)
                 && let Some(step) = walker.take(action, &state)
             {
                 let pairs = state.values().iter().zip(step.after.values());
@@ -95,22 +105,23 @@ struct Walker<'a> {
     nodes: &'a [Value],
     evaluator: Evaluator,
     rng: Rng,
+    /// The evaluation steps so far, with an allowance for the work that they do not count.
+    work: u64,
 }
 
 impl Walker<'_> {
     /// Tries an action with random arguments.
-    fn take(&mut self, action: &Disjunct, state: &State) -> Option<Step> {
+    fn take<'a>(&mut self, action: &'a Disjunct, state: &State) -> Option<Step<'a>> {
         let mut pins = Vec::new();
+        let mut actor = None;
         for (_, domain) in &action.parameters {
             let elements = domain.as_ref().map(some_elements).unwrap_or_default();
-            pins.push(
-                self.rng
-                    .pick(&elements)
-                    .cloned()
-                    .unwrap_or_else(Disjunct::any),
-            );
+            let pin = self.rng.pick(&elements).cloned();
+            if actor.is_none() && elements.iter().all(|one| self.nodes.contains(one)) {
+                actor.clone_from(&pin);
+            }
+            pins.push(pin.unwrap_or_else(Disjunct::any));
         }
-        let actor = pins.first().filter(|pin| self.nodes.contains(pin)).cloned();
 
         let mut arguments = vec![Disjunct::any(), Disjunct::any(), Value::seq(Vec::new())];
         arguments.push(Value::Bool(false));
@@ -121,12 +132,15 @@ impl Walker<'_> {
 
         // The successors up to an error are still valid, and the target will report real errors.
         let mut successors = Vec::new();
+        let steps_before = self.evaluator.action_steps();
         let _ = self
             .evaluator
             .step(self.spec, action.id, state, &arguments, &mut successors);
+        self.work += ATTEMPT_COST + self.evaluator.action_steps() - steps_before;
         successors.retain(|next| next.values().iter().all(is_small) && next != state);
 
         Some(Step {
+            action,
             actor,
             before: state.clone(),
             after: self.rng.pick(&successors)?.clone(),
