@@ -30,7 +30,9 @@ pub fn module(outline: &Outline) -> String {
         format!(
             "\\* Definitions that only fuzzing needs go here, so that the spec stays unmodified.\n\
              EXTENDS {}\n{}{}",
-            outline.module, outline.node_definitions, state.state_functions()
+            outline.module,
+            outline.node_definitions,
+            state.state_functions()
         )
     } else {
         event_definitions(outline)

@@ -140,8 +140,7 @@ impl Outline {
         if config.is_none() && !path.exists() {
             check_libraries(libraries)?;
             let loader = Directories::new([&[directory(spec)], libraries].concat());
-            return Outline::read(&loader, &name(spec), None, request)
-                .map_err(CommandError::usage);
+            return Outline::read(&loader, &name(spec), None, request).map_err(CommandError::usage);
         }
 
         let source = SpecSource::new(spec, config, libraries)?;
@@ -260,15 +259,17 @@ impl Outline {
             omit_faulty_messages(&mut spec);
         }
         let initial = initial_states(&spec, root)?;
-        match reporting {
-            Reporting::State => {
-                let state = StateOutline::guess(&mut spec, &initial, &nodes.values);
-                outline.state = Some(state.map_err(|error| error.describe(spec.sources()))?);
-            }
-            Reporting::Events => outline.notes.extend(ambiguity_note(&initial)),
+        if reporting == Reporting::State {
+            let state = StateOutline::guess(&mut spec, &initial, &nodes.values);
+            outline.state = Some(state.map_err(|error| error.describe(spec.sources()))?);
         }
 
-        outline.check(&draft, &nodes)?;
+        // A model computes and stores all initial states, which takes seconds if there are many.
+        match ambiguity_note(&initial) {
+            Some(note) => outline.notes.push(note),
+            None => outline.load_model(&draft)?,
+        }
+        outline.check_names(&draft, &nodes)?;
         Ok(outline)
     }
 
@@ -318,7 +319,7 @@ impl Outline {
     }
 
     /// Loads the generated module and configuration in the same way as a target.
-    fn check(&mut self, draft: &Draft, nodes: &Nodes) -> Result<(), String> {
+    fn load_model(&self, draft: &Draft) -> Result<(), String> {
         let files = draft.target_files(&mapping::module(self), &self.config);
         let matching = self
             .state
@@ -333,18 +334,27 @@ impl Outline {
             &matching,
             Default::default(),
         );
-        let model = model.map_err(|error| {
-            let module = &self.mapping_module;
-            format!(
-                "{error}note: the target would be unable to load {module}.tla and Fuzz.cfg, so \
-                 nothing was written"
-            )
-        })?;
+        model.map(drop).map_err(|error| self.unloadable(&error))
+    }
 
-        self.next_hash = model.spec().hash_next_actions();
+    fn unloadable(&self, error: &LoadError) -> String {
+        let module = &self.mapping_module;
+        format!(
+            "{error}note: the target would be unable to load {module}.tla and Fuzz.cfg, so \
+             nothing was written"
+        )
+    }
+
+    /// Records the actions of the generated module, and checks its names for the nodes.
+    fn check_names(&mut self, draft: &Draft, nodes: &Nodes) -> Result<(), String> {
+        let target = draft.target_files(&mapping::module(self), &self.config);
+        let spec = Spec::load(&Memory::new(target.files), &target.root, &target.config);
+        let spec = spec.map_err(|error| self.unloadable(&error))?;
+
+        self.next_hash = spec.hash_next_actions();
 
         for (index, value) in nodes.values.iter().enumerate() {
-            if !node_value(index, model.spec()).is_ok_and(|found| found == *value) {
+            if !node_value(index, &spec).is_ok_and(|found| found == *value) {
                 let name = node_name(index);
                 self.notes.push(format!(
                     "modelfuzz calls a node {name}, but `{name}` means something else in the \
@@ -429,7 +439,7 @@ fn initial_states(spec: &Spec, root: &str) -> Result<Vec<State>, String> {
     Ok(distinct)
 }
 
-/// Returns a note if there are more initial states than events may leave open.
+/// Returns a note if there are more initial states than a model follows at once.
 fn ambiguity_note(initial: &[State]) -> Option<String> {
     let followed = Options::default().frontier;
     if initial.len() <= followed {
@@ -437,8 +447,8 @@ fn ambiguity_note(initial: &[State]) -> Option<String> {
     }
 
     Some(format!(
-        "the spec has more than {followed} initial states, but at most {followed} states may \
-         match the events\n\
+        "the spec has more than {followed} initial states, so a target may start slowly, and be \
+         unable to follow all that remain possible\n\
          help: define the state in which your system starts, and use it as INIT in Fuzz.cfg"
     ))
 }

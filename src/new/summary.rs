@@ -200,7 +200,10 @@ impl Summary<'_> {
         for omission in state.omissions() {
             writeln!(out, "note: {omission}")?;
         }
-        for warning in [state.global_step_warning(), state.scope_warning()].into_iter().flatten() {
+        for warning in [state.global_step_warning(), state.scope_warning()]
+            .into_iter()
+            .flatten()
+        {
             writeln!(out, "warning: {warning}")?;
         }
 

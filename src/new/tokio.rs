@@ -68,11 +68,18 @@ fn enable_hooks(
             Ok(true) => changes.edit_manifest(path, "", add_flag)?,
             Ok(false) => {
                 let reason = "Cargo would ignore it in `build.rustflags`";
-                return warning(reason, "`rustflags` in the `[target]` section of your Cargo configuration");
+                return warning(
+                    reason,
+                    "`rustflags` in the `[target]` section of your Cargo configuration",
+                );
             }
             Err(error) => {
-                let reason = format!("Cargo fails if the project adds it to `build.rustflags`:\n{error}");
-                return warning(&reason, "the `rustflags` that your Cargo configuration already has");
+                let reason =
+                    format!("Cargo fails if the project adds it to `build.rustflags`:\n{error}");
+                return warning(
+                    &reason,
+                    "the `rustflags` that your Cargo configuration already has",
+                );
             }
         }
     }
@@ -102,7 +109,9 @@ fn config_path(destination: &Destination) -> PathBuf {
 /// Returns the `--config` setting that has the same effect as [`add_flag`]. Cargo joins arrays, but
 /// replaces strings.
 fn setting(config: Option<DocumentMut>) -> String {
-    let flags = config.as_ref().and_then(|it| it.get("build")?.get("rustflags")?.as_str());
+    let flags = config
+        .as_ref()
+        .and_then(|it| it.get("build")?.get("rustflags")?.as_str());
     match flags {
         Some(text) => format!("build.rustflags={}", value(format!("{text} {FLAG}"))),
         None => format!("build.rustflags=['{FLAG}']"),
@@ -133,17 +142,28 @@ fn add_flag(config: &mut DocumentMut) -> Result<(), String> {
 fn has_flag(directory: &Path, setting: Option<&str>, ignored: &[&str]) -> Result<bool, String> {
     let run = || {
         let package = tempfile::tempdir()?;
-        let (manifest, target) = (package.path().join("Cargo.toml"), package.path().join("target"));
+        let (manifest, target) = (
+            package.path().join("Cargo.toml"),
+            package.path().join("target"),
+        );
         fs::write(&manifest, PROBE_MANIFEST)?;
         fs::write(package.path().join("lib.rs"), PROBE)?;
 
         // Cargo looks for its configuration in the current directory, wherever the package is.
         let mut cargo = Command::new("cargo");
         cargo.current_dir(directory);
-        cargo.args(["check", "--quiet", "--offline", "--color=never", "--message-format=short"]);
+        cargo.args([
+            "check",
+            "--quiet",
+            "--offline",
+            "--color=never",
+            "--message-format=short",
+        ]);
         cargo.arg("--manifest-path").arg(manifest);
         cargo.args(setting.map(|setting| format!("--config={setting}")));
-        cargo.env("CARGO_TARGET_DIR", &target).env("CARGO_BUILD_BUILD_DIR", &target);
+        cargo
+            .env("CARGO_TARGET_DIR", &target)
+            .env("CARGO_BUILD_BUILD_DIR", &target);
         for variable in ignored {
             cargo.env_remove(variable);
         }

@@ -90,7 +90,9 @@ impl Draft<'_> {
         let mut unfair = self.clone();
         let config = &mut unfair.config;
         config.specification = None;
-        config.init = Some(Ident::new(&spec.definition(&spec.initial_predicate()?)?.name));
+        let init = spec.initial_predicate()?;
+        let init = spec.definition(init.strip_prefix('(')?.strip_suffix(')')?)?;
+        config.init = Some(Ident::new(&init.name));
 
         let liveness = &spec.properties().liveness;
         let is_live = |name: &mut Ident| liveness.iter().any(|part| part.name.name == name.name);
@@ -102,12 +104,20 @@ impl Draft<'_> {
         // The next-state relation is defined after the actions that it lists.
         let used = spec.uses(&specification);
         let mut relations = spec.definitions();
-        relations.retain(|it| it.level == Level::Action && it.params.is_empty() && used.contains(&it.name));
+        relations.retain(|it| {
+            it.level == Level::Action && it.params.is_empty() && used.contains(&it.name)
+        });
         for relation in relations.iter().rev().take(MAX_RELATIONS) {
             unfair.config.next = Some(Ident::new(&relation.name));
-            if unfair.load().is_ok_and(|it| it.hash_next_actions() == spec.hash_next_actions()) {
+            if unfair
+                .load()
+                .is_ok_and(|it| it.hash_next_actions() == spec.hash_next_actions())
+            {
                 *self = unfair;
-                return Some(format!("Fuzz.cfg omits {omitted}, which a target cannot check: {}", error.message));
+                return Some(format!(
+                    "Fuzz.cfg omits {omitted}, which a target cannot check: {}",
+                    error.message
+                ));
             }
         }
         None

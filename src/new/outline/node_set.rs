@@ -1,6 +1,9 @@
 //! Decides which of a spec's sets holds the nodes: the one that indexes its variables and over
 //! which its actions range.
 
+#[cfg(test)]
+mod tests;
+
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
@@ -177,9 +180,16 @@ impl Candidate {
             // Only a constant lets the number of nodes change.
             let is_constant = declarations.constants.iter().any(|it| **it == ***name);
             let uses = self.names.iter().filter(|other| other == name).count();
-            Reverse((is_constant && !self.has_numbers(), usages.domains(name), uses))
+            Reverse((
+                is_constant && !self.has_numbers(),
+                usages.domains(name),
+                uses,
+            ))
         };
-        self.names.iter().min_by_key(rank).expect("a candidate has a name")
+        self.names
+            .iter()
+            .min_by_key(rank)
+            .expect("a candidate has a name")
     }
 }
 
@@ -219,7 +229,11 @@ fn candidates(spec: &mut Spec, declarations: &Declarations) -> Vec<Candidate> {
 
     for action in spec.next_actions() {
         for context in action.occurrences.iter().flat_map(|it| &it.context) {
-            if let Context::Exists { superset: Some((set, value)), .. } = context {
+            if let Context::Exists {
+                superset: Some((set, value)),
+                ..
+            } = context
+            {
                 let index = add(&mut all, pretty::expression(set), value);
                 ranges.extend(index.map(|index| (index, action.name.clone())));
             }
@@ -227,7 +241,10 @@ fn candidates(spec: &mut Spec, declarations: &Declarations) -> Vec<Candidate> {
     }
 
     // An action may also have a quantifier of its own, whose set may be in a variable.
-    for action in spec.disjuncts(DisjunctOptions::default()).unwrap_or_default() {
+    for action in spec
+        .disjuncts(DisjunctOptions::default())
+        .unwrap_or_default()
+    {
         let mut sets = Vec::new();
         for (place, set) in &action.footprint.closed_sets {
             sets.push((spec.sources().text(*place), set));
@@ -239,7 +256,11 @@ fn candidates(spec: &mut Spec, declarations: &Declarations) -> Vec<Candidate> {
         }
 
         for (text, set) in sets {
-            let index = add(&mut all, Vec::from_iter(text.split_whitespace()).join(" "), set);
+            let index = add(
+                &mut all,
+                Vec::from_iter(text.split_whitespace()).join(" "),
+                set,
+            );
             ranges.extend(index.map(|index| (index, action.name.clone())));
         }
     }
@@ -251,8 +272,16 @@ fn candidates(spec: &mut Spec, declarations: &Declarations) -> Vec<Candidate> {
     // Other definitions may take long to evaluate.
     let config = spec.config();
     let behaviour = [&config.init, &config.next, &config.specification];
-    let used = BTreeSet::from_iter(behaviour.into_iter().flatten().flat_map(|it| spec.uses(&it.name)));
-    let definitions = declarations.definitions.iter().filter(|it| used.contains(*it));
+    let used = BTreeSet::from_iter(
+        behaviour
+            .into_iter()
+            .flatten()
+            .flat_map(|it| spec.uses(&it.name)),
+    );
+    let definitions = declarations
+        .definitions
+        .iter()
+        .filter(|it| used.contains(*it));
     for name in declarations.constants.iter().chain(definitions) {
         if let Some(value) = spec.constant(name) {
             add(&mut all, name.to_string(), &value);

@@ -39,7 +39,10 @@ Spec == Init /\ [][Next]_vars
 "#;
 
 pub fn request(reporting: Reporting) -> Request<'static> {
-    Request { reporting, node_set: None }
+    Request {
+        reporting,
+        node_set: None,
+    }
 }
 
 fn outline(config: Option<&str>) -> Outline {
@@ -95,18 +98,23 @@ fn read(body: &str, config: Option<&str>) -> Result<Outline, String> {
 
 /// Reads a module `A` with this body.
 pub fn read_for(reporting: Reporting, body: &str, config: Option<&str>) -> Result<Outline, String> {
-    let text = format!("---- MODULE A ----\nEXTENDS Naturals, FiniteSets\n{body}\n====");
+    read_with(request(reporting), body, config)
+}
+
+pub fn read_with(request: Request, body: &str, config: Option<&str>) -> Result<Outline, String> {
+    let modules = "Naturals, Sequences, FiniteSets, FiniteSetsExt, SequencesExt, IOUtils";
+    let text = format!("---- MODULE A ----\nEXTENDS {modules}\n{body}\n====");
     let loader = Memory::new(vec![("A.tla".to_owned(), text)]);
     Outline::read(
         &loader,
         "A.tla",
         config.map(|text| ("A.cfg", text)),
-        request(reporting),
+        request,
     )
 }
 
-/// Returns whether the model of a target accepts these events. Each event has a name and one node.
-fn accepts(outline: &Outline, field: &'static str, events: &[(&'static str, u8)]) -> bool {
+/// Returns a target's model in its initial state.
+pub fn model(outline: &Outline) -> Model {
     let root = format!("{}.tla", outline.mapping_module);
     let module = mapping::module(outline);
     let files = outline.files.iter().map(|file| (&*file.name, &*file.text));
@@ -115,6 +123,12 @@ fn accepts(outline: &Outline, field: &'static str, events: &[(&'static str, u8)]
 
     let mut model = Model::load(&files, &[], &Options::default(), &Mismatches).unwrap();
     model.begin(&mut ()).unwrap();
+    model
+}
+
+/// Returns whether the model of a target accepts these events. Each event has a name and one node.
+fn accepts(outline: &Outline, field: &'static str, events: &[(&'static str, u8)]) -> bool {
+    let mut model = model(outline);
     events.iter().all(|(name, node)| {
         let event = Event::new(*name).with(field, Value::Node(NodeId(node - 1)));
         model.step(event, &mut ()).is_ok()
@@ -141,6 +155,49 @@ Few == Cardinality(done) < 3";
     let notes = outline.notes.join("\n");
     assert!(notes.contains("omits PROPERTY Unsupported"), "{notes}");
     assert!(notes.contains("CONSTRAINT Few"), "{notes}");
+}
+
+#[test]
+fn unsupported_fairness_is_omitted_with_the_properties_that_need_it() {
+    let body = r"VARIABLE left
+Init == left = {1, 2}
+Take(i) == left' = left \ {i}
+Next == \E i \in left : Take(i)
+Other == left' = {}
+Spec == Init /\ [][Next]_left /\ \A i \in left : WF_left(Take(i) \/ Other)
+Ends == <>(left = {})
+Shrinks == [][left' \subseteq left]_left";
+    let outline = read(body, Some("SPECIFICATION Spec PROPERTIES Ends Shrinks")).unwrap();
+
+    assert!(
+        outline
+            .config
+            .ends_with("INIT Init\nNEXT Next\nPROPERTY Shrinks\n"),
+        "{}",
+        outline.config
+    );
+    assert!(outline.notes[0].contains("conditions of Spec and PROPERTY Ends"));
+}
+
+#[test]
+fn a_spec_sees_an_empty_environment() {
+    let body = r#"VARIABLE x
+Init == x = IF DOMAIN IOEnv = {} THEN 0 ELSE atoi(IOEnv.FIRST)
+Next == x' = x + 1"#;
+    assert_eq!(shown(&read(body, None).unwrap()), ["Next"]);
+}
+
+#[test]
+fn a_constant_gets_the_first_value_that_an_assumption_lists() {
+    let body = r"CONSTANTS Ordered, Unordered, Links
+ASSUME Links \in {Ordered, Unordered}
+VARIABLE x Init == x = 0 Next == x' = 1";
+    assert!(
+        read(body, None)
+            .unwrap()
+            .config
+            .contains("Links = Ordered ")
+    );
 }
 
 #[test]
@@ -193,8 +250,8 @@ fn the_configuration_may_be_in_the_file_of_the_spec() {
 const LEADER: &str = r"
 CONSTANTS Node, Leader, a1, a2
 VARIABLE x
-Init == x = 0
-Lead(i) == i = Leader /\ x' = x + 1
+Init == x = [i \in Node |-> 0]
+Lead(i) == i = Leader /\ x' = [x EXCEPT ![i] = @ + 1]
 Next == \E i \in Node : Lead(i)
 Names == {a1, a2}
 Numbers == 0..3
@@ -260,18 +317,6 @@ fn a_small_set_of_nodes_grows_unless_an_assumption_forbids_this() {
 
     assert_eq!(nodes("TRUE"), (3, Some("Node".to_owned())));
     assert_eq!(nodes("Cardinality(Node) = 2"), (2, None));
-}
-
-#[test]
-fn the_only_set_of_names_holds_the_nodes() {
-    let nodes = |constants: &str| {
-        let body = "CONSTANTS A, B\nVARIABLE x\nInit == x = 0\nNext == x' = 1";
-        let config = format!("CONSTANTS {constants} INIT Init NEXT Next");
-        read(body, Some(&config)).unwrap().nodes
-    };
-
-    assert_eq!(nodes(r#"A = {1, 2} B = {"x"}"#).as_deref(), Some("B"));
-    assert_eq!(nodes("A = {a} B = {b}"), None);
 }
 
 const QUORUMS: &str = r"

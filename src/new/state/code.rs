@@ -23,7 +23,9 @@ impl Role {
         match self {
             Role::PerNode | Role::SomeNodes | Role::Global | Role::Shared => None,
             Role::Messages => Some("holds the messages"),
-            Role::NestedMessages => Some("holds messages; they are not compared, because `message_variable` takes only a whole variable"),
+            Role::NestedMessages => Some(
+                "holds messages; they are not compared, because `message_variable` takes only a whole variable",
+            ),
             Role::Outbox => Some("holds messages until they are sent"),
             Role::ProgramCounter => Some("is PlusCal's program counter"),
             Role::History => Some("looks like a history variable"),
@@ -41,7 +43,9 @@ impl Variable {
     }
 
     fn declaration(&self, field: &str) -> String {
-        let Variable { part, values, role, .. } = self;
+        let Variable {
+            part, values, role, ..
+        } = self;
         let name = &part.name;
         let description = match role {
             Role::PerNode if values.fields().is_some() => format!("`{name}[i]`"),
@@ -115,7 +119,10 @@ impl StateOutline {
         let mut omissions = Vec::new();
         for Variable { part, role, .. } in &self.variables {
             if let Some(reason) = role.omission() {
-                omissions.push(format!("`State` omits `{}`, which {reason}", part.expression));
+                omissions.push(format!(
+                    "`State` omits `{}`, which {reason}",
+                    part.expression
+                ));
             }
         }
 
@@ -123,7 +130,9 @@ impl StateOutline {
         for group in shared.chunk_by(|(_, first), (_, second)| first == second) {
             let paths = Vec::from_iter(group.iter().map(|(path, _)| format!("`{path}`")));
             let (paths, action) = (paths.join(", "), &group[0].1);
-            omissions.push(format!("`State` omits {paths}, which `{action}` changes for other nodes"));
+            omissions.push(format!(
+                "`State` omits {paths}, which `{action}` changes for other nodes"
+            ));
         }
         omissions
     }

@@ -89,7 +89,10 @@ pub fn faulty_set(spec: &Spec) -> Option<(&'static str, Set)> {
 
 fn faulty_nodes(spec: &Spec, nodes: &[Value]) -> Vec<usize> {
     let set = faulty_set(spec);
-    let is_faulty = |node| set.as_ref().is_some_and(|(_, set)| set.as_slice().contains(node));
+    let is_faulty = |node| {
+        set.as_ref()
+            .is_some_and(|(_, set)| set.as_slice().contains(node))
+    };
     Vec::from_iter((0..nodes.len()).filter(|index| is_faulty(&nodes[*index])))
 }
 
@@ -151,13 +154,22 @@ impl StateOutline {
         let mut variables = Vec::from_iter(parts.into_iter().map(describe));
 
         let observed = checked_variables(spec) | messages;
-        mark_history(&mut variables, relevant_variables(disjuncts.iter(), observed));
+        mark_history(
+            &mut variables,
+            relevant_variables(disjuncts.iter(), observed),
+        );
 
         let outboxes = match network {
             Some(_) => outbox_variables(&protocol, &initial[0], messages),
             None => 0,
         };
-        for Variable { part, role, is_indexed, .. } in &mut variables {
+        for Variable {
+            part,
+            role,
+            is_indexed,
+            ..
+        } in &mut variables
+        {
             let index = part.variable;
             if part.is_field() {
                 if holds_messages(&part.name, part.value(&initial[0])) {
@@ -190,9 +202,7 @@ impl StateOutline {
     pub fn matching(&self) -> Matching {
         let variables = self.variables.iter().filter(|it| it.role == Role::Messages);
         Matching {
-            message_variables: variables
-                .map(|it| permanent(&it.part.name))
-                .collect(),
+            message_variables: variables.map(|it| permanent(&it.part.name)).collect(),
             faulty: self
                 .faulty
                 .iter()
@@ -226,7 +236,8 @@ impl StateOutline {
 
         // Without a consumer, a message stays in the spec's network, whether it arrives twice or never.
         let consumer = self.network.as_ref().and_then(|it| it.consumer.as_ref());
-        let Some(Consumer { action, variable }) = consumer.or(self.sharing.consumer.as_ref()) else {
+        let Some(Consumer { action, variable }) = consumer.or(self.sharing.consumer.as_ref())
+        else {
             return disabled;
         };
 
@@ -234,13 +245,17 @@ impl StateOutline {
             let reason = format!("A lost message would block its queue in `{variable}`.");
             disabled.push(("Drop", reason));
         } else if lacks(FaultAction::Loss) && self.has_liveness {
-            let reason = format!("A lost message would stay in `{variable}`, and the spec has fairness or liveness conditions.");
+            let reason = format!(
+                "A lost message would stay in `{variable}`, and the spec has fairness or liveness conditions."
+            );
             disabled.push(("Drop", reason));
         }
 
         // Ordered links never duplicate a message.
         if lacks(FaultAction::Duplication) && !self.is_ordered() {
-            let reason = format!("`{action}` removes a message from `{variable}`, so the spec cannot receive it again.");
+            let reason = format!(
+                "`{action}` removes a message from `{variable}`, so the spec cannot receive it again."
+            );
             disabled.push(("Duplicate", reason));
         }
         disabled
@@ -270,7 +285,12 @@ impl Role {
 
 impl Variable {
     /// Describes a variable of a spec with this many `correct` nodes. The first state is an initial one.
-    fn from_samples(part: Part, states: &[&State], special: &SpecialValues, correct: usize) -> Variable {
+    fn from_samples(
+        part: Part,
+        states: &[&State],
+        special: &SpecialValues,
+        correct: usize,
+    ) -> Variable {
         let mut samples = Vec::from_iter(states.iter().map(|state| part.value(state)));
         samples.dedup();
         let role = Role::of(samples[0], special.nodes, correct);
@@ -313,7 +333,8 @@ fn checked_variables(spec: &Spec) -> u64 {
 fn mark_history(variables: &mut [Variable], relevant: u64) {
     for variable in variables {
         let output_nesting = usize::from(variable.role != Role::Global);
-        if relevant & bit(variable.part.variable) == 0 && variable.values.nesting() > output_nesting {
+        if relevant & bit(variable.part.variable) == 0 && variable.values.nesting() > output_nesting
+        {
             variable.role = Role::History;
         }
     }
@@ -335,7 +356,10 @@ fn remote_reads(
     network: Option<&Network>,
 ) -> Vec<String> {
     // A footprint does not tell the fields of a variable apart.
-    let parts = variables.iter().filter(|it| it.role.is_per_node()).map(|it| &it.part);
+    let parts = variables
+        .iter()
+        .filter(|it| it.role.is_per_node())
+        .map(|it| &it.part);
     let owned = Vec::from_iter(parts.filter(|part| !part.is_field()));
     let per_node = owned.iter().fold(0, |all, part| all | bit(part.variable));
 

@@ -120,7 +120,9 @@ impl Traffic {
             let mut others = (0..spec.variables().len()).filter(|other| *other != variable);
             let changes = |other| step.before.values()[other] != step.after.values()[other];
             if removes && (sent.len() > sent_before || others.any(changes)) {
-                consumer.get_or_insert_with(|| Consumer::new(step, spec.variables()[variable].as_str()));
+                consumer.get_or_insert_with(|| {
+                    Consumer::new(step, spec.variables()[variable].as_str())
+                });
             }
         }
 
@@ -135,10 +137,13 @@ impl Traffic {
 
 /// Returns the indices of the accepted variables whose names have the likeliest word.
 pub fn named_variables(spec: &Spec, accepts: impl Fn(usize) -> bool) -> Vec<usize> {
-    let with_word = |word| {
-        let all = 0..spec.variables().len();
-        Vec::from_iter(all.filter(|index| has_word(spec.variables()[*index].as_str(), word) && accepts(*index)))
-    };
+    let with_word =
+        |word| {
+            let all = 0..spec.variables().len();
+            Vec::from_iter(all.filter(|index| {
+                has_word(spec.variables()[*index].as_str(), word) && accepts(*index)
+            }))
+        };
     let mut groups = WORDS.into_iter().map(with_word);
     groups.find(|group| !group.is_empty()).unwrap_or_default()
 }

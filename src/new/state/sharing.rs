@@ -38,7 +38,9 @@ impl Sharing {
             let name = variable.part.expression.clone();
 
             if let Some(receipt) = receipt(variable, &own, &foreign) {
-                sharing.consumer.get_or_insert(Consumer::new(receipt.step, &name));
+                sharing
+                    .consumer
+                    .get_or_insert(Consumer::new(receipt.step, &name));
                 if variable.role.is_per_node() {
                     variable.role = Role::Channel;
                     variables[index].role = Role::Channel;
@@ -52,12 +54,20 @@ impl Sharing {
 
                 let mut paths = Vec::new();
                 let path = format!("{name}[i]");
-                if !retain_equal(&mut variable.values, change.before, change.after, path, &mut paths) {
+                if !retain_equal(
+                    &mut variable.values,
+                    change.before,
+                    change.after,
+                    path,
+                    &mut paths,
+                ) {
                     variable.role = Role::Shared;
                     paths = vec![name.clone()];
                 }
                 let action = &change.step.action.name;
-                sharing.omitted.extend(paths.into_iter().map(|path| (path, action.to_string())));
+                sharing
+                    .omitted
+                    .extend(paths.into_iter().map(|path| (path, action.to_string())));
             }
         }
 
@@ -85,7 +95,11 @@ fn changes<'a>(
             let part = &variables[index].part;
             let before = part.value(&step.before).apply(node)?;
             let after = part.value(&step.after).apply(node)?;
-            (before != after).then_some(Change { step, before, after })
+            (before != after).then_some(Change {
+                step,
+                before,
+                after,
+            })
         };
 
         // A parameter is the node that acts only if that node's state changes.
@@ -93,7 +107,9 @@ fn changes<'a>(
         actor = actor.filter(|node| all.iter().any(|(index, ..)| change(*index, node).is_some()));
 
         for (index, own, foreign) in &mut all {
-            let changed = nodes.iter().filter_map(|node| Some((node, change(*index, node)?)));
+            let changed = nodes
+                .iter()
+                .filter_map(|node| Some((node, change(*index, node)?)));
             let changed = Vec::from_iter(changed);
             let is_single = changed.len() == 1;
 

@@ -1,8 +1,13 @@
 //! Tests of the guesses about a spec's state, messages and faults.
 
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::state::{NodeState, StateReport};
+use modelfuzz_core::trace::Value;
+use modelfuzz_tla::uncounted;
+
 use super::StateOutline;
 use crate::new::outline::Reporting;
-use crate::new::outline::tests::read_for;
+use crate::new::outline::tests::{model, read_for};
 
 fn guess(body: &str) -> StateOutline {
     read_for(Reporting::State, body, None)
@@ -56,14 +61,15 @@ fn faults_follow_the_network_and_the_fault_actions() {
     let spec = |[empty, full]: [&str; 2], actions: &str| {
         guess(&format!(
             r"CONSTANT Node
-VARIABLE net
+VARIABLES net, got
 m == [term |-> 1]
-Init == net = {empty}
-Send == net' = {full}
-Receive == net' = {empty}
-LoseMsg == net' = {empty}
-Duplicate == net' = {full}
-Restart == net' = {full}
+Init == net = {empty} /\ got = FALSE
+Send == net' = {full} /\ UNCHANGED got
+Receive == net' = {empty} /\ got' = ~got
+Forget == net' = {empty} /\ UNCHANGED got
+LoseMsg == net' = {empty} /\ UNCHANGED got
+Duplicate == net' = {full} /\ UNCHANGED got
+Restart == net' = {full} /\ UNCHANGED got
 Next == Send \/ {actions}"
         ))
     };
@@ -73,6 +79,7 @@ Next == Send \/ {actions}"
 
     for (network, actions, expected) in [
         (set, "LoseMsg", &["Crash"][..]),
+        (set, "Forget", &["Crash"]),
         (set, "Receive", &["Crash", "Duplicate"]),
         (bag, r"Receive \/ Restart", &["Duplicate"]),
         (bag, r"Receive \/ Duplicate", &["Crash"]),
@@ -92,15 +99,113 @@ fn a_count_of_messages_in_transit_is_not_node_state() {
 VARIABLES sent, waiting
 Init == sent \in [Node -> 0..1] /\ waiting = sent
 Send(i, j) == sent[i] = 1 /\ sent' = [sent EXCEPT ![i] = 2] /\ waiting' = [waiting EXCEPT ![j] = @ + 1]
-Steps == \E i, j \in Node : Send(i, j)
+Take(i) == waiting[i] > 0 /\ waiting' = [waiting EXCEPT ![i] = @ - 1] /\ sent' = [sent EXCEPT ![i] = 1]
+Steps == \E i, j \in Node : Send(i, j) \/ Take(i)
 Spec == Init /\ [][Steps]_<<sent, waiting>> /\ WF_sent(Steps)";
 
     let state = guess(body);
     assert_eq!(
         state.omissions(),
-        ["`State` omits `waiting`, which is changed by other nodes"]
+        ["`State` omits `waiting`, which holds what other nodes have sent"]
     );
     assert_eq!(disabled(&state), ["Crash", "Drop", "Duplicate"]);
+    assert!(
+        state
+            .settings()
+            .contains("`Take` removes a message from `waiting`")
+    );
+}
+
+#[test]
+fn a_step_for_all_nodes_removes_only_the_fields_that_it_changes() {
+    let body = r"CONSTANT Node
+VARIABLE node
+Init == node = [i \in Node |-> [ballot |-> 0, left |-> 0]]
+Grant(i) == node' = [node EXCEPT ![i] = [ballot |-> 1, left |-> 1]]
+Tick == node' = [j \in Node |-> [node[j] EXCEPT !.left = 0]]
+TickAt(i) == node' = [j \in Node |-> [node[j] EXCEPT !.left = 0]]
+Reset == node' = [j \in Node |-> [ballot |-> 0, left |-> 0]]
+Next == \E i \in Node : Grant(i) \/ ";
+
+    for (step, action) in [("Tick", "Tick"), ("TickAt(i)", "TickAt")] {
+        let state = guess(&format!("{body}{step}"));
+        let omission =
+            format!("`State` omits `node[i].left`, which `{action}` changes for other nodes");
+        assert_eq!(state.omissions(), [omission]);
+        assert!(state.module("A").contains("pub ballot: u64,\n}"));
+        assert_eq!(disabled(&state), ["Crash"]);
+    }
+
+    let state = guess(&format!("{body}Reset"));
+    assert!(state.has_node_state() && state.omissions().is_empty());
+    assert!(state.global_step_warning().unwrap().starts_with("`Reset`"));
+}
+
+#[test]
+fn a_vote_that_is_written_to_the_candidate_disables_no_fault() {
+    let state = guess(
+        r"CONSTANT Node
+VARIABLES term, votes
+Init == term = [i \in Node |-> 0] /\ votes = [i \in Node |-> {}]
+Stand(i) == term' = [term EXCEPT ![i] = 1] /\ votes' = [votes EXCEPT ![i] = {}]
+Grant(i, j) == term' = [term EXCEPT ![i] = 2] /\ votes' = [votes EXCEPT ![j] = @ \cup {i}]
+Next == \E i, j \in Node : Stand(i) \/ Grant(i, j)",
+    );
+
+    assert!(state.omissions()[0].contains("`votes`, which `Grant` changes"));
+    assert_eq!(disabled(&state), ["Crash"]);
+}
+
+#[test]
+fn nodes_report_their_entries_of_a_single_record_variable() {
+    let body = r"CONSTANT Node
+VARIABLE world
+Init == world = [local |-> [i \in Node |-> [round |-> 0]], inbox |-> [i \in Node |-> {}]]
+Announce(i) == world' = [local |-> [world.local EXCEPT ![i].round = (@ + 1) % 3],
+                         inbox |-> [j \in Node |-> world.inbox[j] \cup {world.local[i].round}]]
+Next == \E i \in Node : Announce(i)";
+    let outline = read_for(Reporting::State, body, None).unwrap();
+
+    let state = outline.state.as_ref().unwrap();
+    assert!(
+        state
+            .module("A")
+            .contains("pub world_local: WorldLocalRecord,\n}")
+    );
+    assert!(state.omissions()[0].contains("`world.inbox`, which holds messages"));
+
+    for (round, is_accepted) in [(1_u64, true), (3, false)] {
+        let fields = vec![(
+            "world_local".into(),
+            Value::record([("round", round.into())]),
+        )];
+        let report = StateReport {
+            nodes: vec![NodeState::new(Value::Node(NodeId(1)), fields)],
+            ..StateReport::default()
+        };
+        let result = model(&outline).follow(&report.into_event(), &mut ());
+        assert_eq!(result.is_ok(), is_accepted, "{result:?}");
+    }
+}
+
+#[test]
+fn walks_do_not_build_ever_larger_sets() {
+    for guard in [
+        r"\E quorum \in SUBSET votes : Cardinality(quorum) = 3",
+        "FoldSet(LAMBDA quorum, n : n + 1, 0, SUBSET votes) > 3",
+        "SetToSeqs(votes) # {}",
+    ] {
+        let body = format!(
+            r"VARIABLES votes, done
+Init == votes = {{}} /\ done = FALSE
+Vote == Cardinality(votes) < 16 /\ votes' = votes \cup {{Cardinality(votes)}} /\ UNCHANGED done
+Count == ({guard}) /\ done' = TRUE /\ UNCHANGED votes
+Next == Vote \/ Count"
+        );
+
+        let elements = uncounted::measure(|| drop(guess(&body)));
+        assert!((1..600_000).contains(&elements), "{guard}: {elements}");
+    }
 }
 
 #[test]
@@ -187,6 +292,11 @@ Next == \E p \in Corr : Vote(p) \/ Done(p)"#;
     assert_eq!(state.matching().message_variables, ["msgsVote", "msgsDone"]);
     assert!(state.settings().contains("faulty(&[modelfuzz::NodeId(3)])"));
     assert!(state.module("A").contains("pub step: u64,"));
+
+    let config = r#"INIT Init NEXT Next CONSTANTS Corr = {"a", "b", "c"} Faulty = {"d"}"#;
+    let outline = read_for(Reporting::State, body, Some(config)).unwrap();
+    assert_eq!(outline.node_count, 4);
+    assert_eq!(outline.state.unwrap().matching().faulty, [NodeId(3)]);
 }
 
 #[test]

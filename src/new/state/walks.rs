@@ -7,8 +7,9 @@ use std::collections::BTreeSet;
 
 use modelfuzz_core::schedule::Rng;
 use modelfuzz_spec::{Disjunct, Spec};
+use modelfuzz_tla::ir::ActionId;
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{Evaluator, Limits, State};
+use modelfuzz_tla::{Evaluator, Limits, State, uncounted};
 
 /// The number of actions that one walk tries.
 const WALK_LENGTH: usize = 200;
@@ -20,11 +21,14 @@ const MAX_IDLE_WALKS: usize = 150;
 const ACTION_BUDGET: u64 = 2_000;
 const TOTAL_BUDGET: u64 = 2_000_000;
 
-/// The largest set such as `SUBSET votes` that an action may enumerate. Building it counts no steps.
+/// The largest set such as `SUBSET votes` that a quantifier may range over.
 const MAX_ELEMENTS: usize = 256;
 
-/// The steps that are added for each attempt, since even a cheap action may build such a set.
-const ATTEMPT_COST: u64 = 40;
+/// An action is not tried again once it has built this many elements in other ways.
+const MAX_UNCOUNTED: u64 = 10_000;
+
+/// The number of steps that take about as long as building one such element.
+const ELEMENT_COST: u64 = 4;
 
 /// The largest and the deepest value that a walk handles.
 const MAX_PARTS: usize = 256;
@@ -50,7 +54,12 @@ impl Step<'_> {
 }
 
 /// Returns steps of these actions. The same spec always yields the same steps.
-pub fn sample<'a>(spec: &Spec, actions: &[&'a Disjunct], initial: &[State], nodes: &[Value]) -> Vec<Step<'a>> {
+pub fn sample<'a>(
+    spec: &Spec,
+    actions: &[&'a Disjunct],
+    initial: &[State],
+    nodes: &[Value],
+) -> Vec<Step<'a>> {
     let limits = Limits {
         steps: ACTION_BUDGET,
         elements: MAX_ELEMENTS,
@@ -62,6 +71,7 @@ pub fn sample<'a>(spec: &Spec, actions: &[&'a Disjunct], initial: &[State], node
         evaluator: Evaluator::with_limits(spec, limits),
         rng: Rng::new(0),
         work: 0,
+        retired: Vec::new(),
     };
 
     let mut steps = Vec::new();
@@ -82,6 +92,7 @@ pub fn sample<'a>(spec: &Spec, actions: &[&'a Disjunct], initial: &[State], node
         for _ in 0..WALK_LENGTH {
             if walker.work < TOTAL_BUDGET
                 && let Some(action) = walker.rng.pick(&enabled)
+                && !walker.retired.contains(&action.id)
                 && let Some(step) = walker.take(action, &state)
             {
                 let pairs = state.values().iter().zip(step.after.values());
@@ -107,6 +118,8 @@ struct Walker<'a> {
     rng: Rng,
     /// The evaluation steps so far, with an allowance for the work that they do not count.
     work: u64,
+    /// The actions that have become too expensive.
+    retired: Vec<ActionId>,
 }
 
 impl Walker<'_> {
@@ -133,10 +146,16 @@ impl Walker<'_> {
         // The successors up to an error are still valid, and the target will report real errors.
         let mut successors = Vec::new();
         let steps_before = self.evaluator.action_steps();
-        let _ = self
-            .evaluator
-            .step(self.spec, action.id, state, &arguments, &mut successors);
-        self.work += ATTEMPT_COST + self.evaluator.action_steps() - steps_before;
+        let elements = uncounted::measure(|| {
+            let _ = self
+                .evaluator
+                .step(self.spec, action.id, state, &arguments, &mut successors);
+        });
+        self.work += self.evaluator.action_steps() - steps_before + ELEMENT_COST * elements;
+        if elements > MAX_UNCOUNTED {
+            self.retired.push(action.id);
+        }
+
         successors.retain(|next| next.values().iter().all(is_small) && next != state);
 
         Some(Step {

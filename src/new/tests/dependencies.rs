@@ -163,3 +163,31 @@ fn a_project_with_tokio_optimises_it_and_gets_its_unstable_hooks() {
     assert!(!project.run("lock").unwrap().contains("tokio_unstable"));
     assert!(!project.read("Cargo.toml").contains("tokio"));
 }
+
+#[test]
+fn a_flag_that_cargo_would_ignore_or_reject_is_not_added() {
+    let package = format!("{PACKAGE}[dependencies]\ntokio = '1'\n");
+
+    for (path, config, advice) in [
+        (
+            "app/.cargo/config.toml",
+            "[target.'cfg(all())']\nrustflags = ['-g']",
+            "the `[target]` section",
+        ),
+        (
+            ".cargo/config.toml",
+            "[build]\nrustflags = '-g'",
+            "expected string, but found array",
+        ),
+    ] {
+        let project = Project::with(&[("app/Cargo.toml", &package), (path, config)]);
+        let output = project.new_in("app", "lock --modelfuzz=0.1").unwrap();
+
+        assert!(
+            output.contains(advice) && !output.contains("now enables"),
+            "{output}"
+        );
+        assert!(!output.contains("wrote .cargo"), "{output}");
+        assert_eq!(project.read(path), config);
+    }
+}

@@ -427,3 +427,38 @@ fn targets_can_be_created_at_the_same_time() {
     let manifest = project.read("fuzz/Cargo.toml");
     assert_eq!(manifest.matches("[[bin]]").count(), 6, "{manifest}");
 }
+
+#[test]
+fn a_spec_without_state_for_each_node_gets_advice_that_works() {
+    let spec = r"---- MODULE Ring ----
+VARIABLE load
+Init == load = <<0, 0>>
+Next == \E i \in DOMAIN load : load' = [load EXCEPT ![i] = 1]
+====";
+    let project = Project::with(&[("Cargo.toml", PACKAGE), ("Ring.tla", spec)]);
+    let output = project.run("ring --spec=@/Ring.tla").unwrap();
+    for part in [
+        "warning: modelfuzz found no state for each node",
+        "delete tests/ring",
+        "`--node-set=SET`",
+    ] {
+        assert!(output.contains(part), "{output}");
+    }
+
+    fs::remove_dir_all(project.path("tests/ring")).unwrap();
+    let output = project
+        .run("ring --spec=@/Ring.tla --node-set={1,2}")
+        .unwrap();
+    assert!(!output.contains("warning"), "{output}");
+    assert!(
+        project
+            .read("tests/ring/spec/state.rs")
+            .contains("pub load: u64,")
+    );
+
+    let output = project.run("ring --spec=@/Ring.tla").unwrap();
+    assert!(
+        output.contains("all generated files are up to date"),
+        "{output}"
+    );
+}

@@ -119,7 +119,12 @@ impl<'t, 'p> Body<'t, 'p> {
         self.lambda(&params, &[], &call)
     }
 
-    fn lambda(&mut self, params: &[Named], arities: &[usize], body: &Expr) -> Result<(Vec<String>, String)> {
+    fn lambda(
+        &mut self,
+        params: &[Named],
+        arities: &[usize],
+        body: &Expr,
+    ) -> Result<(Vec<String>, String)> {
         let outer = self.locals.len();
         let params = self.bind_all(params, arities);
         let code = self.expression(body)?;
@@ -171,7 +176,13 @@ impl<'t, 'p> Body<'t, 'p> {
     }
 
     /// Translates an expression in which the Quint name `local` stands for `name`.
-    fn with_local(&mut self, local: &str, name: &str, signature: Signature, expr: &Expr) -> Result<String> {
+    fn with_local(
+        &mut self,
+        local: &str,
+        name: &str,
+        signature: Signature,
+        expr: &Expr,
+    ) -> Result<String> {
         self.bind(local, name, signature);
         let code = self.expression(expr)?;
 
@@ -211,8 +222,12 @@ impl<'t, 'p> Body<'t, 'p> {
         };
 
         match defined {
-            Some((_, signature)) if signature.len() != args.len() => Err(self.operator_as_value(id)),
-            Some((name, signature)) => Ok(with_arguments(&name, &self.arguments(args, &signature)?)),
+            Some((_, signature)) if signature.len() != args.len() => {
+                Err(self.operator_as_value(id))
+            }
+            Some((name, signature)) => {
+                Ok(with_arguments(&name, &self.arguments(args, &signature)?))
+            }
             None => builtin::call(self, id, name, args),
         }
     }

@@ -238,7 +238,13 @@ impl<'p> Translator<'p> {
             // because modelfuzz skips some checks if the spec lacks their operators.
             if let Err(error) = self.symbol(symbol, Assigns::NextState) {
                 let params: &[_] = match self.scopes.symbols[symbol].kind {
-                    SymbolKind::Definition(_, Expr { kind: ExprKind::Lambda { params, .. }, .. }) => params,
+                    SymbolKind::Definition(
+                        _,
+                        Expr {
+                            kind: ExprKind::Lambda { params, .. },
+                            ..
+                        },
+                    ) => params,
                     _ => &[],
                 };
                 let signature = self.signature(symbol);
@@ -269,7 +275,10 @@ impl<'p> Translator<'p> {
             let help = "assign the variable in the initial action";
             return Err(self.compiled.sources.error(at, &message, help));
         }
-        Ok(Some((self.symbol(symbol, assigns)?, self.signature(symbol))))
+        Ok(Some((
+            self.symbol(symbol, assigns)?,
+            self.signature(symbol),
+        )))
     }
 
     fn signature(&self, symbol: SymbolId) -> Signature {

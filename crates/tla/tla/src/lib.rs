@@ -11,6 +11,7 @@ mod eval;
 pub mod fast;
 pub mod inputs;
 mod state;
+pub mod uncounted;
 pub mod value;
 
 // Only the compiler, in `modelfuzz-spec`, needs these modules.

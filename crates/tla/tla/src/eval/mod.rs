@@ -228,6 +228,7 @@ impl<'r> Machine<'r> {
         self.reserve = 0;
 
         let Some(left) = left else {
+            crate::uncounted::add(needed);
             let message = format!("the evaluation takes more than {} steps", self.limits.steps);
             return Err(self.error(site, message));
         };

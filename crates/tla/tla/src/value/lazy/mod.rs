@@ -152,7 +152,9 @@ impl Lazy {
             }
             // An upper bound above the limit proves nothing, so the enumeration decides.
             Size::Exactly(_) | Size::AtMost(_) => {
-                self.check_limit(self.0.kind.enumerate(limit)?, limit)
+                let set = self.0.kind.enumerate(limit)?;
+                crate::uncounted::add(set.len() as u64);
+                self.check_limit(set, limit)
             }
         }
     }
