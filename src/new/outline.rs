@@ -16,7 +16,7 @@ use modelfuzz_commands::spec_source::{
     SpecSource, check_default_config, check_libraries, default_config, read_quint,
 };
 use modelfuzz_conformance::Model;
-use modelfuzz_core::Options;
+use modelfuzz_core::{Options, SpecFiles};
 use modelfuzz_mismatch::Mismatches;
 use modelfuzz_quint::QuintSpec;
 use modelfuzz_runner::{CommandError, directory, name, not_there, regular};
@@ -35,7 +35,7 @@ use super::names::distinct_names;
 use super::state::{StateOutline, omit_faulty_messages};
 use draft::Draft;
 use node_set::NodeSet;
-pub use node_set::option as node_set_option;
+pub use node_set::{NO_NODES, option as node_set_option};
 pub use nodes::Nodes;
 use nodes::{DEFAULT_NODES, node_name};
 use usage::Usages;
@@ -89,7 +89,7 @@ pub struct Outline {
     pub unnamed: Vec<String>,
     /// The name or the expression of the set of nodes, if any.
     pub nodes: Option<String>,
-    /// The other sets that might hold the nodes.
+    /// The other values of `--node-set` that might be right.
     pub other_node_sets: Vec<String>,
     /// The part of the mapping module that assigns values to the nodes, such as `n1 == 1`.
     pub node_definitions: String,
@@ -236,7 +236,6 @@ impl Outline {
         });
 
         let mut omitted = draft.omit_unsupported_properties(&spec);
-        omitted.extend(draft.omit_unsupported_fairness());
 
         let node_set = match request.node_set {
             Some(expression) => NodeSet::given(&draft, expression)?,
@@ -244,6 +243,8 @@ impl Outline {
         };
         let nodes = Nodes::adopt(&mut draft, node_set);
         let mut spec = draft.load().map_err(|error| error.to_string())?;
+        omitted.extend(draft.omit_unsupported_fairness(&mut spec));
+
         let mut outline = Outline::of(&draft, &spec, &nodes, guessed, reporting);
         if outline.actions.is_empty() {
             return Err(no_action(&outline, root));
@@ -264,12 +265,23 @@ impl Outline {
             outline.state = Some(state.map_err(|error| error.describe(spec.sources()))?);
         }
 
-        // A model computes and stores all initial states, which takes seconds if there are many.
-        match ambiguity_note(&initial) {
-            Some(note) => outline.notes.push(note),
-            None => outline.load_model(&draft)?,
-        }
-        outline.check_names(&draft, &nodes)?;
+        let files = draft.target_files(&mapping::module(&outline), &outline.config);
+        let result = match ambiguity_note(&initial) {
+            // A model would take seconds to store all initial states.
+            Some(note) => {
+                outline.notes.push(note);
+                let spec = Spec::load(&Memory::new(files.files), &files.root, &files.config);
+                spec.map(|spec| outline.check(&spec, &nodes))
+            }
+            None => (outline.load_model(&files)).map(|model| outline.check(model.spec(), &nodes)),
+        };
+        result.map_err(|error| {
+            let module = &outline.mapping_module;
+            format!(
+                "{error}note: the target would be unable to load {module}.tla and Fuzz.cfg, so \
+                 nothing was written"
+            )
+        })?;
         Ok(outline)
     }
 
@@ -319,42 +331,24 @@ impl Outline {
     }
 
     /// Loads the generated module and configuration in the same way as a target.
-    fn load_model(&self, draft: &Draft) -> Result<(), String> {
-        let files = draft.target_files(&mapping::module(self), &self.config);
-        let matching = self
-            .state
-            .as_ref()
-            .map(StateOutline::matching)
-            .unwrap_or_default();
-        let model = Model::load_with(
-            &files,
+    fn load_model(&self, files: &SpecFiles) -> Result<Model, LoadError> {
+        let matching = self.state.as_ref().map(StateOutline::matching);
+        Model::load_with(
+            files,
             &[],
             &Options::default(),
             &Mismatches,
-            &matching,
+            &matching.unwrap_or_default(),
             Default::default(),
-        );
-        model.map(drop).map_err(|error| self.unloadable(&error))
-    }
-
-    fn unloadable(&self, error: &LoadError) -> String {
-        let module = &self.mapping_module;
-        format!(
-            "{error}note: the target would be unable to load {module}.tla and Fuzz.cfg, so \
-             nothing was written"
         )
     }
 
     /// Records the actions of the generated module, and checks its names for the nodes.
-    fn check_names(&mut self, draft: &Draft, nodes: &Nodes) -> Result<(), String> {
-        let target = draft.target_files(&mapping::module(self), &self.config);
-        let spec = Spec::load(&Memory::new(target.files), &target.root, &target.config);
-        let spec = spec.map_err(|error| self.unloadable(&error))?;
-
+    fn check(&mut self, spec: &Spec, nodes: &Nodes) {
         self.next_hash = spec.hash_next_actions();
 
         for (index, value) in nodes.values.iter().enumerate() {
-            if !node_value(index, &spec).is_ok_and(|found| found == *value) {
+            if !node_value(index, spec).is_ok_and(|found| found == *value) {
                 let name = node_name(index);
                 self.notes.push(format!(
                     "modelfuzz calls a node {name}, but `{name}` means something else in the \
@@ -363,7 +357,6 @@ impl Outline {
                 ));
             }
         }
-        Ok(())
     }
 
     /// Returns the actions with their names in generated code, which are in snake case.

@@ -263,11 +263,14 @@ fn add_to_list(manifest: &mut DocumentMut, list: &str, new: Table) -> Result<(),
 
     let name = new["name"].as_str().expect("the table has a name");
     let has_name = |known: &Table| known.get("name").and_then(Item::as_str) == Some(name);
-    if tables.iter().any(has_name) {
-        return Err(name_is_taken("target", name));
+    let path = |table: &Table| table.get("path").and_then(Item::as_str).map(str::to_owned);
+    let known = tables.iter().find(|known| has_name(known));
+    match known.map(path) {
+        None => tables.push(new),
+        // The user has deleted the target's directory, to generate it afresh.
+        Some(known) if known == path(&new) => {}
+        Some(_) => return Err(name_is_taken("target", name)),
     }
-
-    tables.push(new);
     Ok(())
 }
 

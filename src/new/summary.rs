@@ -4,7 +4,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use super::changes::proposal_path;
-use super::outline::{Outline, node_set_option};
+use super::outline::{NO_NODES, Outline, node_set_option};
 use super::paths::relative;
 use super::source::Source;
 use super::state::StateOutline;
@@ -153,15 +153,22 @@ impl Summary<'_> {
 
     /// Says what to pass if the choice of nodes is in doubt.
     fn print_node_advice(&self, outline: &Outline, out: &mut dyn Write) -> io::Result<()> {
-        // The user's `main.rs` fits the first choice.
         if !self.is_new {
             return Ok(());
         }
-        let directory = self.shown(&self.target.directory());
-        let again = format!("delete {directory} and run the command again with");
+
+        // The new `main.rs` lists the fields of `State`, and is never regenerated.
+        let mut again = "run the command again with".to_owned();
+        if outline.state.is_some() {
+            again = format!(
+                "delete {} and {again}",
+                self.shown(&self.target.directory())
+            );
+        }
 
         let others = &outline.other_node_sets;
-        let option = node_set_option(others.first().map_or("SET", |other| other));
+        let likeliest = others.iter().find(|other| *other != NO_NODES);
+        let option = node_set_option(likeliest.map_or("SET", |other| other));
 
         if (outline.state.as_ref()).is_some_and(|state| !state.has_node_state()) {
             let reason = match &outline.nodes {
@@ -178,10 +185,12 @@ impl Summary<'_> {
                 outline.mapping_module
             )?;
         } else if !others.is_empty() {
+            let options = Vec::from_iter(others.iter().map(|other| node_set_option(other)));
             writeln!(
                 out,
-                "note: the nodes might also be the elements of `{}`\nhelp: if so, {again} `{option}`",
-                others.join("` or `")
+                "note: modelfuzz is not sure which set holds the nodes\n\
+                 help: for another choice, {again} `{}`",
+                options.join("` or `")
             )?;
         }
         Ok(())

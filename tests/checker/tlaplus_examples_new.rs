@@ -33,7 +33,7 @@ use modelfuzz_tla::{Evaluator, Limits, State, pretty};
 use serde_json::Value;
 
 /// Models for which `new` is expected to fail, each with a fragment of the error.
-const FAILURES: [(&str, &str); 8] = [
+const FAILURES: [(&str, &str); 6] = [
     // `check` fails with the same error.
     ("CoffeeCan3000Beans.cfg", "more than 1000000 elements"),
     ("SpanTreeTest5Nodes.cfg", "too many to enumerate"),
@@ -41,9 +41,7 @@ const FAILURES: [(&str, &str); 8] = [
     ("EWD998ChanID_shiviz.cfg", "does not assign a value"),
     // A target cannot start with these specs.
     ("Einstein.cfg", "more than 1000000 initial states"),
-    ("EWD998ChanTrace.cfg", "reads the environment"),
-    ("TestGraphs.cfg", "reads the environment"),
-    ("TestMCReachability.cfg", "reads the environment"),
+    ("EWD998ChanTrace.cfg", "not allow a spec to read files"),
 ];
 
 /// The number of states in which the steps are compared.
@@ -155,13 +153,22 @@ fn examine(module: &Path, config: &Path, counts: &mut Counts) -> Result<String, 
     };
 
     let project = tempfile::tempdir().unwrap();
-    let output = Command::new(env!("CARGO_BIN_EXE_modelfuzz"))
-        .args(["new", "sweep", "--events"])
-        .arg(format!("--spec={}", module.display()))
-        .arg(format!("--config={}", config.display()))
-        .current_dir(project.path())
-        .output()
-        .unwrap();
+    let new = |options: &[&str]| {
+        Command::new(env!("CARGO_BIN_EXE_modelfuzz"))
+            .args(["new", "sweep", "--events"])
+            .arg(format!("--spec={}", module.display()))
+            .arg(format!("--config={}", config.display()))
+            .args(options)
+            .current_dir(project.path())
+            .output()
+            .unwrap()
+    };
+
+    // The actions do not depend on the answer.
+    let mut output = new(&[]);
+    if String::from_utf8_lossy(&output.stderr).contains("could be the set of nodes") {
+        output = new(&["--node-set={}"]);
+    }
     let error = String::from_utf8_lossy(&output.stderr);
 
     if !output.status.success() {

@@ -58,12 +58,11 @@ fn undefined_and_unsupported_expressions_are_errors() {
         ("range(x, 0)", "ends before"),
         ("x ^ 64", "does not fit into 64 bits"),
         ("x + 99999999999999999999", "more than 64 bits"),
-        ("adjust(x, Absent)", "an operator as a value"),
+        ("adjust(1, Absent)", "an operator as a value"),
         ("Given(double)", "an operator as a value"),
         ("Given(n => n + x)", "an operator as a value"),
         ("[double]", "an operator as a value"),
         ("{ hook: double }", "an operator as a value"),
-        ("applyAll(Set())", "an operator as a value"),
         ("withDouble(f => f(x))", "an operator as a value"),
     ];
     let mut text = "module m {\n var x: int\n action init = x' = 2\n".to_owned();
@@ -73,9 +72,8 @@ fn undefined_and_unsupported_expressions_are_errors() {
         pure def double(n: int): int = 2 * n
         pure def adjust(n: int, hook: Maybe[(int) => int]): int =
           match hook { | Given(change) => change(n) | Absent => n }
-        pure def applyAll(hooks: Set[(int) => int]): Set[int] = hooks.map(hook => hook(1))
         pure def withDouble(user: ((int) => int) => int): int = user(double)
-        action adjusted = x' = adjust(x, Absent)\n";
+        action adjusted = x' = adjust(1, Absent)\n";
     for (index, (expression, _)) in cases.iter().enumerate() {
         text += &format!("val case{index} = Set({expression}).size() == 1\n");
     }

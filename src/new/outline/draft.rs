@@ -81,10 +81,9 @@ impl Draft<'_> {
     }
 
     /// If a target could not compile the fairness conditions, which `check` needs only for liveness,
-    /// removes them together with the liveness properties. Returns a note in that case.
-    pub fn omit_unsupported_fairness(&mut self) -> Option<String> {
+    /// removes them together with the liveness properties. In that case, reloads `spec` and returns a note.
+    pub fn omit_unsupported_fairness(&mut self, spec: &mut Spec) -> Option<String> {
         let specification = self.config.specification.clone()?.name;
-        let mut spec = self.load().ok()?;
         let error = spec.requirements().err()?;
 
         let mut unfair = self.clone();
@@ -109,11 +108,10 @@ impl Draft<'_> {
         });
         for relation in relations.iter().rev().take(MAX_RELATIONS) {
             unfair.config.next = Some(Ident::new(&relation.name));
-            if unfair
-                .load()
-                .is_ok_and(|it| it.hash_next_actions() == spec.hash_next_actions())
+            if let Ok(other) = unfair.load()
+                && other.hash_next_actions() == spec.hash_next_actions()
             {
-                *self = unfair;
+                (*self, *spec) = (unfair, other);
                 return Some(format!(
                     "Fuzz.cfg omits {omitted}, which a target cannot check: {}",
                     error.message

@@ -21,6 +21,9 @@ use crate::new::state::{faulty_set, omit_faulty_messages};
 /// The name that [`NodeSet::given`] defines for the user's expression.
 const GIVEN: &str = "ModelfuzzNodeSet";
 
+/// The value of `--node-set` for a spec without nodes.
+pub const NO_NODES: &str = "{}";
+
 /// The set of nodes, with the values of the user's configuration.
 #[derive(Clone, Debug, Default)]
 pub struct NodeSet {
@@ -92,7 +95,7 @@ impl NodeSet {
         declarations: &Declarations,
         usages: &Usages,
     ) -> Result<NodeSet, String> {
-        let mut all = candidates(&mut spec, declarations);
+        let mut all = candidates(&mut spec, declarations, usages);
         all.sort_by_key(|it| Reverse((it.variables, it.actions, it.members.len())));
         let name_of = |candidate: &Candidate| candidate.name(declarations, usages).to_owned();
 
@@ -114,7 +117,7 @@ impl NodeSet {
             Some(best) if best.variables > 0 => 2 * it.variables > best.variables,
             _ => it.actions > 0,
         });
-        let others = Vec::from_iter(others.map(name_of));
+        let mut others = Vec::from_iter(others.map(name_of));
 
         let Some(best) = best else {
             return Ok(NodeSet {
@@ -125,6 +128,18 @@ impl NodeSet {
         if !is_named && let Some(rival) = eligible.iter().find(|it| it.rivals(best)) {
             return Err(question([best, rival].map(|it| (name_of(it), it))));
         }
+
+        if !is_named && best.variables == 0 {
+            others.push(NO_NODES.to_owned());
+        }
+
+        // `Backup == Server \ {Primary}` leaves out a node that has other variables.
+        let is_constant =
+            |it: &Candidate| it.names.iter().any(|name| is_declared(name, declarations));
+        let whole = all.iter().find(|it| {
+            is_constant(it) && it.is_related_to(best) && it.members.len() > best.members.len()
+        });
+        let best = whole.filter(|_| !is_constant(best)).unwrap_or(best);
 
         let (mut name, mut members) = (name_of(best), best.members.clone());
 
@@ -178,7 +193,7 @@ impl Candidate {
     fn name(&self, declarations: &Declarations, usages: &Usages) -> &str {
         let rank = |name: &&String| {
             // Only a constant lets the number of nodes change.
-            let is_constant = declarations.constants.iter().any(|it| **it == ***name);
+            let is_constant = is_declared(name, declarations);
             let uses = self.names.iter().filter(|other| other == name).count();
             Reverse((
                 is_constant && !self.has_numbers(),
@@ -191,6 +206,10 @@ impl Candidate {
             .min_by_key(rank)
             .expect("a candidate has a name")
     }
+}
+
+fn is_declared(name: &str, declarations: &Declarations) -> bool {
+    declarations.constants.iter().any(|it| **it == *name)
 }
 
 fn question(sets: [(String, &Candidate); 2]) -> String {
@@ -207,7 +226,7 @@ fn question(sets: [(String, &Candidate); 2]) -> String {
         "{text}help: pass `{}` or `{}`, or `{}` if the spec has no nodes",
         option(first),
         option(second),
-        option("{}")
+        option(NO_NODES)
     )
 }
 
@@ -220,7 +239,7 @@ pub fn option(set: &str) -> String {
     }
 }
 
-fn candidates(spec: &mut Spec, declarations: &Declarations) -> Vec<Candidate> {
+fn candidates(spec: &mut Spec, declarations: &Declarations, usages: &Usages) -> Vec<Candidate> {
     let state = first_state(spec);
     let mut all = Vec::new();
 
@@ -270,18 +289,10 @@ fn candidates(spec: &mut Spec, declarations: &Declarations) -> Vec<Candidate> {
     }
 
     // Other definitions may take long to evaluate.
-    let config = spec.config();
-    let behaviour = [&config.init, &config.next, &config.specification];
-    let used = BTreeSet::from_iter(
-        behaviour
-            .into_iter()
-            .flatten()
-            .flat_map(|it| spec.uses(&it.name)),
-    );
     let definitions = declarations
         .definitions
         .iter()
-        .filter(|it| used.contains(*it));
+        .filter(|name| usages.domains(name) > 0);
     for name in declarations.constants.iter().chain(definitions) {
         if let Some(value) = spec.constant(name) {
             add(&mut all, name.to_string(), &value);

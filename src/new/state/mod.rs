@@ -229,8 +229,8 @@ impl StateOutline {
 
         let mut disabled = Vec::new();
         if lacks(FaultAction::Crash) && lacks(FaultAction::Restart) {
-            let reason = "No action is named like a crash or a restart. If the spec has one, declare it with \
-                          `fault_action`, and enable crashes. They also work if nodes restore all reported state from disk.";
+            let reason = "No action is named like a crash or a restart. Enable crashes if you declare such an action, \
+                          or if nodes restore all reported state from disk.";
             disabled.push(("Crash", reason.to_owned()));
         }
 

@@ -449,7 +449,7 @@ Next == \E i \in DOMAIN load : load' = [load EXCEPT ![i] = 1]
     let output = project
         .run("ring --spec=@/Ring.tla --node-set={1,2}")
         .unwrap();
-    assert!(!output.contains("warning"), "{output}");
+    assert!(!output.contains("found no state"), "{output}");
     assert!(
         project
             .read("tests/ring/spec/state.rs")

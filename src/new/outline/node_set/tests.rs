@@ -108,3 +108,23 @@ fn a_numbered_node_outside_the_set_counts_only_if_it_could_own_a_variable() {
     let body = body.replace("Init ==", r"Init == owner = 0 /\");
     assert_eq!(read(&body, constants, None).unwrap().node_count, 3);
 }
+
+#[test]
+fn a_definition_does_not_leave_out_a_node_of_the_constant() {
+    let body = JOBS.replace(r"\in Painter", r"\in Helper");
+    let body = body.replace(
+        "VARIABLE",
+        "CONSTANT Boss Helper == Painter \\ {Boss}\nVARIABLE",
+    );
+    let outline = read(
+        &body,
+        Some("Server = {1} Painter = {a, b, c} Boss = a"),
+        None,
+    )
+    .unwrap();
+
+    assert_eq!(
+        (outline.nodes.as_deref(), outline.node_count),
+        (Some("Painter"), 3)
+    );
+}
