@@ -58,22 +58,19 @@ fn undefined_and_unsupported_expressions_are_errors() {
         ("range(x, 0)", "ends before"),
         ("x ^ 64", "does not fit into 64 bits"),
         ("x + 99999999999999999999", "more than 64 bits"),
-        ("adjust(1, Absent)", "an operator as a value"),
-        ("Given(double)", "an operator as a value"),
-        ("Given(n => n + x)", "an operator as a value"),
-        ("[double]", "an operator as a value"),
-        ("{ hook: double }", "an operator as a value"),
         ("withDouble(f => f(x))", "an operator as a value"),
     ];
     let mut text = "module m {\n var x: int\n action init = x' = 2\n".to_owned();
     text += "action generated = { nondet y = apalache::generate(1)\n x' = y }\n";
     text += "var unset: int\n val isSet = unset > 0\n";
+
+    // Nothing calls `adjust`, so it must not keep the spec from loading.
     text += "type Maybe[a] = Given(a) | Absent
         pure def double(n: int): int = 2 * n
         pure def adjust(n: int, hook: Maybe[(int) => int]): int =
           match hook { | Given(change) => change(n) | Absent => n }
         pure def withDouble(user: ((int) => int) => int): int = user(double)
-        action adjusted = x' = adjust(1, Absent)\n";
+        action adjusted = x' = withDouble(f => f(x))\n";
     for (index, (expression, _)) in cases.iter().enumerate() {
         text += &format!("val case{index} = Set({expression}).size() == 1\n");
     }
@@ -89,7 +86,7 @@ fn undefined_and_unsupported_expressions_are_errors() {
 
     for (config, message, place) in [
         ("NEXT generated", "`apalache::generate`", "m.qnt:4:33"),
-        ("NEXT adjusted", "an operator as a value", "m.qnt:10:43"),
+        ("NEXT adjusted", "an operator as a value", "m.qnt:12:70"),
         (
             "INVARIANT isSet",
             "`unset` has no initial value",
