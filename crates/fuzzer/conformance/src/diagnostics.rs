@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use modelfuzz_spec::{Disjunct, DisjunctOptions};
 use modelfuzz_tla::State;
 use modelfuzz_tla::hash::Set as HashSet;
 use modelfuzz_tla::source::Span;
@@ -35,6 +36,17 @@ impl Model {
             }
         }
         names
+    }
+
+    /// Compiles the disjuncts of the next-state relation for a caller's own evaluator. The result is empty if
+    /// that is impossible.
+    pub fn disjuncts(&mut self) -> Vec<Disjunct> {
+        let spec = &mut self.stepper.spec;
+        let options = DisjunctOptions {
+            splits_branches: spec.is_pluscal(),
+            ..DisjunctOptions::default()
+        };
+        spec.disjuncts(options).unwrap_or_default()
     }
 
     /// Returns the parts of the spec that the fast evaluator does not support.

@@ -1,13 +1,14 @@
 //! Failures that the model reports: events that the spec forbids, false invariants and errors in
 //! the spec.
 
-use super::describe::describe;
+use super::describe::{abridge, describe};
 use super::error::MappingError;
 use super::properties::PropertyKind;
 use super::summary;
 use crate::definitions::{AFTER_HEALING, STABLE_ROUNDS};
 use crate::failure::{
-    Doubt, Failure, FailureKind, INVARIANT, LIVENESS, PROPERTY, SPEC, Signature, one_line, place,
+    ComparedField, Doubt, Facts, Failure, FailureKind, Guard, INVARIANT, LIVENESS, PROPERTY, SPEC,
+    Signature, one_line, place,
 };
 use modelfuzz_core::trace::Event;
 use modelfuzz_spec::Requirement;
@@ -26,12 +27,16 @@ pub const UNDECIDED_PREFIX: &str = "conformance/undecided/";
 /// possible model state.
 pub fn forbidden(event: &Event, conditions: &[FailedCondition], sources: &SourceMap) -> Failure {
     let name = &event.name;
+    let mut facts = Facts {
+        action: Some(name.to_string()),
+        ..Facts::default()
+    };
 
     // The state in which the action got furthest is most likely the system's state.
     let Some(closest) = conditions.iter().max_by_key(|failed| failed.progress) else {
         let signature = signature(format!("{name} is not allowed"));
         let reason = "the spec does not allow this step, but the failing condition is unknown";
-        return Failure::new(signature, event.to_string(), reason.to_owned());
+        return Failure::new(signature, event.to_string(), reason.to_owned()).with_facts(facts);
     };
 
     let mut reason = format!("the spec does not allow this step of {name}: this is false\n");
@@ -41,8 +46,19 @@ pub fn forbidden(event: &Event, conditions: &[FailedCondition], sources: &Source
         reason += &format!("in the closest of {count} possible model states\n");
     }
 
+    facts.guard = Some(Guard::new(closest, sources));
+    if let Some(compared) = closest.compared.as_ref().filter(|it| it.is_with_event()) {
+        facts.fields.push(ComparedField {
+            name: one_line(&compared.place),
+            code: compared.second.1.to_string(),
+            spec: compared.first.1.to_string(),
+            differs: true,
+        });
+    }
+
     let signature = signature(format!("{name} needs {}", closest.cause()));
     Failure::new(signature, event.to_string(), reason)
+        .with_facts(facts)
         .with_summary(&summary::of_condition(closest, sources))
 }
 
@@ -93,10 +109,14 @@ pub(super) fn ambiguous(event: &Event, states: usize, limit: usize, variables: &
 /// Reports a failure that may be due to a limit of modelfuzz. `doubt` names the limit and a remedy.
 pub fn undecided(failure: &Failure, doubt: &str) -> Failure {
     let details = failure.details().trim_end().replace('\n', "\n  ");
-    Failure::from_setup_error(format!(
-        "cannot decide whether the system follows its spec: {doubt}\n\
-         note: this may or may not be a bug\n  {details}"
-    ))
+    Failure {
+        event: failure.event.clone(),
+        facts: failure.facts.clone(),
+        ..Failure::from_setup_error(format!(
+            "cannot decide whether the system follows its spec: {doubt}\n\
+             note: this may or may not be a bug\n  {details}"
+        ))
+    }
 }
 
 /// Like [`undecided`], for a limit that only ends the current execution. `cause` names its obligation.
@@ -117,10 +137,20 @@ pub(super) fn uncompilable(error: &Diagnostic, sources: &SourceMap) -> Failure {
 }
 
 /// Reports an evaluation error, which is a problem in the spec rather than the system.
+///
+/// The signature names the expression, because one mistake can have another message for every value.
 pub(crate) fn faulty(event: &str, error: &EvalError, sources: &SourceMap) -> Failure {
+    let detail = match sources.locate(error.span) {
+        Some(_) => format!(
+            "cannot evaluate {} at {}",
+            abridge(sources.text(error.span)),
+            place(error.span, sources)
+        ),
+        None => error.message.clone(),
+    };
     let signature = Signature {
         oracle: SPEC,
-        detail: error.message.clone(),
+        detail,
     };
     let reason = format!(
         "the spec cannot be evaluated for this event\n{}",

@@ -66,6 +66,8 @@ struct Check {
     condition: Condition,
     /// The number of evaluations.
     evaluated: u64,
+    /// Their [work](FastEvaluator::work).
+    work: u64,
 }
 
 impl Check {
@@ -75,6 +77,7 @@ impl Check {
             kind,
             condition: Condition::new(spec, *expr),
             evaluated: 0,
+            work: 0,
         });
         checks.collect()
     }
@@ -87,8 +90,9 @@ impl Check {
         event: &str,
     ) -> Result<(), Failure> {
         self.evaluated += 1;
-        let expr = self.condition.expr;
+        let (expr, work) = (self.condition.expr, evaluator.work());
         let holds = evaluator.holds(spec, expr, state);
+        self.work += evaluator.work().saturating_sub(work);
         if holds.map_err(|error| self.faulty(spec, &error, event))? {
             return Ok(());
         }
@@ -105,8 +109,9 @@ impl Check {
         event: &str,
     ) -> Result<(), Failure> {
         self.evaluated += 1;
-        let expr = self.condition.expr;
+        let (expr, work) = (self.condition.expr, evaluator.work());
         let holds = evaluator.eval_step(spec, expr, before, after);
+        self.work += evaluator.work().saturating_sub(work);
         if holds.map_err(|error| self.faulty(spec, &error, event))? {
             return Ok(());
         }
@@ -168,6 +173,15 @@ impl InvariantChecker {
     pub fn evaluated(&self) -> impl Iterator<Item = (&str, PropertyKind, u64)> {
         self.checks()
             .map(|check| (&*check.name, check.kind, check.evaluated))
+    }
+
+    /// Describes each invariant and property conjunct, as in `invariant TypeOK`, and returns its work.
+    pub fn costs(&self) -> Vec<(String, u64)> {
+        let cost = |check: &Check| match check.kind {
+            PropertyKind::Invariant => (format!("invariant {}", check.name), check.work),
+            _ => (format!("property {}", check.name), check.work),
+        };
+        self.checks().map(cost).collect()
     }
 
     /// Checks the properties that apply only to initial states. [`InvariantChecker::check`] omits

@@ -33,6 +33,7 @@
 //!
 //! An execution's states all live in one [`FastEvaluator`], whose memory the next execution reuses.
 
+mod costs;
 mod coverage;
 mod definitions;
 mod diagnostics;
@@ -89,6 +90,7 @@ use error::load_error;
 use matching::{History, LazyMatcher, Log};
 use stepper::Stepper;
 
+pub use costs::WORK_PER_EVALUATION;
 pub use definitions::AFTER_HEALING;
 pub use diagnostics::Excerpt;
 pub use error::MappingError;

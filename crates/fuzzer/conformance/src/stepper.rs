@@ -9,6 +9,7 @@ use modelfuzz_spec::{LoadError, Spec};
 use modelfuzz_tla::ActionId;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
 
+use super::costs::ActionCosts;
 use super::error::MappingError;
 use super::event_layout::Layout;
 use super::failures;
@@ -48,6 +49,7 @@ pub struct Stepper {
     pub max_frontier: usize,
     /// How often an event has been evaluated in another state than the frontier's first.
     pub extra_evaluations: u64,
+    pub costs: ActionCosts,
     pub internal: InternalSteps,
     /// The earlier states of the execution, if `records_path` is set.
     pub path: Path,
@@ -88,6 +90,7 @@ impl Stepper {
         Ok(Stepper {
             evaluator: FastEvaluator::new(&spec),
             extra_evaluations: 0,
+            costs: ActionCosts::default(),
             internal: InternalSteps::new(&spec),
             spec,
             checker,
@@ -215,9 +218,12 @@ impl Stepper {
         // `check_state` borrows all of `self`, so move the buffer out for the loop.
         let mut found = std::mem::take(&mut self.found);
         found.clear();
+        let work = self.evaluator.work();
         self.evaluator
             .step(&self.spec, action, from.state, &self.args, &mut found)
             .map_err(|error| failures::faulty(&event.to_string(), &error, self.spec.sources()))?;
+        let work = self.evaluator.work().saturating_sub(work);
+        self.costs.add(action, work, found.len());
 
         self.successors.clear();
         for state in found.drain(..) {

@@ -1,5 +1,52 @@
 //! Summarises network payloads for reports.
 
+use crate::trace::Value;
+
+/// The first field of a [`labelled`] description. No Rust field has this name.
+const LABEL: &str = "<label>";
+
+/// The number of bytes that [`hexadecimal`] shows.
+const MAX_HEXADECIMAL: usize = 16;
+
+/// Attaches the text that reports show instead of a message's description. The engine removes it at once, so that
+/// the search, the spec and stored failures see only the description.
+pub fn labelled(label: String, description: Value) -> Value {
+    Value::Record(vec![(LABEL.into(), label.into()), ("".into(), description)])
+}
+
+/// Turns a [`labelled`] description into the plain one, and returns the label.
+#[inline]
+pub fn take_label(value: &mut Value) -> Option<String> {
+    let Value::Record(fields) = value else {
+        return None;
+    };
+    let [(name, Value::Str(label)), (_, description)] = &mut fields[..] else {
+        return None;
+    };
+    if name != LABEL {
+        return None;
+    }
+
+    let label = std::mem::take(label).into_owned();
+    *value = std::mem::replace(description, Value::NIL);
+    Some(label)
+}
+
+/// Shows the length and the start of binary data, as in `(3 bytes: 13 88 00)`.
+pub fn hexadecimal(bytes: &[u8]) -> String {
+    let unit = if bytes.len() == 1 { "byte" } else { "bytes" };
+    let mut text = format!("({} {unit}:", bytes.len());
+    for byte in bytes.iter().take(MAX_HEXADECIMAL) {
+        let digit = |half: u8| char::from(b"0123456789abcdef"[usize::from(half)]);
+        text.extend([' ', digit(byte >> 4), digit(byte & 15)]);
+    }
+    text + if bytes.len() > MAX_HEXADECIMAL {
+        " ...)"
+    } else {
+        ")"
+    }
+}
+
 /// Summarises a packet that starts an HTTP/1 message, as in `PUT /keys/a {"value":1}` or
 /// `HTTP 404 Not Found`. Many servers write the body separately, so bare JSON is shown as well.
 pub fn http_label(bytes: &[u8]) -> Option<String> {

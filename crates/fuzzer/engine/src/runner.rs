@@ -117,6 +117,11 @@ impl<'a> Runner<'a> {
         self.work + self.execution.work_of_specs()
     }
 
+    /// Returns the system's own part of [`Runner::work`], as a number of evaluations of a spec.
+    pub fn work_of_system(&self) -> u64 {
+        self.work * self.execution.evaluations_per_choice()
+    }
+
     /// Returns whether a panic has forced the runner to leak a system.
     pub fn has_leaked(&self) -> bool {
         !self.abandoned.is_empty()

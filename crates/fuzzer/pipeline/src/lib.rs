@@ -8,6 +8,8 @@
 //!
 //! The pipeline prints nothing and writes no files. It tells a [`Reporter`] what happens.
 
+mod blocked;
+mod bottleneck;
 mod budget;
 pub mod corpus;
 pub mod minimize;
@@ -23,6 +25,8 @@ use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::search::Statistics;
 use modelfuzz_report::ReproFile;
 
+pub use blocked::{Blocked, blocked_actions, explain_requirements};
+pub use bottleneck::bottleneck;
 pub use budget::{Budget, Spent, default_work};
 pub use minimize::{Minimized, Minimizer};
 pub use record::Record;

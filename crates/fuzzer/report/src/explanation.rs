@@ -17,6 +17,7 @@ use modelfuzz_tla::State;
 use modelfuzz_tla::value::Symbol;
 
 use super::calls::Calls;
+use super::readable::event_text;
 use super::recording::{
     Message, Messages, RecordedEvent, Recording, ReplayStep, SpecStep, add_implied_messages,
 };
@@ -188,7 +189,7 @@ impl Explanation {
 
         Some(match self.calls.describe(event) {
             Some(call) => call.text,
-            None => event.to_string(),
+            None => event_text(event),
         })
     }
 

@@ -16,7 +16,8 @@ use modelfuzz_tla::State;
 use modelfuzz_tla::fast::SharedValues;
 
 use crate::message_name::message_name;
-use crate::printable;
+use crate::readable::readable;
+use crate::{message_text, printable};
 
 /// The maximum number of deliveries that reports list for a choice other than `deliver`.
 const MAX_LISTED_DELIVERIES: usize = 4;
@@ -454,8 +455,8 @@ impl Messages {
                 label,
                 waits,
             } => {
-                message.content = label.clone().unwrap_or_else(|| content.to_string());
-                message.name = match message_name(content) {
+                message.content = message_text(content, label.as_deref());
+                message.name = match message_name(&readable(content)) {
                     Some(name) if label.is_none() => name.to_owned(),
                     _ => message.content.clone(),
                 };

@@ -1,6 +1,8 @@
 //! Converts a message's `Debug` output to a value, so that messages need no other trait.
 
+use std::any::TypeId;
 use std::fmt::{self, Debug, Write};
+use std::marker::PhantomData;
 use std::str::Chars;
 
 use modelfuzz_core::interned::intern;
@@ -25,7 +27,44 @@ const USUAL_FIELDS: usize = 8;
 ///
 /// A payload would take a hundred times its size as a value. If the output is too long, the result is therefore a record
 /// of its first fields, with an [`OMITTED`] field for the rest.
-pub fn from_debug(message: &dyn Debug) -> Value {
+pub fn from_debug<T: Debug>(message: &T) -> Value {
+    as_bytes(message)
+        .and_then(from_bytes)
+        .unwrap_or_else(|| parse_output(message))
+}
+
+/// Returns the message if it is a `Vec<u8>`. `Any` cannot tell, because a message need not be `'static`.
+fn as_bytes<T>(message: &T) -> Option<&[u8]> {
+    trait Marker {
+        fn is_bytes(&self) -> bool
+        where
+            Self: 'static;
+    }
+
+    impl<T> Marker for PhantomData<T> {
+        fn is_bytes(&self) -> bool
+        where
+            Self: 'static,
+        {
+            TypeId::of::<T>() == TypeId::of::<Vec<u8>>()
+        }
+    }
+
+    // SAFETY: the marker holds no data that could dangle. `Vec<u8>` has no lifetimes, so `T` is exactly
+    // that type if the IDs are equal.
+    unsafe {
+        let marker = std::mem::transmute::<&dyn Marker, &(dyn Marker + 'static)>(&PhantomData::<T>);
+        (marker.is_bytes()).then(|| (*std::ptr::from_ref(message).cast::<Vec<u8>>()).as_slice())
+    }
+}
+
+/// Has the same result as [`parse_output`], unless the output may be too long.
+fn from_bytes(bytes: &[u8]) -> Option<Value> {
+    let numbers = bytes.iter().map(|byte| Value::Int(i64::from(*byte)));
+    (bytes.len() <= MAX_DEBUG_BYTES / "255, ".len()).then(|| Value::Seq(numbers.collect()))
+}
+
+fn parse_output(message: &dyn Debug) -> Value {
     let mut output = Limited(String::with_capacity(USUAL_BYTES));
     let is_complete = {
         let _restore = RestoreName(DEBUG_NAME.replace(OUR_NODE_ID));
@@ -81,6 +120,9 @@ impl<'a> Parser<'a> {
         if self.skip("\"") {
             return self.string();
         }
+        if self.rest.starts_with("b\"") {
+            return self.byte_string();
+        }
         for (open, close) in [("[", "]"), ("(", ")"), ("{", "}")] {
             if self.skip(open) {
                 return self.items(close, depth);
@@ -105,7 +147,7 @@ impl<'a> Parser<'a> {
 
     /// Parses the rest of a list. A map becomes a set of pairs.
     fn items(&mut self, close: &str, depth: usize) -> Option<Value> {
-        let (mut items, mut pairs) = (Vec::new(), Vec::new());
+        let (mut items, mut pairs) = (self.leading_bytes(), Vec::new());
         while !self.skip(close) {
             let item = self.value(depth)?;
             if self.skip(":") {
@@ -120,6 +162,50 @@ impl<'a> Parser<'a> {
             return Some(Value::Seq(items));
         }
         items.is_empty().then_some(Value::Set(pairs))
+    }
+
+    /// Quickly parses the numbers of up to three digits at the start of a list, which are most of a payload.
+    fn leading_bytes(&mut self) -> Vec<Value> {
+        let (mut items, mut rest) = (Vec::new(), self.rest.as_bytes());
+        let digit = |byte: &u8| i64::from(byte - b'0');
+        loop {
+            let number;
+            (number, rest) = match rest {
+                [a @ b'0'..=b'9', b',', b' ', rest @ ..] => (digit(a), rest),
+                [a @ b'0'..=b'9', b @ b'0'..=b'9', b',', b' ', rest @ ..] => {
+                    (10 * digit(a) + digit(b), rest)
+                }
+                [
+                    a @ b'0'..=b'9',
+                    b @ b'0'..=b'9',
+                    c @ b'0'..=b'9',
+                    b',',
+                    b' ',
+                    rest @ ..,
+                ] => (100 * digit(a) + 10 * digit(b) + digit(c), rest),
+                _ => break,
+            };
+            items.push(Value::Int(number));
+        }
+
+        self.rest = &self.rest[self.rest.len() - rest.len()..];
+        items
+    }
+
+    /// Parses a literal such as `b"a, \xff"`, which `Bytes` prints, into a string with exactly that text.
+    fn byte_string(&mut self) -> Option<Value> {
+        let mut end = "b\"".len();
+        loop {
+            match self.rest.as_bytes().get(end)? {
+                b'"' => break,
+                b'\\' => end += 2,
+                _ => end += 1,
+            }
+        }
+
+        let literal;
+        (literal, self.rest) = self.rest.split_at(end + 1);
+        Some(literal.to_owned().into())
     }
 
     /// Parses the rest of a struct.
@@ -273,6 +359,27 @@ mod tests {
         fn strings_are_unchanged(text in "(?s).{0,300}") {
             assert_eq!(from_debug(&text), Value::from(text));
         }
+    }
+
+    #[test]
+    fn bytes_are_the_same_numbers_on_every_path() {
+        let bytes = Vec::from_iter(0..=u8::MAX);
+        let numbers = Value::from(bytes.clone());
+
+        assert_eq!(as_bytes(&bytes), Some(&bytes[..]));
+        assert_eq!(as_bytes(&&bytes), None);
+        assert_eq!(from_debug(&bytes), numbers);
+        assert_eq!(from_debug(&&bytes), numbers);
+        assert_eq!(parsed("[1, 20, 3000, 4, A]"), r#"<<1, 20, 3000, 4, "A">>"#);
+    }
+
+    #[test]
+    fn a_byte_string_does_not_break_its_message() {
+        let literal = r#"b"a, \"}\\""#;
+        assert_eq!(
+            from_debug(&format_args!("Put {{ value: {literal} }}")),
+            Value::record([("type", "Put".into()), ("value", literal.into())])
+        );
     }
 
     #[test]

@@ -19,7 +19,9 @@ use std::time::Duration;
 use modelfuzz_core::{Owner, ScopedTarget, Target};
 use modelfuzz_engine::directed::Direction;
 use modelfuzz_engine::execution::SetUpError;
-use modelfuzz_pipeline::{Found, Input, Outcome, Session, Settings, Spent, read_trace};
+use modelfuzz_pipeline::{
+    Found, Input, Outcome, Session, Settings, Spent, explain_requirements, read_trace,
+};
 
 use limit::Limit;
 use running::RunningTest;
@@ -270,7 +272,8 @@ impl<'a> Test<'a> {
             ));
         }
 
-        let mut summary = Summary::new(replayed, corpus, &session.search);
+        explain_requirements(&mut session.runner, session.search.totals_mut());
+        let mut summary = Summary::new(replayed, corpus, session);
 
         // Stored schedules only check that their failures are gone.
         if statistics.executions == 0 && session.settings.direction.destination().is_none() {

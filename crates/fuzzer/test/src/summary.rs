@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
 
-use modelfuzz_engine::search::Search;
+use modelfuzz_pipeline::{Session, bottleneck};
 use modelfuzz_report::print_message;
 
 use super::corpus::Corpus;
@@ -32,7 +32,7 @@ pub struct Summary {
     /// succeeds. Their wording may change.
     pub warnings: Vec<String>,
     table: String,
-    /// Lines on the corpus, and on what was not checked.
+    /// Lines on the corpus, on what was not checked, and on what took the time.
     notes: Vec<String>,
 }
 
@@ -49,8 +49,8 @@ pub struct Calls {
 }
 
 impl Summary {
-    pub(super) fn new(replayed: Replayed, corpus: Corpus, search: &Search) -> Summary {
-        let (statistics, totals) = (search.statistics(), search.totals());
+    pub(super) fn new(replayed: Replayed, corpus: Corpus, session: &Session<'_>) -> Summary {
+        let (statistics, totals) = (session.search.statistics(), session.search.totals());
 
         let mut calls = BTreeMap::new();
         for operation in totals.operations() {
@@ -67,6 +67,7 @@ impl Summary {
             notes.extend(totals.reached().missing_lines());
             notes.extend(totals.ledger().notes());
         }
+        notes.extend(bottleneck(&session.runner));
 
         let missing_actions = totals.reached().missing_actions();
         Summary {

@@ -22,6 +22,8 @@ pub struct Guard {
     pub text: String,
     /// Its file, line and column.
     pub place: String,
+    /// The bound names and the parts of the condition, each with its value.
+    pub values: Vec<(String, String)>,
 }
 
 /// One field of a state report.
@@ -40,7 +42,12 @@ pub struct ComparedField {
 impl Guard {
     /// Locates a false condition.
     pub fn new(condition: &FailedCondition, sources: &SourceMap) -> Guard {
+        let bound = condition.bound.iter().map(|(name, it)| (&**name, it));
+        let parts = condition.values.iter().map(|(text, it)| (&**text, it));
+        let values = bound.chain(parts);
+
         Guard {
+            values: Vec::from_iter(values.map(|(text, it)| (one_line(text), it.to_string()))),
             text: one_line(&condition.text),
             place: place(condition.span, sources),
         }

@@ -425,6 +425,7 @@ impl Matcher {
         Context {
             spec: &mut stepper.spec,
             evaluator: &mut stepper.evaluator,
+            costs: &mut stepper.costs,
             matcher: self,
             initial: stepper.initial[0],
         }
@@ -435,6 +436,7 @@ impl Matcher {
 pub struct Context<'m> {
     pub spec: &'m mut Spec,
     pub evaluator: &'m mut FastEvaluator,
+    costs: &'m mut crate::costs::ActionCosts,
     pub matcher: &'m Matcher,
     pub initial: StateRef,
 }
@@ -459,7 +461,7 @@ impl Context<'_> {
         arguments: &[Word],
     ) -> Result<Vec<StateRef>, EvalError> {
         let (budget, size) = (&self.matcher.budget, self.evaluator.size());
-        let mut successors = Vec::new();
+        let (mut successors, work) = (Vec::new(), self.evaluator.work());
         self.evaluator.step_within(
             self.spec,
             (action, state, arguments),
@@ -467,6 +469,8 @@ impl Context<'_> {
             &mut successors,
         )?;
 
+        let work = self.evaluator.work().saturating_sub(work);
+        self.costs.add(action, work, successors.len());
         budget.spend(successors.len(), self.evaluator.size() - size);
         Ok(successors)
     }

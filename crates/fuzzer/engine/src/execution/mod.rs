@@ -26,10 +26,11 @@ use modelfuzz_core::assertion::{self, recording};
 use modelfuzz_core::observation::{Observation, declared};
 use modelfuzz_core::operation::Operations;
 use modelfuzz_core::oracle::{OracleKind, Selection};
+use modelfuzz_core::payload::take_label;
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, Configuration, Schedule};
 use modelfuzz_core::state::FaultAction;
-use modelfuzz_core::system::{Applied, System};
+use modelfuzz_core::system::{Applied, Moved, System};
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_core::{Options, Owner, Profile, Runtime, Target, TargetError};
 use modelfuzz_history::{Explanation, History};
@@ -366,15 +367,17 @@ impl Execution {
 
     /// Returns the [work](crate::runner::Runner::work) of the specs' searches in all executions so far.
     pub(crate) fn work_of_specs(&self) -> u64 {
-        // This many evaluations take about as long as one choice.
-        let evaluations_per_work = match self.runtime {
+        let for_calls = self.calls.as_ref().map_or(0, |calls| calls.work.get());
+        (self.model().map_or(0, Model::work) + for_calls) / self.evaluations_per_choice()
+    }
+
+    /// Returns how many evaluations of a spec take about as long as one choice.
+    pub(crate) fn evaluations_per_choice(&self) -> u64 {
+        match self.runtime {
             Runtime::Native => 10,
             Runtime::WebAssembly => 40,
             Runtime::Processes => 400,
-        };
-
-        let for_calls = self.calls.as_ref().map_or(0, |calls| calls.work.get());
-        (self.model().map_or(0, Model::work) + for_calls) / evaluations_per_work
+        }
     }
 
     /// Returns whether the nodes have [used TCP](System::has_used_tcp) in the last execution.
@@ -512,7 +515,12 @@ impl Execution {
         self.has_used_tcp = self.system.has_used_tcp();
 
         observer.time(self.system.elapsed());
-        for movement in self.system.take_movements() {
+        for mut movement in self.system.take_movements() {
+            if let Moved::Sent { content, label, .. } = &mut movement.what
+                && let Some(text) = take_label(content)
+            {
+                *label = Some(text);
+            }
             observer.movement(&movement);
         }
         if let Some(processes) = self.system.processes() {
@@ -633,7 +641,11 @@ impl Execution {
 
         // `check_event` borrows all of `self`, so move the events out for the loop.
         let mut trace = std::mem::take(&mut self.trace);
-        for event in trace.drain(..) {
+        for mut event in trace.drain(..) {
+            // The network's own events end with a message.
+            if let Some((_, value)) = event.fields.last_mut() {
+                take_label(value);
+            }
             self.check_event(&event, observer)
                 .map_err(|failure| Failure {
                     node: event.node,

@@ -8,6 +8,7 @@ mod evidence;
 mod faults;
 mod matching;
 mod reached;
+mod sample;
 mod settings;
 mod setup;
 
@@ -23,6 +24,7 @@ use modelfuzz_core::state::{Matching, STATE_EVENT};
 use modelfuzz_core::system::{Applied, CHECKED};
 use modelfuzz_core::trace::{Event, OBSERVATION, SIMULATOR_EVENTS};
 use modelfuzz_core::{Disabled, Options};
+use modelfuzz_tla::State;
 use modelfuzz_tla::hash::Map;
 
 use crate::execution::Execution;
@@ -32,6 +34,7 @@ use crate::verdict::obligations::{self, ASSERTION_PREFIX, EXECUTIONS};
 use crate::verdict::{Ledger, MIN_EXECUTIONS};
 use calls::CallCounts;
 use evidence::Current;
+use sample::Sample;
 use settings::Settings;
 
 pub use calls::OperationTotals;
@@ -49,6 +52,8 @@ pub struct Totals {
     /// The last execution that took each action in [`Reached::taken`].
     last_taken: Map<String, u64>,
     required: Vec<String>,
+    /// Spec states that can show why an action never occurs, if anything will ask that.
+    sample: Option<Sample>,
     faults: FaultTable,
     /// Whether the model's objections count as failures.
     checks_spec: bool,
@@ -90,6 +95,7 @@ impl Totals {
             reached: Reached::new(execution),
             last_taken: Map::default(),
             required: profile.required.clone(),
+            sample: (!profile.required.is_empty()).then(Sample::default),
             faults: execution.text_format().faults,
             checks_spec: options.oracles.has(OracleKind::Conformance),
             matching: profile.matching.clone(),
@@ -217,6 +223,26 @@ impl Totals {
     /// Returns the actions that have occurred, including in stable phases.
     pub fn reached(&self) -> &Reached {
         &self.reached
+    }
+
+    /// Starts to sample spec states. A target with required names does so anyway.
+    pub fn sample_states(&mut self) {
+        self.sample.get_or_insert_default();
+    }
+
+    /// Returns the sampled spec states.
+    pub fn sampled_states(&self) -> &[State] {
+        self.sample.as_ref().map_or(&[], |sample| &sample.states)
+    }
+
+    /// Lists the required names that have not occurred, with the help of their obligations.
+    pub fn unmet_requirements(&mut self) -> Vec<(&str, &mut String)> {
+        let tallies = self.ledger.tallies.iter_mut();
+        let unmet = tallies.filter(|(_, tally)| tally.held == 0);
+        Vec::from_iter(unmet.filter_map(|(name, tally)| {
+            let name = name.strip_prefix(obligations::REQUIREMENT_PREFIX)?;
+            Some((name, &mut tally.obligation.help))
+        }))
     }
 
     /// Returns the calls of each operation that schedulers draw or that was called.
@@ -391,6 +417,10 @@ impl Observer for Totals {
 
     #[inline]
     fn visit(&mut self, visit: Visit<'_>) {
+        if let Some(sample) = &mut self.sample {
+            sample.offer(visit.after);
+        }
+
         // An initial state is not produced by an action.
         if visit.before.is_some() {
             self.add_step(visit.action);

@@ -19,6 +19,7 @@ pub(crate) const READ_AFTER_WRITE: &str = "api/read-after-write";
 pub(crate) const MINORITY: &str = "minority";
 const LEAKS: &str = "leaks";
 pub(crate) const CONTROL: &str = "control";
+pub(crate) const REQUIREMENT_PREFIX: &str = "require/";
 pub(crate) const GOAL_PREFIX: &str = "goal/";
 pub(crate) const ASSERTION_PREFIX: &str = "assertion/";
 pub(crate) const EXPECTED_ERROR_PREFIX: &str = "expected-error/";
@@ -49,7 +50,7 @@ pub(crate) fn with_value(obligation: &str, value: &str) -> String {
 }
 
 pub(crate) fn requirement(name: &str) -> String {
-    format!("require/{name}")
+    format!("{REQUIREMENT_PREFIX}{name}")
 }
 
 /// A signature does not say which part of a safety property is false, so they share a name.

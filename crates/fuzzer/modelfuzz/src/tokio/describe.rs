@@ -1,7 +1,7 @@
 //! Converts the bytes on sockets to values, which appear in reports and whose kinds and numbers
 //! guide the search.
 
-use modelfuzz_core::payload::http_label;
+use modelfuzz_core::payload::{hexadecimal, http_label};
 
 use crate::Value;
 
@@ -22,6 +22,14 @@ pub(super) fn from_bytes(bytes: &[u8]) -> Value {
             String::from_iter(text.trim_end().chars().take(MAX_CHARACTERS)).into()
         }
         _ => Value::record([("bytes", Value::uint(bytes.len() as u64))]),
+    }
+}
+
+/// Returns the text that reports show for these bytes and their description.
+pub(super) fn label(bytes: &[u8], description: &Value) -> String {
+    match description {
+        Value::Str(_) => description.to_string(),
+        _ => hexadecimal(bytes),
     }
 }
 

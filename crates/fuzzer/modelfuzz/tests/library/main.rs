@@ -7,6 +7,7 @@ mod aborts;
 mod connections;
 mod corpus;
 mod determinism;
+mod diagnosis;
 mod directories;
 mod events;
 mod late_messages;

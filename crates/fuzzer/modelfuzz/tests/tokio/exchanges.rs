@@ -181,6 +181,44 @@ fn the_minimiser_makes_no_exchange_without_tcp() {
 }
 
 #[test]
+fn only_reports_name_the_connection_of_a_segment() {
+    let simulation = pair(async |host| {
+        if host.id() == N1 {
+            let mut streams = Vec::new();
+            for number in 1..=2 {
+                let mut stream = TcpStream::connect(address(N2, 7)).await.unwrap();
+                stream.write_all(&[0, number]).await.unwrap();
+                streams.push(stream);
+            }
+        } else {
+            let _listener = TcpListener::bind("0.0.0.0:7").await.unwrap();
+            std::future::pending::<()>().await;
+        }
+    });
+
+    let mut session = Session::new(&simulation, Settings::defaults(&simulation)).unwrap();
+    let schedule = "exchange n1->n2 4\ndeliver n1->n2 1\ndrop n1->n2 1"
+        .parse()
+        .unwrap();
+    let record = (session
+        .settings
+        .record(&mut session.runner, &schedule, true))
+    .unwrap();
+
+    let text = modelfuzz_report::text(&record.explanation.unwrap());
+    for line in [
+        "n2 receives TCP 32768->7: (2 bytes: 00 01)",
+        "n2 receives TCP 32769->7: (2 bytes: 00 02)",
+        "n1 receives TCP 7->32769: accept the connection",
+    ] {
+        assert!(text.contains(line), "{text}");
+    }
+
+    let dropped = r#"DropMessage(i = n1, j = n2, m = "close the connection")"#;
+    assert!(record.log.events().any(|event| event == dropped), "{text}");
+}
+
+#[test]
 fn reports_list_the_messages_of_an_exchange() {
     let explanation = minimized_questions().record.explanation.unwrap();
 

@@ -53,6 +53,7 @@ pub struct Evaluator {
     limits: Limits,
     variables: usize,
     action_steps: u64,
+    expression_steps: u64,
 }
 
 /// An action with its arguments and the state in which it runs.
@@ -88,12 +89,18 @@ impl Evaluator {
             limits,
             variables,
             action_steps: 0,
+            expression_steps: 0,
         }
     }
 
     /// Returns the number of [steps](Limits::steps) spent evaluating actions so far.
     pub fn action_steps(&self) -> u64 {
         self.action_steps
+    }
+
+    /// Returns the same for both actions and expressions.
+    pub(crate) fn steps(&self) -> u64 {
+        self.action_steps + self.expression_steps
     }
 
     /// Returns the lines that the spec has printed since the last call.
@@ -544,7 +551,9 @@ impl Evaluator {
         let entry = &program.expressions[expr.0 as usize];
 
         machine.start(entry.frame, entry.height, entry.code.site)?;
-        eval(&mut machine, &entry.code)
+        let result = eval(&mut machine, &entry.code);
+        self.expression_steps += machine.steps_taken();
+        result
     }
 }
 

@@ -60,6 +60,13 @@ impl FailedCondition {
     }
 }
 
+impl Comparison {
+    /// Returns whether the first value comes from the state, and the second from the action's arguments.
+    pub fn is_with_event(&self) -> bool {
+        [self.first.0, self.second.0] == STATE_AND_EVENT
+    }
+}
+
 /// The search for the condition that disables an action.
 #[derive(Default)]
 pub(crate) struct Explanation {

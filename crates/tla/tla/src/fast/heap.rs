@@ -61,6 +61,8 @@ pub struct Heap {
     imported: Vec<Word>,
     /// The numbers of words and foreign values that survive [`Heap::reset`].
     kept: (usize, usize),
+    /// The number of words that have been discarded.
+    discarded: usize,
 }
 
 /// Storage.
@@ -79,7 +81,7 @@ impl Heap {
 
     /// Discards all values that were added since the last call to [`Heap::keep`].
     pub fn reset(&mut self) {
-        self.words.truncate(self.kept.0);
+        self.truncate(self.kept.0);
         self.foreign.truncate(self.kept.1);
     }
 
@@ -114,7 +116,13 @@ impl Heap {
     /// Discards all values after the first `len` words. No word may refer to them any more.
     #[inline]
     pub fn truncate(&mut self, len: usize) {
+        self.discarded += self.words.len().saturating_sub(len);
         self.words.truncate(len);
+    }
+
+    /// Returns the number of words that have ever held a value.
+    pub fn allocated(&self) -> usize {
+        self.discarded + self.words.len()
     }
 
     /// Returns whether a word still refers to a value with this fingerprint, whatever was discarded since.

@@ -26,6 +26,9 @@ pub struct Machine {
     pub cache: Cache,
     /// The evaluation's remaining budget of loop iterations and calls.
     pub steps: u64,
+    /// The iterations and calls of all earlier evaluations, and how many of all these the cache has saved.
+    pub earlier_steps: u64,
+    pub saved_steps: u64,
     /// The number of variables.
     pub variables: usize,
 }
@@ -39,7 +42,9 @@ impl Machine {
             control: Control::default(),
             scratch: Scratch::default(),
             cache: Cache::default(),
-            steps: 0,
+            steps: super::MAX_STEPS,
+            earlier_steps: 0,
+            saved_steps: 0,
             variables,
         }
     }
@@ -99,6 +104,8 @@ impl Machine {
             scratch,
             cache,
             steps,
+            earlier_steps: _,
+            saved_steps,
             variables,
         } = self;
         let Code {
@@ -259,6 +266,7 @@ impl Machine {
                 Op::Reuse { to, number, then } => {
                     let site = &mut cached[number as usize];
                     if let Some(known) = cache.begin(site, r, heap, steps) {
+                        *saved_steps += site.steps - *steps;
                         r[to] = known;
                         pc = jump(then);
                     }

@@ -69,6 +69,13 @@ const MAX_SUCCESSORS: usize = 100_000;
 /// Beyond this many successors, fingerprints are faster than comparisons at finding duplicates.
 const FEW_SUCCESSORS: usize = 16;
 
+/// The [work](FastEvaluator::work) of copying a state to the complete evaluator, and of each step there.
+const FALLBACK_WORK: u64 = 200;
+const COMPLETE_STEP_WORK: u64 = 4;
+
+/// The number of allocated words that count as one unit of work.
+const WORDS_PER_WORK: u64 = 2;
+
 /// A state in a [`FastEvaluator`]'s memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct StateRef(u32);
@@ -178,6 +185,14 @@ impl FastEvaluator {
     /// Returns the number of elements that the quantifiers of the last evaluation have visited.
     pub fn last_iterations(&self) -> u64 {
         MAX_STEPS.saturating_sub(self.machine.steps)
+    }
+
+    /// Estimates the time of all evaluations so far, in loop iterations. It is the same on every machine.
+    pub fn work(&self) -> u64 {
+        let machine = &self.machine;
+        let iterations = machine.earlier_steps + self.last_iterations() - machine.saved_steps;
+        let complete = self.fallbacks * FALLBACK_WORK + self.complete.steps() * COMPLETE_STEP_WORK;
+        iterations + complete + machine.heap.allocated() as u64 / WORDS_PER_WORK
     }
 
     /// Cleans up before the complete evaluator repeats an evaluation.
@@ -554,6 +569,7 @@ impl Machine {
     /// Prepares for an evaluation in a state. `window` is the range of registers that the code
     /// changes.
     fn start(&mut self, state: StateRef, window: (Reg, u16)) {
+        self.earlier_steps += MAX_STEPS - self.steps;
         self.steps = MAX_STEPS;
         self.control.window = window;
         self.scratch.memos.clear();

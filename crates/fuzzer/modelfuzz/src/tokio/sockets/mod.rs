@@ -33,6 +33,7 @@ pub(super) use names::HostNames;
 
 use super::{decisions, describe};
 use crate::{NodeId, Value};
+use modelfuzz_core::payload::labelled;
 use options::Options;
 use segment::Segment;
 use stream::Stream;
@@ -58,7 +59,10 @@ pub(super) enum Packet {
 impl Packet {
     pub fn describe(&self) -> Value {
         match self {
-            Packet::Udp(datagram) => describe::from_bytes(&datagram.bytes),
+            Packet::Udp(datagram) => {
+                let description = describe::from_bytes(&datagram.bytes);
+                labelled(describe::label(&datagram.bytes, &description), description)
+            }
             Packet::Tcp(segment) => segment.describe(),
             Packet::PortUnreachable(header) => {
                 format!("port {} is unreachable", header.to.port()).into()

@@ -5,6 +5,8 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
+use modelfuzz_core::payload::labelled;
+
 use super::describe;
 use super::flow::Flow;
 use crate::Value;
@@ -12,6 +14,8 @@ use crate::Value;
 /// The state that both ends of a connection share, in place of the packets that we do not simulate.
 #[derive(Default)]
 pub(super) struct Connection {
+    /// The client's port, and the server's.
+    pub ports: [u16; 2],
     /// The number of acknowledged segments to the server, and to the client.
     pub acknowledged: [Cell<u64>; 2],
     /// The data to the server, and to the client.
@@ -96,7 +100,29 @@ impl Segment {
         )
     }
 
+    /// Reports also show the sender's and the receiver's port. They differ for every new connection, so they would
+    /// mislead the search.
     pub fn describe(&self) -> Value {
+        let description = self.describe_content();
+        let text = match (&self.content, &description) {
+            (
+                Content::Data {
+                    bytes,
+                    offset: None,
+                },
+                _,
+            ) => describe::label(bytes, &description),
+            (Content::Connect { .. }, _) => "connect".to_owned(),
+            (_, Value::Str(text)) => text.to_string(),
+            _ => description.to_string(),
+        };
+
+        let port = |of_server: bool| self.connection.ports[usize::from(of_server)];
+        let (from, to) = (port(self.is_for_client), port(!self.is_for_client));
+        labelled(format!("TCP {from}->{to}: {text}"), description)
+    }
+
+    fn describe_content(&self) -> Value {
         match &self.content {
             Content::Connect { to, .. } => format!("connect to port {}", to.port()).into(),
             Content::Accept => "accept the connection".into(),

@@ -8,7 +8,7 @@ use std::ffi::c_int;
 use std::net::SocketAddr;
 use std::rc::Rc;
 
-use super::segment::{Content, Segment};
+use super::segment::{Connection, Content, Segment};
 use super::stream::Stream;
 use super::{Errno, Kind, Packet, Socket, SocketId, Sockets};
 use crate::NodeId;
@@ -75,7 +75,11 @@ impl Sockets {
     ) -> Result<(), Errno> {
         let peer = self.owner_of(to).ok_or(libc::EHOSTUNREACH)?;
 
-        self.get(id).kind = Kind::Stream(Stream::new(Rc::default(), true, peer));
+        let connection = Rc::new(Connection {
+            ports: [from.port(), to.port()],
+            ..Connection::default()
+        });
+        self.get(id).kind = Kind::Stream(Stream::new(connection, true, peer));
         self.resize_buffers(id);
         self.send_segment(id, Content::Connect { from, to });
         Err(libc::EINPROGRESS)
