@@ -55,6 +55,19 @@ fn documented(definition: &clap::Command) -> clap::Command {
 /// Runs `SUBCOMMAND TARGET ...` in the target's binary, which alone can parse all of its options.
 /// Returns `None` for any other command line.
 pub fn forward(arguments: &[OsString], console: &mut Console<'_>) -> Option<Ended> {
+    let ended = start_binary(arguments, console)?;
+
+    // The binary has not started, so the error is ours to print.
+    #[cfg(target_os = "linux")]
+    if modelfuzz_runner::json::is_requested(&arguments[0].to_string_lossy(), arguments)
+        && let Err(error) = modelfuzz_runner::json::start()
+    {
+        return Some(Err(error.into()));
+    }
+    Some(ended)
+}
+
+fn start_binary(arguments: &[OsString], console: &mut Console<'_>) -> Option<Ended> {
     let [name, target, rest @ ..] = arguments else {
         return None;
     };

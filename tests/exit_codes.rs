@@ -33,3 +33,19 @@ fn a_closed_pipe_is_neither_a_success_nor_a_panic() {
 
     assert_eq!(status.code(), Some(141));
 }
+
+#[test]
+#[cfg(target_os = "linux")]
+fn an_error_before_the_target_starts_is_json_too() {
+    let directory = tempfile::tempdir().unwrap();
+    let output = Command::new(env!("CARGO_BIN_EXE_modelfuzz"))
+        .args(["run", "missing", "--format=json"])
+        .current_dir(&directory)
+        .output()
+        .unwrap();
+
+    let object: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!(output.status.code(), Some(2));
+    assert_eq!(object["verdict"], "error");
+    assert!(object["message"].as_str().unwrap().contains("`missing`"));
+}

@@ -141,7 +141,7 @@ fn inputs_that_hang_can_be_minimised_and_grouped() {
 }
 
 /// Triggers the bug `forbidden`. Without the sixth timeout, it triggers the fatal bug first.
-const HIDES_A_FATAL_BUG: &str = "timeout n1\n\
+pub const HIDES_A_FATAL_BUG: &str = "timeout n1\n\
                                  timeout n1\n\
                                  timeout n1\n\
                                  timeout n1\n\

@@ -19,11 +19,13 @@ mod fuzzing;
 mod goals;
 mod guidance;
 mod interrupted;
+mod json;
 mod keep_going;
 mod leaks;
 mod minimize_directory;
 #[cfg(feature = "shared_library")]
 mod operations;
+mod replay_once;
 mod runner;
 mod security;
 mod services;

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use modelfuzz_engine::panics::current_execution;
 use modelfuzz_runner::fuzz::signals::write;
-use modelfuzz_runner::{Exit, is_descriptor, this_program};
+use modelfuzz_runner::{Exit, debugger, is_descriptor, json, this_program};
 
 use crate::{signals, system_exit};
 
@@ -44,6 +44,10 @@ pub(crate) fn install(words: &[String], timeout_seconds: u32) {
     signals::report_and_exit();
     system_exit::install();
 
+    // Someone who steps through a choice may take any time.
+    if debugger::is_attached() {
+        return;
+    }
     std::thread::Builder::new()
         .spawn(move || report_hang(timeout_seconds))
         .expect("could not start the hang detection thread");
@@ -86,7 +90,7 @@ fn prepare_restart(words: &[String]) {
 /// Replaces this process if a restart was prepared, and returns otherwise. Async-signal-safe.
 fn restart() {
     let arguments = RESTART.load(Ordering::Acquire);
-    if arguments.is_null() {
+    if arguments.is_null() || json::restore_output().is_err() {
         return;
     }
 
@@ -138,5 +142,6 @@ pub(crate) fn fail(message: &str) -> ! {
     for text in ["error: ", message, HELP] {
         write(text.as_bytes());
     }
+    json::abort(Exit::Failure, format_args!("{message}"));
     signals::exit(Exit::Failure as i32)
 }

@@ -7,7 +7,9 @@ use modelfuzz_core::Runtime;
 use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::search::{Search, Statistics};
-use modelfuzz_pipeline::{Found, Input, Outcome, Reporter, Session};
+use modelfuzz_pipeline::{
+    Found, Input, Outcome, Reporter, Session, bottleneck, explain_requirements,
+};
 use modelfuzz_report::ReproFile;
 use modelfuzz_runner::child::{self, Message, has_parent, send_error};
 use modelfuzz_runner::edges::Edges;
@@ -18,6 +20,7 @@ use modelfuzz_runner::fuzz::overview::Overview;
 use modelfuzz_runner::fuzz::text_seeds::TextSeeds;
 use modelfuzz_runner::fuzz::verdict::Evidence;
 use modelfuzz_runner::fuzz::{jobs, shutdown};
+use modelfuzz_runner::json::FailureEntry;
 use modelfuzz_runner::log::{Log, Sample};
 use modelfuzz_runner::{CommandError, Exit, print_message, warn};
 
@@ -249,6 +252,7 @@ impl Job {
     /// Ends a search that no failure has cut short, and exits if its verdict is "unknown".
     pub fn finish(&mut self, session: &mut Session<'_>) {
         session.report_undecided(true, self);
+        explain_requirements(&mut session.runner, session.search.totals_mut());
 
         // With `-fork` and `-merge`, only child processes execute inputs.
         if session.search.totals().ledger().executions > 0 || has_parent() {
@@ -283,7 +287,9 @@ impl Job {
             if let Some(Err(error)) = self.failures.as_mut().map(FailureSampler::flush) {
                 warn(error);
             }
-            self.send(Message::Summary(session.search.totals().text()));
+            let slow = bottleneck(&session.runner).map(|line| format!("modelfuzz: {line}\n"));
+            let summary = session.search.totals().text() + &slow.unwrap_or_default();
+            self.send(Message::Summary(summary));
             self.send(Message::Progress(Sample::new(
                 statistics,
                 self.start.elapsed(),
@@ -349,7 +355,14 @@ impl Reporter for Job {
     }
 
     fn undecided(&mut self, Found { failure, file }: Found) {
-        let place = match self.line.artifacts.add_undecided(&file) {
+        let saved = self.line.artifacts.add_undecided(&file);
+        if self.line.prints_json {
+            let path = saved.as_deref().ok();
+            let entry = FailureEntry::new(&failure, &file.schedule, &file.text_format, path);
+            self.send(Message::Undecided(Box::new(entry)));
+        }
+
+        let place = match saved {
             Ok(path) => format!("the schedule is in {path}"),
             Err(error) => error.to_string(),
         };

@@ -4,9 +4,9 @@ use std::panic::PanicHookInfo;
 
 use modelfuzz_engine::failure::{Failure, panicked};
 use modelfuzz_engine::panics::{self, Handlers};
-use modelfuzz_runner::Exit;
 use modelfuzz_runner::child::send_error;
 use modelfuzz_runner::fuzz::standard_error;
+use modelfuzz_runner::{Exit, json};
 
 use crate::{input_recorder, report, signals};
 
@@ -38,6 +38,10 @@ fn report_bug(info: &PanicHookInfo<'_>) -> ! {
     standard_error::reopen();
     panics::print_bug(info);
     report::alert("error: a bug in modelfuzz");
+    json::abort(
+        Exit::Internal,
+        format_args!("modelfuzz {info}\n{}", panics::BUG_NOTICE),
+    );
     send_error(
         Exit::Internal,
         format_args!("a child process {info}\n{}", panics::BUG_NOTICE),

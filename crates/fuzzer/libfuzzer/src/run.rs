@@ -20,7 +20,7 @@ use modelfuzz_runner::fuzz::{
 use modelfuzz_runner::log::Log;
 use modelfuzz_runner::{
     Activity, CommandError, Console, Settings, Stream, dictionary, directory,
-    is_test_panic_requested, not_there, print_message, test_panic, warn,
+    is_test_panic_requested, json, not_there, print_message, test_panic, warn,
 };
 
 use crate::corpus_filter::CorpusFilter;
@@ -93,18 +93,22 @@ fn dispatch(
     unsafe { child::connect() }?;
     modelfuzz_core::warning::redirect(|text| warn(text));
 
+    let first = arguments.get(1).and_then(|first| first.to_str());
+    let command = first.filter(|first| modelfuzz_runner::is_command(first));
+    if !has_parent() && json::is_requested(command.unwrap_or("run"), arguments) {
+        json::start()?;
+    }
+
     if let Some(watchdog) = target.description().watchdog {
         target_watchdog::install(watchdog).map_err(|error| {
             CommandError::Internal(format!("could not start the target's watchdog: {error}"))
         })?;
     }
 
-    if let Some(first) = arguments.get(1).and_then(|first| first.to_str()) {
-        if modelfuzz_runner::is_command(first) {
-            return run_command(target, &arguments[1..], console);
-        }
-        reject_mistyped_command(first)?;
+    if command.is_some() {
+        return run_command(target, &arguments[1..], console);
     }
+    first.map(reject_mistyped_command).transpose()?;
 
     let mut line = match CommandLine::parse(target, arguments, &inherited_options()?)? {
         Parsed::Run(line) => line,
@@ -128,7 +132,8 @@ fn dispatch(
         if line.minimizes() {
             return minimize_crash::run(target, &line);
         }
-        if line.jobs > 1 || line.keep_going || line.follows_up && !line.has_children {
+        let needs_parent = line.jobs > 1 || line.keep_going || line.prints_json;
+        if needs_parent || line.follows_up && !line.has_children {
             choose_seed(&mut line);
             return supervised::run(target, &line, &arguments[1..]);
         }

@@ -1,11 +1,12 @@
 //! Where a command prints its results and errors.
 
-use std::io::Write;
+use std::fmt::Display;
+use std::io::{self, Write};
 
 use clap::builder::StyledStr;
 
-use crate::Stream;
 use crate::error::{CommandError, Exit, Outcome, sanitize};
+use crate::{Stream, json};
 
 /// A command's output streams, which tests replace with buffers.
 #[expect(missing_debug_implementations, reason = "streams have nothing to show")]
@@ -19,6 +20,17 @@ pub struct Console<'a> {
 impl Console<'_> {
     /// Prints a command's error, if any, and returns its exit code.
     pub fn conclude(&mut self, outcome: Outcome) -> Exit {
+        let exit = self.print_error(outcome);
+        json::finish(exit as u8).err().unwrap_or(exit)
+    }
+
+    /// Prints the reason for a verdict, which is also part of the result in JSON.
+    pub(crate) fn explain(&mut self, text: impl Display) -> io::Result<()> {
+        json::explain(&text);
+        writeln!(self.err, "{}", text.to_string().trim_end())
+    }
+
+    fn print_error(&mut self, outcome: Outcome) -> Exit {
         let error = match outcome {
             Ok(exit) => match self.out.flush().map_err(CommandError::from) {
                 // The result is known, even if nobody reads the last lines.
@@ -31,6 +43,14 @@ impl Console<'_> {
         #[cfg(target_os = "linux")]
         if crate::child::send_error(error.exit(), format_args!("{error}")) {
             return error.exit();
+        }
+
+        match &error {
+            CommandError::Arguments(error) => {
+                let text = sanitize(&error.to_string());
+                json::explain(text.trim_start_matches("error: "));
+            }
+            other => json::explain(other),
         }
 
         let text = match &error {

@@ -47,6 +47,7 @@ pub mod child;
 mod console;
 #[cfg_attr(not(target_os = "linux"), allow(unused))]
 mod coverage;
+pub mod debugger;
 pub mod dictionary;
 mod dump;
 pub mod edges;
@@ -61,6 +62,8 @@ pub mod fuzz;
 pub mod help;
 mod input;
 mod internal_panic;
+#[cfg_attr(not(target_os = "linux"), allow(unused))]
+pub mod json;
 #[cfg_attr(any(not(target_os = "linux"), fuzzing), allow(unused))]
 pub mod log;
 mod merge;
@@ -77,6 +80,7 @@ mod property_table;
 mod random;
 mod replay;
 mod replay_corpus;
+mod replay_once;
 #[cfg_attr(not(target_os = "linux"), allow(unused))]
 mod schedule_files;
 #[cfg_attr(not(target_os = "linux"), allow(unused))]

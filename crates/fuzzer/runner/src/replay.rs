@@ -5,8 +5,9 @@ use modelfuzz_core::Target;
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_tla::shorten;
 
-use super::{Runner, dictionary, dump, stored_failure};
+use super::{Runner, dictionary, dump, replay_once, stored_failure};
 use crate::input::Input;
+use crate::json::{self, FailureEntry};
 use crate::{
     Activity, CommandError, Console, ExecutionLog, Exit, Outcome, ReplayArgs, ReplayFormat, output,
 };
@@ -17,12 +18,23 @@ use modelfuzz_report::{
 /// Runs the command.
 pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<'_>) -> Outcome {
     let mut input = Input::read(target, &args.file, &args.execution, console)?;
-    let _activity = Activity::start("replaying");
 
     if args.at.is_some() && args.format != ReplayFormat::Dump {
         return Err(CommandError::usage("'--at' needs '--format=dump'"));
     }
 
+    if args.runs_once() {
+        if !args.is_plain() {
+            return Err(CommandError::usage(
+                "'--once' and '--break-at' print while the schedule runs; remove '--out', and any \
+                 '--format' other than json",
+            ));
+        }
+        let exit = replay_once::run(target, &input, args.break_at, console)?;
+        return confirm(&input, exit);
+    }
+
+    let _activity = Activity::start("replaying");
     let needs_model = matches!(args.format, ReplayFormat::Tla | ReplayFormat::Itf);
     if needs_model && !input.settings.options.model {
         return Err(CommandError::usage(
@@ -35,6 +47,11 @@ pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
             output::prepare_directory(out_directory(args)?).map(|_| args.out.as_deref())?
         }
         ReplayFormat::Dump => Some(out_directory(args)?),
+        ReplayFormat::Json => {
+            let out = output::check_out(args.out.as_deref())?;
+            json::update(|results| results.out = out.map(Into::into));
+            None
+        }
         _ => output::check_out(args.out.as_deref())?,
     };
     let text = match args.format {
@@ -66,7 +83,9 @@ fn execute(
             let (text, exit) = match format {
                 ReplayFormat::Events => print_events(runner, input, console)?,
                 ReplayFormat::Verbose => print_steps(runner, input, text_with_output, console)?,
-                ReplayFormat::Text => print_steps(runner, input, text, console)?,
+                ReplayFormat::Text | ReplayFormat::Json => {
+                    print_steps(runner, input, text, console)?
+                }
                 ReplayFormat::Html => render(runner, input, html, console)?,
                 ReplayFormat::Itf => render(runner, input, itf, console)?,
                 _ => unreachable!("the other formats have been handled"),
@@ -141,6 +160,14 @@ fn notes(input: &Input, failure: &Option<Failure>) -> String {
     input.notes(signature, &input.schedule)
 }
 
+/// Adds the failure or the undecided mismatch of the runner's last execution to the result.
+pub(super) fn add_to_json(input: &Input, failure: Option<&Failure>, runner: &Runner<'_>) {
+    if let Some(failure) = failure.or(runner.undecided()) {
+        let (format, file) = (&input.text_format, Some(&*input.path));
+        json::add_failure(|| FailureEntry::new(failure, &input.schedule, format, file));
+    }
+}
+
 /// Returns the exit code for an execution. [`stored_failure::conclude`] still weighs its evidence.
 pub(super) fn exit(failure: Option<&Failure>) -> Exit {
     if failure.is_some() {
@@ -183,16 +210,20 @@ fn print_steps(
 ) -> Result<(String, Exit), CommandError> {
     let record = input.settings.record(runner, &input.schedule, true)?;
     let (first, failure, now) = (record.log, record.failure, record.file);
+    let explanation = record.explanation.expect("it was asked for");
+    add_to_json(input, explanation.failure.as_ref(), runner);
+
     let mut second = ExecutionLog::default();
     let second_failure = runner.run(&input.schedule, &mut second)?;
 
-    let explanation = record.explanation.expect("it was asked for");
     let mut text = format(&explanation) + &notes(input, &failure);
 
     // The details of a hang can differ, because real time decides where the system stops.
     let identity = |failure: &Failure| (failure.signature.clone(), failure.choice);
     if first != second || failure.as_ref().map(identity) != second_failure.as_ref().map(identity) {
-        text += &format!("\n{}", first.difference(&second));
+        let difference = first.difference(&second);
+        json::explain(&difference);
+        text += &format!("\n{difference}");
         return Ok((text, Exit::Differs));
     }
 
@@ -209,11 +240,10 @@ fn print_steps(
     let Some(difference) = then.difference(&now).filter(|_| is_as_written) else {
         return Ok((text, exit));
     };
-    writeln!(
-        console.err,
+    console.explain(format_args!(
         "note: the execution differs from the recorded one {}",
         printable(&shorten(&difference))
-    )?;
+    ))?;
 
     // A stored failure is meant to outlive changes to the code.
     if then.failure.is_some() {

@@ -7,17 +7,22 @@ use modelfuzz_pipeline::{self as pipeline, Session};
 use modelfuzz_report::{counted, printable};
 
 use crate::input::read_schedule;
+use crate::json::{self, FailureEntry};
 use crate::schedule_files::seeds_in;
-use crate::{
-    Activity, CommandError, Console, Exit, Outcome, ReplayArgs, ReplayFormat, next_commands,
-};
+use crate::{Activity, CommandError, Console, Exit, Outcome, ReplayArgs, next_commands};
 
 /// Runs the command.
 pub(crate) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<'_>) -> Outcome {
     let directory = &args.file;
-    if args.format != ReplayFormat::default() || args.out.is_some() || args.at.is_some() {
+    if !args.is_plain() || args.at.is_some() {
         return Err(CommandError::usage(format!(
             "'--format', '--out' and '--at' need a single schedule, but {directory} is a directory"
+        )));
+    }
+
+    if args.runs_once() {
+        return Err(CommandError::usage(format!(
+            "'--once' and '--break-at' need a single schedule, but {directory} is a directory"
         )));
     }
 
@@ -38,6 +43,11 @@ pub(crate) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
 
         match session.replay(schedule, Rank::of(path), &mut ())? {
             Some(pipeline::Outcome::Failed(found)) => {
+                let (failure, file) = (&found.failure, &found.file);
+                json::add_failure(|| {
+                    FailureEntry::new(failure, &file.schedule, &file.text_format, Some(path))
+                });
+
                 let commands = next_commands(target.name(), path, &options);
                 let report = printable(&found.failure.to_string());
                 write!(console.out, "{report}{commands}")?;
@@ -53,7 +63,7 @@ pub(crate) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
         _ => session.search.totals().ledger().unknown(Scope::Schedules),
     };
     if let Some(reason) = unknown {
-        write!(console.err, "{reason}")?;
+        console.explain(reason)?;
         return Ok(Exit::Unknown);
     }
 

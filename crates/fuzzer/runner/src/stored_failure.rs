@@ -1,7 +1,7 @@
 //! Tells `replay` and `minimize` what has become of the failure that a file records.
 
 use modelfuzz_engine::regression::{self, Unrecorded, Verdict};
-use modelfuzz_engine::verdict::Scope;
+use modelfuzz_engine::verdict::{Ledger, Scope};
 
 use crate::error::sanitize;
 use crate::input::Input;
@@ -99,20 +99,19 @@ pub(crate) fn conclude(
         && let Some(then) = then
         && then.differs_only_in_processor(&input.settings.repro_file(runner, &input.schedule))
     {
-        writeln!(
-            console.err,
+        console.explain(
             "no longer applies: the recorded failure did not reproduce, but only the processor has \
              changed, so the bug is probably still there\n\
-             help: replay on the recorded processor, or search again with `modelfuzz run`"
+             help: replay on the recorded processor, or search again with `modelfuzz run`",
         )?;
         return Ok(Exit::Differs);
     }
 
     let Some(outcome) = outcome else {
         if exit == Exit::Success
-            && let Some(text) = missing_evidence(input, then, runner)?
+            && let Some(text) = missing_evidence(input, runner)?
         {
-            write!(console.err, "{text}")?;
+            console.explain(text)?;
             return Ok(Exit::Unknown);
         }
         if exit == Exit::Success
@@ -136,33 +135,50 @@ pub(crate) fn conclude(
         (Verdict::NoLongerApplies, Exit::Success) => Exit::Differs,
         (Verdict::Unchecked, Exit::Success) => Exit::Unknown,
         (_, Exit::Success | Exit::Failure) => {
-            writeln!(
-                console.err,
-                "the system is not deterministic: the same schedule both passed and failed"
+            console.explain(
+                "the system is not deterministic: the same schedule both passed and failed",
             )?;
             return Ok(Exit::Differs);
         }
         // The replay itself has no verdict.
         _ => return Ok(exit),
     };
-    writeln!(console.err, "{}", sanitize(&outcome.text))?;
+    console.explain(sanitize(&outcome.text))?;
     Ok(exit)
 }
 
-/// Explains why a schedule that has passed as written proves nothing, if that is so. `then` is its
-/// recorded failure.
+/// Explains why a schedule that has passed as written proves nothing, if that is so.
 fn missing_evidence(
     input: &Input,
-    then: Option<&ReproFile>,
     runner: &mut Runner<'_>,
 ) -> Result<Option<String>, CommandError> {
+    Ok(match flaw_of_file(input) {
+        Some(flaw) => Some(flaw),
+        None => runner.evidence(&input.schedule)?.unknown(Scope::Schedules),
+    })
+}
+
+/// Like [`missing_evidence`], for the only execution of a schedule.
+pub(crate) fn missing_evidence_once(input: &Input, ledger: &Ledger) -> Option<String> {
+    if input.text_file().is_some_and(|file| file.failure.is_some()) {
+        let text = "unknown: the recorded failure does not occur in this execution\n\
+                    help: to look for evidence of a fix, replay without --once and --break-at";
+        return Some(text.to_owned());
+    }
+    flaw_of_file(input).or_else(|| ledger.unknown(Scope::Schedules))
+}
+
+/// Explains why no passing execution of this file would prove anything, if that is so.
+fn flaw_of_file(input: &Input) -> Option<String> {
+    let then = input.text_file().filter(|file| file.failure.is_some());
+
     // A text file means all its choices, whereas a fuzz run also ignores the end of a long input.
     let written = input.text_file().map_or(0, |file| file.schedule.0.len());
     let is_cut_off = input.schedule.0.len() < written || then.is_some() && input.disabled.is_some();
 
     let is_artifact = is_unrecorded_artifact(input.path.as_ref(), input.text_file().is_some());
 
-    Ok(if is_cut_off {
+    if is_cut_off {
         Some("unknown: the options keep a part of the schedule from running\n".to_owned())
     } else if then.is_some() {
         Some(Unrecorded::Finding.explanation())
@@ -173,6 +189,6 @@ fn missing_evidence(
     } else if is_artifact {
         Some(Unrecorded::Artifact.explanation())
     } else {
-        runner.evidence(&input.schedule)?.unknown(Scope::Schedules)
-    })
+        None
+    }
 }

@@ -11,7 +11,7 @@ use anstream::{AutoStream, ColorChoice};
 use anstyle::AnsiColor;
 use modelfuzz_report::printable;
 
-use crate::progress;
+use crate::{json, progress};
 
 /// The labels that are highlighted at the start of a line.
 const LABELS: [(&str, AnsiColor); 15] = [
@@ -59,6 +59,7 @@ pub fn warn(text: impl Display) {
             return;
         }
     }
+    json::update(|results| results.warnings.push(text.to_string()));
     print_message(format_args!("modelfuzz: warning: {text}\n"));
 }
 

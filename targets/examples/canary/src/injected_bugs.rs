@@ -9,6 +9,7 @@
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hasher};
 use std::hint;
+use std::io::Write;
 use std::sync::OnceLock;
 use std::time::SystemTime;
 
@@ -51,6 +52,10 @@ pub const NAMES: &[(&str, &str)] = &[
     (
         "input-exit",
         "the system reads standard input, and then terminates the process",
+    ),
+    (
+        "print",
+        "the system prints to both standard streams, which is harmless",
     ),
     ("mute", "the system reports no events except faults"),
     ("nondeterminism", "every second execution is different"),
@@ -107,6 +112,10 @@ impl Bug {
             "input-exit" => Bug::Fatal(|| {
                 drop(std::io::read_to_string(std::io::stdin()));
                 exit();
+            }),
+            "print" => Bug::Fatal(|| {
+                println!("printed to stdout");
+                let _ = writeln!(std::io::stderr(), "printed to stderr");
             }),
             "mute" => Bug::Mute,
             "nondeterminism" => Bug::Nondeterminism,

@@ -78,11 +78,24 @@ pub struct FuzzArgs {
     /// Append coverage statistics to this file as JSON lines
     #[arg(long, value_name = "FILE")]
     pub log: Option<PathBuf>,
+    /// Output format
+    #[arg(long, value_enum, default_value_t)]
+    pub format: ResultFormat,
     /// Project root; set by `modelfuzz run`
     #[arg(long, value_name = "DIR", hide = true)]
     pub project: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) search: SearchArgs,
+}
+
+/// An output format of `run`, `minimize` and `check-target`.
+#[derive(ValueEnum, Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum ResultFormat {
+    /// Human-readable text
+    #[default]
+    Text,
+    /// One JSON object; the text goes to standard error
+    Json,
 }
 
 /// An output format of `replay`.
@@ -93,6 +106,8 @@ pub enum ReplayFormat {
     Text,
     /// Like `text`, plus all messages and server output
     Verbose,
+    /// One JSON object; the text goes to standard error
+    Json,
     /// An HTML report with a sequence diagram
     Html,
     /// The events, one per line
@@ -123,8 +138,26 @@ pub struct ReplayArgs {
     /// Take the dump after this many choices instead of at the failure or the end
     #[arg(long, value_name = "N")]
     pub at: Option<usize>,
+    /// Run the schedule exactly once, with the system's own output under each choice
+    #[arg(long)]
+    pub once: bool,
+    /// Like --once, but stop in the debugger before choice N
+    #[arg(long, value_name = "N", value_parser = positive)]
+    pub break_at: Option<u64>,
     #[command(flatten)]
     pub(crate) execution: ExecutionArgs,
+}
+
+impl ReplayArgs {
+    /// Returns whether the schedule is to run exactly once.
+    pub(crate) fn runs_once(&self) -> bool {
+        self.once || self.break_at.is_some()
+    }
+
+    /// Returns whether the command prints only its usual text, and perhaps JSON.
+    pub(crate) fn is_plain(&self) -> bool {
+        matches!(self.format, ReplayFormat::Text | ReplayFormat::Json) && self.out.is_none()
+    }
 }
 
 /// Limits for minimising one schedule.
@@ -164,6 +197,9 @@ pub struct MinimizeArgs {
     /// Output file (text if it ends in .txt), or directory when triaging [default: FILE.min]
     #[arg(long, value_name = "PATH")]
     pub out: Option<String>,
+    /// Output format
+    #[arg(long, value_enum, default_value_t)]
+    pub format: ResultFormat,
     /// Run every schedule in a child process, because a candidate has crashed or hung
     #[arg(long, hide = true)]
     pub in_child: bool,
@@ -288,6 +324,9 @@ pub struct CheckTargetArgs {
     /// Random seed
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub seed: u64,
+    /// Output format
+    #[arg(long, value_enum, default_value_t)]
+    pub format: ResultFormat,
     /// Project root; set by `modelfuzz check-target`
     #[arg(long, value_name = "DIR", hide = true)]
     pub project: Option<PathBuf>,

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Cause, KnownBugs, Needs};
 use crate::CommandError;
+use crate::json::Details;
 
 /// The number of schedules with one signature that may wait for the minimiser.
 const MAX_WAITING: usize = 4;
@@ -67,6 +68,8 @@ pub struct Sighting {
     pub file: Option<String>,
     /// The text that explains the failure. A process sends it once for each signature.
     pub report: Option<String>,
+    /// The same for programs.
+    pub details: Option<Box<Details>>,
     /// The choices that led to that failure, as text, with the nodes that have really acted.
     pub applied: Option<Vec<String>>,
 }
@@ -89,6 +92,7 @@ impl Sighting {
         Sighting {
             file: Some(path),
             report: Some(failure.to_string()),
+            details: Some(Box::new(Details::new(failure))),
             ..Sighting::new(failure.signature.to_string(), failing)
         }
     }
@@ -143,6 +147,9 @@ pub(crate) struct StoredFailure {
     pub failing: Failing,
     /// The text that explains its failure, if that is known.
     pub report: Option<String>,
+    /// The same for programs.
+    #[serde(skip)]
+    pub details: Option<Box<Details>>,
     /// The [readable form](Sighting::applied) of a schedule that has had no turn yet.
     pub applied: Option<Vec<String>>,
     /// The paths of its file and its HTML report. A campaign derives them from the ID instead, because its
@@ -216,7 +223,7 @@ impl BugStore {
         let file = template.clone().with_schedule(failing.schedule());
         let failure = self.insert(signature, failing);
         (failure.report, failure.applied) = (sighting.report, sighting.applied);
-        failure.file = sighting.file;
+        (failure.file, failure.details) = (sighting.file, sighting.details);
         if failure.file.is_none() {
             storage.save(failure, &file.with_signature(signature))?;
         }
@@ -256,6 +263,7 @@ impl BugStore {
             signature: signature.to_owned(),
             failing,
             report: None,
+            details: None,
             applied: None,
             file: None,
             page: None,

@@ -10,11 +10,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use modelfuzz_core::Target;
+use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_report::{counted, join_options, printable, quoted};
 use modelfuzz_tla::shorten;
 
 use super::{BugStore, KnownBugs, StoredFailure, needs, sanitizer};
 use crate::Settings;
+use crate::json::{self, FailureEntry};
 use crate::printed_command::shell_command;
 
 /// What to say about a failure that [is unfinished](StoredFailure::is_unfinished).
@@ -119,6 +121,13 @@ impl StoredFailure {
 }
 
 impl Bug<'_> {
+    /// Adds all failures to the command's result.
+    pub(crate) fn add_to_json(&self, format: &TextFormat) {
+        for failure in &self.failures {
+            json::add_failure(|| FailureEntry::of_stored(failure, format));
+        }
+    }
+
     /// Returns a phrase such as `needs crash, put`.
     pub(crate) fn needs_text(&self) -> String {
         let first = self.failures[0];

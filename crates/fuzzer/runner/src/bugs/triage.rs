@@ -16,6 +16,7 @@ use super::{BugStore, Cause, Failing, KnownBugs, Storage, sanitizer};
 use crate::child::{Finished, Message, Task, TaskRunner, executions};
 use crate::error::sanitize;
 use crate::fuzz::shutdown;
+use crate::json::Details;
 use crate::minimize::{Isolation, Turn};
 use crate::{Activity, CommandError, MinimizeLimits, Settings, warn};
 
@@ -76,6 +77,7 @@ struct Candidate {
 struct Minimized {
     file: ReproFile,
     report: Option<String>,
+    details: Option<Box<Details>>,
     is_final: bool,
     has_converged: bool,
     cause: Option<Cause>,
@@ -309,6 +311,7 @@ impl<'a> Triage<'a> {
                 Message::Minimized {
                     file,
                     report,
+                    details,
                     spent: [executions, work],
                     is_final,
                     has_converged,
@@ -321,6 +324,7 @@ impl<'a> Triage<'a> {
                     result = Some(Minimized {
                         file: self.parse(&file)?,
                         report,
+                        details,
                         is_final: is_final && !self.policy.normalizes,
                         has_converged,
                         cause: None,
@@ -406,6 +410,7 @@ impl Candidate {
         storage.save(failure, &minimized.file)?;
         (failure.failing, failure.page) = (failing, None);
         (failure.report, failure.applied) = (minimized.report, None);
+        failure.details = minimized.details;
         (failure.is_minimized, failure.cause) = (minimized.is_final, minimized.cause);
         failure.is_unfinished = !minimized.has_converged;
         if let Some(html) = minimized.page {

@@ -6,11 +6,13 @@ use modelfuzz_core::system::System;
 use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::totals::Totals;
+use modelfuzz_pipeline::{bottleneck, explain_requirements};
 use sha1_smol::Sha1;
 
 use super::{CheckResult, Severity, run_logged};
 use crate::child::{Message, Task, TaskRunner, executions, send};
 use crate::coverage::Counts;
+use crate::json::{self, FailureEntry};
 use crate::printed_command::shell_command;
 use crate::{Activity, CommandError, ExecutionLog, Runner, Settings};
 
@@ -135,6 +137,7 @@ pub(super) fn check_repetition(
     let activity = Activity::for_schedules("checking determinism", count);
     let mut runner = Runner::new(target, &settings.options)?;
     let mut totals = runner.new_totals();
+    totals.sample_states();
     for (run, schedule) in schedules.iter().enumerate() {
         activity.set_count(run as u64);
         let mut log = ExecutionLog::default();
@@ -145,8 +148,16 @@ pub(super) fn check_repetition(
         let first = Observations::new(&log, failure.as_ref(), digest.0);
         same.compare(run, &first, &Observations::record(&mut runner, schedule)?);
         observations.push(first);
-        failures.extend(failure.filter(|failure| !totals.count_if_known(failure)));
+
+        if let Some(failure) = failure.filter(|failure| !totals.count_if_known(failure)) {
+            let format = runner.execution().text_format();
+            json::add_failure(|| FailureEntry::new(&failure, schedule, format, None));
+            failures.push(failure);
+        }
     }
+    explain_requirements(&mut runner, &mut totals);
+    let slow = bottleneck(&runner);
+
     // Only one system exists at a time, because nodes may own resources such as files.
     drop(runner);
     drop(activity);
@@ -170,20 +181,21 @@ pub(super) fn check_repetition(
     }
 
     let mut results = vec![executions];
-    results.extend(check_totals(&totals));
+    results.extend(check_totals(&totals, slow));
     results.extend([same, new]);
     Ok((results, observations, totals))
 }
 
 /// Shows the calls and any known failures. What `run` would warn about is only a note here, because
 /// a few random schedules may never reach a state in which an operation succeeds.
-fn check_totals(totals: &Totals) -> Option<CheckResult> {
+fn check_totals(totals: &Totals, bottleneck: Option<String>) -> Option<CheckResult> {
     let mut result = CheckResult::new(
         "totals",
         "the first execution of each schedule counts".to_owned(),
     );
     result.table = totals.text();
     result.notes = totals.warnings();
+    result.notes.extend(bottleneck);
 
     let is_empty = result.table.is_empty() && result.notes.is_empty();
     (!is_empty).then_some(result)

@@ -23,6 +23,7 @@ use self::restarts::check_restarts;
 use self::spec::check_spec;
 use self::survey::survey;
 use crate::coverage::Counts;
+use crate::json::{self, CheckEntry};
 use crate::random::RandomSchedules;
 use crate::{
     Activity, CheckTargetArgs, CommandError, Console, ExecutionLog, Exit, Outcome, Runner,
@@ -90,6 +91,19 @@ impl CheckResult {
             Severity::Problem | Severity::Nondeterminism => "PROBLEM",
             Severity::Failure => "FAILURE",
         };
+        json::update(|results| {
+            results.checks.push(CheckEntry {
+                name: self.name,
+                result: word.to_lowercase(),
+                checked: self.checked.clone(),
+                problems: self.problems.clone(),
+                notes: self.notes.clone(),
+            });
+        });
+        if !self.problems.is_empty() {
+            json::explain(format_args!("{}: {}", self.name, self.checked));
+        }
+
         writeln!(console.out, "{word:<8}{}: {}", self.name, self.checked)?;
         for line in self.table.lines() {
             writeln!(console.out, "        {line}")?;
@@ -116,6 +130,8 @@ pub(super) fn run(
 ) -> Outcome {
     let settings = args.execution.to_search_args().settings(target)?;
 
+    let mut differences = survey(target, &settings, args, console)?;
+
     // The later checks can take minutes, so each result is printed when it is known.
     let mut worst = None;
     let mut report = |new: Vec<CheckResult>| {
@@ -129,7 +145,6 @@ pub(super) fn run(
     };
 
     // Most long schedules would end in one of the differences, so a few are enough.
-    let mut differences = survey(target, &settings, args)?;
     let mut runs = args.runs;
     if let Some(result) = differences.as_mut().filter(|it| !it.problems.is_empty()) {
         runs = runs.min(RUNS_AFTER_DIFFERENCES);

@@ -8,12 +8,13 @@ use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::trace::SIMULATOR_EVENTS;
 use modelfuzz_core::{Profile, Target};
 use modelfuzz_engine::totals::{Reached, Totals};
+use modelfuzz_pipeline::{Blocked, blocked_actions};
 use modelfuzz_simulator::NODES;
 use modelfuzz_spec::Spec;
 
 use super::CheckResult;
 use crate::coverage::Counts;
-use crate::{Runner, Settings};
+use crate::{Runner, Settings, json};
 
 /// After this many ineffective choices of one kind, the kind is assumed to be unsupported.
 const MIN_SKIPPED: u64 = 10;
@@ -46,7 +47,7 @@ pub(super) fn check_spec(
         return results;
     }
 
-    let nodes = runner.execution().nodes();
+    let (nodes, blocked) = (runner.execution().nodes(), blocked_actions(runner, totals));
     if let Some(model) = runner.execution_mut().model_mut() {
         // Inferred steps come from the next-state relation, so the advice on events does not apply.
         let uncompared = totals.uncompared_variables();
@@ -54,7 +55,7 @@ pub(super) fn check_spec(
             results.push(check_events(&profile, model, counts));
         }
         results.push(check_variables(uncompared));
-        results.push(check_actions(totals.reached()));
+        results.push(check_actions(totals.reached(), &blocked));
 
         // A system that sets its own node count may have several roles. For example, the Sentinel
         // spec describes the sentinels but not the servers they monitor.
@@ -110,7 +111,7 @@ fn check_variables(uncompared: Option<&[String]>) -> CheckResult {
     }
 }
 
-fn check_actions(reached: &Reached) -> CheckResult {
+fn check_actions(reached: &Reached, blocked: &[Blocked]) -> CheckResult {
     let mut actions = CheckResult::new("actions", "every spec action occurred".to_owned());
 
     let never = reached.missing_actions();
@@ -121,6 +122,12 @@ fn check_actions(reached: &Reached) -> CheckResult {
             .push(format!("never taken: {}", never.join(", ")));
     }
 
+    json::update(|results| {
+        results
+            .blocked_actions
+            .extend(blocked.iter().map(Into::into))
+    });
+    actions.notes.extend(blocked.iter().map(Blocked::to_string));
     actions.notes.extend(reached.matching_notes());
     actions
 }

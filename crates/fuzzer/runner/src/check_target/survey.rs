@@ -4,20 +4,23 @@
 //! with short schedules, whose mismatches are the easiest to decide and to read.
 
 use std::collections::BTreeMap;
-use std::ffi::OsString;
+use std::io;
+use std::path::Path;
 
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::{Runtime, Target};
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_report::counted;
+use modelfuzz_tla::shorten;
 
 use super::{CheckResult, Severity};
 use crate::bugs::triage::{Policy, Triage};
 use crate::bugs::{Failing, Sighting};
 use crate::fuzz::artifacts::Artifacts;
 use crate::fuzz::flags::artifact_flag;
-use crate::{Activity, CheckTargetArgs, CommandError, Runner, Settings};
+use crate::json::{self, Details, FailureEntry, title};
+use crate::{Activity, CheckTargetArgs, CommandError, Console, Runner, Settings};
 
 /// The rounds use an eighth, a quarter and half of the longest schedule, but at least this many choices.
 const MIN_CHOICES: usize = 16;
@@ -40,6 +43,53 @@ struct Group {
     count: u64,
     failure: Failure,
     schedule: Schedule,
+    /// The path of that schedule, if it has been saved.
+    file: Option<String>,
+    /// Whether the user has seen this signature.
+    is_announced: bool,
+}
+
+impl Group {
+    /// Returns the path of the schedule, and saves it if necessary.
+    fn save(
+        &mut self,
+        target: &dyn Target,
+        settings: &Settings,
+        args: &CheckTargetArgs,
+    ) -> Result<String, CommandError> {
+        if let Some(path) = &self.file {
+            return Ok(path.clone());
+        }
+
+        let artifacts = artifacts(target, args)?;
+        let file = settings
+            .template(target)
+            .with_schedule(self.schedule.clone());
+        let path = if self.failure.is_undecided() {
+            artifacts.add_undecided(&file)?
+        } else {
+            artifacts.add(&file.with_signature(&self.failure.signature))?
+        };
+        Ok(self.file.insert(path).clone())
+    }
+
+    fn announce(&mut self, replay: &str, console: &mut Console<'_>) -> io::Result<()> {
+        self.is_announced = true;
+        writeln!(console.out, "found   {}", shorten(&title(&self.failure)))?;
+        for line in self.failure.details().lines() {
+            writeln!(console.out, "          {}", shorten(line))?;
+        }
+        writeln!(console.out, "          replay: {replay}")
+    }
+}
+
+/// Creates the directory for the files, which is the one that `run` uses.
+fn artifacts(target: &dyn Target, args: &CheckTargetArgs) -> Result<Artifacts, CommandError> {
+    let root = args.project.as_deref().unwrap_or(Path::new(""));
+    Ok(Artifacts::from_arguments(&[artifact_flag(
+        root,
+        target.name(),
+    )?]))
 }
 
 #[derive(Default)]
@@ -58,11 +108,12 @@ pub(super) fn survey(
     target: &dyn Target,
     settings: &Settings,
     args: &CheckTargetArgs,
+    console: &mut Console<'_>,
 ) -> Result<Option<CheckResult>, CommandError> {
     if !settings.options.model || target.description().runtime == Runtime::Processes {
         return Ok(None);
     }
-    let Some(survey) = Survey::run(target, settings, args)? else {
+    let Some(survey) = Survey::run(target, settings, args, console)? else {
         return Ok(None);
     };
 
@@ -79,11 +130,6 @@ pub(super) fn survey(
         return Ok(Some(result));
     }
 
-    let flag = args
-        .project
-        .as_deref()
-        .map(|root| artifact_flag(root, target.name()));
-    let mut artifacts = Artifacts::from_arguments(&Vec::<OsString>::from_iter(flag.transpose()?));
     let (undecided, failed): (Vec<_>, Vec<_>) = survey
         .groups
         .into_values()
@@ -92,22 +138,22 @@ pub(super) fn survey(
     result.severity = Severity::Unknown;
     if !failed.is_empty() {
         result.severity = Severity::Failure;
-        result.problems = describe_failures(target, settings, &failed, &mut artifacts)?;
+        result.problems =
+            describe_failures(target, settings, &failed, &mut artifacts(target, args)?)?;
         result.notes.push(HELP.to_owned());
     }
 
-    for Group {
-        count,
-        failure,
-        schedule,
-    } in undecided
-    {
-        let path = artifacts.add_undecided(&settings.template(target).with_schedule(schedule))?;
+    let format = settings.template(target).text_format;
+    for mut group in undecided {
+        let path = group.save(target, settings, args)?;
+        json::add_failure(|| {
+            FailureEntry::new(&group.failure, &group.schedule, &format, Some(&path))
+        });
         result.problems.push(format!(
-            "undecided: {}\n{}\n{}\nreplay: {}",
-            failure.signature.detail,
-            counted(count as usize, "execution"),
-            failure.reason,
+            "{}\n{}\n{}\nreplay: {}",
+            title(&group.failure),
+            counted(group.count as usize, "execution"),
+            group.failure.reason,
             crate::command_for(settings, target, "replay", &path)
         ));
     }
@@ -119,6 +165,7 @@ impl Survey {
         target: &dyn Target,
         settings: &Settings,
         args: &CheckTargetArgs,
+        console: &mut Console<'_>,
     ) -> Result<Option<Survey>, CommandError> {
         let activity =
             Activity::counting(|done| format!("looking for differences: {done} schedules"));
@@ -149,6 +196,17 @@ impl Survey {
                 if let Some(failure) = failure.or(undecided.cloned()) {
                     survey.add(failure, plan.schedule());
                 }
+
+                // The survey and the minimiser can take minutes, which the user need not wait for.
+                if search.totals().uncompared_variables().is_some() {
+                    for group in survey.groups.values_mut().filter(|it| !it.is_announced) {
+                        let path = group.save(target, settings, args)?;
+                        group.announce(
+                            &crate::command_for(settings, target, "replay", &path),
+                            console,
+                        )?;
+                    }
+                }
             }
         }
 
@@ -169,14 +227,16 @@ impl Survey {
 
     fn add(&mut self, failure: Failure, schedule: &Schedule) {
         let signature = failure.signature.to_string();
+        let old = self.groups.remove(&signature);
         let new = Group {
             count: 0,
             failure,
             schedule: schedule.clone(),
+            file: None,
+            is_announced: old.as_ref().is_some_and(|old| old.is_announced),
         };
 
         let length = |group: &Group| (group.failure.is_in_stable_phase, group.failure.choice);
-        let old = self.groups.remove(&signature);
         let count = old.as_ref().map_or(0, |old| old.count) + 1;
         let shortest = old.filter(|old| length(old) <= length(&new)).unwrap_or(new);
         self.groups.insert(signature, Group { count, ..shortest });
@@ -215,6 +275,8 @@ fn describe_failures(
         let failing = Failing::new(&group.schedule, &group.schedule.0, format);
         sightings.push(Sighting {
             count: group.count,
+            file: group.file.clone(),
+            details: Some(Box::new(Details::new(&group.failure))),
             ..Sighting::new(group.failure.signature.to_string(), failing)
         });
     }
@@ -222,6 +284,7 @@ fn describe_failures(
 
     let mut texts = Vec::new();
     for bug in store.bugs(&triage.known_bugs) {
+        bug.add_to_json(&triage.template.text_format);
         let stored = bug.failures[0];
         let schedule = stored.failing.schedule();
         let mut runner = Runner::new(target, &settings.allowing(&schedule).options)?;

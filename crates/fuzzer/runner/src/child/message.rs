@@ -19,6 +19,7 @@ use crate::bugs::{Cause, Sighting};
 use crate::fuzz::shutdown;
 use crate::fuzz::signals::check;
 use crate::fuzz::verdict::Evidence;
+use crate::json::{Details, FailureEntry};
 use crate::log::Sample;
 use crate::{CommandError, Exit};
 
@@ -41,6 +42,8 @@ pub enum Message {
     Searched(u64),
     /// A job has found failures.
     Failures(Sighting),
+    /// A job has saved an undecided mismatch, and the format is JSON.
+    Undecided(Box<FailureEntry>),
     /// What a job has checked so far.
     Evidence(Box<Evidence>),
     /// Lines that a job has for the user, such as its table of operations.
@@ -67,6 +70,8 @@ pub enum Message {
         file: String,
         /// The text that explains its failure, unless that is fatal.
         report: Option<String>,
+        /// The same for programs.
+        details: Option<Box<Details>>,
         /// The executions and the work that the search took.
         spent: [u64; 2],
         /// Whether the schedule needs no further turn.

@@ -19,6 +19,7 @@ use modelfuzz_engine::execution::{Execution, Observer};
 use modelfuzz_engine::failure::{Failure, KnownFailures, Signature};
 use modelfuzz_engine::search::Search;
 use modelfuzz_engine::verdict::{Ledger, Scope};
+use modelfuzz_pipeline::{blocked_actions, explain_requirements};
 use modelfuzz_tla::fast::BranchCounts;
 use report::Report;
 pub(super) use statistics::Counts;
@@ -197,6 +198,7 @@ fn measure(
         processes.trace_functions()?;
     }
     let mut search = runner.new_search(inputs.settings.coverage);
+    search.totals_mut().sample_states();
     let mut goals = GoalCoverage::new(&inputs.settings.direction, runner.execution_mut())?;
 
     let variables = runner.execution().variables();
@@ -242,6 +244,9 @@ fn measure(
         model.include_branches(&actions, &mut measured.branches);
     }
 
+    explain_requirements(&mut runner, search.totals_mut());
+    let blocked = blocked_actions(&mut runner, search.totals());
+
     let ledger = search.totals().ledger().clone();
     let mut report = Report::new(
         target,
@@ -250,6 +255,7 @@ fn measure(
         measured,
         ledger.clone(),
     );
+    report.gaps.blocked_actions = blocked.iter().map(Into::into).collect();
     if let Some((goals, model)) = goals.zip(runner.execution().model()) {
         report.goals = goals::rows(goals.finish(model)?, model.spec().sources());
     }

@@ -15,6 +15,7 @@ use super::library::Library;
 use super::source::SourceCoverage;
 use super::statistics::{Counts, Estimate, Variable};
 use super::{Inputs, Measurements};
+use crate::json::BlockedEntry;
 use crate::log::Sample;
 use crate::plot::{Curve, Plot};
 use crate::property_table;
@@ -42,7 +43,7 @@ pub(crate) struct Report {
     pub functions: Functions,
     /// The functions of a library, by package.
     pub library: Library,
-    /// The events and choices that never occurred.
+    /// The actions, events and choices that never occurred.
     pub gaps: Gaps,
     /// Event counts by name.
     pub events: BTreeMap<String, u64>,
@@ -66,9 +67,11 @@ pub(crate) struct Report {
     pub log: Vec<Sample>,
 }
 
-/// The events and choices that never occurred.
+/// The actions, events and choices that never occurred.
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct Gaps {
+    /// The actions that never occurred, each with the reason.
+    pub blocked_actions: Vec<BlockedEntry>,
     /// Events that the target hides from the model, and that never occurred.
     pub events_never_seen: Vec<String>,
     /// Kinds of choices that never had an effect.
@@ -292,7 +295,7 @@ impl Gaps {
     }
 
     fn add_to(&self, document: &mut Document) {
-        let mut lines = Vec::new();
+        let mut lines = Vec::from_iter(self.blocked_actions.iter().map(|it| it.message.clone()));
         for (label, names) in [
             (
                 "ignored events that never occurred",

@@ -12,6 +12,7 @@ use crate::bugs::triage::{Policy, Triage};
 use crate::bugs::{BugStore, Sighting, sanitizer};
 use crate::fuzz::artifacts::Artifacts;
 use crate::fuzz::flags::CommandLine;
+use crate::json::{self, FailureEntry};
 use crate::{print_message, warn};
 
 /// After a search with a time limit, the minimiser gets as many seconds again, but at least these.
@@ -59,6 +60,7 @@ pub(super) fn run(target: &dyn Target, line: &CommandLine, sighting: Sighting) {
     }
 
     let failure = &store.failures[0];
+    json::add_failure(|| FailureEntry::of_stored(failure, &triage.template.text_format));
     if !failure.reproduces {
         warn("gave up minimising: the failure did not reproduce");
     } else if failure.failing.turns > 0 {

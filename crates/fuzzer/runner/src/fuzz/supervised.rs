@@ -22,7 +22,7 @@ use super::{follow_up, shutdown};
 use crate::bugs::triage::{Policy, Triage};
 use crate::bugs::{BugStore, Sighting, sanitizer};
 use crate::child::Message;
-use crate::{CommandError, Exit, files, print_message, warn};
+use crate::{CommandError, Exit, files, json, print_message, warn};
 
 /// The time by which minimising may exceed `--seconds`.
 const EXTRA_TIME: Duration = Duration::from_secs(5);
@@ -64,7 +64,8 @@ pub fn run(
             run.error.get_or_insert(error);
         }
     }
-    run.conclude(jobs.last_code)
+    let code = run.conclude(jobs.last_code)?;
+    Ok(json::finish(code).map_or_else(ExitCode::from, |()| code.into()))
 }
 
 struct Run<'a> {
@@ -133,6 +134,7 @@ impl<'a> Run<'a> {
         match message {
             Message::Error(exit, text) => return Err(CommandError::of_child(exit, text)),
             Message::Warning(text) => self.warn_once(&text),
+            Message::Undecided(entry) => json::add_failure(|| *entry),
             Message::Failures(sighting) if self.is_alone() => self.only_failure = Some(sighting),
             Message::Failures(sighting) => self.add_failures(number, sighting)?,
             Message::Searched(_) | Message::Done => {
@@ -237,7 +239,7 @@ impl<'a> Run<'a> {
     }
 
     /// Prints the results of all jobs, and returns the exit code.
-    fn conclude(mut self, last_code: Option<i32>) -> Result<ExitCode, CommandError> {
+    fn conclude(mut self, last_code: Option<i32>) -> Result<u8, CommandError> {
         self.recover_inputs();
         if self.only_failure.is_none() {
             self.overview.print_missing();
@@ -248,9 +250,7 @@ impl<'a> Run<'a> {
         if let Some(sighting) = self.only_failure {
             follow_up::run(self.target, self.line, sighting);
             let code = last_code.filter(|&code| code != 0);
-            return Ok(ExitCode::from(
-                code.unwrap_or(self.line.failure_code()) as u8
-            ));
+            return Ok(code.unwrap_or(self.line.failure_code()) as u8);
         }
 
         let has_failed = !self.store.symptoms.is_empty();
@@ -262,18 +262,19 @@ impl<'a> Run<'a> {
         if let Some(error) = self.error {
             Err(error)
         } else if has_failed {
-            Ok(ExitCode::from(self.line.failure_code() as u8))
+            Ok(self.line.failure_code() as u8)
         } else {
             Ok(self.exit_without_failure())
         }
     }
 
-    fn exit_without_failure(&self) -> ExitCode {
+    fn exit_without_failure(&self) -> u8 {
         if let Some(status) = self.lost.filter(|status| !status.success()) {
-            return ExitCode::from(status.code().unwrap_or(Exit::Internal as i32) as u8);
+            json::explain(format_args!("a job ended with {status}"));
+            return status.code().unwrap_or(Exit::Internal as i32) as u8;
         }
         if shutdown::is_requested() {
-            return Exit::Interrupted.into();
+            return Exit::Interrupted as u8;
         }
 
         let reason = match self.overview.evidence() {
@@ -282,10 +283,11 @@ impl<'a> Run<'a> {
         };
 
         let Some(reason) = reason else {
-            return Exit::Success.into();
+            return Exit::Success as u8;
         };
+        json::explain(&reason);
         print_message(reason);
-        Exit::Unknown.into()
+        Exit::Unknown as u8
     }
 
     fn print_bugs(&self) {
@@ -297,6 +299,7 @@ impl<'a> Run<'a> {
         ));
 
         for bug in bugs {
+            bug.add_to_json(&self.triage.template.text_format);
             print_message(bug.text("execution", known));
             print_message(bug.failures[0].next_steps(self.target, &self.line.settings));
         }

@@ -15,7 +15,7 @@ use crate::input::Input;
 use crate::schedule_files::{files_in, subdirectories, write_failure};
 use crate::stored_failure::revisit;
 use crate::{
-    Activity, CommandError, Console, Exit, MinimizeArgs, Outcome, Runner, Settings, output,
+    Activity, CommandError, Console, Exit, MinimizeArgs, Outcome, Runner, Settings, json, output,
 };
 
 pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Console<'_>) -> Outcome {
@@ -60,10 +60,7 @@ pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Consol
         command.triage(&settings, sightings, console)?;
 
         if shutdown::is_requested() {
-            writeln!(
-                console.err,
-                "note: stopped by a signal, so the list may be incomplete"
-            )?;
+            console.explain("note: stopped by a signal, so the list may be incomplete")?;
             break;
         }
     }
@@ -166,6 +163,7 @@ impl Command<'_> {
                 continue;
             }
 
+            bug.add_to_json(&triage.template.text_format);
             write!(console.out, "{}", bug.text("file", &triage.known_bugs))?;
             for choice in first.failing.schedule().0 {
                 writeln!(
@@ -202,11 +200,10 @@ impl Command<'_> {
             .text_file()
             .and_then(|it| Signature::parse(it.failure.as_ref()?));
         if recorded.is_some_and(|recorded| self.known.entry(&recorded).is_none()) {
-            writeln!(
-                console.err,
+            console.explain(format_args!(
                 "unknown: a known failure now hides the one in {}",
                 input.path
-            )?;
+            ))?;
             self.exits.push(Exit::Unknown);
         }
         Ok(true)
@@ -214,16 +211,17 @@ impl Command<'_> {
 
     fn report_flaky(&mut self, path: &str, console: &mut Console<'_>) -> std::io::Result<()> {
         self.exits.push(Exit::Differs);
-        writeln!(
-            console.err,
+        console.explain(format_args!(
             "{path} does not fail in the same way each time; `modelfuzz replay` shows where the \
              executions differ"
-        )
+        ))
     }
 }
 
 /// Like [`revisit`], but names the file before anything that is printed about it.
 fn revisit_file(input: &mut Input, runner: &mut Runner<'_>, console: &mut Console<'_>) -> Outcome {
+    json::explain(format_args!("{}:", input.path));
+
     let mut messages = Vec::new();
     let buffered = &mut Console {
         out: &mut *console.out,

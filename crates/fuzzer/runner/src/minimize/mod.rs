@@ -12,6 +12,7 @@ use modelfuzz_report::counted;
 
 use crate::child::executions::ChildRunner;
 use crate::input::Input;
+use crate::json::{self, FailureEntry};
 use crate::schedule_files::{
     has_text_name, text_path, write_repro_file, write_schedule, write_text_beside,
 };
@@ -87,7 +88,7 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
         input.notes(Some(&minimized.signature), &file.schedule)
     )?;
     if !minimized.has_converged {
-        writeln!(console.err, "{INCOMPLETE_NOTE}")?;
+        console.explain(INCOMPLETE_NOTE)?;
     }
 
     if has_text_name(&out) {
@@ -96,6 +97,11 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
         write_schedule(out.as_ref(), &file.schedule)?;
         write_text_beside(out.as_ref(), file)?;
     }
+
+    json::add_failure(|| match &minimized.record.failure {
+        Some(failure) => FailureEntry::new(failure, &file.schedule, &file.text_format, Some(&out)),
+        None => FailureEntry::of_fatal(&minimized.signature, file, &out),
+    });
 
     writeln!(
         console.out,

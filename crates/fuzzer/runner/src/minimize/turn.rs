@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::child::executions::ChildRunner;
 use crate::child::{Message, send};
 use crate::fuzz::{jobs, shutdown};
+use crate::json::Details;
 use crate::{Activity, CommandError, MinimizeLimits, Runner, Settings};
 
 /// Starting a process and loading its spec costs the usual work divided by this.
@@ -151,6 +152,7 @@ impl Turn {
         send(&Message::Minimized {
             file: result.record.file.text(),
             report: result.record.failure.as_ref().map(ToString::to_string),
+            details: (result.record.failure.as_ref()).map(|it| Box::new(Details::new(it))),
             spent: [result.spent.executions, result.spent.work],
             is_final,
             has_converged: result.has_converged,

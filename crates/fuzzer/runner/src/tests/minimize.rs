@@ -70,6 +70,7 @@ fn an_output_file_named_txt_contains_text() {
 fn a_time_limit_keeps_the_best_schedule_so_far() {
     let directory = Directory::new();
     let args = MinimizeArgs {
+        format: ResultFormat::Text,
         in_child: false,
         work_percent: None,
         path: directory.file("found", &writes(7)),

@@ -346,7 +346,7 @@ fn replay_has_formats_for_other_tools() {
     assert_eq!(exit, Exit::Usage);
     assert!(
         err.contains("invalid value 'svg' for '--format <FORMAT>'")
-            && err.contains("text, verbose, html, "),
+            && err.contains("text, verbose, json, html, "),
         "{err}"
     );
 

@@ -13,7 +13,9 @@ EXTENDS Naturals
 VARIABLES count, last
 Init == count = 0 /\ last = 0
 Add == count' = count + 1 /\ last' = count
-Next == Add
+Wrap == count > 0 /\ count = 999 /\ count' = 0 /\ last' = count
+Clear == count' = 0 /\ last' = 0 /\ count > 0
+Next == Add \/ Wrap \/ Clear
 ====";
 
 /// A counter that adds 2 for every call.
@@ -73,6 +75,19 @@ fn check_target_lists_uncompared_variables_and_needs_no_crash_action() {
     assert!(out.contains("note: never compared: last\n"), "{out}{err}");
     assert!(out.contains("ok      restart: 10 nodes"), "{out}");
     assert!(!out.contains(" events: "), "{out}");
+}
+
+#[test]
+fn check_target_and_coverage_say_why_an_action_never_occurs() {
+    for command in ["check-target --runs=3", "coverage --runs=3"] {
+        let (out, err, _) = run_line_on(&Pairs(0), command);
+        for reason in [
+            "Wrap is blocked by `count = 999` at Pairs.tla:6:22",
+            "the code never takes Clear, which is enabled in",
+        ] {
+            assert!(out.contains(reason), "{out}{err}");
+        }
+    }
 }
 
 #[test]

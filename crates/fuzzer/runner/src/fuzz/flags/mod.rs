@@ -19,7 +19,10 @@ use crate::fuzz::options_file::{OptionsFile, add_options_of_input};
 use crate::fuzz::text_seeds;
 use crate::options::add_own_options;
 use crate::schedule_files::{has_failed_before, has_text_name, is_named_text, read_bytes};
-use crate::{CommandError, FuzzArgs, SearchArgs, Settings, cargo_fuzz, files, help, parse_options};
+use crate::{
+    CommandError, FuzzArgs, ResultFormat, SearchArgs, Settings, cargo_fuzz, files, help,
+    parse_options,
+};
 
 /// The environment variable that passes options to child processes. libFuzzer forwards only its own
 /// flags when it spawns them for `-jobs`, `-fork` and `-merge`. Command-line
@@ -53,6 +56,8 @@ pub struct CommandLine {
     /// `modelfuzz run` or `cargo fuzz run` does this: other drivers, such as ClusterFuzz, expect an
     /// immediate exit.
     pub follows_up: bool,
+    /// Whether the result is printed as JSON, which only a parent process can guarantee.
+    pub prints_json: bool,
     /// The hashes of the inputs that have killed this job's predecessors.
     pub fatal_inputs: Vec<String>,
     /// Whether libFuzzer runs the inputs in child processes.
@@ -141,6 +146,15 @@ impl CommandLine {
                 "'--jobs' cannot be used with '-{mode}', which starts its own processes"
             )));
         }
+        let prints_json = args.format == ResultFormat::Json;
+        let other_mode = ["minimize_crash", "help"]
+            .into_iter()
+            .find(|it| is_flag_on(&flags, it));
+        if let Some(mode) = child_mode(&flags).or(other_mode).filter(|_| prints_json) {
+            return Err(CommandError::usage(format!(
+                "'--format=json' cannot be used with '-{mode}'; remove one of them"
+            )));
+        }
         if args.keep_going {
             check_keep_going(&flags)?;
         }
@@ -172,6 +186,7 @@ impl CommandLine {
             journal: args.journal,
             jobs: args.jobs,
             keep_going: args.keep_going,
+            prints_json,
             fatal_inputs: args.fatal_input,
             artifacts,
         })))

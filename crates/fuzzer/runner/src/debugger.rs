@@ -1,0 +1,17 @@
+//! Stops this process in the debugger that runs it.
+
+/// Returns whether a debugger is attached.
+pub fn is_attached() -> bool {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let tracer = status.lines().find_map(|it| it.strip_prefix("TracerPid:"));
+    tracer.is_some_and(|process| process.trim() != "0")
+}
+
+/// Stops the current thread as a breakpoint would. Without a debugger, this kills the process.
+pub(crate) fn stop() {
+    #[cfg(target_os = "linux")]
+    // SAFETY: the function has no preconditions.
+    unsafe {
+        libc::raise(libc::SIGTRAP)
+    };
+}
