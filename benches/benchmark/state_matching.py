@@ -25,6 +25,7 @@ SPECS = {
     "raft": ("ongardie/raft.tla", "raft.tla"),
     "raft-batches": ("ongardie/raft.tla", "raft.tla"),
     "raft-rs": ("etcd-io/raft", "tla/etcdraft.tla"),
+    "vsr": ("Vanlightly/vsr-tlaplus", "vsr-revisited/paper/VSR.tla"),
     "micro-raft": None,
 }
 

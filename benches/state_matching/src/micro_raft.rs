@@ -12,7 +12,7 @@ use crate::{Result, find};
 pub fn compare(runs: u64) -> Result<()> {
     for (mode, target) in [("events", simulation()), ("state", simulation_with_state())] {
         let start = ProcessTime::now();
-        if let Some((_, _, failure)) = find(&target, 0, runs)? {
+        if let Some((_, _, failure)) = find(&target, 0, 0..runs)? {
             println!("{failure}");
             return Err("the correct code failed".into());
         }
@@ -23,7 +23,7 @@ pub fn compare(runs: u64) -> Result<()> {
     }
 
     for (bug, _) in simulation().description().injected_bugs {
-        let Some((_, schedule, _)) = find(&simulation().inject(bug), 0, runs)? else {
+        let Some((_, schedule, _)) = find(&simulation().inject(bug), 0, 0..runs)? else {
             println!("{bug}: not found with events");
             continue;
         };

@@ -44,9 +44,10 @@ TakePrepare == \E r \in replicas, m \in DOMAIN messages :
   /\ DiscardAndSend(m, PrepareOk(r, m.op_number))
   /\ SameView /\ Quiet
 
-\* The original lowers the commit number too, and replaces a log that has grown since the view began.
+\* The original lowers the commit number too, replaces a log that has grown since the view began, and ends a recovery.
 TakeStartView == \E r \in replicas, m \in DOMAIN messages :
   /\ ReceivableMsg(m, StartViewMsg, r)
+  /\ rep_status[r] # Recovering
   /\ m.view_number > View(r) \/ (m.view_number = View(r) /\ ~IsNormal(r))
   /\ Enter(r, m.view_number) /\ SetLog(r, m.log) /\ Commit(r, m.commit_number)
   /\ ResetRecvMsgs(r) /\ ResetSentVars(r)

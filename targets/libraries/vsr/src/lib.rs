@@ -23,15 +23,18 @@ pub enum Bug {
     Truncation,
     /// Recovery takes a backup's old answer for the primary's.
     StaleAnswer,
+    /// A recovering replica takes an old `StartView` for the current state.
+    StaleStart,
 }
 
 impl Bug {
     /// All of them.
-    pub const ALL: [Bug; 4] = [
+    pub const ALL: [Bug; 5] = [
         Bug::EarlyRequest,
         Bug::StaleLog,
         Bug::Truncation,
         Bug::StaleAnswer,
+        Bug::StaleStart,
     ];
 }
 

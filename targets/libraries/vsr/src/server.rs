@@ -128,7 +128,9 @@ impl Server {
         match pending.last() {
             Some(Message::Prepare(m)) => last = number(m.op_number),
             Some(Message::PrepareOk(m)) => last = number(m.op_number),
-            Some(Message::Recovery(_)) => status = Status::Recovering,
+            Some(Message::Recovery(_)) => {
+                (status, last) = (Status::Recovering, self.state.rep_op_number)
+            }
             Some(_) => (status, last) = (Status::ViewChange, self.state.rep_op_number),
             None => {}
         }
@@ -155,6 +157,9 @@ impl Server {
             Message::PrepareOk(m) => m.view,
             Message::Commit(m) => m.view,
             Message::GetState(m) => m.view,
+            Message::StartView(_) => {
+                return self.is_recovering() && !self.bugs.contains(&Bug::StaleStart);
+            }
             Message::RecoveryResponse(m)
                 if restart == self.restart && !self.bugs.contains(&Bug::StaleAnswer) =>
             {

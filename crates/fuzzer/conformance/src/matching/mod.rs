@@ -10,13 +10,13 @@
 //!
 //! | Purpose | Modules |
 //! | --- | --- |
-//! | following an execution | `follower`, `history`, `goal`, `search`, `stages`, `rating` |
+//! | following an execution | `follower`, `history`, `goal`, `direct`, `search`, `stages`, `rating` |
 //! | the rule for states | `fields`, `compare`, `large_numbers`, `locks` |
-//! | the rule for sends | `network`, `omissions`, `outbox`, `unsent` |
+//! | the rule for sends | `network`, `omissions`, `outbox`, `resends`, `unsent` |
 //! | the rules for deliveries and losses | `deliveries`, `fate`, `at_once`, `handled`, `exceptions` |
 //! | the rules for faulty nodes and urgent actions | `faulty`, `urgent` |
-//! | choosing the steps to try | `actions`, `choices`, `locality`, `patterns`, `hints` |
-//! | going back after a mismatch | `suspects` |
+//! | choosing the steps to try | `actions`, `choices`, `locality`, `open_sets`, `patterns`, `hints` |
+//! | going back after a mismatch | `suspects`, `idle_bounds` |
 //! | describing a mismatch | `effects`, `explainer`, and the crate `modelfuzz-mismatch` |
 //! | giving up | `limits`, `doubt` |
 //! | states in a log | `logs` |

@@ -6,7 +6,7 @@
 use std::hash::BuildHasher;
 
 use modelfuzz_core::state::Message;
-use modelfuzz_tla::fast::Word;
+use modelfuzz_tla::fast::{Kind, Word};
 use modelfuzz_tla::hash::FixedState;
 
 use super::candidate::MAX_SENT;
@@ -53,9 +53,13 @@ impl Search<'_, '_> {
         let mut contents = Vec::new();
         for (at, key) in keys {
             // An action chooses from a queue by position.
-            let content = key
-                .to_int()
-                .map_or(key, |_| comparer.evaluator.parts(bag)[at]);
+            let is_queue = comparer.evaluator.kind(bag) == Kind::Seq;
+            let content = if is_queue {
+                comparer.evaluator.parts(bag)[at]
+            } else {
+                key
+            };
+
             let mut sent = self.goal.sent.iter().enumerate();
             if sent.any(|(position, it)| {
                 candidate.extra_copies() & 1 << position != 0
