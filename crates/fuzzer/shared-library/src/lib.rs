@@ -188,6 +188,7 @@ impl Target for SharedLibrary {
                 message_variables: items(options, "message-variable").map(permanent).collect(),
                 urgent: items(options, "urgent").map(permanent).collect(),
                 faulty: Vec::new(),
+                request_actions: Vec::new(),
                 fault_actions: fault_actions(options)?,
                 exceptions: exceptions(options),
                 has_options: true,
