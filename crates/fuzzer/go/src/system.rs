@@ -127,6 +127,10 @@ impl System for GoSystem {
         self.cluster.pending(links);
     }
 
+    fn report_calls(&mut self, operations: &[&'static str]) {
+        self.cluster.report_calls(operations);
+    }
+
     fn keep_past_messages(&mut self, on: bool) {
         self.cluster.keep_past_messages(on);
     }

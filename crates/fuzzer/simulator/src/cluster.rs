@@ -113,6 +113,8 @@ pub struct Cluster<N: Node> {
     /// The messages that nodes have sent in this choice, after their power had failed.
     pub(crate) unsent: Vec<(NodeId, N::Message)>,
     pub(crate) workload: Workload,
+    /// The operations whose calls are followed by a state report, even if nothing has changed.
+    pub(crate) reported_calls: Vec<&'static str>,
     /// The first adapter error in this execution.
     pub(crate) mistake: Option<String>,
     pub(crate) gaps: Gaps,
@@ -146,6 +148,7 @@ impl<N: Node> Cluster<N> {
             has_atomic_steps: false,
             unsent: Vec::new(),
             workload: Workload::default(),
+            reported_calls: Vec::new(),
             mistake: None,
             gaps: Gaps::default(),
             movements: None,
@@ -705,6 +708,10 @@ impl<N: Node> System for Cluster<N> {
         let _scope = Owner::Modelfuzz.enter();
         let _environment = self.enter_environment();
         self.preview_fault(choice).unwrap_or_default()
+    }
+
+    fn report_calls(&mut self, operations: &[&'static str]) {
+        self.reported_calls = operations.to_vec();
     }
 
     fn keep_past_messages(&mut self, on: bool) {

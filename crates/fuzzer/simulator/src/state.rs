@@ -196,10 +196,12 @@ impl<N: Node> Cluster<N> {
         let node = node.expect("only running nodes report their state");
         let state = self.hooks.owner.run(|| (self.hooks.state)(node));
 
+        let is_request =
+            matches!(&trigger, Trigger::Called(call) if self.reported_calls.contains(&call.name()));
         let step = Step {
             id,
             is_restart: matches!(trigger, Trigger::Restart { .. }),
-            is_quiet: trigger.is_local() && !has_hints && self.sent.is_empty(),
+            is_quiet: trigger.is_local() && !is_request && !has_hints && self.sent.is_empty(),
             is_disk_dirty: self.hosts[id.index()].disk.is_dirty(),
             has_reports: self.reports_state(),
         };

@@ -6,6 +6,7 @@ use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::Word;
 
 use super::arguments::Arguments;
+use super::focus::Effort;
 use super::search::Search;
 
 impl Search<'_, '_> {
@@ -65,11 +66,22 @@ impl Search<'_, '_> {
 
         if let Some(actor) = actor
             && let Some(parameter) = reported.locality.own_parameters[number]
+            && (self.effort == Effort::Greedy || !self.may_name_another_node(number, parameter))
         {
             arguments.pin(parameter, self.context.matcher.words.nodes[actor.index()]);
             return true;
         }
         false
+    }
+
+    /// Returns whether a name is quantified within an action, and only selects entries to read. It usually stands
+    /// for the acting node, but not in "abort if some node has failed".
+    fn may_name_another_node(&self, number: usize, parameter: usize) -> bool {
+        let disjunct = &self.context.matcher.actions[number].disjunct;
+        let per_node = self.goal.reported.locality.per_node;
+        let own = disjunct.footprint.own_entries(per_node);
+
+        parameter >= disjunct.parameters.len() && own.is_some_and(|own| own.written & per_node == 0)
     }
 
     /// Returns the acting node if no other node's steps can help to explain the report.

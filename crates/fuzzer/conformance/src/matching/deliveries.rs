@@ -38,11 +38,8 @@ impl Search<'_, '_> {
         };
 
         let candidate = &self.candidates[index];
-        let container =
-            self.context.evaluator.values(candidate.state)[network.layouts()[0].variable()];
-        if self.context.evaluator.kind(container) == Kind::Seq {
-            // An action chooses from a queue by position.
-            let len = self.context.evaluator.parts(container).len();
+        if let Some(queue) = self.flat_queue(candidate.state) {
+            let len = self.context.evaluator.parts(queue).len();
             return self.context.evaluator.add(&Tla::interval(1, len as i64));
         }
 
@@ -59,6 +56,14 @@ impl Search<'_, '_> {
             }
         }
         self.set_of(&contents)
+    }
+
+    /// Returns the message variable if it is a single queue. An action chooses from that by position, so the
+    /// inbox rules out nothing.
+    fn flat_queue(&self, state: StateRef) -> Option<Word> {
+        let network = self.context.matcher.flat_network()?;
+        let container = self.context.evaluator.values(state)[network.layouts()[0].variable()];
+        (self.context.evaluator.kind(container) == Kind::Seq).then_some(container)
     }
 
     /// Returns the positions of the inputs in an inbox. Skipping a part of a batch counts as a detour.
@@ -119,7 +124,8 @@ impl Search<'_, '_> {
             && !steps.is_empty()
         {
             let size = self.context.evaluator.size();
-            if kind.inspects_messages {
+            if kind.inspects_messages || (kind.chooses_message && self.flat_queue(before).is_some())
+            {
                 self.check_inspection(network, evaluation, &mut steps);
             } else if kind.chooses_message {
                 self.find_chosen_inputs(network, evaluation, scope, &mut steps)?;

@@ -111,13 +111,21 @@ impl Search<'_, '_> {
                 reported.observed | reported.transport | self.context.matcher.program_counter;
             let mut unobserved = action.writes & reported.relevant & causes & !shown;
 
+            // A guard may want a value that no report could have shown.
+            let footprint = &action.disjunct.footprint;
+            if (!footprint.open_guards.is_empty() || footprint.branches_on_open_value)
+                && footprint.with_open_value & reported.observed & !reported.hidden == 0
+            {
+                unobserved |= action.writes & wanted & !reported.transport;
+            }
+
             // A state function such as a length may show no value at all, which disables the action.
             let mut subsets = self.subsets.get(&number).into_iter().flatten();
             if subsets.any(|subset| self.context.evaluator.parts(*subset).is_empty()) {
                 unobserved |= action.writes & reported.hidden & wanted & !reported.transport;
             }
 
-            if let Some(set) = action.disjunct.footprint.open_sets.first()
+            if let Some(set) = footprint.open_sets.first()
                 && unobserved != 0
                 && (belief.unseen_choices & bit(number) != 0
                     || (0..self.candidates.len()).any(|index| self.may_hide_choice(index, number)))

@@ -49,15 +49,20 @@ impl Search<'_, '_> {
         let mut states = Vec::from_iter(earlier.map(|it| it.checked.state));
         states.extend(self.candidates.iter().map(|it| it.state));
 
-        let mut seen = Set::default();
-        states.retain(|state| seen.insert(self.context.hash_variables(*state, variable, 0)));
-
         for (number, action) in self.context.matcher.relaxed.iter().enumerate() {
-            if action.disjunct.footprint.tested & variable != 0 {
-                for state in &states {
-                    if !self.guards_hold(number, action, variable, *state)? {
-                        return Ok(false);
-                    }
+            let footprint = &action.disjunct.footprint;
+            if footprint.tested & variable == 0 {
+                continue;
+            }
+
+            // Whether a step reaches the guards at all depends on its branches and quantifiers.
+            let reads = variable | footprint.branches | footprint.bounds;
+            let mut seen = Set::default();
+            for state in &states {
+                if seen.insert(self.context.hash_variables(*state, reads, 0))
+                    && !self.guards_hold(number, action, variable, *state)?
+                {
+                    return Ok(false);
                 }
             }
         }

@@ -46,17 +46,21 @@ impl Search<'_, '_> {
         Ok(subsets)
     }
 
-    /// Returns a bit for each action on the paths to these candidates that may have chosen a value
-    /// that the report does not show.
+    /// Returns a bit for each action that may have chosen a value that the report does not show, on the way to one
+    /// of these candidates.
     pub fn unseen_choices(&mut self, matches: &[usize]) -> u64 {
         let mut actions = 0;
         for index in Vec::from_iter(matches.iter().flat_map(|index| self.path(*index))) {
-            let Some((parent, name)) = self.candidates[index].step.clone() else {
-                continue;
-            };
-
+            let step = self.candidates[index].step.clone();
             for (number, action) in self.context.matcher.actions.iter().enumerate() {
-                if action.name == name && self.may_hide_choice(parent, number) {
+                let before = match &step {
+                    Some((parent, name)) => (action.name == *name).then_some(*parent),
+                    // An input counts as lost if its handler has found no value.
+                    None if self.goal.inputs.is_empty() => None,
+                    None => self.tests_messages(action).then_some(index),
+                };
+
+                if before.is_some_and(|before| self.may_hide_choice(before, number)) {
                     actions |= bit(number);
                 }
             }
@@ -87,10 +91,14 @@ impl Search<'_, '_> {
         self.pin_sole_actor(number, &mut arguments);
         let tried = arguments.0.len() - open_sets.len();
 
-        // A guard may refuse a value that is already in use, so there are several.
-        let numbers = (0..4).map(|step| Tla::Int(UNSEEN_NUMBER + step * 1000));
-        let unseen =
-            Vec::from_iter(numbers.chain([Tla::Str(self.context.spec.symbol("<unseen>"))]));
+        // The value stands for all others, so no test of it may count.
+        let relaxed = &self.context.matcher.relaxed[number].disjunct;
+        let (guards, open_guards) = (&relaxed.footprint.guards, &relaxed.footprint.open_guards);
+        let skipped = (0..guards.len()).filter(|at| open_guards.contains(&guards[*at].0));
+        arguments.skip_guards(self.context, skipped);
+
+        let text = Tla::Str(self.context.spec.symbol("<unseen>"));
+        let unseen = [Tla::Int(UNSEEN_NUMBER), text];
 
         let (parent, size) = (
             self.candidates[index].clone(),
@@ -98,7 +106,7 @@ impl Search<'_, '_> {
         );
         for (position, set) in open_sets.iter().enumerate() {
             let values = Vec::from_iter(unseen.iter().filter(|it| set.has_element(it)));
-            if values.is_empty() {
+            if values.is_empty() || relaxed.footprint.branches_on_open_value {
                 return Ok(true);
             }
 
@@ -113,10 +121,7 @@ impl Search<'_, '_> {
                 arguments.0[tried + other] = self.context.evaluator.add(&Tla::set(elements));
             }
 
-            for state in self
-                .context
-                .step(action.disjunct.id, parent.state, &arguments.0)?
-            {
+            for state in self.context.step(relaxed.id, parent.state, &arguments.0)? {
                 let kind = self.kind(action);
                 if !self.is_locked(kind, parent.state, state)?
                     && let Some(step) =

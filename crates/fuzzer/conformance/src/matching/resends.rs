@@ -6,7 +6,7 @@
 use std::hash::BuildHasher;
 
 use modelfuzz_core::state::Message;
-use modelfuzz_tla::fast::{Kind, Word};
+use modelfuzz_tla::fast::{Kind, StateRef, Word};
 use modelfuzz_tla::hash::FixedState;
 
 use super::candidate::MAX_SENT;
@@ -38,6 +38,14 @@ impl SentMessages {
 }
 
 impl Search<'_, '_> {
+    /// Returns whether a state has a message in a queue.
+    pub(super) fn has_queue(&self, state: StateRef) -> bool {
+        self.context.matcher.network.is_some_and(|network| {
+            let packets = network.packets(self.context.comparer(), state);
+            packets.iter().any(|packet| packet.is_queued)
+        })
+    }
+
     /// Returns the set of spec messages that a duplication may choose, to stand for what the code has sent again.
     pub(super) fn resent_messages(&mut self, index: usize) -> Word {
         let Some(network) = self.context.matcher.flat_network() else {

@@ -111,13 +111,27 @@ impl<'a, 'm> Search<'a, 'm> {
     /// Returns the indices of the candidates that explain the report, the most likely one first.
     pub fn run(&mut self, sources: &[Hypothesis]) -> Result<Vec<usize>, EvalError> {
         let mut starts = SmallVec::<Candidate<'a>, 1>::new();
+        let mut alternatives = Vec::new();
         for source in sources.iter().enumerate() {
             let mut start = self.goal.start(self.context, source, self.effort)?;
             if self.goal.fault == Some(FaultAction::Loss) {
+                let mut lossy = start.clone();
                 self.spare_shared_messages(&mut start);
+
+                // In a queue, the spec's copy may stand in the way of the messages behind it.
+                let is_queued = lossy
+                    .inputs
+                    .iter()
+                    .any(|(_, matching)| matching[0].is_queued);
+                if self.effort == Effort::Thorough && is_queued && start.unhandled < lossy.unhandled
+                {
+                    lossy.variant = mix(lossy.variant, self.history.len() as u64);
+                    alternatives.push(lossy);
+                }
             }
             starts.push(start);
         }
+        starts.extend(alternatives);
 
         // Most inputs are handled at once, and one explanation is all that a greedy search needs.
         if self.effort == Effort::Greedy {
@@ -385,6 +399,14 @@ impl<'a, 'm> Search<'a, 'm> {
         } else if self.goal.fault.is_some() {
             // Code can ignore a message, but not a fault.
             matches.retain(|index| self.candidates[*index].unhandled <= best.2);
+        }
+
+        for index in &matches {
+            // A further copy in a queue may stand in the way of the messages behind it.
+            let candidate = &self.candidates[*index];
+            if candidate.extra_copies().count_ones() > best.0.0 && self.has_queue(candidate.state) {
+                self.candidates[*index].variant = mix(candidate.variant, self.history.len() as u64);
+            }
         }
 
         let mut identities = Set::default();

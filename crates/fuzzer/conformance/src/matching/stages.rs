@@ -74,6 +74,10 @@ impl Search<'_, '_> {
         let mut steps = Vec::new();
         for (number, pins) in actions {
             let action = &self.context.matcher.actions[*number];
+            if !action.operations.is_empty() && !self.has_call_for(index, action) {
+                continue;
+            }
+
             let mut arguments = self.arguments(*number, inbox)?;
             for (parameter, literal) in pins {
                 let reading = self.read_field(index, hint, &action.disjunct.parameters[*parameter]);
@@ -345,16 +349,21 @@ impl Search<'_, '_> {
 
         match action.fault {
             _ if let Trigger::Unknown = self.goal.report.trigger => true,
-            _ if !action.operations.is_empty() => match &self.goal.report.trigger {
-                Trigger::Called(call) => {
-                    action.operations.contains(&call.name()) && !candidate.has_request
-                }
-                _ => false,
-            },
+            _ if !action.operations.is_empty() => self.has_call_for(index, action),
             _ if self.stands_for_resend(action) => candidate.extra_copies() != 0,
             None if self.awaits_node_fault(candidate) => true,
             None => matches!(self.goal.fault, None | Some(FaultAction::Restart)),
             fault => fault == self.goal.fault && candidate.unhandled > 0,
+        }
+    }
+
+    /// Returns whether the report may have a call for a request action, which the path has not used up.
+    fn has_call_for(&self, index: usize, action: &Action) -> bool {
+        match &self.goal.report.trigger {
+            Trigger::Called(call) => {
+                action.operations.contains(&call.name()) && !self.candidates[index].has_request
+            }
+            other => *other == Trigger::Unknown,
         }
     }
 
@@ -363,7 +372,7 @@ impl Search<'_, '_> {
         action.fault == Some(FaultAction::Duplication) && self.goal.resent != 0
     }
 
-    fn tests_messages(&self, action: &Action) -> bool {
+    pub(super) fn tests_messages(&self, action: &Action) -> bool {
         let footprint = &action.disjunct.footprint;
         (footprint.tested | footprint.inspected) & self.context.matcher.message_bit() != 0
     }

@@ -260,6 +260,13 @@ pub trait System {
         let _ = on;
     }
 
+    /// Makes a node report its state after each call of these operations, even if nothing has changed. The spec
+    /// can take a request action only in such a report.
+    #[doc(hidden)]
+    fn report_calls(&mut self, operations: &[&'static str]) {
+        let _ = operations;
+    }
+
     /// Returns what happened to messages since the last call or reset, in order.
     ///
     /// Without this method, diagrams show each message as if it had been sent when it was

@@ -645,13 +645,18 @@ impl<N> Simulation<N> {
         check_nodes(options.nodes, self.node_range.clone())?;
         self.check_faulty_nodes(options.nodes)?;
 
+        let nodes = Rc::clone(&self.nodes);
+        let requests = Vec::from_iter(self.matching.request_actions.iter().map(|it| it.0));
+        let start = Rc::new(move |options: &Options| {
+            let mut system = nodes.start(options)?;
+            system.report_calls(&requests);
+            Ok(system)
+        });
+
         let varying = self.description.varying_options();
         if !varying.iter().any(|option| options.is_any(option.name)) {
-            return self.nodes.start(options);
+            return start(options);
         }
-
-        let nodes = Rc::clone(&self.nodes);
-        let start = Rc::new(move |options: &Options| nodes.start(options));
         Ok(Box::new(Varying::new(start, varying, options)?))
     }
 }

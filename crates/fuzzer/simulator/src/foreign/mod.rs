@@ -174,6 +174,10 @@ impl System for Foreign {
         self.instance.borrow().digest()
     }
 
+    fn report_calls(&mut self, operations: &[&'static str]) {
+        self.cluster.report_calls(operations);
+    }
+
     fn keep_past_messages(&mut self, on: bool) {
         self.cluster.keep_past_messages(on);
     }

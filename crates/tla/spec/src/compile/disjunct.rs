@@ -195,7 +195,7 @@ impl<'t> Compiler<'t> {
         let unnamed = open.footprint.analyse(
             self.program,
             &action,
-            (open.inbox, &pin_slots),
+            (open.inbox, &pin_slots, &open.subsets),
             variables(&info),
         );
 

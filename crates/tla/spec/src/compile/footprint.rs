@@ -17,6 +17,12 @@ use modelfuzz_tla::value::{Symbol, Value};
 pub struct Footprint {
     /// The constant sets that it chooses from, but that are too large to enumerate, such as `Nat`.
     pub open_sets: Vec<Value>,
+    /// The guards that read a value from an open set.
+    pub open_guards: Vec<Span>,
+    /// Whether such a value selects a branch, or bounds a quantifier.
+    pub branches_on_open_value: bool,
+    /// The variables whose new value is computed from such a value.
+    pub with_open_value: u64,
     /// The other constant sets that it chooses from, with their locations.
     pub closed_sets: Vec<(Span, Value)>,
     /// Whether it chooses a message from the message variable.
@@ -124,7 +130,7 @@ impl Footprint {
         &mut self,
         program: &Program,
         action: &Action,
-        (inbox, pins): (SlotId, &[SlotId]),
+        (inbox, pins, subsets): (SlotId, &[SlotId], &[SlotId]),
         reads: u64,
     ) -> Vec<(usize, SlotId)> {
         let mut analysis = Analysis {
@@ -138,6 +144,8 @@ impl Footprint {
             equal: Vec::new(),
             lazies: Map::default(),
             messages: Vec::new(),
+            subsets,
+            open_names: Vec::new(),
         };
         analysis.action(action);
         analysis.find_needed_message(action, &mut None);
@@ -171,6 +179,7 @@ struct Uses {
     indirect: u64,
     has_new_record: bool,
     has_field: bool,
+    has_open_value: bool,
 }
 
 impl Uses {
@@ -179,6 +188,7 @@ impl Uses {
         self.indirect |= other.indirect;
         self.has_new_record |= other.has_new_record;
         self.has_field |= other.has_field;
+        self.has_open_value |= other.has_open_value;
     }
 
     fn reads(self) -> u64 {
@@ -202,6 +212,10 @@ struct Analysis<'a> {
     lazies: Map<u32, Uses>,
     /// The names that range over the inbox.
     messages: Vec<SlotId>,
+    /// The slots that stand for the open sets.
+    subsets: &'a [SlotId],
+    /// The names that range over them.
+    open_names: Vec<SlotId>,
 }
 
 impl Analysis<'_> {
@@ -225,19 +239,23 @@ impl Analysis<'_> {
                     if self.is_inbox(set.written_set()) {
                         self.messages.extend(target.slots());
                     }
+                    if matches!(set.written_set().kind, Kind::Slot(slot) if self.subsets.contains(&slot))
+                    {
+                        self.open_names.extend(target.slots());
+                    }
                     self.chosen
                         .extend(target.slots().iter().map(|slot| (*slot, reads)));
                 }
                 self.action(body);
             }
             Action::If(parts) => {
-                self.footprint.branches |= self.inspect(&parts.0);
+                self.footprint.branches |= self.selector(&parts.0);
                 self.action(&parts.1);
                 self.action(&parts.2);
             }
             Action::Case(arms, other, _) => {
                 for (condition, arm) in arms {
-                    self.footprint.branches |= self.inspect(condition);
+                    self.footprint.branches |= self.selector(condition);
                     self.action(arm);
                 }
                 if let Some(other) = other {
@@ -247,6 +265,7 @@ impl Analysis<'_> {
             Action::Let(_, body) | Action::Marked(_, body) => self.action(body),
             Action::All(..) | Action::Compose(..) | Action::Call(..) | Action::Named(_) => {
                 self.footprint.branches |= self.opaque().reads();
+                self.footprint.branches_on_open_value |= !self.open_names.is_empty();
                 self.footprint.inspected |= self.everything;
                 self.footprint.with_new_records |= self.everything;
             }
@@ -328,7 +347,7 @@ impl Analysis<'_> {
         let reads = if self.is_inbox(set) {
             self.expr(set).reads()
         } else {
-            self.inspect(set)
+            self.selector(set)
         };
         self.footprint.bounds |= reads;
         reads
@@ -340,10 +359,17 @@ impl Analysis<'_> {
             if matches!(sets[0].kind, Kind::Slot(slot) if slot == self.inbox))
     }
 
-    /// Returns the variables that an expression reads, and records that the step depends on them.
-    fn inspect(&mut self, expr: &Expr) -> u64 {
+    /// Returns what an expression uses, and records that the step depends on it.
+    fn inspect(&mut self, expr: &Expr) -> Uses {
         let uses = self.expr(expr);
         self.footprint.inspected |= uses.direct;
+        uses
+    }
+
+    /// Returns the variables that a branch's condition or a quantifier's bound reads.
+    fn selector(&mut self, expr: &Expr) -> u64 {
+        let uses = self.inspect(expr);
+        self.footprint.branches_on_open_value |= uses.has_open_value;
         uses.reads()
     }
 
@@ -352,9 +378,12 @@ impl Analysis<'_> {
     }
 
     fn guard(&mut self, guard: &Expr) {
-        let (span, reads) = (self.span(guard), self.inspect(guard));
+        let (span, uses) = (self.span(guard), self.inspect(guard));
         for (_, known) in self.footprint.guards.iter_mut().filter(|it| it.0 == span) {
-            *known |= reads;
+            *known |= uses.reads();
+        }
+        if uses.has_open_value {
+            self.footprint.open_guards.push(span);
         }
         self.find_equalities(guard, true);
     }
@@ -393,6 +422,9 @@ impl Analysis<'_> {
 
         let uses = self.expr(value);
         self.footprint.inspected |= uses.direct & !own;
+        if uses.has_open_value {
+            self.footprint.with_open_value |= own;
+        }
         if uses.has_field {
             self.footprint.with_fields |= own;
         }
@@ -417,7 +449,10 @@ impl Analysis<'_> {
                 uses = self.read(expr);
                 self.footprint.whole |= uses.direct;
             }
-            Kind::Slot(slot) => uses.indirect = self.chosen.get(slot).copied().unwrap_or(0),
+            Kind::Slot(slot) => {
+                uses.indirect = self.chosen.get(slot).copied().unwrap_or(0);
+                uses.has_open_value = self.open_names.contains(slot);
+            }
             Kind::Lazy(_, lazy) | Kind::Volatile(lazy) => uses = self.lazy(*lazy),
             Kind::Path(path) => {
                 if let (Some(variable), PathAccess::Index(index, _)) =
@@ -505,6 +540,7 @@ impl Analysis<'_> {
             indirect: 0,
             has_new_record: true,
             has_field: true,
+            has_open_value: !self.open_names.is_empty(),
         }
     }
 

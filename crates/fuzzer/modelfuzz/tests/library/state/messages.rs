@@ -504,3 +504,50 @@ fn declaring_a_message_as_unsent_does_not_excuse_a_missing_reply() {
         r#"call `.known_failure("omits the message""#,
     );
 }
+
+#[test]
+fn choosing_from_a_queue_by_position_needs_a_delivery() {
+    let next = r"Put == x' = Add(n1, 1) /\ y' = Append(y, 7)
+        Get == \E i \in DOMAIN y :
+          x' = Add(n2, y[i]) /\ y' = SubSeq(y, 1, i - 1) \o SubSeq(y, i + 1, Len(y))
+        Next == Put \/ Get";
+    let seven = message(N1, N2, 7);
+
+    exchange("<<>>", next, &[send(&seven, 1), receive(&seven, 7)]).unwrap();
+    assert_failure(
+        exchange("<<>>", next, &[send(&seven, 1), state(N2, "x", 7)]),
+        "the code has 7",
+    );
+}
+
+#[test]
+fn an_action_may_choose_another_node_whose_state_it_reads() {
+    let next = r"Fail == \E i \in Node : x[i] = 0 /\ x' = Add(i, 1) /\ y' = y
+        Abort == \E r \in Node : x[r] = 1 /\ y' = y \cup {7} /\ x' = x
+        Next == Fail \/ Abort";
+    let abort = send(&message(N1, N2, 7), 0);
+    exchange("{}", next, &[state(N2, "x", 1), abort]).unwrap();
+}
+
+#[test]
+fn a_handler_that_finds_no_value_is_not_blamed_on_the_system() {
+    let spec = r"Init == x = 0 /\ y = {}  Nonce == x \div 10  digit == x % 10
+        Put == x = 0 /\ x' = 1 /\ y' = {7}
+        Get == \E m \in y, v \in Nat : v > 20 /\ x' = x + 10 * v /\ y' = {}
+        Show == Nonce > 0 /\ x' = x + 1 /\ y' = y
+        Next == Put \/ Get \/ Show";
+    let mut model = model(spec, "");
+    model.set_messages("y", &[]);
+
+    let seven = message(N1, N2, 7);
+    let sent = StateReport {
+        sent: vec![seven.clone()],
+        ..state(N1, "digit", 1)
+    };
+    let received = StateReport {
+        trigger: Trigger::Received(vec![seven]),
+        ..state(N2, "digit", 1)
+    };
+    let outcome = follow(model, [sent, received, state(N2, "digit", 2)]);
+    assert_setup_error(outcome, "Get chooses from Nat");
+}

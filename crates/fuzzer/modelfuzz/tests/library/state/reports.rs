@@ -468,3 +468,25 @@ fn hidden_state_behind_a_false_guard_is_no_cause_for_doubt() {
         Next == Add \/ Reset";
     assert_failure(count(spec, &[0, 1, -1]), "the code has -1");
 }
+
+#[test]
+fn a_hidden_value_that_the_action_tests_is_not_blamed_on_the_system() {
+    for hide in [
+        r"n = 37 /\ y' = n",
+        r"IF n = 37 THEN y' = n ELSE FALSE",
+        r"\E k \in {n} \cap {37} : y' = k",
+    ] {
+        let hide = format!(r"\E n \in Nat : {hide}");
+        let spec = secret("").replace(r"y' \in ", &hide);
+        assert_setup_error(count(&spec, &[0, 1, 2, 137]), "chooses from Nat");
+    }
+}
+
+#[test]
+fn a_guess_is_revised_if_only_a_branch_tests_it() {
+    let spec = r"Init == x = 0 /\ y = 0
+        Hide == x = 0 /\ x' = 1 /\ y' \in {0, 1}
+        Last == IF x = 2 THEN y = 1 /\ x' = 9 /\ y' = y ELSE x' = x /\ y' = y
+        Next == Hide \/ Last \/ (x = 1 /\ x' = 2 /\ y' = y)";
+    count(spec, &[0, 1, 2, 9]).unwrap();
+}

@@ -2,8 +2,8 @@
 //! replica, and a history variable keeps the requests fresh.
 
 use modelfuzz::{
-    AdapterError, ChoiceKind, Context, Node, NodeId, Operation, Request, Simulation, SpecFiles,
-    Value,
+    AdapterError, ChoiceKind, Context, Event, Node, NodeId, Operation, Request, Simulation,
+    SpecFiles, Value,
 };
 use modelfuzz_core::Target;
 use modelfuzz_engine::failure::Failure;
@@ -52,6 +52,8 @@ enum Bug {
     WrongValue,
     /// The primary writes 99 at each timeout.
     Invention,
+    /// The same, with an event that names the action.
+    NamedInvention,
 }
 
 #[derive(Serialize)]
@@ -79,7 +81,10 @@ impl Node for Replica {
     }
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
-        if self.bug == Bug::Invention {
+        if self.bug == Bug::NamedInvention {
+            cx.emit(Event::new("Write"));
+        }
+        if [Bug::Invention, Bug::NamedInvention].contains(&self.bug) {
             self.write(99, cx);
         }
     }
@@ -135,7 +140,7 @@ fn infinite(bug: Bug) -> Simulation<Replica> {
 }
 
 /// Returns the failure, the setup error or the undecided mismatch as text.
-fn run(simulation: &Simulation<Replica>, schedule: &str) -> Result<Option<Failure>, String> {
+fn run<N>(simulation: &Simulation<N>, schedule: &str) -> Result<Option<Failure>, String> {
     let schedule = parse_schedule(simulation, schedule);
     let mut runner =
         Runner::new(simulation, &simulation.defaults()).map_err(|it| it.to_string())?;
@@ -199,6 +204,64 @@ fn a_request_action_needs_a_call() {
     let text = failure(&declared(Bug::Invention), "timeout n1").to_string();
     assert!(text.contains("event: n1 handled a timeout"), "{text}");
     assert!(text.contains("it is the request action of write"), "{text}");
+}
+
+#[test]
+fn an_event_is_no_substitute_for_a_call() {
+    let simulation = || infinite(Bug::NamedInvention);
+    assert_eq!(run(&simulation(), "timeout n1"), Ok(None));
+
+    let declared = simulation().request_action("write", "Write");
+    assert!(run(&declared, "timeout n1").unwrap().is_some());
+}
+
+/// Takes a request without showing it, and counts it at the next timeout.
+#[derive(Default, Serialize)]
+struct Batcher {
+    done: u64,
+    #[serde(skip)]
+    pending: u64,
+}
+
+impl Node for Batcher {
+    type Message = ();
+
+    fn call(&mut self, _: Request, _: &mut Context<'_, Self>) -> Result<(), AdapterError> {
+        self.pending += 1;
+        Ok(())
+    }
+
+    fn timeout(&mut self, _: &mut Context<'_, Self>) {
+        self.done += std::mem::take(&mut self.pending);
+    }
+
+    fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
+
+    fn state(&self) -> impl Serialize {
+        self
+    }
+}
+
+#[test]
+fn a_request_may_have_no_visible_effect() {
+    let spec = r"---- MODULE Batch ----
+        EXTENDS Naturals
+        VARIABLES done, pending
+        n1 == 1  n2 == 2  n3 == 3
+        Init == done = [i \in 1..3 |-> 0] /\ pending = done
+        Write(i) == pending' = [pending EXCEPT ![i] = @ + 1] /\ UNCHANGED done
+        Flush(i) == done' = [done EXCEPT ![i] = @ + pending[i]] /\ pending' = [pending EXCEPT ![i] = 0]
+        Next == \E i \in 1..3 : Write(i) \/ Flush(i)
+        ====";
+    let config = ("Batch.cfg", "INIT Init NEXT Next");
+    let simulation = Simulation::new("batch", |_| Batcher::default())
+        .operation(Operation::write())
+        .stable_calls(&[])
+        .spec(SpecFiles::new([("Batch.tla", spec)], "Batch.tla", config))
+        .request_action("write", "Write");
+
+    let schedule = "call n1 write\ncall n1 write\ntimeout n1";
+    assert_eq!(run(&simulation, schedule), Ok(None));
 }
 
 #[test]

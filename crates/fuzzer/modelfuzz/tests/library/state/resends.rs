@@ -88,3 +88,40 @@ fn a_duplicate_is_blamed_only_if_the_report_would_conform_with_it() {
     );
     assert!(text.contains("which Get handles"), "{text}");
 }
+
+/// `n1` sends 7 and then 8 through a queue. `n2` adds each number that is larger than what it has.
+fn queue(faults: &str, reports: &[StateReport]) -> Outcome {
+    let next = format!(
+        r"Put == x[n1] < 2 /\ x' = Add(n1, 1) /\ y' = Append(y, 7 + x[n1])
+          Get == y # <<>> /\ Head(y) > x[n2] /\ x' = Add(n2, Head(y)) /\ y' = Tail(y)
+          DropMessage == y # <<>> /\ y' = Tail(y) /\ x' = x
+          DuplicateMessage == \E i \in DOMAIN y : y' = Append(y, y[i]) /\ x' = x
+          Next == Put \/ Get {faults}"
+    );
+    exchange("<<>>", &next, reports)
+}
+
+#[test]
+fn a_resend_does_not_keep_a_lost_message_in_a_queue() {
+    let (seven, eight) = (message(N1, N2, 7), message(N1, N2, 8));
+    let start = [send(&seven, 1), send(&eight, 2), send(&seven, 2)];
+
+    for last in [receive(&eight, 8), receive(&seven, 7)] {
+        let reports = [&start[..], &[lose(&seven), last]].concat();
+        queue(r"\/ DropMessage", &reports).unwrap();
+    }
+}
+
+#[test]
+fn a_resend_does_not_block_a_queue() {
+    let (seven, eight) = (message(N1, N2, 7), message(N1, N2, 8));
+    let reports = [
+        send(&seven, 1),
+        send(&seven, 1),
+        send(&eight, 2),
+        receive(&seven, 7),
+        receive(&seven, 7),
+        receive(&eight, 15),
+    ];
+    queue(r"\/ DuplicateMessage", &reports).unwrap();
+}
