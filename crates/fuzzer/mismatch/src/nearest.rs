@@ -27,11 +27,11 @@ impl FailedSearch<'_, '_, '_> {
         let nearest = (0..self.search.candidates.len()).min_by_key(|index| {
             let candidate = &self.search.candidates[*index];
 
-            // A path that overshoots in one variable to match another would make a confusing diff.
-            let overshot = candidate
-                .distances
-                .iter()
-                .filter(|(distance, smallest)| distance > smallest && *smallest > 0);
+            // A path that overshoots in one variable to match another would make a confusing diff. But a request
+            // action alone is what the call should have done.
+            let is_request = candidate.has_request && self.search.path(*index).len() == 2;
+            let overshot = (candidate.distances.iter())
+                .filter(|(distance, smallest)| distance > smallest && *smallest > 0 && !is_request);
 
             // A wrong message counts once, although the right one is then missing as well.
             let has_surplus = candidate.staged.surplus > 0 || candidate.due().is_some();
@@ -235,8 +235,8 @@ impl FailedSearch<'_, '_, '_> {
             ..
         } = self.search.goal.report.trigger
         {
-            notes += "note: the crash lost a write that came before a message; if the message relies \
-                      on it, use `send_after_sync`\n";
+            notes += "note: the crash lost a write that a message did not wait for; if the message relies \
+                      on it, write first and then call `send_after_sync`\n";
         }
         notes
     }

@@ -77,8 +77,14 @@ impl<'a> FailedSearch<'_, 'a, '_> {
             }
         }
 
-        // One false guard is a better explanation than several.
-        cold_sort::sort_by_key(&mut forbidden, |step| (step.guards.len(), step.score));
+        // One false guard is a better explanation than several. Of two equal ones, the action that the spec has
+        // taken instead is more likely meant.
+        let taken = self.search.steps(nearest).steps;
+        cold_sort::sort_by_key(&mut forbidden, |step| {
+            let action = &self.search.context.matcher.actions[step.action];
+            let is_taken = taken.iter().any(|(name, _)| *name == action.name);
+            (step.guards.len(), step.score, !is_taken)
+        });
         for step in forbidden {
             // A batch may pass the same guard several times.
             let guards = &self.search.context.matcher.relaxed[step.action]

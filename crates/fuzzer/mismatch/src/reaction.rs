@@ -205,6 +205,7 @@ impl FailedSearch<'_, '_, '_> {
         let shown = goal.reported.observed | goal.reported.transport | matcher.program_counter;
         let mut left = goal.reported.hidden & written & !shown;
 
+        let start = self.search.candidates[self.search.path(index)[0]].state;
         let mut lines = Vec::new();
         for (before, variables) in uses {
             let read = left & variables;
@@ -225,7 +226,16 @@ impl FailedSearch<'_, '_, '_> {
                 }
 
                 let value = comparer.evaluator.value(entry.unwrap_or(*whole));
-                lines.push(format!("{name} = {}", value.brief(4 * MAX_VALUE)));
+                let old = comparer.evaluator.values(start)[variable];
+                let old = owner
+                    .and_then(|node| comparer.entry(old, &Value::Node(node)))
+                    .unwrap_or(old);
+                let when = if comparer.evaluator.value(old) == value {
+                    ""
+                } else {
+                    "after a step, "
+                };
+                lines.push(format!("{when}{name} = {}", value.brief(4 * MAX_VALUE)));
             }
         }
 

@@ -203,8 +203,10 @@ fn a_required_action_or_assertion_must_happen() {
         run(simulation(Bug::None).require(&["Add", "the count is two"])).unwrap();
 
         let text = unknown(simulation(Bug::None).require(&["Add", "Reset", "the count is full"]));
-        let expected = "to check `require/Reset`, `require/the count is full`\n";
-        assert!(text.contains(expected), "{text}");
+        for missing in ["`require/Reset`", "`require/the count is full`"] {
+            assert!(text.contains(missing), "{text}");
+        }
+        assert!(!text.contains("`require/Add`"), "{text}");
     }
 }
 

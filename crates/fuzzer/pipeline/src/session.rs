@@ -146,8 +146,9 @@ impl<'t> Session<'t> {
             reporter.reached(&destination.expect("the search has reached it"), &file);
         }
 
+        let is_undecided = self.runner.undecided().is_some();
         self.report_undecided(false, reporter);
-        if self.runner.undecided().is_some() {
+        if is_undecided {
             return Ok(Outcome::Ignored);
         }
         if let Some((controls, _)) = &mut self.controls {
@@ -201,10 +202,16 @@ impl<'t> Session<'t> {
     /// the one in progress.
     pub fn report_undecided(&mut self, has_ended: bool, reporter: &mut dyn Reporter) {
         while let Some(undecided) = self.search.take_undecided(has_ended) {
-            reporter.undecided(Found {
-                failure: undecided.mismatch,
-                file: self.template.clone().with_schedule(undecided.schedule),
-            });
+            // Without its events, the file would pass for hand-written, and each choice would have to have an effect.
+            let file = match self
+                .settings
+                .record(&mut self.runner, &undecided.schedule, false)
+            {
+                Ok(record) if record.failure.is_none() => record.file,
+                _ => self.template.clone().with_schedule(undecided.schedule),
+            };
+            let failure = undecided.mismatch;
+            reporter.undecided(Found { failure, file });
         }
     }
 

@@ -48,7 +48,7 @@ pub mod types;
 
 pub use compile::{
     Case, Condition, Context, Disjunct, DisjunctOptions, Entries, Fairness, Footprint, Formula,
-    NextAction, Occurrence, Output, OutputAction, RecordField, Requirement, SentRecord,
+    NextAction, Occurrence, OpenValue, Output, OutputAction, RecordField, Requirement, SentRecord,
 };
 pub use spec::{
     Declarations, Definition, LoadError, Possible, Spec, UncheckedParameter, check_modules,

@@ -148,7 +148,6 @@ fn a_stale_log_loses_a_write() {
     net.write(1, 'b');
     net.change_view(2, 0);
     net.change_view(0, 1);
-    net.change_view(1, 0);
     assert_eq!(net.replies, ["a", "b"]);
 }
 

@@ -6,6 +6,7 @@ use modelfuzz_bridge::node_value;
 use modelfuzz_core::state::FaultAction;
 use modelfuzz_spec::{Disjunct, DisjunctOptions};
 use modelfuzz_tla::cold_sort;
+use modelfuzz_tla::diagnostic::Diagnostic;
 
 use super::actions::{Action, action_of};
 use super::{Context, Matcher};
@@ -15,14 +16,16 @@ use crate::failures;
 impl Context<'_> {
     /// Compiles the actions. Those that receive a message come first, because they explain most steps.
     pub fn compile(&mut self, skips_guards: bool) -> Result<Vec<Action>, Failure> {
-        let disjuncts = self.spec.disjuncts(DisjunctOptions {
+        let options = DisjunctOptions {
             messages: self.matcher.message_bit(),
             has_inbox: self.matcher.flat_network().is_some(),
             skips_guards,
             has_cases: false,
             splits_branches: self.spec.is_pluscal(),
             pins_indices: true,
-        });
+            opens_all_sets: false,
+        };
+        let disjuncts = self.disjuncts(options);
         let disjuncts =
             disjuncts.map_err(|error| failures::uncompilable(&error, self.spec.sources()))?;
         self.spec.prepare(
@@ -36,6 +39,21 @@ impl Context<'_> {
             !action.disjunct.footprint.chooses_message
         });
         Ok(actions)
+    }
+
+    /// Compiles the disjuncts, such that a call's arguments can narrow whatever a request action chooses.
+    fn disjuncts(&mut self, mut options: DisjunctOptions) -> Result<Vec<Disjunct>, Diagnostic> {
+        let mut disjuncts = self.spec.disjuncts(options)?;
+        options.opens_all_sets = true;
+
+        for (index, disjunct) in disjuncts.iter_mut().enumerate() {
+            let mut requests = self.matcher.settings.request_actions.iter();
+            if requests.any(|(_, name)| action_of(name) == &*disjunct.name) {
+                let again = self.spec.disjunct(index, options)?;
+                *disjunct = again.expect("the disjunct was compiled before");
+            }
+        }
+        Ok(disjuncts)
     }
 
     fn action(&self, disjunct: Disjunct) -> Action {

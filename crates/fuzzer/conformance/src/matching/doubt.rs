@@ -1,5 +1,6 @@
 //! The mismatches for which the system may not be to blame, because matching has reached a limit.
 
+use modelfuzz_core::state::Trigger;
 use modelfuzz_tla::cold_sort;
 use modelfuzz_tla::fast::bit;
 
@@ -14,6 +15,24 @@ impl Search<'_, '_> {
     /// Explains why a failed search proves nothing, and what to do about it. Its outcome depends on the
     /// variables in `causes`.
     pub fn doubt(&mut self, belief: &Belief, causes: u64) -> Option<Doubt> {
+        let mut doubt = self.reached_limit(belief, causes)?;
+
+        // The user of a shared library has no way to declare an action.
+        if let Some(position) = belief.guessed_call
+            && let Trigger::Called(call) = &self.history[position].report.trigger
+            && !self.context.matcher.settings.has_options
+        {
+            doubt.help = format!(
+                "the spec had to guess what a call did, so name its action with \
+                 `.request_action({:?}, ACTION)`; otherwise {}",
+                call.name(),
+                doubt.help
+            );
+        }
+        Some(doubt)
+    }
+
+    fn reached_limit(&mut self, belief: &Belief, causes: u64) -> Option<Doubt> {
         if let Some(variables) = belief.discarded {
             return Some(Doubt {
                 limit: "too many spec states fit the earlier reports".to_owned(),
@@ -113,10 +132,11 @@ impl Search<'_, '_> {
 
             // A guard may want a value that no report could have shown.
             let footprint = &action.disjunct.footprint;
-            if (!footprint.open_guards.is_empty() || footprint.branches_on_open_value)
-                && footprint.with_open_value & reported.observed & !reported.hidden == 0
-            {
-                unobserved |= action.writes & wanted & !reported.transport;
+            let visible = reported.observed & !reported.hidden | reported.transport;
+            let mut values = footprint.open_values.iter();
+            let unshown = values.find(|it| it.tested_with.is_some() && it.stored_in & visible == 0);
+            if unshown.is_some() {
+                unobserved |= action.writes & wanted;
             }
 
             // A state function such as a length may show no value at all, which disables the action.
@@ -135,7 +155,13 @@ impl Search<'_, '_> {
                     action.name,
                     set.brief(40)
                 );
-                let help = self.advice(unobserved) + ", or make the set small";
+                let only_tested = unshown.filter(|it| it.stored_in == 0);
+                let help = match only_tested.and_then(|it| it.names.first()) {
+                    Some(name) => format!(
+                        "let the action choose `{name}` from the values that the state holds"
+                    ),
+                    None => self.advice(unobserved) + ", or make the set small",
+                };
                 return Some(Doubt { limit, help });
             }
         }

@@ -441,7 +441,13 @@ impl StateFollower<'_> {
 
         if effort == Effort::Thorough {
             after.cut_hidden_steps |= search.cut_hidden_steps;
-            after.unseen_choices |= search.unseen_choices(&matches);
+            let unseen_choices = search.unseen_choices(&matches);
+            after.unseen_choices |= unseen_choices;
+            if (unseen_choices != 0 || matches.len() > history.belief.states.len())
+                && search.is_undeclared_call()
+            {
+                after.guessed_call.get_or_insert(history.entries.len());
+            }
             if matches.len() > limit || search.gave_up || search.has_guessed(&matches) {
                 let states = matches.iter().map(|index| search.candidates[*index].state);
                 let differing = differing_variables(search.context.evaluator, states);

@@ -58,6 +58,8 @@ pub struct Belief {
     pub cut_hidden_steps: bool,
     /// A bit for each action that may have chosen a value from an open set without showing it.
     pub unseen_choices: u64,
+    /// The position of the first call without a request action whose steps were partly a guess.
+    pub guessed_call: Option<usize>,
     pub unsent: Unsent,
 }
 

@@ -15,7 +15,7 @@
 //! | the rule for sends | `network`, `omissions`, `outbox`, `resends`, `unsent` |
 //! | the rules for deliveries and losses | `deliveries`, `fate`, `at_once`, `handled`, `exceptions` |
 //! | the rules for faulty nodes and urgent actions | `faulty`, `urgent` |
-//! | choosing the steps to try | `actions`, `choices`, `locality`, `open_sets`, `patterns`, `hints` |
+//! | choosing the steps to try | `actions`, `choices`, `locality`, `open_sets`, `requests`, `patterns`, `hints` |
 //! | going back after a mismatch | `suspects`, `idle_bounds` |
 //! | describing a mismatch | `effects`, `explainer`, and the crate `modelfuzz-mismatch` |
 //! | giving up | `limits`, `doubt` |
@@ -83,6 +83,7 @@ mod outbox;
 mod patterns;
 pub mod rating;
 mod reported;
+mod requests;
 mod resends;
 pub mod search;
 mod stages;
@@ -252,11 +253,12 @@ pub struct Matcher {
     flaw: Cell<Option<Flaw>>,
 }
 
-/// A problem with the spec's messages, after which neither a match nor a mismatch means anything.
+/// A problem with the spec's messages or requests, after which neither a match nor a mismatch means anything.
 #[derive(Clone, Copy)]
 enum Flaw {
     LargeNumber,
     AmbiguousMessage,
+    AmbiguousArgument,
 }
 
 impl Flaw {
@@ -269,6 +271,10 @@ impl Flaw {
             Flaw::AmbiguousMessage => {
                 "the spec has the same message in two variables or at two indices, so a delivery could stand for either\n\
                  help: give its messages a field that tells them apart, such as `type` or `round`"
+            }
+            Flaw::AmbiguousArgument => {
+                "a request action chooses from several sets that contain the same argument of a call\n\
+                 help: give each argument of the operation the name that the action has for it"
             }
         }
     }

@@ -7,7 +7,6 @@ use std::borrow::Cow;
 use std::convert::Infallible;
 
 use modelfuzz_bridge::convert_or;
-use modelfuzz_core::operation::Request;
 use modelfuzz_core::state::Trigger;
 use modelfuzz_core::trace::Value;
 use modelfuzz_spec::Disjunct;
@@ -25,25 +24,54 @@ const UNSEEN_NUMBER: i64 = 241;
 impl Search<'_, '_> {
     /// Replaces each open set of an action with the elements that are worth trying.
     pub(super) fn open_subsets(&mut self, action: &Action) -> Result<Vec<Word>, EvalError> {
-        let (values, fallback) = match &self.goal.report.trigger {
-            Trigger::Called(call) if !action.operations.is_empty() => {
-                let number = Tla::Int(call.number() as i64);
-                (self.parts_of(arguments(call)), Some(number))
-            }
-            _ => (self.reported_values(action)?, None),
-        };
+        if let Trigger::Called(call) = &self.goal.report.trigger
+            && !action.operations.is_empty()
+        {
+            return Ok(self.subsets_for_call(action, call));
+        }
 
+        let values = self.reported_values(action)?;
         let mut subsets = Vec::new();
-        for set in &action.disjunct.footprint.open_sets {
-            let mut elements = Vec::from_iter(values.iter().filter(|it| set.has_element(it)));
-            if elements.is_empty() {
-                elements.extend(fallback.iter().filter(|it| set.has_element(it)));
+        let footprint = &action.disjunct.footprint;
+        for (set, value) in footprint.open_sets.iter().zip(&footprint.open_values) {
+            if is_small(action, set) {
+                subsets.push(self.context.evaluator.add(set));
+                continue;
             }
 
+            // No report shows a value that is only tested, but it usually equals one that it is tested with.
+            let tested_with = value.tested_with.filter(|_| value.stored_in == 0);
+            let others = self.values_in(tested_with.unwrap_or(0));
+
+            let elements = values.iter().chain(&others);
+            let elements = Vec::from_iter(elements.filter(|it| set.has_element(it)));
             let subset = Tla::set(elements.into_iter().cloned().collect());
             subsets.push(self.context.evaluator.add(&subset));
         }
         Ok(subsets)
+    }
+
+    /// Lists everything in some variables before the report, and if there are any, the report's own atoms.
+    fn values_in(&self, variables: u64) -> Vec<Tla> {
+        if variables == 0 {
+            return Vec::new();
+        }
+
+        let fields = self.goal.fields.iter().map(|(_, value)| *value);
+        let mut parts =
+            self.parts_of(fields.filter(|it| matches!(it, Value::Int(_) | Value::Str(_))));
+
+        let evaluator = &*self.context.evaluator;
+        for (index, word) in evaluator
+            .values(self.candidates[0].state)
+            .iter()
+            .enumerate()
+        {
+            if variables & bit(index) != 0 {
+                add_parts(&evaluator.value(*word), &mut parts);
+            }
+        }
+        parts
     }
 
     /// Returns a bit for each action that may have chosen a value that the report does not show, on the way to one
@@ -218,7 +246,7 @@ impl Search<'_, '_> {
         }
 
         if let Trigger::Called(call) = &self.goal.report.trigger {
-            values.extend(arguments(call).map(Cow::Borrowed));
+            values.extend(call.arguments.iter().map(|(_, value)| Cow::Borrowed(value)));
         }
 
         let mut parts = self.parts_of(values.iter().map(|value| &**value));
@@ -229,7 +257,7 @@ impl Search<'_, '_> {
     }
 
     /// Converts reported values, and lists them with everything in them.
-    fn parts_of<'v>(&self, values: impl Iterator<Item = &'v Value>) -> Vec<Tla> {
+    pub(super) fn parts_of<'v>(&self, values: impl Iterator<Item = &'v Value>) -> Vec<Tla> {
         // No set contains an undefined constant, but one may contain the values around it.
         let placeholder = |_| Ok::<_, Infallible>(Disjunct::any());
 
@@ -242,8 +270,10 @@ impl Search<'_, '_> {
     }
 }
 
-fn arguments(call: &Request) -> impl Iterator<Item = &Value> {
-    call.arguments.iter().map(|(_, value)| value)
+/// Returns whether a set is open only because it belongs to a request action.
+pub(super) fn is_small(action: &Action, set: &Tla) -> bool {
+    let closed = &action.disjunct.footprint.closed_sets;
+    closed.iter().any(|(_, closed)| closed == set)
 }
 
 /// Adds a value and everything in it.

@@ -200,11 +200,9 @@ impl Search<'_, '_> {
 
     /// Returns whether the report's call has a request action, which the path has not taken.
     fn awaits_request(&self, candidate: &Candidate<'_>) -> bool {
-        let Trigger::Called(call) = &self.goal.report.trigger else {
-            return false;
-        };
-        let mut declared = self.context.matcher.settings.request_actions.iter();
-        !candidate.has_request && declared.any(|(operation, _)| *operation == call.name())
+        matches!(self.goal.report.trigger, Trigger::Called(_))
+            && !candidate.has_request
+            && !self.is_undeclared_call()
     }
 
     fn take_detours(&mut self, index: usize, stage: Stage) -> Result<(), EvalError> {

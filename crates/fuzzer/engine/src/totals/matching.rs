@@ -52,7 +52,7 @@ impl Totals {
             "handled",
             handled,
             "such a message has an effect in the spec, and is not always lost",
-            "check whether the code ignores this message",
+            "check whether the code ignores this message; waive this if no action of the spec reads it",
         );
 
         for position in &history.tolerated {

@@ -231,8 +231,11 @@ impl Ledger {
         }
 
         for waiver in self.each_waiver() {
-            // Not every command runs the negative controls.
+            // Not every command runs the negative controls, and a message has no obligation until it is sent.
+            let is_early =
+                self.executions < MIN_EXECUTIONS && waiver.pattern.starts_with(CONFORMANCE);
             if !waiver.pattern.starts_with(CONTROL)
+                && !is_early
                 && !self.tallies.keys().any(|name| waiver.covers(name))
             {
                 let pattern = plain(&waiver.pattern);

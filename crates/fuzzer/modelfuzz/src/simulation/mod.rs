@@ -347,8 +347,9 @@ impl<N> Simulation<N> {
     /// ```
     ///
     /// State matching then takes the action only when a node handles a call of that operation, and at most once
-    /// for each call. If the action chooses from an infinite set, as in `\E v \in Nat`, it gets the call's
-    /// arguments, or the call's number if the set has none of them. Several operations may share an action.
+    /// for each call. If the action chooses from a constant set, as in `\E v \in Values`, it gets the argument
+    /// named `v`, or else any argument that the set contains. An infinite set that has none of them gets the
+    /// call's number. Several operations may share an action.
     ///
     /// Do not declare an action that the code takes later, for example after forwarding the request.
     pub fn request_action(mut self, operation: &'static str, action: &'static str) -> Self {

@@ -64,6 +64,8 @@ fn an_invalid_state_or_message_is_a_failure() {
     );
     assert_eq!(
         replay(&counters(|_| Update(0), u64::max), choices),
-        ["conformance: the spec does not send this Update message, whose value differs in Add"]
+        [
+            "conformance: the spec does not send this Update message after a timeout, whose value differs in Add"
+        ]
     );
 }

@@ -194,7 +194,7 @@ impl<'t> Compiler<'t> {
                 let mut bound = self.bound_names(binders, env)?;
                 if let Some(bound) = &mut bound {
                     for binder in &mut bound.binders {
-                        self.narrow_choice(&mut binder.set, &mut bound.info);
+                        self.narrow_choice(&binder.names, &mut binder.set, &mut bound.info);
                     }
                 }
 

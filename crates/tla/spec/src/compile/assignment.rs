@@ -53,7 +53,7 @@ impl<'t> Compiler<'t> {
         if let Action::AssignIn(_, set) = &mut action {
             // An empty set disables the action.
             self.record_test(&value.info);
-            self.narrow_choice(set, &mut info);
+            self.narrow_choice(&[], set, &mut info);
         }
         Ok((action, info))
     }

@@ -18,7 +18,7 @@ use super::cases::Case;
 use super::code::Code;
 use super::env::Binding;
 use super::expr::release_bindings;
-use super::footprint::Footprint;
+use super::footprint::{Footprint, OpenValue};
 use super::next_actions::UNNAMED;
 use super::quorums::Quorums;
 use super::replacement::Meaning;
@@ -83,6 +83,8 @@ pub struct DisjunctOptions {
     pub splits_branches: bool,
     /// Whether arguments can also narrow the [indices](Disjunct::indices).
     pub pins_indices: bool,
+    /// Whether every constant set counts as [open](Footprint::open_sets), so that an argument can narrow it.
+    pub opens_all_sets: bool,
 }
 
 impl Disjunct {
@@ -300,11 +302,15 @@ impl<'t> Compiler<'t> {
 
                 // Testing a parameter as soon as it is bound skips the inner quantifiers.
                 let mut parts = Vec::new();
+                let names = binder.locals().iter().map(|local| self.local_name(*local));
+                let names = Box::<[Rc<str>]>::from_iter(names);
+                let mut aliases = names.to_vec();
                 for pin in pins {
                     if bindings
                         .iter()
                         .any(|bound| Rc::ptr_eq(bound, &pin.argument))
                     {
+                        aliases.push(pin.name.clone());
                         parts.push(self.pin_guard(pin, span)?);
                         if let (Kind::Const(domain), [_]) = (&set.expr.kind, &bindings[..]) {
                             pin.domain = Some(domain.clone());
@@ -329,11 +335,10 @@ impl<'t> Compiler<'t> {
                 };
 
                 self.record_test(&set.info);
-                self.narrow_choice(&mut set.expr, &mut set.info);
-                let names = binder.locals().iter().map(|local| self.local_name(*local));
+                self.narrow_choice(&aliases, &mut set.expr, &mut set.info);
                 let binders = Box::new([Binder {
                     target,
-                    names: names.collect(),
+                    names,
                     set: set.expr,
                 }]);
                 let info = Info::from_parts([&set.info, &body_info]);
@@ -409,17 +414,26 @@ impl<'t> Compiler<'t> {
     }
 
     /// Lets the caller narrow a set that the action chooses from, if it is open or holds messages.
-    pub(super) fn narrow_choice(&mut self, set: &mut Expr, info: &mut Info) {
+    pub(super) fn narrow_choice(&mut self, names: &[Rc<str>], set: &mut Expr, info: &mut Info) {
         let holds_messages = self.holds_messages(set);
-        let frame = self.frame.clone();
+        let (frame, span) = (self.frame.clone(), self.span(set.site));
         let Some(open) = self.own_disjunct() else {
             return;
         };
 
         if let Kind::Const(value @ (Value::Set(_) | Value::Lazy(_))) = &set.unmarked().kind
-            && !value.cardinality().is_ok_and(|size| size <= MAX_ENUMERATED)
+            && let is_small = value.cardinality().is_ok_and(|size| size <= MAX_ENUMERATED)
+            && (!is_small || open.options.opens_all_sets)
         {
+            if is_small {
+                open.footprint.closed_sets.push((span, value.clone()));
+            }
+
             let slot = frame.slot();
+            open.footprint.open_values.push(OpenValue {
+                names: names.to_vec(),
+                ..OpenValue::default()
+            });
             open.footprint.open_sets.push(value.clone());
             open.subsets.push(slot);
             set.kind = Kind::Slot(slot);

@@ -3,6 +3,8 @@
 //! Sets of variables are [bit sets](modelfuzz_tla::fast::bit). A quantified name counts as reading whatever
 //! its set reads.
 
+use std::rc::Rc;
+
 use super::sends::SentRecord;
 use modelfuzz_tla::fast::bit;
 use modelfuzz_tla::hash::Map;
@@ -17,12 +19,12 @@ use modelfuzz_tla::value::{Symbol, Value};
 pub struct Footprint {
     /// The constant sets that it chooses from, but that are too large to enumerate, such as `Nat`.
     pub open_sets: Vec<Value>,
-    /// The guards that read a value from an open set.
+    /// What it does with the element of each.
+    pub open_values: Vec<OpenValue>,
+    /// The guards that read such an element.
     pub open_guards: Vec<Span>,
-    /// Whether such a value selects a branch, or bounds a quantifier.
+    /// Whether such an element selects a branch, or bounds a quantifier.
     pub branches_on_open_value: bool,
-    /// The variables whose new value is computed from such a value.
-    pub with_open_value: u64,
     /// The other constant sets that it chooses from, with their locations.
     pub closed_sets: Vec<(Span, Value)>,
     /// Whether it chooses a message from the message variable.
@@ -61,6 +63,17 @@ pub struct Footprint {
     pub with_fields: u64,
 }
 
+/// The element that an action chooses from an [open set](Footprint::open_sets).
+#[derive(Clone, Debug, Default)]
+pub struct OpenValue {
+    /// The quantified name, and the parameters that stand for it.
+    pub names: Vec<Rc<str>>,
+    /// If a guard, a branch or a quantifier's bound reads it, the variables that they read too.
+    pub tested_with: Option<u64>,
+    /// The variables whose new value is computed from it.
+    pub stored_in: u64,
+}
+
 /// The variables that an action applies to one index.
 #[derive(Clone, Debug, Default)]
 pub struct Entries {
@@ -73,6 +86,8 @@ pub struct Entries {
     pub parameter: Option<usize>,
     /// The field of a chosen record that equals the index, as in `term[m.to]` or `m.to = i`.
     pub field: Option<Symbol>,
+    /// The position of the [open set](Footprint::open_sets) that the index is chosen from, if any.
+    pub open_set: Option<usize>,
 }
 
 /// A field in a record constructor.
@@ -145,7 +160,7 @@ impl Footprint {
             lazies: Map::default(),
             messages: Vec::new(),
             subsets,
-            open_names: Vec::new(),
+            open_names: Map::default(),
         };
         analysis.action(action);
         analysis.find_needed_message(action, &mut None);
@@ -179,7 +194,8 @@ struct Uses {
     indirect: u64,
     has_new_record: bool,
     has_field: bool,
-    has_open_value: bool,
+    /// A bit for each open set whose element it reads.
+    open_values: u64,
 }
 
 impl Uses {
@@ -188,7 +204,7 @@ impl Uses {
         self.indirect |= other.indirect;
         self.has_new_record |= other.has_new_record;
         self.has_field |= other.has_field;
-        self.has_open_value |= other.has_open_value;
+        self.open_values |= other.open_values;
     }
 
     fn reads(self) -> u64 {
@@ -214,8 +230,8 @@ struct Analysis<'a> {
     messages: Vec<SlotId>,
     /// The slots that stand for the open sets.
     subsets: &'a [SlotId],
-    /// The names that range over them.
-    open_names: Vec<SlotId>,
+    /// The names that range over them, each with the position of its set.
+    open_names: Map<SlotId, usize>,
 }
 
 impl Analysis<'_> {
@@ -239,9 +255,11 @@ impl Analysis<'_> {
                     if self.is_inbox(set.written_set()) {
                         self.messages.extend(target.slots());
                     }
-                    if matches!(set.written_set().kind, Kind::Slot(slot) if self.subsets.contains(&slot))
+                    if let Kind::Slot(subset) = set.written_set().kind
+                        && let Some(position) = self.subsets.iter().position(|it| *it == subset)
                     {
-                        self.open_names.extend(target.slots());
+                        let names = target.slots().iter();
+                        self.open_names.extend(names.map(|name| (*name, position)));
                     }
                     self.chosen
                         .extend(target.slots().iter().map(|slot| (*slot, reads)));
@@ -363,13 +381,21 @@ impl Analysis<'_> {
     fn inspect(&mut self, expr: &Expr) -> Uses {
         let uses = self.expr(expr);
         self.footprint.inspected |= uses.direct;
+        for value in self.open_values(uses) {
+            *value.tested_with.get_or_insert(0) |= uses.reads();
+        }
         uses
+    }
+
+    fn open_values(&mut self, uses: Uses) -> impl Iterator<Item = &mut OpenValue> {
+        let values = self.footprint.open_values.iter_mut().enumerate();
+        values.filter_map(move |(at, value)| (uses.open_values & bit(at) != 0).then_some(value))
     }
 
     /// Returns the variables that a branch's condition or a quantifier's bound reads.
     fn selector(&mut self, expr: &Expr) -> u64 {
         let uses = self.inspect(expr);
-        self.footprint.branches_on_open_value |= uses.has_open_value;
+        self.footprint.branches_on_open_value |= uses.open_values != 0;
         uses.reads()
     }
 
@@ -382,7 +408,7 @@ impl Analysis<'_> {
         for (_, known) in self.footprint.guards.iter_mut().filter(|it| it.0 == span) {
             *known |= uses.reads();
         }
-        if uses.has_open_value {
+        if uses.open_values != 0 {
             self.footprint.open_guards.push(span);
         }
         self.find_equalities(guard, true);
@@ -422,8 +448,8 @@ impl Analysis<'_> {
 
         let uses = self.expr(value);
         self.footprint.inspected |= uses.direct & !own;
-        if uses.has_open_value {
-            self.footprint.with_open_value |= own;
+        for value in self.open_values(uses) {
+            value.stored_in |= own;
         }
         if uses.has_field {
             self.footprint.with_fields |= own;
@@ -451,7 +477,7 @@ impl Analysis<'_> {
             }
             Kind::Slot(slot) => {
                 uses.indirect = self.chosen.get(slot).copied().unwrap_or(0);
-                uses.has_open_value = self.open_names.contains(slot);
+                uses.open_values = self.open_names.get(slot).map_or(0, |at| bit(*at));
             }
             Kind::Lazy(_, lazy) | Kind::Volatile(lazy) => uses = self.lazy(*lazy),
             Kind::Path(path) => {
@@ -540,7 +566,7 @@ impl Analysis<'_> {
             indirect: 0,
             has_new_record: true,
             has_field: true,
-            has_open_value: !self.open_names.is_empty(),
+            open_values: self.open_names.values().fold(0, |all, at| all | bit(*at)),
         }
     }
 
@@ -640,8 +666,12 @@ impl Analysis<'_> {
                 let parameter = self.parameter(alias);
                 let entries = &mut self.footprint.entries[position];
                 entries.parameter = entries.parameter.or(parameter);
-                if let Index::Field(_, name) = alias {
-                    entries.field = Some(name.clone());
+                match alias {
+                    Index::Field(_, name) => entries.field = Some(name.clone()),
+                    Index::Chosen(name) => {
+                        entries.open_set = entries.open_set.or(self.open_names.get(name).copied());
+                    }
+                    Index::Constant(_) => {}
                 }
             }
         }

@@ -58,7 +58,7 @@ use modelfuzz_tla::ir::{
 pub use alternatives::Relation;
 pub use cases::Case;
 pub use disjunct::{Disjunct, DisjunctOptions};
-pub use footprint::{Entries, Footprint, RecordField};
+pub use footprint::{Entries, Footprint, OpenValue, RecordField};
 pub use formula::{Condition, Fairness, Formula};
 pub use next_actions::{Context, NextAction, Occurrence};
 pub use output::{Output, OutputAction};

@@ -108,28 +108,41 @@ impl Spec {
     /// Fails if a disjunct cannot be evaluated for a step.
     pub fn disjuncts(&mut self, options: DisjunctOptions) -> Result<Vec<Disjunct>, Diagnostic> {
         let mut disjuncts = Vec::new();
+        while let Some(disjunct) = self.disjunct(disjuncts.len(), options)? {
+            disjuncts.push(disjunct);
+        }
+        Ok(disjuncts)
+    }
+
+    /// Compiles one of the [`Spec::disjuncts`]. Returns `None` if there are fewer.
+    ///
+    /// # Errors
+    ///
+    /// Fails if it cannot be evaluated for a step.
+    pub fn disjunct(
+        &mut self,
+        index: usize,
+        options: DisjunctOptions,
+    ) -> Result<Option<Disjunct>, Diagnostic> {
         if self.next.is_none() {
-            return Ok(disjuncts);
+            return Ok(None);
         }
 
         // Bindings belong to the code of one action, so each disjunct needs its own compiler.
         let relation = relation(&self.tree, &self.config);
-        loop {
-            let compiler = Compiler::new(
-                &self.tree,
-                &self.settings,
-                &mut self.program,
-                &mut self.constants,
-            );
-            match compiler.disjunct(relation, disjuncts.len(), options)? {
-                Some(disjunct) => {
-                    let copy = MarkedCopy::Disjunct(disjuncts.len(), options);
-                    self.marked.insert(disjunct.id, copy);
-                    disjuncts.push(disjunct);
-                }
-                None => return Ok(disjuncts),
-            }
+        let compiler = Compiler::new(
+            &self.tree,
+            &self.settings,
+            &mut self.program,
+            &mut self.constants,
+        );
+
+        let disjunct = compiler.disjunct(relation, index, options)?;
+        if let Some(disjunct) = &disjunct {
+            let copy = MarkedCopy::Disjunct(index, options);
+            self.marked.insert(disjunct.id, copy);
         }
+        Ok(disjunct)
     }
 
     /// Returns a copy of an action that records its branches. The action must come from

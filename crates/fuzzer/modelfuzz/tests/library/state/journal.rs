@@ -263,7 +263,7 @@ fn a_crash_may_undo_only_what_no_other_node_can_see() {
         &[
             "n2 restarted",
             "epoch[n2]: the code has 0, the spec has 1",
-            "use `send_after_sync`",
+            "write first and then call `send_after_sync`",
         ],
     );
 }

@@ -490,3 +490,24 @@ fn a_guess_is_revised_if_only_a_branch_tests_it() {
         Next == Hide \/ Last \/ (x = 1 /\ x' = 2 /\ y' = y)";
     count(spec, &[0, 1, 2, 9]).unwrap();
 }
+
+#[test]
+fn a_guess_about_a_call_leads_to_its_declaration() {
+    let mut reports = [0, 1, 2, 125].map(|x| state(N1, "x", x));
+    reports[1].trigger = call("hide", &[]);
+
+    for set in ["1..50", "Nat"] {
+        let outcome = follow(model(&secret(set), ""), reports.clone());
+        assert_setup_error(outcome, r#"`.request_action("hide", ACTION)`; otherwise"#);
+    }
+}
+
+#[test]
+fn a_value_that_is_only_tested_comes_from_the_state() {
+    let spec = r"Init == x = 0 /\ y = {[value |-> 37]}
+        Next == \E v \in Nat : (\E m \in y : m.value = v) /\ x' = x + 1 /\ UNCHANGED y";
+    count(spec, &[0, 1, 2]).unwrap();
+
+    let derived = spec.replace("m.value = v", "m.value + 1 = v");
+    assert_setup_error(count(&derived, &[0, 1]), "let the action choose `v` from");
+}

@@ -2,7 +2,7 @@
 //! replica, and a history variable keeps the requests fresh.
 
 use modelfuzz::{
-    AdapterError, ChoiceKind, Context, Event, Node, NodeId, Operation, Request, Simulation,
+    AdapterError, ChoiceKind, Context, Domain, Event, Node, NodeId, Operation, Request, Simulation,
     SpecFiles, Value,
 };
 use modelfuzz_core::Target;
@@ -262,6 +262,84 @@ fn a_request_may_have_no_visible_effect() {
 
     let schedule = "call n1 write\ncall n1 write\ntimeout n1";
     assert_eq!(run(&simulation, schedule), Ok(None));
+}
+
+/// Keeps a set of numbers.
+#[derive(Default)]
+struct Bag {
+    elements: Vec<u64>,
+    /// What it adds to each argument, by mistake.
+    offset: u64,
+}
+
+impl Node for Bag {
+    type Message = ();
+
+    fn call(&mut self, request: Request, _: &mut Context<'_, Self>) -> Result<(), AdapterError> {
+        let (name, _) = &request.arguments[0];
+        self.elements
+            .push(request.argument::<u64>(name)? + self.offset);
+        Ok(())
+    }
+
+    fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
+
+    fn state(&self) -> impl Serialize {
+        Value::record([("set", Value::from_serde(&self.elements))])
+    }
+}
+
+/// Calls `add` with 1 on `n2`. Nodes, clients and elements are all small numbers.
+fn add(next: &str, argument: &'static str, offset: u64) -> Result<Option<Failure>, String> {
+    let spec = format!(
+        r"---- MODULE Set ----
+        VARIABLES set
+        {NAMES}  Small == {{1, 2, 3}}
+        Init == set = [r \in Small |-> {{}}]
+        With(r, e) == [set EXCEPT ![r] = @ \cup {{e}}]
+        {next}
+        ===="
+    );
+    let config = ("Set.cfg", "INIT Init NEXT Next");
+    let bag = move |_: &mut Context<'_, Bag>| Bag {
+        offset,
+        ..Bag::default()
+    };
+
+    let simulation = Simulation::new("set", bag)
+        .operation(Operation::new("add").with(argument, Domain::one_of([1, 2, 3])))
+        .stable_calls(&[])
+        .spec(SpecFiles::new([("Set.tla", &*spec)], "Set.tla", config))
+        .request_action("add", "Add");
+    run(&simulation, &format!("call n2 add {argument}=1"))
+}
+
+const WITH_CLIENT: &str = r"Add == \E c \in {1, 2}, r \in Small, d \in Small : c = 2 /\ set' = With(r, d)
+    Next == Add";
+
+#[test]
+fn a_small_set_takes_the_argument_of_the_call() {
+    let parameter =
+        r"Add(d, r) == set' = With(r, d)  Next == \E r \in Small : \E a \in Small : Add(a, r)";
+    let inner = r"Add == \E r, d \in Small : set' = With(r, d)  Next == Add";
+
+    for (next, argument) in [
+        (parameter, "d"),
+        (parameter, "element"),
+        (inner, "element"),
+        (WITH_CLIENT, "d"),
+    ] {
+        assert_eq!(add(next, argument, 0), Ok(None), "{next}");
+
+        let failure = add(next, argument, 1).unwrap().expect(next);
+        assert!(failure.reason.contains("only the code has 2"), "{failure}");
+    }
+}
+
+#[test]
+fn an_argument_that_fits_two_sets_needs_a_name() {
+    let error = add(WITH_CLIENT, "element", 0).unwrap_err();
+    assert!(error.contains("the name that the action has"), "{error}");
 }
 
 #[test]

@@ -1,0 +1,112 @@
+//! Passes a call's arguments to its request action.
+//!
+//! An argument goes to the choice that has its name. The infinite sets take the other arguments. If there are more
+//! of those, small sets take them too, because the code could otherwise use any element instead.
+
+use modelfuzz_core::operation::Request;
+use modelfuzz_core::state::Trigger;
+use modelfuzz_core::trace::Value;
+use modelfuzz_tla::fast::Word;
+use modelfuzz_tla::value::Value as Tla;
+
+use super::Flaw;
+use super::actions::Action;
+use super::open_sets::is_small;
+use super::search::Search;
+
+impl Search<'_, '_> {
+    /// Returns whether the report is that of a call whose operation has no request action.
+    pub(super) fn is_undeclared_call(&self) -> bool {
+        let mut declared = self.context.matcher.settings.request_actions.iter();
+        matches!(&self.goal.report.trigger, Trigger::Called(call)
+            if declared.all(|(operation, _)| *operation != call.name()))
+    }
+
+    /// Returns the part of each of an action's constant sets that a call lets it choose from.
+    pub(super) fn subsets_for_call(&mut self, action: &Action, call: &Request) -> Vec<Word> {
+        let footprint = &action.disjunct.footprint;
+        let is_named = |at: usize, name: &str| {
+            footprint.open_values[at]
+                .names
+                .iter()
+                .any(|it| **it == *name)
+        };
+        let sets = 0..footprint.open_sets.len();
+
+        let arguments = call.arguments.iter();
+        let unnamed = arguments.filter(|(name, _)| !sets.clone().any(|at| is_named(at, name)));
+        let unnamed = Vec::from_iter(unnamed.map(|(_, value)| value));
+
+        let mut subsets = Vec::new();
+        let (mut surplus, mut small) = (unnamed.len(), Vec::new());
+        for (at, set) in footprint.open_sets.iter().enumerate() {
+            let named = call.arguments.iter().find(|(name, _)| is_named(at, name));
+            let elements = match named {
+                Some((_, value)) => self.elements_among(action, set, &[value]),
+                None if self.is_set_of_actor(action, at) => Vec::new(),
+                None => self.elements_among(action, set, &unnamed),
+            };
+
+            if elements.is_empty() {
+                subsets.push(self.without_argument(action, set, call));
+            } else if named.is_none() && is_small(action, set) {
+                subsets.push(set.clone());
+                small.push((at, elements));
+            } else {
+                surplus = surplus.saturating_sub(named.is_none().into());
+                subsets.push(Tla::set(elements));
+            }
+        }
+
+        if small.len() <= surplus {
+            for (at, elements) in small {
+                subsets[at] = Tla::set(elements);
+            }
+        } else if surplus > 0 {
+            self.context.matcher.flaw.set(Some(Flaw::AmbiguousArgument));
+        }
+
+        let subsets = subsets.iter();
+        subsets.map(|it| self.context.evaluator.add(it)).collect()
+    }
+
+    /// Returns what an action may choose from a set that has none of the arguments.
+    fn without_argument(&self, action: &Action, set: &Tla, call: &Request) -> Tla {
+        if is_small(action, set) {
+            return set.clone();
+        }
+        let number = Some(Tla::Int(call.number() as i64));
+        Tla::set(Vec::from_iter(number.filter(|it| set.has_element(it))))
+    }
+
+    /// Returns the elements of a set that occur in some arguments.
+    fn elements_among(&mut self, action: &Action, set: &Tla, arguments: &[&Value]) -> Vec<Tla> {
+        let mut elements = self.parts_of(arguments.iter().copied());
+        elements.retain(|it| set.has_element(it));
+
+        // A string may stand for a model value, and a list for a set.
+        if elements.is_empty() && is_small(action, set) {
+            for element in set.enumerate(usize::MAX).iter().flat_map(|it| it.iter()) {
+                let word = self.context.evaluator.add(element);
+                let comparer = self.context.comparer();
+                if arguments.iter().any(|it| comparer.matches(it, word)) {
+                    elements.push(element.clone());
+                }
+            }
+        }
+        elements
+    }
+
+    /// Returns whether an action chooses its own node from one of its sets. Nodes may be numbers too.
+    fn is_set_of_actor(&self, action: &Action, position: usize) -> bool {
+        let footprint = &action.disjunct.footprint;
+        match footprint.own_entries(self.goal.reported.locality.per_node) {
+            Some(own) => own.open_set == Some(position),
+            None => {
+                let mut nodes = self.context.matcher.words.nodes.iter();
+                let set = &footprint.open_sets[position];
+                nodes.all(|node| set.has_element(&self.context.evaluator.value(*node)))
+            }
+        }
+    }
+}
