@@ -11,7 +11,7 @@ use modelfuzz_core::state::Trigger;
 use modelfuzz_core::trace::Value;
 use modelfuzz_spec::Disjunct;
 use modelfuzz_tla::EvalError;
-use modelfuzz_tla::fast::{Word, bit};
+use modelfuzz_tla::fast::{StateRef, Word, bit};
 use modelfuzz_tla::value::Value as Tla;
 
 use super::actions::Action;
@@ -151,7 +151,8 @@ impl Search<'_, '_> {
 
             for state in self.context.step(relaxed.id, parent.state, &arguments.0)? {
                 let kind = self.kind(action);
-                if !self.is_locked(kind, parent.state, state)?
+                if !self.has_reached(state)
+                    && !self.is_locked(kind, parent.state, state)?
                     && let Some(step) =
                         (self.goal).rate(self.context, &parent, (&action.name, state), kind)?
                     && !self.is_refuted(&parent, &step.candidate, &values)?
@@ -163,6 +164,13 @@ impl Search<'_, '_> {
 
         self.context.evaluator.truncate(size);
         Ok(false)
+    }
+
+    /// Returns whether the search has found a state with the values that it tries.
+    fn has_reached(&self, state: StateRef) -> bool {
+        let (evaluator, relevant) = (&self.context.evaluator, self.goal.reported.relevant);
+        let mut reached = self.candidates.iter().filter(|it| it.step.is_some());
+        reached.any(|it| evaluator.changed_variables(it.state, state) & relevant == 0)
     }
 
     /// Returns whether the report rules out a step that has chosen one of these values.

@@ -508,6 +508,10 @@ fn a_value_that_is_only_tested_comes_from_the_state() {
         Next == \E v \in Nat : (\E m \in y : m.value = v) /\ x' = x + 1 /\ UNCHANGED y";
     count(spec, &[0, 1, 2]).unwrap();
 
+    // No other value would get further.
+    let once = spec.replace("x' = x + 1", r"x = 0 /\ x' = 1");
+    assert_failure(count(&once, &[0, 2]), "the code has 2");
+
     let derived = spec.replace("m.value = v", "m.value + 1 = v");
     assert_setup_error(count(&derived, &[0, 1]), "let the action choose `v` from");
 }
