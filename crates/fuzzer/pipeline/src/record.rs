@@ -75,6 +75,15 @@ impl Settings {
         })
     }
 
+    /// Records a schedule that was undecided. Without its events, the file would pass for hand-written, and each
+    /// choice would have to have an effect.
+    pub fn undecided_file(&self, runner: &mut Runner<'_>, schedule: &Schedule) -> ReproFile {
+        match self.record(runner, schedule, false) {
+            Ok(record) if record.failure.is_none() => record.file,
+            _ => self.repro_file(runner, schedule),
+        }
+    }
+
     /// Runs a schedule for a report.
     ///
     /// # Errors

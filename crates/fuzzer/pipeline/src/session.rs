@@ -202,16 +202,10 @@ impl<'t> Session<'t> {
     /// the one in progress.
     pub fn report_undecided(&mut self, has_ended: bool, reporter: &mut dyn Reporter) {
         while let Some(undecided) = self.search.take_undecided(has_ended) {
-            // Without its events, the file would pass for hand-written, and each choice would have to have an effect.
-            let file = match self
-                .settings
-                .record(&mut self.runner, &undecided.schedule, false)
-            {
-                Ok(record) if record.failure.is_none() => record.file,
-                _ => self.template.clone().with_schedule(undecided.schedule),
-            };
-            let failure = undecided.mismatch;
-            reporter.undecided(Found { failure, file });
+            reporter.undecided(Found {
+                file: (self.settings).undecided_file(&mut self.runner, &undecided.schedule),
+                failure: undecided.mismatch,
+            });
         }
     }
 

@@ -44,11 +44,13 @@ impl Context<'_> {
     /// Compiles the disjuncts, such that a call's arguments can narrow whatever a request action chooses.
     fn disjuncts(&mut self, mut options: DisjunctOptions) -> Result<Vec<Disjunct>, Diagnostic> {
         let mut disjuncts = self.spec.disjuncts(options)?;
-        options.opens_all_sets = true;
+        if self.matcher.settings.request_actions.is_empty() {
+            return Ok(disjuncts);
+        }
 
+        options.opens_all_sets = true;
         for (index, disjunct) in disjuncts.iter_mut().enumerate() {
-            let mut requests = self.matcher.settings.request_actions.iter();
-            if requests.any(|(_, name)| action_of(name) == &*disjunct.name) {
+            if !self.action(disjunct.clone()).operations.is_empty() {
                 let again = self.spec.disjunct(index, options)?;
                 *disjunct = again.expect("the disjunct was compiled before");
             }

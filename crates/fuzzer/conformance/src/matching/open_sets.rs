@@ -119,6 +119,15 @@ impl Search<'_, '_> {
         self.pin_sole_actor(number, &mut arguments);
         let tried = arguments.0.len() - open_sets.len();
 
+        let (parent, size) = (
+            self.candidates[index].clone(),
+            self.context.evaluator.size(),
+        );
+        let mut reached = self
+            .context
+            .step(action.disjunct.id, parent.state, &arguments.0)?;
+        reached.push(parent.state);
+
         // The value stands for all others, so no test of it may count.
         let relaxed = &self.context.matcher.relaxed[number].disjunct;
         let (guards, open_guards) = (&relaxed.footprint.guards, &relaxed.footprint.open_guards);
@@ -128,10 +137,6 @@ impl Search<'_, '_> {
         let text = Tla::Str(self.context.spec.symbol("<unseen>"));
         let unseen = [Tla::Int(UNSEEN_NUMBER), text];
 
-        let (parent, size) = (
-            self.candidates[index].clone(),
-            self.context.evaluator.size(),
-        );
         for (position, set) in open_sets.iter().enumerate() {
             let values = Vec::from_iter(unseen.iter().filter(|it| set.has_element(it)));
             if values.is_empty() || relaxed.footprint.branches_on_open_value {
@@ -151,7 +156,10 @@ impl Search<'_, '_> {
 
             for state in self.context.step(relaxed.id, parent.state, &arguments.0)? {
                 let kind = self.kind(action);
-                if !self.has_reached(state)
+                let changes = |it: &StateRef| self.context.evaluator.changed_variables(*it, state);
+                if reached
+                    .iter()
+                    .all(|it| changes(it) & self.goal.reported.relevant != 0)
                     && !self.is_locked(kind, parent.state, state)?
                     && let Some(step) =
                         (self.goal).rate(self.context, &parent, (&action.name, state), kind)?
@@ -166,13 +174,6 @@ impl Search<'_, '_> {
         Ok(false)
     }
 
-    /// Returns whether the search has found a state with the values that it tries.
-    fn has_reached(&self, state: StateRef) -> bool {
-        let (evaluator, relevant) = (&self.context.evaluator, self.goal.reported.relevant);
-        let mut reached = self.candidates.iter().filter(|it| it.step.is_some());
-        reached.any(|it| evaluator.changed_variables(it.state, state) & relevant == 0)
-    }
-
     /// Returns whether the report rules out a step that has chosen one of these values.
     fn is_refuted(
         &mut self,
@@ -180,7 +181,8 @@ impl Search<'_, '_> {
         next: &Candidate<'_>,
         values: &[&Tla],
     ) -> Result<bool, EvalError> {
-        if next.strays_from(parent) || (next.due().is_some() && parent.due().is_none()) {
+        let due = |it: &Candidate<'_>| it.omitted.iter().filter(|it| it.is_due).count();
+        if next.strays_from(parent) || due(next) > due(parent) {
             return Ok(true);
         }
 

@@ -3,6 +3,8 @@
 //! An argument goes to the choice that has its name. The infinite sets take the other arguments. If there are more
 //! of those, small sets take them too, because the code could otherwise use any element instead.
 
+use std::rc::Rc;
+
 use modelfuzz_core::operation::Request;
 use modelfuzz_core::state::Trigger;
 use modelfuzz_core::trace::Value;
@@ -37,23 +39,39 @@ impl Search<'_, '_> {
         let unnamed = arguments.filter(|(name, _)| !sets.clone().any(|at| is_named(at, name)));
         let unnamed = Vec::from_iter(unnamed.map(|(_, value)| value));
 
+        // Nodes may be numbers too.
+        let own = footprint.own_entries(self.goal.reported.locality.per_node);
+        let argument = |name: &Rc<str>| {
+            let found = call.arguments.iter().find(|(other, _)| **other == **name);
+            found.map(|(_, value)| value)
+        };
+
         let mut subsets = Vec::new();
         let (mut surplus, mut small) = (unnamed.len(), Vec::new());
         for (at, set) in footprint.open_sets.iter().enumerate() {
-            let named = call.arguments.iter().find(|(name, _)| is_named(at, name));
-            let elements = match named {
-                Some((_, value)) => self.elements_among(action, set, &[value]),
-                None if self.is_set_of_actor(action, at) => Vec::new(),
-                None => self.elements_among(action, set, &unnamed),
+            let names = footprint.open_values[at].names.iter();
+            let named = Vec::from_iter(names.filter_map(argument));
+
+            let elements = match named[..] {
+                [] if own.is_some_and(|own| own.open_set == Some(at)) => Vec::new(),
+                [] => self.elements_among(action, set, &unnamed),
+                [value] => self.elements_among(action, set, &[value]),
+                // The names form a tuple.
+                _ => {
+                    let tuple = Value::Seq(named.iter().copied().cloned().collect());
+                    self.elements_among(action, set, &[&tuple])
+                }
             };
 
-            if elements.is_empty() {
-                subsets.push(self.without_argument(action, set, call));
-            } else if named.is_none() && is_small(action, set) {
+            if !named.is_empty() {
+                subsets.push(Tla::set(elements));
+            } else if elements.is_empty() {
+                subsets.push(without_argument(action, set, call));
+            } else if is_small(action, set) {
                 subsets.push(set.clone());
                 small.push((at, elements));
             } else {
-                surplus = surplus.saturating_sub(named.is_none().into());
+                surplus = surplus.saturating_sub(1);
                 subsets.push(Tla::set(elements));
             }
         }
@@ -68,15 +86,6 @@ impl Search<'_, '_> {
 
         let subsets = subsets.iter();
         subsets.map(|it| self.context.evaluator.add(it)).collect()
-    }
-
-    /// Returns what an action may choose from a set that has none of the arguments.
-    fn without_argument(&self, action: &Action, set: &Tla, call: &Request) -> Tla {
-        if is_small(action, set) {
-            return set.clone();
-        }
-        let number = Some(Tla::Int(call.number() as i64));
-        Tla::set(Vec::from_iter(number.filter(|it| set.has_element(it))))
     }
 
     /// Returns the elements of a set that occur in some arguments.
@@ -96,17 +105,13 @@ impl Search<'_, '_> {
         }
         elements
     }
+}
 
-    /// Returns whether an action chooses its own node from one of its sets. Nodes may be numbers too.
-    fn is_set_of_actor(&self, action: &Action, position: usize) -> bool {
-        let footprint = &action.disjunct.footprint;
-        match footprint.own_entries(self.goal.reported.locality.per_node) {
-            Some(own) => own.open_set == Some(position),
-            None => {
-                let mut nodes = self.context.matcher.words.nodes.iter();
-                let set = &footprint.open_sets[position];
-                nodes.all(|node| set.has_element(&self.context.evaluator.value(*node)))
-            }
-        }
+/// Returns what an action may choose from a set that has none of the arguments.
+fn without_argument(action: &Action, set: &Tla, call: &Request) -> Tla {
+    if is_small(action, set) {
+        return set.clone();
     }
+    let number = Some(Tla::Int(call.number() as i64));
+    Tla::set(Vec::from_iter(number.filter(|it| set.has_element(it))))
 }

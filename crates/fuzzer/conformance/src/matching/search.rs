@@ -404,7 +404,9 @@ impl<'a, 'm> Search<'a, 'm> {
         for index in &matches {
             // A further copy in a queue may stand in the way of the messages behind it.
             let candidate = &self.candidates[*index];
-            if candidate.extra_copies().count_ones() > best.0.0 && self.has_queue(candidate.state) {
+            if candidate.extra_copies().count_ones() > best.0.0
+                && self.has_queue(self.candidates[matches[0]].state)
+            {
                 self.candidates[*index].variant = mix(candidate.variant, self.history.len() as u64);
             }
         }

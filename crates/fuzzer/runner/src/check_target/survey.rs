@@ -53,7 +53,7 @@ impl Group {
     /// Returns the path of the schedule, and saves it if necessary.
     fn save(
         &mut self,
-        target: &dyn Target,
+        runner: &mut Runner<'_>,
         settings: &Settings,
         args: &CheckTargetArgs,
     ) -> Result<String, CommandError> {
@@ -61,13 +61,12 @@ impl Group {
             return Ok(path.clone());
         }
 
+        let (target, schedule) = (runner.target(), self.schedule.clone());
         let artifacts = artifacts(target, args)?;
-        let file = settings
-            .template(target)
-            .with_schedule(self.schedule.clone());
         let path = if self.failure.is_undecided() {
-            artifacts.add_undecided(&file)?
+            artifacts.add_undecided(&settings.undecided_file(runner, &schedule))?
         } else {
+            let file = settings.template(target).with_schedule(schedule);
             artifacts.add(&file.with_signature(&self.failure.signature))?
         };
         Ok(self.file.insert(path).clone())
@@ -145,7 +144,8 @@ pub(super) fn survey(
 
     let format = settings.template(target).text_format;
     for mut group in undecided {
-        let path = group.save(target, settings, args)?;
+        let mut runner = Runner::new(target, &settings.options)?;
+        let path = group.save(&mut runner, settings, args)?;
         json::add_failure(|| {
             FailureEntry::new(&group.failure, &group.schedule, &format, Some(&path))
         });
@@ -200,7 +200,7 @@ impl Survey {
                 // The survey and the minimiser can take minutes, which the user need not wait for.
                 if search.totals().uncompared_variables().is_some() {
                     for group in survey.groups.values_mut().filter(|it| !it.is_announced) {
-                        let path = group.save(target, settings, args)?;
+                        let path = group.save(&mut runner, settings, args)?;
                         group.announce(
                             &crate::command_for(settings, target, "replay", &path),
                             console,

@@ -310,7 +310,9 @@ impl<'t> Compiler<'t> {
                         .iter()
                         .any(|bound| Rc::ptr_eq(bound, &pin.argument))
                     {
-                        aliases.push(pin.name.clone());
+                        if !aliases.contains(&pin.name) {
+                            aliases.push(pin.name.clone());
+                        }
                         parts.push(self.pin_guard(pin, span)?);
                         if let (Kind::Const(domain), [_]) = (&set.expr.kind, &bindings[..]) {
                             pin.domain = Some(domain.clone());
@@ -415,6 +417,13 @@ impl<'t> Compiler<'t> {
 
     /// Lets the caller narrow a set that the action chooses from, if it is open or holds messages.
     pub(super) fn narrow_choice(&mut self, names: &[Rc<str>], set: &mut Expr, info: &mut Info) {
+        // In `Values \ used`, the first set is the one to narrow.
+        if let Kind::Binary(Binary::Difference, sets) = &mut set.kind
+            && let Kind::Const(_) = sets[0].unmarked().kind
+        {
+            return self.narrow_choice(names, &mut sets[0], info);
+        }
+
         let holds_messages = self.holds_messages(set);
         let (frame, span) = (self.frame.clone(), self.span(set.site));
         let Some(open) = self.own_disjunct() else {

@@ -12,6 +12,7 @@ use modelfuzz_tla::ir::{
     Action, Argument, Binder, Expr, Kind, LazyId, PathAccess, Program, SlotId, Target, VarId,
 };
 use modelfuzz_tla::source::Span;
+use modelfuzz_tla::standard::Binary;
 use modelfuzz_tla::value::{Symbol, Value};
 
 /// What a [`Disjunct`](super::Disjunct) reads, writes and chooses.
@@ -242,6 +243,9 @@ impl Analysis<'_> {
             Action::AssignIn(variable, set) => {
                 self.choice(set);
                 self.footprint.whole |= bit(*variable as usize);
+                if let Some(position) = self.open_set(set) {
+                    self.footprint.open_values[position].stored_in |= bit(*variable as usize);
+                }
             }
             Action::Unchanged(..) => {}
             Action::And(parts) | Action::Or(parts) => {
@@ -255,9 +259,7 @@ impl Analysis<'_> {
                     if self.is_inbox(set.written_set()) {
                         self.messages.extend(target.slots());
                     }
-                    if let Kind::Slot(subset) = set.written_set().kind
-                        && let Some(position) = self.subsets.iter().position(|it| *it == subset)
-                    {
+                    if let Some(position) = self.open_set(set.written_set()) {
                         let names = target.slots().iter();
                         self.open_names.extend(names.map(|name| (*name, position)));
                     }
@@ -371,20 +373,27 @@ impl Analysis<'_> {
         reads
     }
 
+    /// Returns the position of the open set that a set is, or is a part of.
+    fn open_set(&self, set: &Expr) -> Option<usize> {
+        match &set.kind {
+            Kind::Slot(subset) => self.subsets.iter().position(|it| it == subset),
+            Kind::Binary(Binary::Difference, sets) => self.open_set(&sets[0]),
+            _ => None,
+        }
+    }
+
     /// Returns whether a set was narrowed to the messages that the action may choose.
     fn is_inbox(&self, set: &Expr) -> bool {
         matches!(&set.kind, Kind::Binary(_, sets)
             if matches!(sets[0].kind, Kind::Slot(slot) if slot == self.inbox))
     }
 
-    /// Returns what an expression uses, and records that the step depends on it.
-    fn inspect(&mut self, expr: &Expr) -> Uses {
-        let uses = self.expr(expr);
+    /// Records that the step depends on what an expression uses.
+    fn inspect(&mut self, uses: Uses) {
         self.footprint.inspected |= uses.direct;
         for value in self.open_values(uses) {
             *value.tested_with.get_or_insert(0) |= uses.reads();
         }
-        uses
     }
 
     fn open_values(&mut self, uses: Uses) -> impl Iterator<Item = &mut OpenValue> {
@@ -394,7 +403,8 @@ impl Analysis<'_> {
 
     /// Returns the variables that a branch's condition or a quantifier's bound reads.
     fn selector(&mut self, expr: &Expr) -> u64 {
-        let uses = self.inspect(expr);
+        let uses = self.expr(expr);
+        self.inspect(uses);
         self.footprint.branches_on_open_value |= uses.open_values != 0;
         uses.reads()
     }
@@ -404,7 +414,14 @@ impl Analysis<'_> {
     }
 
     fn guard(&mut self, guard: &Expr) {
-        let (span, uses) = (self.span(guard), self.inspect(guard));
+        let (span, mut uses) = (self.span(guard), self.expr(guard));
+
+        // The test of a pin is no guard of the spec.
+        if self.footprint.guards.iter().all(|it| it.0 != span) {
+            uses.open_values = 0;
+        }
+        self.inspect(uses);
+
         for (_, known) in self.footprint.guards.iter_mut().filter(|it| it.0 == span) {
             *known |= uses.reads();
         }
@@ -612,14 +629,21 @@ impl Analysis<'_> {
     }
 
     fn read(&self, variable: &Expr) -> Uses {
-        let is_primed = matches!(self.program.resolve(variable).kind, Kind::Primed(_));
-        Uses {
-            direct: self
-                .variable(variable)
-                .expect("the expression is a variable"),
-            indirect: if is_primed { self.everything } else { 0 },
+        let direct = self.variable(variable);
+        let mut uses = Uses {
+            direct: direct.expect("the expression is a variable"),
             ..Uses::default()
+        };
+
+        if let Kind::Primed(_) = self.program.resolve(variable).kind {
+            uses.indirect = self.everything;
+            for (at, value) in self.footprint.open_values.iter().enumerate() {
+                if value.stored_in & uses.direct != 0 {
+                    uses.open_values |= bit(at);
+                }
+            }
         }
+        uses
     }
 
     fn entry(&mut self, variable: u64, index: &Expr, written: u64) {

@@ -480,6 +480,9 @@ fn a_hidden_value_that_the_action_tests_is_not_blamed_on_the_system() {
         let spec = secret("").replace(r"y' \in ", &hide);
         assert_setup_error(count(&spec, &[0, 1, 2, 137]), "chooses from Nat");
     }
+
+    let primed = secret(r"Nat /\ y' > 36 /\ y' < 38");
+    assert_setup_error(count(&primed, &[0, 1, 2, 137]), "chooses from Nat");
 }
 
 #[test]

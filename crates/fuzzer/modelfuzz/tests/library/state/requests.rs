@@ -323,7 +323,13 @@ fn a_small_set_takes_the_argument_of_the_call() {
         r"Add(d, r) == set' = With(r, d)  Next == \E r \in Small : \E a \in Small : Add(a, r)";
     let inner = r"Add == \E r, d \in Small : set' = With(r, d)  Next == Add";
 
+    let fresh = r"Add == \E r \in Small : \E d \in Small \ set[r] : set' = With(r, d)  Next == Add";
+    let fixed_node = r"Add == \E d \in Small : LET r == CHOOSE r \in Small : set[r] = {} /\ r = 2 IN set' = With(r, d)
+        Next == Add";
+
     for (next, argument) in [
+        (fresh, "element"),
+        (fixed_node, "element"),
         (parameter, "d"),
         (parameter, "element"),
         (inner, "element"),
@@ -334,6 +340,12 @@ fn a_small_set_takes_the_argument_of_the_call() {
         let failure = add(next, argument, 1).unwrap().expect(next);
         assert!(failure.reason.contains("only the code has 2"), "{failure}");
     }
+}
+
+#[test]
+fn an_argument_outside_its_set_is_not_replaced() {
+    let next = r"Add == \E r \in Small, d \in {2, 3} : set' = With(r, d)  Next == Add";
+    assert!(add(next, "d", 1).unwrap().is_some());
 }
 
 #[test]

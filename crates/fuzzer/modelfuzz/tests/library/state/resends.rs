@@ -124,4 +124,9 @@ fn a_resend_does_not_block_a_queue() {
         receive(&eight, 15),
     ];
     queue(r"\/ DuplicateMessage", &reports).unwrap();
+
+    let mut late = reports;
+    late[1..4].rotate_right(1);
+    let again = r"\/ (x[n1] = 1 /\ y' = Append(y, 7) /\ x' = x)";
+    queue(again, &late).unwrap();
 }
