@@ -72,19 +72,16 @@ impl<'a> FailedSearch<'_, 'a, '_> {
                 let position = later.position(|step| step.as_ref().is_some_and(|it| it.1 == *name));
 
                 if self.may_be_meant(action) && position.is_none_or(|position| position == 0) {
+                    if let Some(obstacle) = self.undelivered_messages(nearest, candidate, action)? {
+                        return Ok(Some(obstacle));
+                    }
                     forbidden.extend(self.forbidden_steps(nearest, candidate, action)?);
                 }
             }
         }
 
-        // One false guard is a better explanation than several. Of two equal ones, the action that the spec has
-        // taken instead is more likely meant.
-        let taken = self.search.steps(nearest).steps;
-        cold_sort::sort_by_key(&mut forbidden, |step| {
-            let action = &self.search.context.matcher.actions[step.action];
-            let is_taken = taken.iter().any(|(name, _)| *name == action.name);
-            (step.guards.len(), step.score, !is_taken)
-        });
+        // One false guard is a better explanation than several.
+        cold_sort::sort_by_key(&mut forbidden, |step| (step.guards.len(), step.score));
         for step in forbidden {
             // A batch may pass the same guard several times.
             let guards = &self.search.context.matcher.relaxed[step.action]
@@ -108,6 +105,34 @@ impl<'a> FailedSearch<'_, 'a, '_> {
     fn may_be_meant(&self, action: usize) -> bool {
         let is_restart = matches!(self.search.goal.report.trigger, Trigger::Restart { .. });
         !is_restart || self.search.context.matcher.actions[action].fault.is_some()
+    }
+
+    /// Blames the deliveries if an action would explain the report with all of the spec's messages.
+    fn undelivered_messages(
+        &mut self,
+        nearest: usize,
+        candidate: usize,
+        number: usize,
+    ) -> Result<Option<Obstacle>, EvalError> {
+        let action = &self.search.context.matcher.actions[number];
+        if !self.search.kind(action).inspects_messages {
+            return Ok(None);
+        }
+
+        let inbox = self.search.inbox(candidate, Inbox::Current);
+        let mut arguments = self.search.arguments(number, inbox)?;
+        self.search.pin_actor(number, &mut arguments);
+
+        let step = self.best_step(nearest, candidate, number, &arguments);
+        let explains = step.is_some_and(|(_, next)| self.search.leads_to_match(next, None));
+        Ok(explains.then(|| Obstacle {
+            cause: None,
+            text: format!(
+                "the action {} is enabled, but only with messages that the node has not received\n  at {}\n",
+                action.name,
+                action.place(self.search.context.spec)
+            ),
+        }))
     }
 
     /// Lists the guards without which an action gets closer: each one alone, and all of them.

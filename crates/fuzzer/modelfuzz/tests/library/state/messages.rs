@@ -551,3 +551,16 @@ fn a_handler_that_finds_no_value_is_not_blamed_on_the_system() {
     let outcome = follow(model, [sent, received, state(N2, "digit", 2)]);
     assert_setup_error(outcome, "Get chooses from Nat");
 }
+
+#[test]
+fn a_missing_delivery_is_not_blamed_on_the_guard_of_another_action() {
+    let next = r"Put == x' = Add(n1, 1) /\ y' = y \cup {7}
+        Skip == x[n1] > 5 /\ x' = Add(n2, 7) /\ y' = y
+        Get == 7 \in y /\ x' = Add(n2, 7) /\ y' = y
+        Next == Put \/ Skip \/ Get";
+    let reports = [send(&message(N1, N2, 7), 1), state(N2, "x", 7)];
+
+    let text = exchange("{}", next, &reports).unwrap_err().to_string();
+    assert!(text.contains("Get is enabled, but only with"), "{text}");
+    assert!(!text.contains("Skip"), "{text}");
+}
