@@ -12,11 +12,14 @@ use crate::{Result, TRIALS, conform, find};
 /// The CPU time after which a search counts as a miss.
 const LIMIT: Duration = Duration::from_secs(10);
 
+/// Lower seeds are for development, so that the result is not tuned to them.
+const FIRST_SEED: u64 = 100;
+
 pub fn measure(spec: &Path, runs: u64) -> Result<()> {
     conform(&with_spec(&[], spec)?, runs)?;
 
     for bug in &Bug::ALL {
-        for trial in 0..TRIALS {
+        for trial in FIRST_SEED..FIRST_SEED + TRIALS {
             let start = ProcessTime::now();
             let target = with_spec(slice::from_ref(bug), spec)?;
             let runs = (0..).take_while(|_| start.elapsed() < LIMIT);
