@@ -155,6 +155,10 @@ impl System for ScopedSystem {
         self.owner.run(|| self.system.has_used_tcp())
     }
 
+    fn report_calls(&mut self, operations: &[&'static str]) {
+        self.owner.run(|| self.system.report_calls(operations));
+    }
+
     fn keep_past_messages(&mut self, on: bool) {
         self.owner.run(|| self.system.keep_past_messages(on));
     }

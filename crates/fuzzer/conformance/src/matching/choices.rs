@@ -6,7 +6,6 @@ use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::Word;
 
 use super::arguments::Arguments;
-use super::focus::Effort;
 use super::search::Search;
 
 impl Search<'_, '_> {
@@ -66,7 +65,6 @@ impl Search<'_, '_> {
 
         if let Some(actor) = actor
             && let Some(parameter) = reported.locality.own_parameters[number]
-            && (self.effort == Effort::Greedy || !self.may_name_another_node(number, parameter))
         {
             arguments.pin(parameter, self.context.matcher.words.nodes[actor.index()]);
             return true;
@@ -74,14 +72,16 @@ impl Search<'_, '_> {
         false
     }
 
-    /// Returns whether a name is quantified within an action, and only selects entries to read. It usually stands
+    /// Returns whether an action quantifies over nodes itself, only to read their entries. The name usually stands
     /// for the acting node, but not in "abort if some node has failed".
-    fn may_name_another_node(&self, number: usize, parameter: usize) -> bool {
+    pub(super) fn may_name_another_node(&self, number: usize) -> bool {
         let disjunct = &self.context.matcher.actions[number].disjunct;
         let per_node = self.goal.reported.locality.per_node;
         let own = disjunct.footprint.own_entries(per_node);
 
-        parameter >= disjunct.parameters.len() && own.is_some_and(|own| own.written & per_node == 0)
+        own.is_some_and(|own| {
+            own.written & per_node == 0 && own.parameter >= Some(disjunct.parameters.len())
+        })
     }
 
     /// Returns the acting node if no other node's steps can help to explain the report.

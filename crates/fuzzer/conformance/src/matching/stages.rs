@@ -289,7 +289,10 @@ impl Search<'_, '_> {
 
         if kind.is_fault {
             self.pin_actor(number, &mut arguments);
-        } else {
+        } else if stage >= Stage::Detours
+            || self.effort == Effort::Greedy
+            || !self.may_name_another_node(number)
+        {
             self.pin_sole_actor(number, &mut arguments);
         }
         if stage < Stage::Detours || kind.is_fault {

@@ -149,6 +149,10 @@ impl System for Varying {
         self.get().has_used_tcp()
     }
 
+    fn report_calls(&mut self, operations: &[&'static str]) {
+        self.get_mut().report_calls(operations);
+    }
+
     fn keep_past_messages(&mut self, on: bool) {
         self.keeps_past_messages = on;
         self.get_mut().keep_past_messages(on);

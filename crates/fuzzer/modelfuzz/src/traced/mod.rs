@@ -109,6 +109,10 @@ impl System for Traced {
         self.system.has_used_tcp()
     }
 
+    fn report_calls(&mut self, operations: &[&'static str]) {
+        self.system.report_calls(operations);
+    }
+
     fn keep_past_messages(&mut self, on: bool) {
         self.system.keep_past_messages(on);
     }
