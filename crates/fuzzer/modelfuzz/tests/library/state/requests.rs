@@ -155,7 +155,7 @@ fn run<N>(simulation: &Simulation<N>, schedule: &str) -> Result<Option<Failure>,
 #[track_caller]
 fn failure(simulation: &Simulation<Replica>, schedule: &str) -> Failure {
     run(simulation, schedule)
-        .unwrap()
+        .expect("the schedule gets a verdict")
         .expect("the schedule fails")
 }
 
@@ -359,8 +359,7 @@ fn a_request_action_must_name_an_operation_and_an_action() {
     let simulation = infinite(Bug::None).request_action("put", "Write");
     let error = simulation
         .profile(&simulation.defaults())
-        .err()
-        .expect("the setup is wrong");
+        .expect_err("the setup is wrong");
     assert!(
         error.to_string().contains("the operations are [\"write\"]"),
         "{error}"
