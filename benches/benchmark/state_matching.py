@@ -34,7 +34,7 @@ MILLISECONDS = {"s": 1000, "ms": 1, "µs": 0.001}
 
 # How many executions were not checked to their end.
 REMARKS = {
-    "end at a bound of the spec": r"ended (\d+) of",
+    "end in a known failure": r"ended (\d+) of",
     "are undecided": r"undecided in (\d+) of",
 }
 

@@ -71,7 +71,12 @@ impl<'a> FailedSearch<'_, 'a, '_> {
                     .map(|at| &self.search.candidates[*at].step);
                 let position = later.position(|step| step.as_ref().is_some_and(|it| it.1 == *name));
 
-                if self.may_be_meant(action) && position.is_none_or(|position| position == 0) {
+                // But the code cannot have taken further steps whose message it has not sent.
+                let is_due = |depth: usize| self.search.candidates[path[depth]].due().is_some();
+                let is_open =
+                    |position| position == 0 || is_due(depth + position) && !is_due(depth);
+
+                if self.may_be_meant(action) && position.is_none_or(is_open) {
                     if let Some(obstacle) = self.undelivered_messages(nearest, candidate, action)? {
                         return Ok(Some(obstacle));
                     }
@@ -223,9 +228,7 @@ impl<'a> FailedSearch<'_, 'a, '_> {
                     .goal
                     .rate(self.search.context, parent, (&action.name, state), kind)
                 && step.candidate.explains_more_than(parent)
-                && step
-                    .candidate
-                    .explains_more_than(&self.search.candidates[nearest])
+                && self.improves_on(nearest, &step.candidate, &action.name)
                 && let Ok(None) = self.search.goal.changed_lock(
                     self.search.context,
                     self.search.history,
@@ -238,6 +241,21 @@ impl<'a> FailedSearch<'_, 'a, '_> {
             }
         }
         steps.into_iter().min_by_key(|(score, _)| *score)
+    }
+
+    /// Returns whether a step explains more than the nearest state, or the same without a message that only the
+    /// steps before this action have sent.
+    fn improves_on(&self, nearest: usize, next: &Candidate<'_>, action: &str) -> bool {
+        let candidates = &self.search.candidates;
+        let mut steps = self
+            .search
+            .path(nearest)
+            .into_iter()
+            .filter_map(|at| candidates[at].step.as_ref());
+        let was_spurious =
+            steps.any(|(parent, name)| **name == *action && candidates[*parent].due().is_some());
+
+        next.explains_more_than(&candidates[nearest]) || (was_spurious && next.mismatches() == 0)
     }
 
     fn explain_guard(

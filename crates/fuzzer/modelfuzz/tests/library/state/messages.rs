@@ -564,3 +564,15 @@ fn a_missing_delivery_is_not_blamed_on_the_guard_of_another_action() {
     assert!(text.contains("Get is enabled, but only with"), "{text}");
     assert!(!text.contains("Skip"), "{text}");
 }
+
+#[test]
+fn a_false_guard_is_blamed_before_the_message_of_a_step_that_would_make_it_true() {
+    let next = r"Put == x' = Add(n1, 1) /\ y' = y \cup {7}
+        Wake == x[n2] = 0 /\ x' = Add(n2, 1) /\ y' = y \cup {8}
+        Get == \E m \in y : m = 7 /\ x[n2] > 0 /\ x' = [x EXCEPT ![n2] = m] /\ y' = y
+        Next == Put \/ Wake \/ Get";
+    let seven = message(N1, N2, 7);
+
+    let outcome = exchange("{}", next, &[send(&seven, 1), receive(&seven, 7)]);
+    assert_failure(outcome, "Get needs x[n2] > 0");
+}
