@@ -92,12 +92,22 @@ impl Search<'_, '_> {
 
     /// Returns the acting node if the spec has already sent all messages of the others.
     pub fn sole_sender(&self) -> Option<NodeId> {
-        // If the spec lacks the input, its sender may have to act first.
+        let was_sent = |input| {
+            self.history
+                .iter()
+                .rev()
+                .any(|it| it.report.sent.contains(input))
+        };
+
+        // If the spec lacks the input, its sender may have to act first. But it may also have used up its copy.
         let has_inputs = match &self.goal.report.trigger {
             Trigger::Unknown => false,
             Trigger::Received(inputs) => {
                 self.context.matcher.network.is_some()
-                    && self.candidates[0].inputs.len() >= inputs.len()
+                    && (self.candidates[0].inputs.len() >= inputs.len()
+                        || *self
+                            .has_sent_inputs
+                            .get_or_init(|| inputs.iter().all(was_sent)))
             }
             _ => true,
         };

@@ -14,7 +14,7 @@ use smallvec::SmallVec;
 use super::arguments::Arguments;
 use super::candidate::{Addressee, Candidate, Sequel};
 use super::fate::Fate;
-use super::network::{Keep, Network, Packet, find_packets};
+use super::network::{Keep, Network, Packet};
 use super::rating::StepKind;
 use super::search::{Inbox, Search};
 
@@ -337,14 +337,9 @@ impl Search<'_, '_> {
         };
 
         let mut lost = Vec::new();
-        for input @ (message, matching) in start.inputs.iter() {
+        for input @ (message, _) in start.inputs.iter() {
             if network.counts_copies {
-                let (fate, packets) = (
-                    self.fate(matching[0]),
-                    network.packets(self.context.comparer(), start.state),
-                );
-                let copies = find_packets(self.context.comparer(), &packets, message);
-                if fate.extra == 0 || copies.count() as i64 > fate.in_flight {
+                if !self.is_needed_by_resend(network, start.state, input) {
                     lost.push(input.clone());
                 }
                 continue;

@@ -441,9 +441,9 @@ impl StateFollower<'_> {
 
         if effort == Effort::Thorough {
             after.cut_hidden_steps |= search.cut_hidden_steps;
-            let unseen_choices = search.unseen_choices(&matches);
-            after.unseen_choices |= unseen_choices;
-            if (unseen_choices != 0 || matches.len() > history.belief.states.len())
+            after.unseen_choices = search.unseen_choices(&matches, after.unseen_choices);
+            let has_new_choice = after.unseen_choices != history.belief.unseen_choices;
+            if (has_new_choice || matches.len() > history.belief.states.len())
                 && search.is_undeclared_call()
             {
                 after.guessed_call.get_or_insert(history.entries.len());

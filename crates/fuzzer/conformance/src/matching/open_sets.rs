@@ -10,9 +10,9 @@ use modelfuzz_bridge::convert_or;
 use modelfuzz_core::state::Trigger;
 use modelfuzz_core::trace::Value;
 use modelfuzz_spec::Disjunct;
-use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::{StateRef, Word, bit};
 use modelfuzz_tla::value::Value as Tla;
+use modelfuzz_tla::{EvalError, cold_sort};
 
 use super::actions::Action;
 use super::candidate::Candidate;
@@ -74,11 +74,14 @@ impl Search<'_, '_> {
         parts
     }
 
-    /// Returns a bit for each action that may have chosen a value that the report does not show, on the way to one
-    /// of these candidates.
-    pub fn unseen_choices(&mut self, matches: &[usize]) -> u64 {
-        let mut actions = 0;
-        for index in Vec::from_iter(matches.iter().flat_map(|index| self.path(*index))) {
+    /// Adds a bit to `actions` for each one that may have chosen a value that the report does not show, on the way
+    /// to one of these candidates.
+    pub fn unseen_choices(&mut self, matches: &[usize], mut actions: u64) -> u64 {
+        let mut steps = Vec::from_iter(matches.iter().flat_map(|index| self.path(*index)));
+        cold_sort::sort(&mut steps);
+        steps.dedup();
+
+        for index in steps {
             let step = self.candidates[index].step.clone();
             for (number, action) in self.context.matcher.actions.iter().enumerate() {
                 let before = match &step {
@@ -88,7 +91,9 @@ impl Search<'_, '_> {
                     None => self.tests_messages(action).then_some(index),
                 };
 
-                if before.is_some_and(|before| self.may_hide_choice(before, number)) {
+                if actions & bit(number) == 0
+                    && before.is_some_and(|before| self.may_hide_choice(before, number))
+                {
                     actions |= bit(number);
                 }
             }

@@ -9,7 +9,8 @@ use modelfuzz_core::state::Message;
 use modelfuzz_tla::fast::{Kind, StateRef, Word};
 use modelfuzz_tla::hash::FixedState;
 
-use super::candidate::MAX_SENT;
+use super::candidate::{Input, MAX_SENT};
+use super::network::{Network, find_packets};
 use super::search::Search;
 
 /// The hashes of an execution's messages, each with the position of the report that sent it first.
@@ -38,6 +39,31 @@ impl SentMessages {
 }
 
 impl Search<'_, '_> {
+    /// Returns whether the spec has no copy of a message to lose, because the code's resends count on all of them.
+    pub(super) fn is_needed_by_resend(
+        &mut self,
+        network: Network,
+        state: StateRef,
+        (message, matching): &Input<'_>,
+    ) -> bool {
+        // Finding a fate takes long, and most messages are sent once.
+        let mut resends = self.history.iter().filter(|entry| entry.extra_copies != 0);
+        let comparer = self.context.comparer();
+        if !resends.any(|entry| {
+            entry
+                .report
+                .sent
+                .iter()
+                .any(|it| matching[0].matches(comparer, it))
+        }) {
+            return false;
+        }
+
+        let copies = find_packets(comparer, &network.packets(comparer, state), message).count();
+        let fate = self.fate(matching[0]);
+        fate.extra != 0 && copies as i64 <= fate.in_flight
+    }
+
     /// Returns whether a state has a message in a queue.
     pub(super) fn has_queue(&self, state: StateRef) -> bool {
         self.context.matcher.network.is_some_and(|network| {

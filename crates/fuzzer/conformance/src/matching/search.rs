@@ -4,6 +4,7 @@
 //! step is a *detour*, such as a message that a node sends to itself. Detours cost 1, or 2 if they
 //! lead away from the report, and cheaper paths are tried first.
 
+use std::cell::OnceCell;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::rc::Rc;
@@ -69,6 +70,8 @@ pub struct Search<'a, 'm> {
     pub fewest_lost: Map<u64, u32>,
     /// Caches each action's subsets of its open sets.
     pub subsets: Map<usize, Vec<Word>>,
+    /// Caches whether earlier reports have sent all inputs.
+    pub has_sent_inputs: OnceCell<bool>,
     /// Caches [`Search::fate`].
     pub fates: Map<u64, Fate>,
     /// Caches the pattern of each of the report's messages.
@@ -102,6 +105,7 @@ impl<'a, 'm> Search<'a, 'm> {
             is_at_once: false,
             fewest_lost: Map::default(),
             subsets: Map::default(),
+            has_sent_inputs: OnceCell::new(),
             fates: Map::default(),
             patterns: Vec::new(),
             detour_patterns: Vec::new(),

@@ -259,7 +259,12 @@ fn matching_agrees_with_brute_force_about_many_faulty_nodes() {
 
 #[test]
 fn matching_agrees_with_brute_force_about_calls_and_resends() {
-    compare(Protocol::with_clients, &Vec::from_iter(0..20));
+    // In these, a node handles a second copy that the spec lacks, and its sender could send a similar message.
+    let used_up = [10_192, 10_666];
+    compare(
+        Protocol::with_clients,
+        &Vec::from_iter((0..20).chain(used_up)),
+    );
 }
 
 #[test]
