@@ -27,7 +27,7 @@ impl Search<'_, '_> {
         if let Trigger::Called(call) = &self.goal.report.trigger
             && !action.operations.is_empty()
         {
-            return Ok(self.subsets_for_call(action, call));
+            return self.subsets_for_call(action, call);
         }
 
         let values = self.reported_values(action)?;
@@ -210,7 +210,7 @@ impl Search<'_, '_> {
     }
 
     /// Collects the values that an action may have chosen. Of a long log, only the new part counts.
-    fn reported_values(&mut self, action: &Action) -> Result<Vec<Tla>, EvalError> {
+    pub(super) fn reported_values(&mut self, action: &Action) -> Result<Vec<Tla>, EvalError> {
         let mut values = Vec::new();
         let mut replaced = Vec::new();
 

@@ -8,11 +8,13 @@ use std::rc::Rc;
 use modelfuzz_core::operation::Request;
 use modelfuzz_core::state::Trigger;
 use modelfuzz_core::trace::Value;
+use modelfuzz_tla::EvalError;
 use modelfuzz_tla::fast::Word;
 use modelfuzz_tla::value::Value as Tla;
 
 use super::Flaw;
 use super::actions::Action;
+use super::focus::Effort;
 use super::open_sets::is_small;
 use super::search::Search;
 
@@ -25,7 +27,11 @@ impl Search<'_, '_> {
     }
 
     /// Returns the part of each of an action's constant sets that a call lets it choose from.
-    pub(super) fn subsets_for_call(&mut self, action: &Action, call: &Request) -> Vec<Word> {
+    pub(super) fn subsets_for_call(
+        &mut self,
+        action: &Action,
+        call: &Request,
+    ) -> Result<Vec<Word>, EvalError> {
         let footprint = &action.disjunct.footprint;
         let is_named = |at: usize, name: &str| {
             footprint.open_values[at]
@@ -47,7 +53,7 @@ impl Search<'_, '_> {
         };
 
         let mut subsets = Vec::new();
-        let (mut surplus, mut small) = (unnamed.len(), Vec::new());
+        let (mut infinite, mut small) = (0, Vec::new());
         for (at, set) in footprint.open_sets.iter().enumerate() {
             let names = footprint.open_values[at].names.iter();
             let named = Vec::from_iter(names.filter_map(argument));
@@ -66,26 +72,48 @@ impl Search<'_, '_> {
             if !named.is_empty() {
                 subsets.push(Tla::set(elements));
             } else if elements.is_empty() {
-                subsets.push(without_argument(action, set, call));
+                subsets.push(self.without_argument(action, set, call)?);
             } else if is_small(action, set) {
                 subsets.push(set.clone());
                 small.push((at, elements));
             } else {
-                surplus = surplus.saturating_sub(1);
+                infinite += 1;
                 subsets.push(Tla::set(elements));
             }
         }
 
-        if small.len() <= surplus {
-            for (at, elements) in small {
-                subsets[at] = Tla::set(elements);
+        match unnamed.len().checked_sub(infinite) {
+            Some(0) => {}
+            Some(surplus) if small.len() <= surplus => {
+                for (at, elements) in small {
+                    subsets[at] = Tla::set(elements);
+                }
             }
-        } else if surplus > 0 {
-            self.context.matcher.flaw.set(Some(Flaw::AmbiguousArgument));
+            _ => self.context.matcher.flaw.set(Some(Flaw::AmbiguousArgument)),
         }
 
         let subsets = subsets.iter();
-        subsets.map(|it| self.context.evaluator.add(it)).collect()
+        Ok(subsets.map(|it| self.context.evaluator.add(it)).collect())
+    }
+
+    /// Returns what an action may choose from a set that has none of the arguments. That is usually the call's
+    /// number, but the node may also choose a value itself, such as a ballot.
+    fn without_argument(
+        &mut self,
+        action: &Action,
+        set: &Tla,
+        call: &Request,
+    ) -> Result<Tla, EvalError> {
+        if is_small(action, set) {
+            return Ok(set.clone());
+        }
+
+        let mut elements = vec![Tla::Int(call.number() as i64)];
+        if self.effort == Effort::Thorough {
+            elements.extend(self.reported_values(action)?);
+        }
+        elements.retain(|it| set.has_element(it));
+        Ok(Tla::set(elements))
     }
 
     /// Returns the elements of a set that occur in some arguments.
@@ -105,13 +133,4 @@ impl Search<'_, '_> {
         }
         elements
     }
-}
-
-/// Returns what an action may choose from a set that has none of the arguments.
-fn without_argument(action: &Action, set: &Tla, call: &Request) -> Tla {
-    if is_small(action, set) {
-        return set.clone();
-    }
-    let number = Some(Tla::Int(call.number() as i64));
-    Tla::set(Vec::from_iter(number.filter(|it| set.has_element(it))))
 }

@@ -349,7 +349,7 @@ impl<N> Simulation<N> {
     /// State matching then takes the action only when a node handles a call of that operation, and at most once
     /// for each call. If the action chooses from a constant set, as in `\E v \in Values`, it gets the argument
     /// named `v`, or else any argument that the set contains. An infinite set that has none of them gets the
-    /// call's number. Several operations may share an action.
+    /// call's number, or a value in the report. Several operations may share an action.
     ///
     /// Do not declare an action that the code takes later, for example after forwarding the request.
     pub fn request_action(mut self, operation: &'static str, action: &'static str) -> Self {

@@ -293,6 +293,7 @@ impl Node for Bag {
 fn add(next: &str, argument: &'static str, offset: u64) -> Result<Option<Failure>, String> {
     let spec = format!(
         r"---- MODULE Set ----
+        EXTENDS Naturals
         VARIABLES set
         {NAMES}  Small == {{1, 2, 3}}
         Init == set = [r \in Small |-> {{}}]
@@ -346,6 +347,16 @@ fn a_small_set_takes_the_argument_of_the_call() {
 fn an_argument_outside_its_set_is_not_replaced() {
     let next = r"Add == \E r \in Small, d \in {2, 3} : set' = With(r, d)  Next == Add";
     assert!(add(next, "d", 1).unwrap().is_some());
+}
+
+#[test]
+fn a_node_may_choose_a_value_that_the_call_lacks() {
+    let next = r"Add == \E r \in Small, d \in Nat, own \in Nat : d = 1 /\ set' = With(r, own)
+        Next == Add";
+    assert_eq!(add(next, "d", 6), Ok(None));
+
+    let error = add(next, "element", 6).unwrap_err();
+    assert!(error.contains("the name that the action has"), "{error}");
 }
 
 #[test]
