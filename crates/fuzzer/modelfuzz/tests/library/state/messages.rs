@@ -521,15 +521,6 @@ fn choosing_from_a_queue_by_position_needs_a_delivery() {
 }
 
 #[test]
-fn an_action_may_choose_another_node_whose_state_it_reads() {
-    let next = r"Fail == \E i \in Node : x[i] = 0 /\ x' = Add(i, 1) /\ y' = y
-        Abort == \E r \in Node : x[r] = 1 /\ y' = y \cup {7} /\ x' = x
-        Next == Fail \/ Abort";
-    let abort = send(&message(N1, N2, 7), 0);
-    exchange("{}", next, &[state(N2, "x", 1), abort]).unwrap();
-}
-
-#[test]
 fn a_handler_that_finds_no_value_is_not_blamed_on_the_system() {
     let spec = r"Init == x = 0 /\ y = {}  Nonce == x \div 10  digit == x % 10
         Put == x = 0 /\ x' = 1 /\ y' = {7}

@@ -518,3 +518,15 @@ fn a_value_that_is_only_tested_comes_from_the_state() {
     let derived = spec.replace("m.value = v", "m.value + 1 = v");
     assert_setup_error(count(&derived, &[0, 1]), "let the action choose `v` from");
 }
+
+#[test]
+fn an_action_may_choose_another_node_whose_state_it_reads() {
+    let spec = r"Init == x = [i \in Node |-> 0] /\ y = 0
+        Fail == \E i \in Node : x' = [x EXCEPT ![i] = 1] /\ y' = y
+        Abort == \E r \in Node : x[r] = 1 /\ y' = 1 /\ x' = x
+        Next == Fail \/ Abort";
+    let coordinator = |y| with(state(N1, "x", 0), "y", y);
+
+    let reports = [coordinator(0), state(N2, "x", 1), coordinator(1)];
+    follow(model(spec, ""), reports).unwrap();
+}
