@@ -251,7 +251,7 @@ impl Job {
 
     /// Ends a search that no failure has cut short, and exits if its verdict is "unknown".
     pub fn finish(&mut self, session: &mut Session<'_>) {
-        session.report_undecided(true, self);
+        session.report_undecided(self);
         explain_requirements(&mut session.runner, session.search.totals_mut());
 
         // With `-fork` and `-merge`, only child processes execute inputs.

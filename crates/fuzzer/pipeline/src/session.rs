@@ -35,6 +35,8 @@ pub struct Session<'t> {
     /// The negative controls, and the number of executions at which they are due.
     controls: Option<(Controls, u64)>,
     missing_faults: Option<MissingFaults>,
+    /// The shortest version of the undecided schedule that the search is shortening.
+    undecided: Option<Found>,
 }
 
 /// What a session runs.
@@ -75,6 +77,7 @@ impl<'t> Session<'t> {
             template: settings.repro_file(&mut runner, &Schedule::default()),
             controls: None,
             missing_faults: None,
+            undecided: None,
             runner,
             settings,
         })
@@ -102,6 +105,10 @@ impl<'t> Session<'t> {
         before_choice: &mut Recorder<'_>,
         reporter: &mut dyn Reporter,
     ) -> Result<Outcome, SetUpError> {
+        if !self.search.is_shortening() {
+            self.report_undecided(reporter);
+        }
+
         // The execution may never return, so these say at any moment how far it has got.
         let (schedule, last) = match &input {
             Input::Planned(plan) => (RefCell::new(plan.schedule().clone()), Cell::new(0)),
@@ -147,7 +154,12 @@ impl<'t> Session<'t> {
         }
 
         let is_undecided = self.runner.undecided().is_some();
-        self.report_undecided(false, reporter);
+        if let Some(undecided) = self.search.take_undecided() {
+            self.undecided = Some(Found {
+                file: (self.settings).undecided_file(&mut self.runner, &undecided.schedule),
+                failure: undecided.mismatch,
+            });
+        }
         if is_undecided {
             return Ok(Outcome::Ignored);
         }
@@ -198,14 +210,11 @@ impl<'t> Session<'t> {
         Outcome::Failed(Box::new(found))
     }
 
-    /// Reports the undecided schedules that the search has shortened. Once it `has_ended`, that includes
-    /// the one in progress.
-    pub fn report_undecided(&mut self, has_ended: bool, reporter: &mut dyn Reporter) {
-        while let Some(undecided) = self.search.take_undecided(has_ended) {
-            reporter.undecided(Found {
-                file: (self.settings).undecided_file(&mut self.runner, &undecided.schedule),
-                failure: undecided.mismatch,
-            });
+    /// Reports the undecided schedule that the search has been shortening. This runs nothing, so an exit handler may
+    /// call it.
+    pub fn report_undecided(&mut self, reporter: &mut dyn Reporter) {
+        if let Some(found) = self.undecided.take() {
+            reporter.undecided(found);
         }
     }
 

@@ -138,7 +138,7 @@ pub fn with_undecided(
     session: &mut Session<'_>,
     mut reason: String,
 ) -> String {
-    session.report_undecided(true, test);
+    session.report_undecided(test);
     reason.extend(test.undecided.as_ref().map(|it| report_undecided(test, it)));
     reason
 }

@@ -672,13 +672,9 @@ impl Search {
         self.shortener.is_active()
     }
 
-    /// Removes an undecided schedule that the search has finished shortening. Once the search `has_ended`,
-    /// that includes the one in progress. There is at most one for each signature.
-    pub fn take_undecided(&mut self, has_ended: bool) -> Option<Undecided> {
-        if has_ended {
-            self.shortener.finish();
-        }
-        self.shortener.take_finished()
+    /// Removes the last schedule, if it is the first that was undecided in its way, or a shorter version of that.
+    pub fn take_undecided(&mut self) -> Option<Undecided> {
+        self.shortener.take_shortest()
     }
 
     /// Returns whether the last schedule's failure is a known one. Call this once after every

@@ -3,8 +3,6 @@
 //! A short schedule leaves little hidden state to guess, so a real bug usually turns into a failure on the
 //! way. The candidates run like any other schedule of the search, which then reports that failure.
 
-use std::collections::VecDeque;
-
 use modelfuzz_core::schedule::{Choice, Schedule};
 use modelfuzz_tla::hash::Set;
 
@@ -31,7 +29,8 @@ pub(super) struct Shortener {
     /// The signatures that have had their turn.
     seen: Set<String>,
     current: Option<Progress>,
-    finished: VecDeque<Undecided>,
+    /// The shortest schedule so far, until it is taken.
+    shortest: Option<Undecided>,
     /// The length of the first undecided schedule.
     first_length: Option<usize>,
 }
@@ -75,8 +74,9 @@ impl Shortener {
                     candidates: 0,
                 });
             }
-            _ => {}
+            _ => return,
         }
+        self.shortest = Some(found());
     }
 
     /// Returns a length at which schedules are likely to be decided, once one has not been.
@@ -98,7 +98,7 @@ impl Shortener {
             progress.end = best.len();
         }
         if progress.end == 0 || best.len() < 2 || progress.candidates == MAX_CANDIDATES {
-            self.finish();
+            self.current = None;
             return None;
         }
 
@@ -112,13 +112,7 @@ impl Shortener {
         Some((candidate, progress.best.mismatch.is_in_stable_phase))
     }
 
-    /// Settles for the shortest schedule so far.
-    pub fn finish(&mut self) {
-        self.finished
-            .extend(self.current.take().map(|progress| progress.best));
-    }
-
-    pub fn take_finished(&mut self) -> Option<Undecided> {
-        self.finished.pop_front()
+    pub fn take_shortest(&mut self) -> Option<Undecided> {
+        self.shortest.take()
     }
 }
