@@ -130,12 +130,13 @@ impl Search<'_, '_> {
                 reported.observed | reported.transport | self.context.matcher.program_counter;
             let mut unobserved = action.writes & reported.relevant & causes & !shown;
 
-            // A guard may want a value that no report could have shown.
+            // A guard may want a value that no report could have shown, unless the code emits the action with its values.
             let footprint = &action.disjunct.footprint;
             let visible = reported.observed & !reported.hidden | reported.transport;
             let mut values = footprint.open_values.iter();
             let unshown = values.find(|it| it.tested_with.is_some() && it.stored_in & visible == 0);
-            if unshown.is_some() {
+            let is_emitted = (self.goal.hints.iter()).any(|hint| *hint.event.name == *action.name);
+            if unshown.is_some() && !is_emitted {
                 unobserved |= action.writes & wanted;
             }
 
