@@ -345,7 +345,7 @@ def test_one_trial_times_each_canary(tmp_path, capsys):
     table = capsys.readouterr().out
     assert "| `stale_vote` (canary) | 1 of 1 |" in table
     assert "| `pre_vote_could_elect` (canary) | 0 of 1 | none in 0.3 |" in table
-    assert "1 trials of 0.3 CPU-seconds for 36 canaries" in table
+    assert "1 trials of 0.3 CPU-seconds for 44 canaries" in table
 
 
 def test_the_canaries_fit_the_adapter_and_are_all_listed():

@@ -80,6 +80,11 @@ class Bug:
         text = "\n".join(line for line in lines if line and not line.startswith("#"))
         return all(re.search(pattern, text, re.MULTILINE) for pattern in self.choices)
 
+    def with_default_size(self) -> Bug:
+        """Returns the bug without the options that would tell a search where to look."""
+        hints = ("--nodes=", "--max-choices=")
+        return replace(self, options=[it for it in self.options if not it.startswith(hints)])
+
     def in_fixed_version(self) -> Bug:
         options = self.options if self.fixed_options is None else self.fixed_options
         return replace(self, version=self.fixed, options=options)

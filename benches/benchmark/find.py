@@ -30,6 +30,9 @@ FAILURES = DIRECTORY / "failures"
 # A bug is hard if a search takes more CPU-seconds than this.
 HARD_SECONDS = 30
 
+# In these lists, the nodes and the length are only for the stored schedules.
+WITHOUT_HINTS = ("known", "search")
+
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     bugs.add_arguments(parser)
@@ -77,9 +80,13 @@ def select(args: argparse.Namespace) -> list[Bug]:
         if (value := getattr(args, name)) is not None and value <= 0:
             raise Error(f"invalid value {value} for --{name}: expected a positive number")
 
+    selected = bugs.select(args)
+    if args.list in WITHOUT_HINTS:
+        selected = [bug.with_default_size() for bug in selected]
+
     return [
         replace(bug, trials=args.trials or bug.trials, limit=args.limit or bug.limit)
-        for bug in bugs.select(args)
+        for bug in selected
     ]
 
 

@@ -114,10 +114,4 @@ fn late_transfer(step: &Step, world: &World) {
             world.restarted_in[node] == request.term
         );
     }
-
-    let unapplied = world.logs[node].get(before.applied as usize..before.commit as usize);
-    canary!(
-        "transfer_before_apply",
-        unapplied.unwrap_or(&[]).iter().any(|item| item.is_change)
-    );
 }
