@@ -97,6 +97,7 @@ fn target(outline: &Outline, name: &str, language: &Language) -> String {
         ("name", name.to_owned()),
         ("type", language.code_type.to_owned()),
         ("crashes", crashes.to_owned()),
+        ("sizes", outline.sizes().to_owned()),
         ("unused", unused.to_owned()),
         ("imports", language.imports.to_owned()),
         ("load", language.load.to_owned()),

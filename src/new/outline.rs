@@ -94,6 +94,8 @@ pub struct Outline {
     /// The part of the mapping module that assigns values to the nodes, such as `n1 == 1`.
     pub node_definitions: String,
     pub node_count: u8,
+    /// Whether the spec allows both three and five nodes.
+    pub has_two_sizes: bool,
     /// The constant that the `--nodes` option can change, if any.
     pub resizable_nodes: Option<String>,
     /// The fuzzing configuration.
@@ -285,6 +287,16 @@ impl Outline {
         Ok(outline)
     }
 
+    /// Returns the lines of a target that list its cluster sizes, if it has several.
+    pub fn sizes(&self) -> &'static str {
+        if self.has_two_sizes {
+            "    // Each schedule runs with one of these numbers of nodes.\n    \
+             let simulation = simulation.sizes([3, 5]);\n"
+        } else {
+            ""
+        }
+    }
+
     /// Describes a spec whose configuration is final.
     fn of(
         draft: &Draft,
@@ -320,6 +332,7 @@ impl Outline {
             other_node_sets: nodes.others.clone(),
             node_definitions: nodes.definitions(spec),
             node_count: u8::try_from(node_count).expect("a cluster has few nodes"),
+            has_two_sizes: nodes.has_two_sizes,
             resizable_nodes: nodes.name.clone().filter(|_| nodes.is_resizable),
             config: format!("\\* The configuration for {node_count} node{plural}.\n{constants}"),
             guessed,

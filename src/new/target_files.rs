@@ -361,6 +361,7 @@ fn test_source(name: &str, outline: Option<&Outline>) -> String {
         ),
         ("emit", emit.to_owned()),
         ("methods", methods),
+        ("sizes", outline.sizes().to_owned()),
         ("settings", settings),
     ];
     fill(include_str!("templates/skeleton.rs.txt"), &values)

@@ -86,10 +86,13 @@ fn start() -> Trial {
     };
 
     let target = target_named(target);
-    let options = parse_options(target, options)
+    let mut options = parse_options(target, options)
         .and_then(|args| args.settings(target))
         .unwrap_or_else(|error| panic!("{error}"))
         .options;
+
+    // States of different cluster sizes cannot be compared.
+    options.sizes.clear();
 
     let executions = executions.parse().expect("the executions are a number");
     let requests = requests.parse().expect("the requests are a number");

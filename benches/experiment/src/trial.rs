@@ -1,13 +1,14 @@
 //! The competing strategies.
 
-use modelfuzz_core::schedule::{Rng, Schedule};
+use modelfuzz_core::schedule::{Configuration, Rng, Schedule};
 use modelfuzz_core::{Options, Target};
 use modelfuzz_engine::execution::{Execution, SetUpError};
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::features::{CoverageSource, Feature};
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::scheduler::Factory;
-use modelfuzz_engine::search::Search;
+use modelfuzz_engine::search::{Input, Request, Search};
+use modelfuzz_engine::totals::Totals;
 
 use crate::measure::{Measure, Reached};
 use crate::queue::{Guide, Queue};
@@ -32,6 +33,7 @@ pub struct Trial {
     runner: Runner<'static>,
     factory: Factory,
     search: Search,
+    totals: Totals,
     pub measure: Measure,
     /// The schedule that libFuzzer may keep, and its new features.
     pub schedule: Schedule,
@@ -52,11 +54,13 @@ impl Trial {
         };
 
         let mut runner = Runner::new(target, options)?;
-        let search = runner.new_search(coverage);
+        let search = Search::new(&mut runner, coverage);
+        runner.skips_views = false;
 
         Ok(Trial {
             contender,
             factory: Factory::new(target, runner.execution().profile()),
+            totals: runner.new_totals(),
             runner,
             search,
             measure: Measure::start(executions),
@@ -68,7 +72,7 @@ impl Trial {
     /// Generates and runs one input. Only our search uses `selected`, which comes from libFuzzer.
     pub fn step(&mut self, selected: &Schedule, seed: u64) -> Result<Option<Failure>, SetUpError> {
         let rng = &mut Rng::new(seed);
-        let length = self.runner.options().max_choices;
+        let length = self.runner.options().usual_choices();
         let mut reached = Reached::default();
 
         match &mut self.contender {
@@ -83,10 +87,12 @@ impl Trial {
 
                 // Hashing events takes time, which the other guides should not pay for.
                 reached.trace = (queue.guide == Guide::Traces).then(Default::default);
-                let failure = self.runner.run_with(|execution| {
-                    compute_views(execution);
-                    steps.run(execution, &mut reached)
-                })?;
+                let failure = self
+                    .runner
+                    .run_with(Configuration::default(), |execution| {
+                        compute_views(execution);
+                        steps.run(execution, &mut reached)
+                    })?;
 
                 queue.add(steps, self.measure.add(&reached), rng);
                 Ok(failure)
@@ -110,12 +116,19 @@ impl Trial {
             }
 
             Contender::Search(_) => {
-                let search = &mut self.search;
-                let mut plan = search.plan(&selected.0, length, seed);
-                let failure = self.runner.run_with(|execution| {
-                    compute_views(execution);
-                    search.run_observed(execution, &mut plan, &mut |_, _| {}, &mut reached)
-                })?;
+                let (search, runner, totals) =
+                    (&mut self.search, &mut self.runner, &mut self.totals);
+                let request = Request {
+                    input: &selected.0,
+                    ..Request::new(seed)
+                };
+                let mut plan = search
+                    .plan(runner, totals, request)
+                    .expect("the search has not ended");
+
+                compute_views(runner.execution_mut());
+                let input = &mut Input::Planned(&mut plan);
+                let failure = search.run(runner, totals, input, &mut |_, _| {}, &mut reached)?;
 
                 self.measure.add(&reached);
                 self.schedule = plan.schedule().clone();

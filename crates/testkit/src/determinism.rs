@@ -10,6 +10,7 @@ use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::scheduler::Random;
+use modelfuzz_engine::search::Search;
 
 /// The number of schedules per cluster size.
 const SCHEDULES: u64 = 60;
@@ -66,16 +67,17 @@ pub fn check_parallel_searches<T: Target>(create: fn() -> T, schedules: u64) {
 fn transcripts(target: &dyn Target, schedules: u64) -> Vec<Transcript> {
     let options = target.defaults();
     let mut runner = Runner::new(target, &options).unwrap();
-    let mut search = runner.new_search(CoverageSource::default());
+    let mut search = Search::new(&mut runner, CoverageSource::default());
+    let mut totals = runner.new_totals();
 
     let mut transcripts = Vec::new();
     for seed in 0..schedules {
-        let mut plan = search.plan(&[], options.max_choices, seed);
-        let outcome = runner.run_with(|execution| search.run(execution, &mut plan, &mut |_, _| {}));
-        outcome.unwrap();
+        let (schedule, _) = search
+            .run_next(&mut runner, &mut totals, usize::MAX, seed)
+            .unwrap();
 
         let mut transcript = Transcript::default();
-        runner.run(plan.schedule(), &mut transcript).unwrap();
+        runner.run(&schedule, &mut transcript).unwrap();
         transcripts.push(transcript);
     }
     transcripts

@@ -134,6 +134,41 @@ fn libfuzzer_selects_most_schedules_after_a_restart() {
 }
 
 #[test]
+fn libfuzzer_replaces_an_input_with_a_shorter_one_that_has_its_model_features() {
+    let directory = Directory::new();
+    directory.create_corpus("corpus", 1, 20);
+    let output = directory.canary(
+        "--max-choices=20 -runs=300 -seed=1 -verbosity=1 corpus",
+        SUCCESS,
+    );
+
+    // A line such as `#9 REDUCE ft: 80 corp: 4/960b` has the features, the inputs and their bytes.
+    let corpus = |line: &str| -> Option<(String, u32)> {
+        let (counts, rest) = line.split_once(" ft: ")?.1.split_once('/')?;
+        Some((counts.to_owned(), rest.split_once('b')?.0.parse().ok()?))
+    };
+    let corpora = Vec::from_iter(output.stderr.lines().filter_map(corpus));
+    let mut changes = corpora.array_windows();
+    assert!(
+        changes.any(|[old, new]| old.0 == new.0 && new.1 < old.1),
+        "{output:#?}"
+    );
+}
+
+#[test]
+fn a_crash_file_has_the_size_of_its_cluster() {
+    let directory = Directory::new();
+    directory.write("five", bytes("configure nodes=5\ntimeout n5"));
+
+    directory
+        .micro_raft("replay five", SUCCESS)
+        .prints("Timeout(i = n5");
+    directory
+        .micro_raft("replay five --nodes=3", SUCCESS)
+        .prints("Timeout(i = n2");
+}
+
+#[test]
 fn merge_needs_features() {
     let directory = Directory::new();
     directory.create("corpus");

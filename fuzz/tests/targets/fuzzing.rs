@@ -189,7 +189,7 @@ fn the_users_flags_win_over_default_flags() {
         last.split(' ').next().unwrap().parse::<usize>().unwrap()
     };
 
-    assert_eq!(limit(""), 7680, "16 bytes for each of 480 choices");
+    assert_eq!(limit(""), 19200, "16 bytes for each of 1,200 choices");
     assert_eq!(limit("--max-choices=20"), 320);
     assert_eq!(limit("-max_len=20"), 20);
 }
@@ -257,7 +257,7 @@ fn the_last_line_shows_the_share_of_libfuzzer() {
         let last = output.stderr.lines().last().unwrap();
         let (_, share) = last.split_once("; ").expect(last);
         let (percent, _) = share.split_once(" % of the schedules").expect(last);
-        assert!((5..=15).contains(&percent.parse().unwrap()), "{last}");
+        assert!((1..=10).contains(&percent.parse().unwrap()), "{last}");
     }
 }
 

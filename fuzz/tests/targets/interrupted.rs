@@ -522,7 +522,7 @@ fn a_disk_that_becomes_full() {
     // The `filling` file makes the disk fill up before the log needs its second block.
     let script = r#"
         cp -r corpus found mounted; cd mounted; head -c 120000 /dev/zero > filling
-        "$0" corpus -artifact_prefix=found/ -seed=1 -runs=300 --max-choices=30 --coverage=view --log=log
+        "$0" corpus -artifact_prefix=found/ -seed=1 -runs=300 -reduce_inputs=0 --max-choices=30 --coverage=view --log=log
         cd ..; cp mounted/log log
         cp -r mounted/corpus after; ls -A mounted/found > left"#;
     let Some(output) = corpus.shell_with_file_system(script) else {

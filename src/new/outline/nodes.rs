@@ -23,6 +23,9 @@ pub const MAX_NODES: usize = 16;
 /// number of states. Some bugs need three nodes, and fuzzing with three is hardly slower.
 pub const DEFAULT_NODES: usize = 3;
 
+/// The other size that a target tries if the spec allows it. Some bugs are a hundred times rarer with three nodes.
+const MORE_NODES: usize = 5;
+
 /// The nodes of a spec.
 #[derive(Clone, Debug, Default)]
 pub struct Nodes {
@@ -36,6 +39,8 @@ pub struct Nodes {
     has_all: bool,
     /// Whether `name` is a constant that the `--nodes` option can change.
     pub is_resizable: bool,
+    /// Whether the spec allows both three and five nodes.
+    pub has_two_sizes: bool,
     /// A note for the user if the spec has other names for the nodes.
     pub note: Option<String>,
 }
@@ -74,6 +79,9 @@ impl Nodes {
         if nodes.is_resizable && !is_numbered && nodes.values.len() < DEFAULT_NODES {
             nodes.grow(draft);
         }
+        nodes.has_two_sizes = nodes.is_resizable
+            && nodes.values.len() == DEFAULT_NODES
+            && nodes.resized(draft, MORE_NODES).is_some();
         nodes
     }
 
@@ -91,16 +99,20 @@ impl Nodes {
             && (0..MAX_NODES).all(|index| !elsewhere.contains(&node_name(index)))
     }
 
-    /// Adds nodes, unless this breaks an assumption or the initial predicate.
-    fn grow(&mut self, draft: &mut Draft) {
-        let mut larger = draft.clone();
-        for assignment in &mut larger.config.assignments {
+    /// Returns a draft with another number of nodes, unless this breaks an assumption or the initial predicate.
+    fn resized<'a>(&self, draft: &Draft<'a>, count: usize) -> Option<Draft<'a>> {
+        let mut resized = draft.clone();
+        for assignment in &mut resized.config.assignments {
             if Some(&*assignment.name.name) == self.name.as_deref() {
-                assignment.value = node_constant(0..DEFAULT_NODES);
+                assignment.value = node_constant(0..count);
             }
         }
+        resized.first_obstacle().is_none().then_some(resized)
+    }
 
-        if larger.first_obstacle().is_none() {
+    /// Adds nodes, if the spec allows that.
+    fn grow(&mut self, draft: &mut Draft) {
+        if let Some(larger) = self.resized(draft, DEFAULT_NODES) {
             *draft = larger;
             self.values = (0..DEFAULT_NODES).map(node_model).collect();
         } else {

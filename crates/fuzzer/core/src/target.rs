@@ -3,12 +3,10 @@
 use std::collections::BTreeMap;
 
 use crate::oracle::Selection;
+use crate::schedule::Configuration;
 use crate::search::SearchPolicy;
 use crate::system::System;
 use crate::{Description, Profile, SpecFiles, TargetError};
-
-/// The default for [`Options::max_choices`].
-const DEFAULT_CHOICES: usize = 480;
 
 /// The options of an execution. Any release may add fields, so start from [`Options::default`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -16,6 +14,9 @@ const DEFAULT_CHOICES: usize = 480;
 pub struct Options {
     /// The number of nodes.
     pub nodes: u8,
+    /// The cluster sizes that a search tries. They count only while `nodes` is the first of them.
+    #[doc(hidden)]
+    pub sizes: Vec<u8>,
     /// The maximum number of choices to execute. The rest of a longer schedule is ignored.
     pub max_choices: usize,
     /// Whether to check executions against the spec.
@@ -45,11 +46,12 @@ pub struct Options {
 }
 
 impl Default for Options {
-    /// Returns options for three nodes and 480 choices, with the default oracles.
+    /// Returns options for three nodes and up to 1,200 choices, with the default oracles.
     fn default() -> Options {
         Options {
             nodes: 3,
-            max_choices: DEFAULT_CHOICES,
+            sizes: Vec::new(),
+            max_choices: Options::DEFAULT_CHOICES,
             model: true,
             oracles: Selection::default(),
             frontier: 1000,
@@ -65,6 +67,36 @@ impl Default for Options {
 impl Options {
     /// The value that leaves a [varying](crate::TargetOption::varying) option up to the schedule.
     pub const ANY: &'static str = "any";
+
+    /// The default for [`Options::max_choices`], under which the search picks the lengths by their cost.
+    #[doc(hidden)]
+    pub const DEFAULT_CHOICES: usize = 1200;
+
+    /// Returns the length of the schedules that are drawn without a search, which would find out what a length costs.
+    #[doc(hidden)]
+    pub fn usual_choices(&self) -> usize {
+        match self.max_choices {
+            Options::DEFAULT_CHOICES => 480,
+            limit => limit,
+        }
+    }
+
+    /// Lists the cluster sizes among which a schedule chooses. The first is for a schedule that chooses none.
+    #[doc(hidden)]
+    pub fn sizes(&self) -> &[u8] {
+        if self.sizes.first() == Some(&self.nodes) {
+            &self.sizes
+        } else {
+            std::slice::from_ref(&self.nodes)
+        }
+    }
+
+    /// Returns the size of the cluster in which a schedule with this configuration runs.
+    #[doc(hidden)]
+    pub fn size_for(&self, configuration: Configuration) -> u8 {
+        let chosen = configuration.nodes.filter(|it| self.sizes().contains(it));
+        chosen.unwrap_or(self.nodes)
+    }
 
     /// Returns whether an option is left up to the schedule. Nodes always see the chosen value, but
     /// the spec must cover all of them.

@@ -1,24 +1,17 @@
 //! Runs negative controls, which show that a setup's checks are able to fail.
 //!
-//! A search offers its passing schedules to [`Controls`], which later repeats a few of them with a planted defect.
-//! Each control is an obligation, and holds once a schedule fails with it but passes without it. Only servers
+//! A control repeats a passing schedule with a planted defect, and holds if the schedule then fails. Only servers
 //! have controls.
-
-use std::collections::{BTreeMap, VecDeque};
 
 use modelfuzz_core::Disabled;
 use modelfuzz_core::node::NodeId;
-use modelfuzz_core::obligation::{Need, Obligation};
 use modelfuzz_core::oracle::OracleKind;
-use modelfuzz_core::schedule::{Choice, ChoiceKind, NodeRef, Schedule, Unsynced};
+use modelfuzz_core::schedule::{Choice, NodeRef, Schedule, Unsynced};
 use modelfuzz_core::system::{Control, StableCheck};
 
 use crate::execution::{SetUpError, ShortPhase};
 use crate::failure::{Failure, KnownFailures};
 use crate::runner::Runner;
-use crate::totals::Totals;
-use crate::verdict::Verdict;
-use crate::verdict::obligations::with_value;
 
 /// The number of schedules after which a control counts as missed.
 pub const ATTEMPTS: usize = 20;
@@ -34,105 +27,6 @@ pub enum Attempt {
     Broken(String),
     /// This schedule fails even without the control. It may have more choices than the original.
     Failed(Schedule, Box<Failure>),
-}
-
-/// A search's controls, and the schedules that they will repeat.
-#[derive(Debug)]
-pub struct Controls {
-    /// The variants of each control.
-    all: Vec<Vec<Control>>,
-    /// The latest untried schedules for each value of a setting, or under `None` if there are no settings.
-    schedules: BTreeMap<Option<String>, VecDeque<Schedule>>,
-}
-
-impl Controls {
-    /// Adds an obligation for each of the system's controls.
-    pub fn new(runner: &mut Runner<'_>, totals: &mut Totals) -> Controls {
-        let all = list(runner);
-        for variants in &all {
-            let control = variants[0];
-            let claim = format!("a check fails if {control}");
-            totals.declare(Obligation::new(
-                control.name(),
-                Need::Soon,
-                &claim,
-                control.help(),
-            ));
-        }
-
-        Controls {
-            all,
-            schedules: BTreeMap::new(),
-        }
-    }
-
-    /// Returns whether the system has no controls, so that it needs no schedules.
-    pub fn is_empty(&self) -> bool {
-        self.all.is_empty()
-    }
-
-    /// Keeps a schedule that has passed.
-    pub fn offer(&mut self, schedule: &Schedule, totals: &Totals) {
-        let mut values =
-            Vec::from_iter(totals.settings.values_of(&schedule.0).into_iter().map(Some));
-        if values.is_empty() {
-            values.push(None);
-        }
-
-        for value in values {
-            let kept = self.schedules.entry(value).or_default();
-            if kept.len() == ATTEMPTS {
-                kept.pop_front();
-            }
-            kept.push_back(schedule.clone());
-        }
-    }
-
-    /// Tries the controls that lack evidence on the schedules since the last call. Stops at a schedule that fails
-    /// without a control, and returns it. No attempt begins once `must_stop` returns true.
-    ///
-    /// # Errors
-    ///
-    /// Fails like [`Runner::run`].
-    pub fn run(
-        &mut self,
-        runner: &mut Runner<'_>,
-        totals: &mut Totals,
-        must_stop: &dyn Fn() -> bool,
-    ) -> Result<Option<(Schedule, Failure)>, SetUpError> {
-        for (value, schedules) in std::mem::take(&mut self.schedules) {
-            // Faults and ticks take time, and keep calls from succeeding.
-            let mut schedules = Vec::from(schedules);
-            schedules.sort_by_key(|schedule| {
-                let choices = schedule.0.iter();
-                choices.filter(|it| it.kind() != ChoiceKind::Call).count()
-            });
-
-            for variants in &self.all {
-                let name = variants[0].name();
-                let needed = value
-                    .as_ref()
-                    .map_or(name.to_owned(), |it| with_value(name, it));
-
-                for (schedule, control) in schedules.iter().zip(variants.iter().cycle()) {
-                    if totals.ledger().tallies[&needed].verdict() != Verdict::Unknown || must_stop()
-                    {
-                        break;
-                    }
-
-                    match attempt(runner, *control, schedule)? {
-                        Attempt::Noticed(_) => totals.record_control(name, &schedule.0),
-                        Attempt::Missed => {}
-                        Attempt::Broken(error) => totals.record_broken_control(name, error),
-                        Attempt::Failed(schedule, failure) => {
-                            return Ok(Some((schedule, *failure)));
-                        }
-                    }
-                }
-            }
-        }
-        Ok(None)
-    }
 }
 
 /// Lists the variants of each control. There are none if the options turn off a check.

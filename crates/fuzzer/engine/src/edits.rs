@@ -32,8 +32,10 @@ impl<'a> Editor<'a> {
         (2, Self::flood),
     ];
 
-    /// The edits that only reorder choices. Swapping two is the mutation in the ModelFuzz paper.
-    const MUTATIONS: [(u32, Edit<'a>); 2] = [(3, Self::swap), (1, Self::shift)];
+    /// The search's edits. Swapping two choices is the mutation in the ModelFuzz paper, and dropping the end gives
+    /// libFuzzer a shorter input with the same features.
+    const MUTATIONS: [(u32, Edit<'a>); 3] =
+        [(3, Self::swap), (1, Self::shift), (2, Self::drop_end)];
 
     /// Applies a few edits. Later choices may lose their effect, so even a longer result is worth a try.
     pub fn edit(&mut self, choices: &[Choice]) -> Vec<Choice> {
@@ -44,7 +46,7 @@ impl<'a> Editor<'a> {
         self.apply(&Self::EDITS, configuration, rest)
     }
 
-    /// Reorders a few choices. The result has no choice that the search could not have drawn.
+    /// Reorders or drops some choices. The result has no choice that the search could not have drawn.
     pub(crate) fn mutate(&mut self, choices: &[Choice]) -> Vec<Choice> {
         let (configuration, rest) = split_configuration(choices);
         self.apply(&Self::MUTATIONS, configuration, rest)
@@ -75,6 +77,11 @@ impl<'a> Editor<'a> {
 
     fn delete(&mut self, choices: &mut Vec<Choice>, part: Range<usize>) {
         choices.drain(part);
+    }
+
+    /// Deletes as many choices from the end as the part has, but not all.
+    fn drop_end(&mut self, choices: &mut Vec<Choice>, part: Range<usize>) {
+        choices.truncate((choices.len() - part.len()).max(1));
     }
 
     /// Deletes the choices that are of the same kind as the first.

@@ -18,7 +18,6 @@ pub mod edits;
 pub mod execution;
 pub mod failure;
 pub mod features;
-pub mod missing_faults;
 pub mod observer;
 pub mod oracle;
 pub mod own_thread;

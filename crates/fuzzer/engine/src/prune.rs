@@ -41,7 +41,7 @@ pub struct Pruner {
 
 #[derive(Debug)]
 struct Counted {
-    family: Family,
+    family: usize,
     schedules: u32,
     weight: f64,
     is_covered: bool,
@@ -140,15 +140,15 @@ impl Pruner {
     /// Gives the rare features of each family the same total weight. Thousands of contexts would otherwise drown a few
     /// hundred edges.
     fn weigh_families(&mut self) {
-        let mut sizes = [0; Family::ALL.len()];
+        let mut sizes = [0; Family::LIMIT];
         for feature in self.features.iter().filter(|it| it.is_rare()) {
-            sizes[feature.family as usize] += 1;
+            sizes[feature.family] += 1;
         }
 
         let all = f64::from(sizes.iter().sum::<u32>());
         for feature in &mut self.features {
             feature.weight *= if feature.is_rare() {
-                all / f64::from(sizes[feature.family as usize])
+                all / f64::from(sizes[feature.family])
             } else {
                 COMMON_WEIGHT
             };
@@ -191,7 +191,7 @@ impl Census {
 impl Counted {
     /// The values of a view that is too fine would all be rare, but say nothing.
     fn is_rare(&self) -> bool {
-        self.schedules < COMMON && self.family != Family::View
+        self.schedules < COMMON && self.family != Family::View as usize
     }
 
     fn cover(&mut self) {

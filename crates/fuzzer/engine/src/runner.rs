@@ -5,15 +5,13 @@ use std::mem::ManuallyDrop;
 use std::panic::resume_unwind;
 
 use modelfuzz_core::environment;
-use modelfuzz_core::schedule::{Choice, Schedule};
+use modelfuzz_core::schedule::{Choice, Configuration, Schedule};
 use modelfuzz_core::system::System;
 use modelfuzz_core::trace::Trace;
 use modelfuzz_core::{Options, Target};
 
 use crate::execution::{Execution, Observer, SetUpError, ShortPhase};
 use crate::failure::Failure;
-use crate::features::CoverageSource;
-use crate::search::Search;
 use crate::totals::Totals;
 use crate::verdict::Ledger;
 use crate::{own_thread, panics};
@@ -28,10 +26,12 @@ pub struct Runner<'a> {
     target: &'a dyn Target,
     options: Options,
     execution: Execution,
+    /// The executions for the other cluster sizes so far. Each keeps its model, but has no system.
+    parked: Vec<Execution>,
     /// Systems that cannot be dropped. They stay reachable, or LeakSanitizer would report them.
     abandoned: Vec<ManuallyDrop<Box<dyn System>>>,
     /// Whether the search needs no views.
-    skips_views: bool,
+    pub skips_views: bool,
     undecided: Option<Failure>,
     work: u64,
 }
@@ -50,6 +50,7 @@ impl<'a> Runner<'a> {
             target,
             options: options.clone(),
             execution: Execution::new(target, options)?,
+            parked: Vec::new(),
             abandoned: Vec::new(),
             skips_views: false,
             undecided: None,
@@ -114,7 +115,8 @@ impl<'a> Runner<'a> {
     /// Returns a measure of the time for all executions so far, which is the same on every machine. A choice
     /// is one unit, and so is each message of a delivery. The searches of the specs count too.
     pub fn work(&self) -> u64 {
-        self.work + self.execution.work_of_specs()
+        let executions = self.parked.iter().chain([&self.execution]);
+        self.work + executions.map(Execution::work_of_specs).sum::<u64>()
     }
 
     /// Returns the system's own part of [`Runner::work`], as a number of evaluations of a spec.
@@ -200,11 +202,63 @@ impl<'a> Runner<'a> {
             .then(|| doubt.to_owned())
     }
 
-    /// Creates a search for this runner. [`Runner::run_with`] then computes views only if the
-    /// search needs them.
-    pub fn new_search(&mut self, coverage: CoverageSource) -> Search {
-        self.skips_views = coverage != CoverageSource::View;
-        Search::new(self.target, &self.options, coverage, &mut self.execution)
+    /// Changes to the cluster size for a schedule with this configuration.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Runner::new`].
+    pub fn resize(&mut self, configuration: Configuration) -> Result<(), SetUpError> {
+        let nodes = self.options.size_for(configuration);
+        if self.options.sizes().len() == 1 || nodes == self.execution.nodes() {
+            return Ok(());
+        }
+
+        // The old nodes must release their resources before new nodes start.
+        drop(self.execution.take_system());
+        let options = self.options_for(nodes);
+        let mut next = match self.parked.iter().position(|it| it.nodes() == nodes) {
+            Some(index) => {
+                self.parked[index].start_system(self.target, &options)?;
+                self.parked.swap_remove(index)
+            }
+            None => Execution::new(self.target, &options).map_err(|error| {
+                SetUpError::Options(format!(
+                    "{}\nnote: this happened with {nodes} nodes, which the target lists in `sizes`",
+                    error.to_string().trim_end()
+                ))
+            })?,
+        };
+
+        next.max_choices = self.execution.max_choices;
+        next.short_phase = self.execution.short_phase.take();
+        next.must_stop = self.execution.must_stop.take();
+        self.parked
+            .push(std::mem::replace(&mut self.execution, next));
+        Ok(())
+    }
+
+    /// Returns the size of the cluster in which a schedule runs.
+    pub fn nodes_for(&self, choices: &[Choice]) -> u8 {
+        match self.options.sizes() {
+            // A cluster file may have overridden the options.
+            [_] => self.execution.nodes(),
+            _ => self.options.size_for(Configuration::of(choices)),
+        }
+    }
+
+    fn options_for(&self, nodes: u8) -> Options {
+        let mut options = self.options.clone();
+        if options.sizes().len() > 1 {
+            options.nodes = nodes;
+        }
+        options
+    }
+
+    /// Returns the execution for the usual cluster size. It may have no system.
+    pub fn usual_execution(&mut self) -> &mut Execution {
+        let mut parked = self.parked.iter_mut();
+        let usual = parked.find(|it| it.nodes() == self.options.nodes);
+        usual.unwrap_or(&mut self.execution)
     }
 
     /// Creates the totals for a run without a search.
@@ -225,7 +279,7 @@ impl<'a> Runner<'a> {
     ) -> Result<Option<Failure>, SetUpError> {
         panics::set_choice(0);
 
-        self.run_with(|execution| {
+        self.run_with(Configuration::of(&schedule.0), |execution| {
             // A failure's text file records view hashes.
             if let Some(model) = execution.model_mut() {
                 model.compute_views();
@@ -268,16 +322,18 @@ impl<'a> Runner<'a> {
         Ok(totals.ledger().clone())
     }
 
-    /// Calls a function that runs a schedule, and returns any failure. For a panic, the failure's
-    /// choice index is unreliable.
+    /// Calls a function that runs a schedule with this configuration, and returns any failure. For a panic, the
+    /// failure's choice index is unreliable.
     ///
     /// # Errors
     ///
     /// Fails like [`Runner::run`].
     pub fn run_with(
         &mut self,
+        configuration: Configuration,
         run: impl FnOnce(&mut Execution) -> Result<(), Failure>,
     ) -> Result<Option<Failure>, SetUpError> {
+        self.resize(configuration)?;
         if self.skips_views
             && let Some(model) = self.execution_mut().model_mut()
         {
@@ -332,7 +388,7 @@ impl<'a> Runner<'a> {
 
         // A broken node may panic again when it is dropped, and two such panics at once would abort
         // the process. A reset drops one node at a time.
-        let mut attempts = 0..=self.options.nodes;
+        let mut attempts = 0..=self.execution.nodes();
         let mut reset = || panics::executing(|| old.reset(&mut Trace::new())).is_ok();
         if self.execution.profile().needs_new_threads || attempts.any(|_| reset()) {
             // The old nodes must release their resources before new nodes start.
@@ -344,7 +400,8 @@ impl<'a> Runner<'a> {
     }
 
     fn start_system(&mut self) -> Result<(), SetUpError> {
-        let started = self.execution.start_system(self.target, &self.options);
+        let options = self.options_for(self.execution.nodes());
+        let started = self.execution.start_system(self.target, &options);
 
         // Do not attribute earlier panics to the next schedule.
         panics::take();

@@ -13,7 +13,8 @@ use modelfuzz_core::{Description, Options, Profile, Runtime, SpecFiles, Target, 
 use modelfuzz_engine::execution::{Execution, Observer};
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::features::CoverageSource;
-use modelfuzz_engine::search::Search;
+use modelfuzz_engine::runner::Runner;
+use modelfuzz_engine::search::{Input, Request, Search};
 use modelfuzz_engine::totals::Totals;
 
 const ACTIONS: &str = r"EXTENDS Naturals
@@ -296,16 +297,31 @@ fn the_search_stops_extending_a_prefix_that_has_an_ignored_failure() {
     let target = server(CAUGHT_UP);
     let mut options = Options::default();
     options.max_choices = 40;
-    let mut execution = Execution::new(&target, &options).unwrap();
+    let runner = &mut Runner::new(&target, &options).unwrap();
     let mut alone = Execution::new(&target, &options).unwrap();
-    let mut search = Search::new(&target, &options, CoverageSource::View, &mut execution);
+    let (mut search, mut totals) = (
+        Search::new(runner, CoverageSource::View),
+        runner.new_totals(),
+    );
+
+    // Most schedules are guided once there is a corpus.
+    let input = &mut Input::Stored(&"heal".parse().unwrap());
+    search
+        .run(runner, &mut totals, input, &mut |_, _| {}, &mut ())
+        .unwrap();
 
     let mut tails = BTreeMap::<Vec<u8>, usize>::new();
     for seed in 0..500 {
-        let mut plan = search.plan(&[], options.max_choices, seed);
+        let mut plan = search
+            .plan(runner, &mut totals, Request::new(seed))
+            .unwrap();
         let planned = plan.schedule().clone();
-        if let Err(failure) = search.run(&mut execution, &mut plan, &mut |_, _| {}) {
-            assert!(search.count_if_known(&failure));
+        let input = &mut Input::Planned(&mut plan);
+        if let Some(failure) = search
+            .run(runner, &mut totals, input, &mut |_, _| {}, &mut ())
+            .unwrap()
+        {
+            assert!(totals.count_if_known(&failure));
         }
 
         // The choices of a tail are `heal` until the execution makes them.

@@ -8,7 +8,7 @@ use libfuzzer_sys as _;
 use modelfuzz_core::Runtime;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::features::{COUNTERS, CoverageSource, Feature};
-use modelfuzz_engine::search::Plan;
+use modelfuzz_engine::search::{Plan, Request};
 use modelfuzz_pipeline::{self as pipeline, Outcome, Session};
 use modelfuzz_runner::CommandError;
 use modelfuzz_runner::edges::Edges;
@@ -41,7 +41,6 @@ struct Driver {
     edges: Edges,
     /// Whether any coverage decides what the corpus holds. Otherwise it has one arbitrary input.
     has_feedback: bool,
-    is_set_cover: bool,
 }
 
 /// Makes a session execute all of libFuzzer's inputs.
@@ -59,7 +58,6 @@ pub(crate) fn install(session: Session<'static>, job: Job, filter: CorpusFilter)
         },
         has_feedback: session.settings.coverage != CoverageSource::None
             || cfg!(fuzzing) && runtime == Runtime::Native,
-        is_set_cover: job.line.number("merge_inner") == Some(2),
         session,
         job,
         filter,
@@ -73,25 +71,20 @@ pub(crate) fn install(session: Session<'static>, job: Job, filter: CorpusFilter)
 impl Driver {
     /// Executes one input, sets its feature counters and returns the result for libFuzzer.
     fn test(&mut self, input: &mut Input) -> Result<libc::c_int, CommandError> {
-        let count = |index| input_recorder::CHOICE.store(index, Ordering::Relaxed);
-        count(0);
+        input_recorder::CHOICE.store(0, Ordering::Relaxed);
 
         let (session, job) = (&mut self.session, &mut self.job);
         let mut plan = input.take_plan();
         let outcome = if let Some(plan) = &mut plan {
-            let before_choice = &mut |index, choice| {
-                input.set(index, choice);
-                count(index);
-            };
+            let before_choice = &mut |index, choice| input.set(index, choice);
             session.run(pipeline::Input::Planned(plan), before_choice, job)?
         } else if let Some(schedule) = self.filter.load(input.bytes(), session, job) {
-            let before_choice = &mut |index, _| count(index);
             let stored = if job.seeds.needs_every_check(input.bytes()) {
                 pipeline::Input::Stored(&schedule)
             } else {
                 pipeline::Input::Loaded(&schedule)
             };
-            session.run(stored, before_choice, job)?
+            session.run(stored, &mut |_, _| {}, job)?
         } else {
             Outcome::Ignored
         };
@@ -108,13 +101,7 @@ impl Driver {
         job.note_passed(input.bytes(), is_loaded, &session.search, &self.edges)?;
         self.leak_check.add(&mut session.runner, input.bytes())?;
 
-        // libFuzzer keeps an input for its new features. Only the child of `-set_cover_merge` needs the others.
-        let features = if self.is_set_cover {
-            session.search.all_features()
-        } else {
-            session.search.features()
-        };
-
+        let features = session.search.features();
         if !features.is_empty() {
             COUNTERS.set(features);
         } else if is_loaded {
@@ -144,11 +131,23 @@ pub(crate) fn plan(input: &Schedule, limit: usize, seed: u64) -> Plan {
 
     // This work must not count towards libFuzzer's timeout.
     driver.check_batch_for_leaks(false);
-    driver.job.gather_evidence(&mut driver.session, false);
 
-    let input = driver.has_feedback.then_some(&input.0[..]);
-    let search = &mut driver.session.search;
-    search.plan(input.unwrap_or_default(), limit, seed)
+    let request = Request {
+        input: if driver.has_feedback { &input.0 } else { &[] },
+        limit,
+        ..Request::new(seed)
+    };
+    loop {
+        let plan = driver
+            .session
+            .plan(request)
+            .expect("the search has not ended");
+        if !plan.is_control() {
+            return plan;
+        }
+        driver.job.run_control(&mut driver.session, plan);
+        shutdown::poll(finish);
+    }
 }
 
 fn driver() -> &'static RefCell<Driver> {

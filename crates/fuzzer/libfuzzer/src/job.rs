@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 use modelfuzz_core::Runtime;
 use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_engine::failure::Failure;
-use modelfuzz_engine::search::{Search, Statistics};
+use modelfuzz_engine::search::{Plan, Search, Statistics};
 use modelfuzz_pipeline::{
-    Found, Input, Outcome, Reporter, Session, bottleneck, explain_requirements,
+    Budget, Found, Input, Outcome, Reporter, Session, bottleneck, explain_requirements,
 };
 use modelfuzz_report::ReproFile;
 use modelfuzz_runner::child::{self, Message, has_parent, send_error};
@@ -98,8 +98,8 @@ impl Job {
         edges: &Edges,
     ) -> Result<(), CommandError> {
         match &mut self.journal {
-            Some(journal) if (is_loaded || !search.features().is_empty()) && !input.is_empty() => {
-                let features = edges.with(search.all_features());
+            Some(journal) if (is_loaded || search.has_new_feature()) && !input.is_empty() => {
+                let features = edges.with(search.features());
                 journal.add(self.start.elapsed(), input, search.work(), &features)
             }
             _ => Ok(()),
@@ -114,10 +114,10 @@ impl Job {
         if self.limits.0.is_some_and(|it| inputs >= it)
             || self.limits.1.is_some_and(|it| time >= it)
         {
-            self.gather_evidence(session, true);
+            self.gather_evidence(session);
         }
 
-        if session.search.has_finished() {
+        if session.has_finished() {
             self.finish(session);
             exit_without_failure(Exit::Success)
         }
@@ -141,39 +141,37 @@ impl Job {
         }
     }
 
-    /// Runs the schedules that only the verdict needs, if they are due. At the end, their time counts towards an input's timeout.
-    pub fn gather_evidence(&mut self, session: &mut Session<'_>, has_ended: bool) {
-        let (line, start, before) = (self.line, self.start, self.start.elapsed());
-        let target = session.runner.target();
-        let must_stop = || {
-            let timeout = line.number("timeout").filter(|&seconds| seconds > 0);
-            let limit = Duration::from_secs(timeout.unwrap_or(timeout_seconds(target)).into()) / 2;
-            shutdown::is_requested() || has_ended && start.elapsed() - before > limit
+    /// Runs the schedules that only the verdict needs. Their time counts towards the last input's timeout.
+    fn gather_evidence(&mut self, session: &mut Session<'_>) {
+        let (start, before) = (self.start, self.start.elapsed());
+        let timeout = self.line.number("timeout").filter(|&seconds| seconds > 0);
+        let timeout = timeout.unwrap_or(timeout_seconds(session.runner.target()));
+        let limit = Duration::from_secs(timeout.into()) / 2;
+        let must_stop = || shutdown::is_requested() || start.elapsed() - before > limit;
+
+        let budget = Budget {
+            executions: Some(0),
+            ..Budget::default()
         };
-
-        while has_ended
-            && !must_stop()
-            && let Some(mut plan) = session.plan_missing_fault()
-        {
-            input_recorder::begin(&plan.schedule().to_bytes());
-            let count = &mut |index, _| input_recorder::CHOICE.store(index, Ordering::Relaxed);
-            let outcome = session.run(Input::Planned(&mut plan), count, self);
-            self.handle(session, outcome);
-            input_recorder::end();
+        while let Some(found) = session.search(budget, 0, &must_stop, self).transpose() {
+            self.handle(session, found);
         }
-
-        let outcome = session.run_controls(has_ended, &must_stop, self);
-        self.handle(session, outcome);
+        input_recorder::end();
     }
 
-    /// Acts on the outcome of a schedule that libFuzzer knows nothing about.
-    fn handle(&mut self, session: &mut Session<'_>, outcome: Result<Outcome, SetUpError>) {
-        let result = match outcome {
-            Ok(Outcome::Failed(found)) => {
-                self.fail(session, &found, &found.file.schedule.to_bytes())
-            }
-            other => other.map(drop).map_err(CommandError::from),
-        };
+    /// Runs a negative control, which libFuzzer must not take for an input.
+    pub fn run_control(&mut self, session: &mut Session<'_>, mut plan: Plan) {
+        match session.run(Input::Planned(&mut plan), &mut |_, _| {}, self) {
+            Ok(Outcome::Passed | Outcome::Ignored) => {}
+            Ok(Outcome::Failed(found)) => self.handle(session, Ok(found)),
+            Err(error) => self.handle(session, Err(error)),
+        }
+    }
+
+    /// Acts on the failure of a schedule that libFuzzer knows nothing about.
+    fn handle(&mut self, session: &mut Session<'_>, found: Result<Box<Found>, SetUpError>) {
+        let found = found.map_err(CommandError::from);
+        let result = found.and_then(|it| self.fail(session, &it, &it.file.schedule.to_bytes()));
         if let Err(error) = result {
             self.stop(session, &error);
         }
@@ -195,10 +193,9 @@ impl Job {
 
         // A system that serves no calls even without faults usually has a mistake in its adapter.
         let is_fuzz_run = self.line.scope.is_some() && self.line.directories.is_some();
-        let has_never_worked =
-            failure.is_lack_of_success() && !session.search.totals().has_success();
+        let has_never_worked = failure.is_lack_of_success() && !session.totals.has_success();
         if input.is_empty() && is_fuzz_run && has_never_worked {
-            session.search.totals_mut().rule_out_calls();
+            session.totals.rule_out_calls();
             self.send(Message::Summary(format!("{}\n", failure.reason)));
             self.finish(session);
             exit_without_failure(Exit::Success)
@@ -252,10 +249,10 @@ impl Job {
     /// Ends a search that no failure has cut short, and exits if its verdict is "unknown".
     pub fn finish(&mut self, session: &mut Session<'_>) {
         session.report_undecided(self);
-        explain_requirements(&mut session.runner, session.search.totals_mut());
+        explain_requirements(&mut session.runner, &mut session.totals);
 
         // With `-fork` and `-merge`, only child processes execute inputs.
-        if session.search.totals().ledger().executions > 0 || has_parent() {
+        if session.totals.ledger().executions > 0 || has_parent() {
             self.send_evidence(session);
         }
         if let Some(overview) = &self.overview {
@@ -288,7 +285,7 @@ impl Job {
                 warn(error);
             }
             let slow = bottleneck(&session.runner).map(|line| format!("modelfuzz: {line}\n"));
-            let summary = session.search.totals().text() + &slow.unwrap_or_default();
+            let summary = session.totals.text() + &slow.unwrap_or_default();
             self.send(Message::Summary(summary));
             self.send(Message::Progress(Sample::new(
                 statistics,
@@ -328,12 +325,24 @@ fn repetition_warning(first: &Failure, second: Option<&Failure>) -> Option<Strin
 }
 
 fn warn_about_totals(session: &Session<'_>) {
-    for warning in session.search.totals().warnings() {
+    for warning in session.totals.warnings() {
         warn(warning);
     }
 }
 
 impl Reporter for Job {
+    fn starting(&mut self, plan: &Plan, _: u64) {
+        if plan.is_control() {
+            input_recorder::end();
+        } else {
+            input_recorder::begin(&plan.schedule().to_bytes());
+        }
+    }
+
+    fn choosing(&mut self, index: usize) {
+        input_recorder::CHOICE.store(index, Ordering::Relaxed);
+    }
+
     fn searched(&mut self, statistics: Statistics) {
         if let Some(log) = &mut self.log {
             log.tick(statistics);

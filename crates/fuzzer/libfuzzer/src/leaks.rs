@@ -9,6 +9,7 @@ use std::error::Error;
 use std::fs;
 
 use modelfuzz_core::Runtime;
+use modelfuzz_core::schedule::{Configuration, Schedule};
 use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_engine::failure::Signature;
 use modelfuzz_engine::runner::Runner;
@@ -62,7 +63,8 @@ impl LeakCheck {
             LeakCheck::AfterBatch(inputs, _) => inputs.push(input.to_vec()),
             LeakCheck::AfterEachInput => {
                 // A reference cycle leaks only once its node is dropped.
-                runner.run_with(|execution| {
+                let configuration = Configuration::of(&Schedule::from_bytes(input, 1).0);
+                runner.run_with(configuration, |execution| {
                     execution.reset_system();
                     Ok(())
                 })?;

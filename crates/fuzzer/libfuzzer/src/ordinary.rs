@@ -88,11 +88,16 @@ impl Checker {
     fn execute(&mut self, schedule: &Schedule) -> Result<(), SetUpError> {
         let _scope = Owner::Modelfuzz.enter();
         let outcome = (self.session).run(Input::Stored(schedule), &mut |_, _| {}, &mut ())?;
-        let Session { runner, search, .. } = &self.session;
+        let Session {
+            runner,
+            search,
+            totals,
+            ..
+        } = &self.session;
 
         // An ordinary target has no verdict that could count this execution.
         if let Some(undecided) = runner.undecided()
-            && !search.totals().ledger().waives(undecided)
+            && !totals.ledger().waives(undecided)
         {
             return Err(SetUpError::Options(undecided.reason.clone()));
         }
@@ -101,8 +106,7 @@ impl Checker {
             Outcome::Failed(found) => found.failure,
             Outcome::Ignored if runner.undecided().is_none() => return Ok(()),
             Outcome::Passed | Outcome::Ignored => {
-                // libFuzzer counts how often each feature occurs.
-                COUNTERS.set(search.all_features());
+                COUNTERS.set(search.features());
                 return Ok(());
             }
         };

@@ -307,7 +307,7 @@ fn prepare(
     report::install(target, line, session.template.clone());
 
     // If no panic can be a known failure, the first one ends the run wherever it happens.
-    let known = session.search.totals().known_failures().entries();
+    let known = session.totals.known_failures().entries();
     if !line.keep_going && known.iter().all(|entry| entry.is_tolerated) {
         panic_handlers::exit_after_panic();
     }
@@ -325,12 +325,12 @@ fn start(
 
     let has_verdict = matches!(line.scope, Some(Scope::Sample | Scope::Search));
     if has_verdict {
-        session.require_controls();
+        (session.search).add_controls(&mut session.runner, &mut session.totals);
     }
 
     // A campaign judges even the shortest job.
     if has_verdict || line.keep_going && line.directories.is_some() {
-        session.require_faults();
+        session.search.add_missing_faults(&mut session.runner);
     }
     Ok(session)
 }

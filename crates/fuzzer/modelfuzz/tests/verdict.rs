@@ -10,6 +10,7 @@ use modelfuzz::{
 use modelfuzz_core::Target;
 use modelfuzz_engine::features::{CoverageSource, Feature};
 use modelfuzz_engine::runner::Runner;
+use modelfuzz_engine::search::{Input, Search};
 use modelfuzz_tla::hash::{mix, stable64};
 use tempfile::tempdir;
 
@@ -271,19 +272,28 @@ fn an_assertion_in_a_destructor_belongs_to_its_own_execution() {
 fn each_outcome_of_an_assertion_is_a_feature() {
     let simulation = without_spec(Bug::None);
     let mut runner = Runner::new(&simulation, &simulation.defaults()).unwrap();
-    let mut search = runner.new_search(CoverageSource::Events);
+    let (mut search, mut totals) = (
+        Search::new(&mut runner, CoverageSource::Events),
+        runner.new_totals(),
+    );
 
     // Only the second timeout satisfies the assertion.
     let holds = Feature::from_hash(mix(stable64(b"the count is two"), 1));
-    let mut is_new = Vec::new();
+    let mut has_held = Vec::new();
     for timeouts in 1..=3 {
         let schedule = "timeout n1\n".repeat(timeouts).parse().unwrap();
-        let failure = runner.run_with(|execution| search.add(execution, &schedule, &mut |_, _| {}));
+        let failure = search.run(
+            &mut runner,
+            &mut totals,
+            &mut Input::Stored(&schedule),
+            &mut |_, _| {},
+            &mut (),
+        );
         assert_eq!(failure.unwrap(), None);
-        is_new.push(search.features().contains(&holds));
+        has_held.push(search.features().contains(&holds));
     }
 
-    assert_eq!(is_new, [false, true, false]);
+    assert_eq!(has_held, [false, true, true]);
 }
 
 #[test]

@@ -77,7 +77,7 @@ pub fn explain_requirements(runner: &mut Runner<'_>, totals: &mut Totals) {
 }
 
 fn explain(runner: &mut Runner<'_>, totals: &Totals, names: &[&str]) -> Vec<Blocked> {
-    let model = runner.execution_mut().model_mut();
+    let model = runner.usual_execution().model_mut();
     let Some(model) = model.filter(|_| !names.is_empty()) else {
         return Vec::new();
     };

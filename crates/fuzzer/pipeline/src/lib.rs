@@ -12,6 +12,7 @@ mod blocked;
 mod bottleneck;
 mod budget;
 pub mod corpus;
+mod determinism;
 pub mod minimize;
 mod record;
 mod session;
@@ -22,15 +23,17 @@ use std::fmt;
 
 use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_engine::failure::Failure;
-use modelfuzz_engine::search::Statistics;
+use modelfuzz_engine::search::{Plan, Statistics};
 use modelfuzz_report::ReproFile;
 
 pub use blocked::{Blocked, blocked_actions, explain_requirements};
 pub use bottleneck::bottleneck;
 pub use budget::{Budget, Spent, default_work};
+pub use determinism::DETERMINISM_HELP;
 pub use minimize::{Minimized, Minimizer};
+pub use modelfuzz_engine::search::Input;
 pub use record::Record;
-pub use session::{Input, Outcome, Session};
+pub use session::{Outcome, Session};
 pub use settings::{Settings, dependencies, read_trace};
 pub use ticker::Ticker;
 
@@ -44,6 +47,12 @@ pub struct Found {
 
 /// Shows or stores what the pipeline does. All methods do nothing by default.
 pub trait Reporter {
+    /// Reports that [`Session::search`] starts a plan, after this many runs.
+    fn starting(&mut self, _: &Plan, _runs: u64) {}
+
+    /// Reports the index of a choice, before the system sees it.
+    fn choosing(&mut self, _index: usize) {}
+
     /// Reports that the search has run another schedule.
     fn searched(&mut self, _: Statistics) {}
 

@@ -3,51 +3,35 @@
 use std::cell::{Cell, RefCell};
 
 use modelfuzz_core::Target;
-use modelfuzz_core::schedule::Schedule;
-use modelfuzz_engine::controls::Controls;
+use modelfuzz_core::schedule::{Configuration, Schedule};
 use modelfuzz_engine::execution::{SetUpError, ShortPhase};
 use modelfuzz_engine::failure::{CRASH, Failure};
-use modelfuzz_engine::missing_faults::MissingFaults;
 use modelfuzz_engine::panics;
 use modelfuzz_engine::runner::Runner;
-use modelfuzz_engine::search::{Plan, Recorder, Search};
+use modelfuzz_engine::search::{Input, Plan, Recorder, Request, Search};
+use modelfuzz_engine::totals::Totals;
 use modelfuzz_report::ReproFile;
 
 use crate::corpus::Rank;
-use crate::{Found, Record, Reporter, Settings};
+use crate::{Budget, Found, Record, Reporter, Settings, Spent, determinism};
 
-/// The number of executions after which the negative controls run, unless the search ends earlier. Only a
-/// pass needs them, but a job that is killed must have reported them. Those that are missed run again
-/// whenever the number has doubled.
-const FIRST_CONTROLS: u64 = 500;
-
-/// A running system, and the search for its failures.
+/// A running system, the search for its failures, and the evidence for the verdict.
 #[expect(missing_debug_implementations, reason = "a target has nothing to show")]
 pub struct Session<'t> {
     /// The system and its checks.
     pub runner: Runner<'t>,
-    /// The plans, the features and the evidence so far.
+    /// The stages, and the features so far.
     pub search: Search,
-    /// The settings with which both have started.
+    /// The evidence so far.
+    pub totals: Totals,
+    /// The settings with which they have started.
     pub settings: Settings,
     /// A schedule file without choices.
     pub template: ReproFile,
-    /// The negative controls, and the number of executions at which they are due.
-    controls: Option<(Controls, u64)>,
-    missing_faults: Option<MissingFaults>,
+    /// Whether [`Session::search`] repeats its first schedules, to see that the system is deterministic.
+    pub checks_determinism: bool,
     /// The shortest version of the undecided schedule that the search is shortening.
     undecided: Option<Found>,
-}
-
-/// What a session runs.
-#[derive(Debug)]
-pub enum Input<'a> {
-    /// A result of [`Search::plan`], whose schedule the execution completes.
-    Planned(&'a mut Plan),
-    /// A schedule from elsewhere.
-    Stored(&'a Schedule),
-    /// One that an earlier search has passed. Like a plan, it only sometimes gets a stable phase.
-    Loaded(&'a Schedule),
 }
 
 /// What has come of an input.
@@ -69,29 +53,85 @@ impl<'t> Session<'t> {
     /// Fails like [`Runner::new`].
     pub fn new(target: &'t dyn Target, settings: Settings) -> Result<Session<'t>, SetUpError> {
         let mut runner = Runner::new(target, &settings.options)?;
-        let mut search = runner.new_search(settings.coverage);
-        search.direct(&settings.direction, runner.execution_mut())?;
+        let (search, totals) = new_search(&mut runner, &settings)?;
 
         Ok(Session {
             search,
+            totals,
             template: settings.repro_file(&mut runner, &Schedule::default()),
-            controls: None,
-            missing_faults: None,
+            checks_determinism: false,
             undecided: None,
             runner,
             settings,
         })
     }
 
-    /// Makes the verdict depend on the system's negative controls, if it has any.
-    pub fn require_controls(&mut self) {
-        let controls = Controls::new(&mut self.runner, self.search.totals_mut());
-        self.controls = (!controls.is_empty()).then_some((controls, FIRST_CONTROLS));
+    /// Forgets all executions so far, so that a seed gives the same schedules as in a new session.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Runner::new`].
+    pub fn restart(&mut self) -> Result<(), SetUpError> {
+        (self.search, self.totals) = new_search(&mut self.runner, &self.settings)?;
+        Ok(())
     }
 
-    /// Lets [`Session::plan_missing_fault`] cause the enabled faults that the search has not come across.
-    pub fn require_faults(&mut self) {
-        self.missing_faults = Some(MissingFaults::new(self.runner.execution()));
+    /// Runs new schedules until one fails or the budget is spent. The stages that serve the verdict may then go on,
+    /// until the session `must_stop`.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Runner::run`].
+    pub fn search(
+        &mut self,
+        budget: Budget,
+        seed: u64,
+        must_stop: &dyn Fn() -> bool,
+        reporter: &mut dyn Reporter,
+    ) -> Result<Option<Box<Found>>, SetUpError> {
+        // Without this factor, seed 1 would repeat most schedules of seed 0.
+        let mut request = Request::new(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
+        let mut spent = Spent::default();
+
+        loop {
+            // A slow start must not turn the search into one that passes without searching.
+            let is_late = spent.executions > 0 && budget.is_late();
+            request.has_ended = is_late || budget.is_used_up(spent) || self.has_finished();
+
+            let Some(mut plan) = (!must_stop()).then(|| self.plan(request)).flatten() else {
+                return Ok(None);
+            };
+            request.seed = request.seed.wrapping_add(1);
+            if is_late && plan.is_shortening {
+                continue;
+            }
+
+            reporter.starting(&plan, spent.executions);
+            let mut outcome = self.run(Input::Planned(&mut plan), &mut |_, _| {}, reporter)?;
+            if self.checks_determinism
+                && matches!(outcome, Outcome::Passed)
+                && plan.is_a_run()
+                && spent.executions < determinism::REPEATED_SCHEDULES
+                && let Some(failure) = determinism::check(&mut self.runner, plan.schedule())?
+            {
+                outcome = self.classify(failure, plan.schedule().clone(), reporter);
+            }
+
+            if let Outcome::Failed(found) = outcome {
+                return Ok(Some(found));
+            }
+            spent.executions += u64::from(plan.is_a_run());
+        }
+    }
+
+    /// Plans the next schedule, like [`Search::plan`].
+    pub fn plan(&mut self, request: Request<'_>) -> Option<Plan> {
+        self.search.plan(&self.runner, &mut self.totals, request)
+    }
+
+    /// Returns whether the search was to follow a trace, and has either done so or given up.
+    pub fn has_finished(&self) -> bool {
+        self.search.has_finished(&self.totals)
     }
 
     /// Runs an input. `before_choice` sees each choice before the system does.
@@ -101,25 +141,22 @@ impl<'t> Session<'t> {
     /// Fails like [`Runner::run`].
     pub fn run(
         &mut self,
-        input: Input<'_>,
+        mut input: Input<'_>,
         before_choice: &mut Recorder<'_>,
         reporter: &mut dyn Reporter,
     ) -> Result<Outcome, SetUpError> {
-        if !self.search.is_shortening() {
+        if matches!(&input, Input::Planned(plan) if !plan.is_shortening) {
             self.report_undecided(reporter);
         }
 
         // The execution may never return, so these say at any moment how far it has got.
-        let (schedule, last) = match &input {
-            Input::Planned(plan) => (RefCell::new(plan.schedule().clone()), Cell::new(0)),
-            Input::Stored(schedule) | Input::Loaded(schedule) => {
-                (RefCell::new((*schedule).clone()), Cell::new(0))
-            }
-        };
+        let (schedule, last) = (RefCell::new(input.schedule().clone()), Cell::new(0));
+        let shared = RefCell::new(&mut *reporter);
         let record = &mut |index: usize, choice| {
             schedule.borrow_mut().0[index] = choice;
             last.set(index);
             before_choice(index, choice);
+            shared.borrow_mut().choosing(index);
         };
         let locate = |mut failure: Failure| {
             if failure.signature.oracle == CRASH {
@@ -128,19 +165,15 @@ impl<'t> Session<'t> {
             failure
         };
 
-        let shared = RefCell::new(&mut *reporter);
         let last_words = |failure| {
             let found = Found::new(&self.template, locate(failure), schedule.take());
             shared.borrow_mut().found(&found);
         };
         let failure = panics::with_last_words(&last_words, || {
-            self.runner.run_with(|execution| match input {
-                Input::Planned(plan) => self.search.run(execution, plan, record),
-                Input::Stored(schedule) => self.search.add(execution, schedule, record),
-                Input::Loaded(schedule) => self.search.load(execution, schedule, record),
-            })
+            let (runner, totals) = (&mut self.runner, &mut self.totals);
+            self.search.run(runner, totals, &mut input, record, &mut ())
         })?;
-        let (failure, schedule) = (failure.map(locate), schedule.take());
+        let (failure, schedule) = (failure.map(locate), input.schedule().clone());
         reporter.searched(self.search.statistics());
 
         if let Some(failure) = failure {
@@ -160,16 +193,11 @@ impl<'t> Session<'t> {
                 failure: undecided.mismatch,
             });
         }
-        if is_undecided {
-            return Ok(Outcome::Ignored);
-        }
-        if let Some((controls, _)) = &mut self.controls {
-            controls.offer(&schedule, self.search.totals());
-        }
-        if let Some(faults) = &mut self.missing_faults {
-            faults.offer(schedule);
-        }
-        Ok(Outcome::Passed)
+        Ok(if is_undecided {
+            Outcome::Ignored
+        } else {
+            Outcome::Passed
+        })
     }
 
     /// Checks a schedule of a corpus for a regression, as quickly as its rank allows. Returns `None` if it has a
@@ -195,13 +223,13 @@ impl<'t> Session<'t> {
     }
 
     /// Counts a known failure, or reports a new one.
-    pub fn classify(
+    fn classify(
         &mut self,
         failure: Failure,
         schedule: Schedule,
         reporter: &mut dyn Reporter,
     ) -> Outcome {
-        if failure.is_interruption() || self.search.count_if_known(&failure) {
+        if failure.is_interruption() || self.totals.count_if_known(&failure) {
             return Outcome::Ignored;
         }
 
@@ -216,43 +244,6 @@ impl<'t> Session<'t> {
         if let Some(found) = self.undecided.take() {
             reporter.undecided(found);
         }
-    }
-
-    /// Plans a schedule with an enabled fault that lacks evidence. A search that has reached its limit goes on until
-    /// there is none.
-    pub fn plan_missing_fault(&mut self) -> Option<Plan> {
-        let faults = self.missing_faults.as_mut()?;
-        let schedule = faults.next(self.runner.execution(), self.search.totals())?;
-        Some(Plan::replay(schedule, true))
-    }
-
-    /// Runs the negative controls that lack evidence, if they are due or the search `has_ended`. They may
-    /// come across a real failure.
-    ///
-    /// # Errors
-    ///
-    /// Fails like [`Runner::run`].
-    pub fn run_controls(
-        &mut self,
-        has_ended: bool,
-        must_stop: &dyn Fn() -> bool,
-        reporter: &mut dyn Reporter,
-    ) -> Result<Outcome, SetUpError> {
-        let executions = self.search.statistics().executions;
-        let Some((controls, due)) = &mut self.controls else {
-            return Ok(Outcome::Passed);
-        };
-        if executions >= *due {
-            *due = 2 * executions;
-        } else if !has_ended {
-            return Ok(Outcome::Passed);
-        }
-
-        let failed = controls.run(&mut self.runner, self.search.totals_mut(), must_stop)?;
-        Ok(match failed {
-            Some((schedule, failure)) => self.classify(failure, schedule, reporter),
-            None => Outcome::Passed,
-        })
     }
 
     /// Records a failure as it was found. If it does not recur, the file still has its signature.
@@ -277,6 +268,17 @@ impl<'t> Session<'t> {
         full.file = full.file.with_execution(&full.log, Some(&found.failure));
         Ok(full)
     }
+}
+
+/// Creates a search and its totals, in a cluster of the usual size.
+fn new_search(
+    runner: &mut Runner<'_>,
+    settings: &Settings,
+) -> Result<(Search, Totals), SetUpError> {
+    runner.resize(Configuration::default())?;
+    let (mut search, mut totals) = (Search::new(runner, settings.coverage), runner.new_totals());
+    search.direct(&settings.direction, runner, &mut totals)?;
+    Ok((search, totals))
 }
 
 impl Found {

@@ -88,11 +88,15 @@ impl Settings {
 
     /// Returns the text file for a schedule that runs in this runner's system.
     pub fn repro_file(&self, runner: &mut Runner<'_>, schedule: &Schedule) -> ReproFile {
-        let mut file = self
-            .template(runner.target())
-            .with_schedule(schedule.clone());
+        let nodes = runner.nodes_for(&schedule.0);
+        let mut options = self.options.clone();
+        if options.sizes().len() > 1 {
+            options.nodes = nodes;
+        }
+
+        let mut file = ReproFile::new(runner.target(), &options, schedule);
+        (file.options, file.nodes) = (self.file_args(runner.target()), Some(nodes.to_string()));
         let system = runner.execution_mut().system_mut();
-        file.nodes = Some(system.nodes().to_string());
         file.with_dependencies(&dependencies(system))
     }
 
@@ -100,13 +104,15 @@ impl Settings {
     fn all_args(&self) -> Vec<String> {
         let options = &self.options;
         let mut args = vec![
-            format!("--nodes={}", options.nodes),
             format!("--max-choices={}", options.max_choices),
             format!("--oracles={}", options.oracles),
             format!("--max-matching-states={}", options.frontier),
             format!("--coverage={}", self.coverage),
         ];
 
+        if let [nodes] = options.sizes() {
+            args.push(format!("--nodes={nodes}"));
+        }
         if let Some(view) = &options.view {
             args.push(format!("--view={view}"));
         }

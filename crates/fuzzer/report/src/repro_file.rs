@@ -36,7 +36,7 @@ use std::fmt;
 use std::str::Utf8Error;
 
 use modelfuzz_core::schedule::text::{TextError, TextFormat};
-use modelfuzz_core::schedule::{Choice, Schedule};
+use modelfuzz_core::schedule::{Choice, Configuration, Schedule};
 use modelfuzz_core::system::CLIENT_FILES;
 use modelfuzz_core::trace::OBSERVATION;
 use modelfuzz_core::{ApiSpec, Options, SpecFiles, Target};
@@ -463,6 +463,23 @@ impl ReproFile {
             count.ok_or_else(|| format!("invalid value {text:?} for `# nodes`: expected a number"))
         };
         self.nodes.as_ref().map(parse).transpose()
+    }
+
+    /// Moves the number in the `# nodes` line into the schedule, if the options list that size. The file can then run
+    /// in a corpus, where its header does not count.
+    #[must_use]
+    pub fn with_size_in_schedule(mut self, options: &Options) -> ReproFile {
+        let nodes = self.node_count().ok().flatten();
+        if let Some(nodes) = nodes.filter(|it| options.sizes()[1..].contains(it)) {
+            let configuration = Configuration {
+                nodes: Some(nodes),
+                ..Configuration::of(&self.schedule.0)
+            };
+            configuration.put_first(&mut self.schedule.0);
+            self.options.retain(|it| *it != format!("--nodes={nodes}"));
+            self.nodes = None;
+        }
+        self
     }
 
     /// Describes each recorded dependency whose version has changed or that is no longer used. The

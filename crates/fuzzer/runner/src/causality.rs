@@ -7,6 +7,7 @@ use modelfuzz_core::schedule::{Choice, Schedule};
 use modelfuzz_core::{Runtime, Target};
 use modelfuzz_engine::failure::Signature;
 use modelfuzz_engine::features::CoverageSource;
+use modelfuzz_engine::search::{self, Search};
 use modelfuzz_report::{Block, Document, Explanation, escape};
 use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::shorten;
@@ -145,7 +146,10 @@ fn count_failures(
 ) -> Result<(), CommandError> {
     let total = prefixes.len() * branches as usize;
     let activity = Activity::for_schedules("branching", total);
-    let mut search = runner.new_search(CoverageSource::None);
+    let (mut search, mut totals) = (
+        Search::new(runner, CoverageSource::None),
+        runner.new_totals(),
+    );
 
     // With the same length for all prefixes, their rates can be compared.
     let length = choices.len().max(MIN_BRANCH_LENGTH);
@@ -156,7 +160,8 @@ fn count_failures(
             let seed = stable64(&[seed.to_le_bytes(), done.to_le_bytes()].concat());
             let mut plan = search.branch(&choices[..prefix.length], length, seed);
 
-            match runner.run_with(|it| search.run(it, &mut plan, &mut |_, _| {}))? {
+            let input = &mut search::Input::Planned(&mut plan);
+            match search.run(runner, &mut totals, input, &mut |_, _| {}, &mut ())? {
                 Some(found) if found.signature == *signature => prefix.same_failures += 1,
                 Some(_) => prefix.other_failures += 1,
                 None => {}

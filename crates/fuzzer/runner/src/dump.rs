@@ -7,6 +7,8 @@ use modelfuzz_report::{counted, quoted};
 
 use super::input::Input;
 use super::replay::exit;
+use modelfuzz_core::schedule::Configuration;
+
 use crate::{CommandError, Console, Outcome, Runner};
 
 /// Runs the first `at` choices (all of them by default) and writes the dump.
@@ -31,9 +33,9 @@ pub(super) fn run(
     }
 
     let failure = match at {
-        Some(count) => {
-            runner.run_with(|execution| execution.begin_with(&choices[..count], &mut ()))?
-        }
+        Some(count) => runner.run_with(Configuration::of(choices), |execution| {
+            execution.begin_with(&choices[..count], &mut ())
+        })?,
         None => runner.run(&input.schedule, &mut ())?,
     };
     let Some(processes) = runner.execution_mut().system_mut().processes() else {

@@ -69,7 +69,9 @@ fn with_defaults(command: Command, usual: &Description, others: &[&dyn Target]) 
 
 fn default_of(command: &str, option: &str, target: &Description) -> Option<String> {
     Some(match (command, option) {
-        (_, "nodes") => target.defaults.nodes.to_string(),
+        (_, "nodes") => {
+            Vec::from_iter(target.defaults.sizes().iter().map(u8::to_string)).join(" and ")
+        }
         (_, "max-choices") => target.defaults.max_choices.to_string(),
         (_, "oracles") => target.defaults.oracles.to_string(),
         (_, "max-matching-states") => target.defaults.frontier.to_string(),

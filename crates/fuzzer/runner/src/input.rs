@@ -4,7 +4,7 @@ use std::path::Path;
 
 use modelfuzz_core::schedule::codec::CHOICE_BYTES;
 use modelfuzz_core::schedule::text::TextFormat;
-use modelfuzz_core::schedule::{ChoiceKind, Schedule};
+use modelfuzz_core::schedule::{ChoiceKind, Configuration, Schedule};
 use modelfuzz_core::{Options, Target};
 use modelfuzz_engine::failure::{KnownFailures, SPEC, Signature};
 use modelfuzz_pipeline::dependencies;
@@ -123,6 +123,7 @@ impl Input {
     ) -> Result<Runner<'t>, CommandError> {
         let mut runner = Runner::new(target, &self.settings.options)
             .map_err(|error| self.with_options(error.into()))?;
+        runner.resize(Configuration::of(&self.schedule.0))?;
 
         if let Some(disabled) = &self.disabled {
             writeln!(console.err, "warning: {}: {disabled}", self.path)?;
@@ -188,6 +189,7 @@ pub(crate) fn read_schedule(
 
     let profile = target.profile(options)?;
     let recorded = parse_text(path, &bytes, &TextFormat::new(target, &profile))?;
+    let recorded = recorded.map(|file| file.with_size_in_schedule(options));
     let schedule = to_schedule(
         path,
         &bytes,

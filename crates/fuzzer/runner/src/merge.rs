@@ -77,7 +77,7 @@ pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'
         selection.features
     )?;
 
-    let ledger = merge.session.search.totals().ledger();
+    let ledger = merge.session.totals.ledger();
     if merge.exit == Exit::Success
         && let Some(reason) = ledger.unknown(Scope::Schedules)
     {
@@ -151,7 +151,7 @@ impl Merge<'_> {
         self.edges.reset();
         let outcome = session.run(Input::Stored(schedule), &mut |_, _| {}, &mut ())?;
         Ok(match outcome {
-            pipeline::Outcome::Passed => Ok(self.edges.with(session.search.all_features())),
+            pipeline::Outcome::Passed => Ok(self.edges.with(session.search.features())),
             pipeline::Outcome::Ignored if session.runner.undecided().is_some() => {
                 Err("is undecided".to_owned())
             }

@@ -37,7 +37,9 @@ impl RandomSchedules {
     pub(crate) fn draw(&mut self, number: u64) -> Schedule {
         let key = [self.seed.to_le_bytes(), number.to_le_bytes()].concat();
         let rng = &mut Rng::new(stable64(&key));
-        let mut schedule = self.factory.random_schedule(rng, self.options.max_choices);
+        let mut schedule = self
+            .factory
+            .random_schedule(rng, self.options.usual_choices());
 
         if let Some(first) = schedule.0.first_mut()
             && let Some(configuration) = Configuration::draw(

@@ -60,7 +60,7 @@ pub(crate) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
 
     let unknown = match count {
         0 => Some("unknown: every schedule was skipped\n".to_owned()),
-        _ => session.search.totals().ledger().unknown(Scope::Schedules),
+        _ => session.totals.ledger().unknown(Scope::Schedules),
     };
     if let Some(reason) = unknown {
         console.explain(reason)?;

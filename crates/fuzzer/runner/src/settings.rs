@@ -56,7 +56,9 @@ fn set_options(
     args: &ExecutionArgs,
     options: &mut Options,
 ) -> Result<(), CommandError> {
-    options.nodes = args.nodes.unwrap_or(options.nodes);
+    if let Some(nodes) = args.nodes {
+        (options.nodes, options.sizes) = (nodes, Vec::new());
+    }
     options.max_choices = args.choices.unwrap_or(options.max_choices);
     options.frontier = args.max_matching_states.unwrap_or(options.frontier);
 

@@ -40,14 +40,14 @@ pub fn replay_all(test: &mut RunningTest, session: &mut Session<'_>) -> Result<C
     }
 
     if corpus.count > 0 {
-        if let Some(reason) = session.search.totals().ledger().unknown(Scope::Schedules) {
+        if let Some(reason) = session.totals.ledger().unknown(Scope::Schedules) {
             return Err(TestError::Unknown(failure::with_undecided(
                 test, session, reason,
             )));
         }
 
         // A seed gives the same new schedules with any corpus.
-        session.search = session.runner.new_search(session.settings.coverage);
+        session.restart()?;
     }
     Ok(corpus)
 }
@@ -117,6 +117,7 @@ impl Corpus {
             return Ok(Schedule::from_bytes(&bytes, limit));
         };
 
+        let file = file.with_size_in_schedule(&session.settings.options);
         if !file.options.is_empty() {
             let options = printable(&join_options(&file.options));
             (self.warnings).push(format!("{name} ran without its options: {options}"));

@@ -6,10 +6,10 @@ use std::{fs, io};
 use modelfuzz_pipeline::{Found, Minimized, Minimizer, Session};
 use modelfuzz_report::{Explanation, ReproFile, SeeAlso, Subject, html, quoted, text};
 
-use super::determinism::DETERMINISM_HELP;
 use super::limit::Limit;
 use super::reports::Kind;
 use super::{RunningTest, TestError, stored};
+use modelfuzz_pipeline::DETERMINISM_HELP;
 
 /// Minimises a new failure, stores the result if there is a directory, and returns its explanation.
 /// `origin` says how the test has found it.

@@ -3,7 +3,6 @@
 //! The search itself runs in the engine, so this crate needs no optimisation.
 
 mod corpus;
-mod determinism;
 mod exit_guard;
 mod failure;
 mod limit;
@@ -19,9 +18,7 @@ use std::time::Duration;
 use modelfuzz_core::{Owner, ScopedTarget, Target};
 use modelfuzz_engine::directed::Direction;
 use modelfuzz_engine::execution::SetUpError;
-use modelfuzz_pipeline::{
-    Found, Input, Outcome, Session, Settings, Spent, explain_requirements, read_trace,
-};
+use modelfuzz_pipeline::{Session, Settings, explain_requirements, read_trace};
 
 use limit::Limit;
 use running::RunningTest;
@@ -252,7 +249,11 @@ impl<'a> Test<'a> {
         };
         let preparation = test.start.elapsed();
 
-        if let Some(found) = self.search(test, session)? {
+        session.checks_determinism = true;
+        session.search.add_missing_faults(&mut session.runner);
+
+        let budget = self.limit.for_search(test.start);
+        if let Some(found) = session.search(budget, self.seed, &|| false, test)? {
             let signature = found.failure.signature.to_string();
             if self.expected.is_some_and(|text| signature.contains(&text)) {
                 let explanation = found.failure.to_string();
@@ -272,7 +273,7 @@ impl<'a> Test<'a> {
             ));
         }
 
-        explain_requirements(&mut session.runner, session.search.totals_mut());
+        explain_requirements(&mut session.runner, &mut session.totals);
         let mut summary = Summary::new(replayed, corpus, session);
 
         // Stored schedules only check that their failures are gone.
@@ -289,7 +290,7 @@ impl<'a> Test<'a> {
         }
 
         let scope = session.settings.scope();
-        let Some(reason) = session.search.totals().ledger().unknown(scope) else {
+        let Some(reason) = session.totals.ledger().unknown(scope) else {
             return Ok(summary);
         };
         let reason = failure::with_undecided(test, session, reason);
@@ -305,65 +306,6 @@ impl<'a> Test<'a> {
             derives_goals: self.derives_goals,
         };
         Ok(settings)
-    }
-
-    /// Runs new schedules until one fails or the limit is reached.
-    fn search(
-        &self,
-        test: &mut RunningTest,
-        session: &mut Session<'_>,
-    ) -> Result<Option<Box<Found>>, TestError> {
-        let budget = self.limit.for_search(test.start);
-        session.require_faults();
-
-        // Without this factor, seed 1 would repeat most schedules of seed 0.
-        let first_seed = self.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
-        let mut run = 0;
-        for number in 0.. {
-            // A slow start must not turn the search into a test that passes without searching. And like
-            // minimising a failure, shortening an undecided schedule may exceed the number of runs.
-            let spent = Spent {
-                executions: run,
-                work: 0,
-            };
-            if run > 0 && budget.is_late()
-                || session.search.has_finished()
-                || budget.is_used_up(spent) && !session.search.is_shortening()
-            {
-                break;
-            }
-            test.show(match self.limit {
-                Limit::Runs(runs) => format!("searching, run {} of {runs}", runs.min(run + 1)),
-                Limit::Time(time) => {
-                    format!("searching until {} s, run {}", time.as_secs(), run + 1)
-                }
-            });
-
-            let mut plan = session
-                .search
-                .plan(&[], usize::MAX, first_seed.wrapping_add(number));
-            let mut outcome = session.run(Input::Planned(&mut plan), &mut |_, _| {}, test)?;
-            if matches!(outcome, Outcome::Passed)
-                && !plan.is_directed()
-                && run < determinism::REPEATED_SCHEDULES
-                && let Some(failure) = determinism::check(&mut session.runner, plan.schedule())?
-            {
-                outcome = session.classify(failure, plan.schedule().clone(), test);
-            }
-
-            if let Outcome::Failed(found) = outcome {
-                return Ok(Some(found));
-            }
-            run += u64::from(!plan.is_directed());
-        }
-
-        while let Some(mut plan) = session.plan_missing_fault() {
-            let outcome = session.run(Input::Planned(&mut plan), &mut |_, _| {}, test)?;
-            if let Outcome::Failed(found) = outcome {
-                return Ok(Some(found));
-            }
-        }
-        Ok(None)
     }
 
     fn with_environment(mut self) -> Result<Self, TestError> {

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use modelfuzz_engine::search::Plan;
 use modelfuzz_pipeline::{Found, Reporter, Spent, Ticker};
 use modelfuzz_report::{ReproFile, counted, print_message};
 
@@ -79,6 +80,13 @@ impl RunningTest {
 }
 
 impl Reporter for RunningTest {
+    fn starting(&mut self, _: &Plan, run: u64) {
+        self.show(match self.limit {
+            Limit::Runs(runs) => format!("searching, run {} of {runs}", runs.min(run + 1)),
+            Limit::Time(time) => format!("searching until {} s, run {}", time.as_secs(), run + 1),
+        });
+    }
+
     fn found(&mut self, Found { failure, file }: &Found) {
         let Some(directory) = &self.failures else {
             return;

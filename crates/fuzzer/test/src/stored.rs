@@ -13,8 +13,8 @@ use modelfuzz_engine::verdict::Scope;
 use modelfuzz_pipeline::Settings;
 use modelfuzz_report::{ReproFile, file_name, printable};
 
-use super::determinism::DETERMINISM_HELP;
 use super::{RunningTest, TestError, failure, reports};
+use modelfuzz_pipeline::DETERMINISM_HELP;
 
 /// Writes a schedule to a new file in a directory, and returns its path.
 pub fn store(directory: &Path, file: &ReproFile) -> io::Result<PathBuf> {

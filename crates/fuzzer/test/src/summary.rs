@@ -50,7 +50,7 @@ pub struct Calls {
 
 impl Summary {
     pub(super) fn new(replayed: Replayed, corpus: Corpus, session: &Session<'_>) -> Summary {
-        let (statistics, totals) = (session.search.statistics(), session.search.totals());
+        let (statistics, totals) = (session.search.statistics(), &session.totals);
 
         let mut calls = BTreeMap::new();
         for operation in totals.operations() {

@@ -77,6 +77,7 @@ fn cluster(reports_state: bool) -> Simulation<MicroRaft> {
     };
 
     Simulation::from_options("micro_raft", settings, MicroRaft::start)
+        .sizes([3, 5])
         .reuse_thread()
         .injected_bugs(injected_bugs::DESCRIPTIONS)
         .operation(Operation::write())

@@ -31,6 +31,7 @@ pub fn simulation() -> Simulation<TwoPhaseCommit> {
         .reuse_thread()
         // With more nodes, some resource manager refuses every transaction.
         .node_range(2..=7)
+        .sizes([3, 5])
         .options([symptoms_only::OPTION])
         .injected_bugs(injected_bugs::DESCRIPTIONS)
         .operation(Operation::write())

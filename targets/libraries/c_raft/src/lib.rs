@@ -84,6 +84,7 @@ pub fn simulation() -> Simulation<Library> {
     Simulation::foreign("c_raft", library)
         // A single server leads without an election, which the spec does not allow.
         .node_range(2..=16)
+        .sizes([3, 5])
         .options([known_bugs::OPTION, PATCH_BUG])
         .options(FEATURES)
         .spec_from_options(spec)

@@ -37,6 +37,7 @@ pub fn simulation() -> Simulation<Library> {
         // A joint consensus of two nodes can leave a single member, whose election the spec does
         // not describe.
         .node_range(3..=16)
+        .sizes([3, 5])
         .options(Parts::OPTIONS)
         .options([LIMIT_BYTES])
         .api(raft_spec::api())

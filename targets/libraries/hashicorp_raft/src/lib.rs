@@ -95,6 +95,7 @@ pub fn simulation() -> Simulation<Program> {
     })
     // Other cluster sizes are not tested.
     .node_range(3..=5)
+    .sizes([3, 5])
     .options([known_bugs::OPTION, PROGRAM])
     .options(PARTS.map(|(name, help, _)| TargetOption::switch(name, help)))
     .api(raft_spec::api())

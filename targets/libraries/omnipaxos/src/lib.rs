@@ -44,6 +44,7 @@ pub fn simulation() -> Simulation<Server> {
         .reuse_thread()
         // The crate needs two servers, and a ballot in the spec can name fifteen.
         .node_range(2..=15)
+        .sizes([3, 5])
         .options([node::RESEND_TICKS, symptoms_only::OPTION])
         .decisions(&[node::TAKE_OVER])
         .injected_bugs(injected_bugs::DESCRIPTIONS)

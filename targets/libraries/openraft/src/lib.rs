@@ -49,6 +49,7 @@ const MODULES: [(&str, &str); 3] = [
 /// Returns the `openraft` target.
 pub fn simulation() -> Simulation<Server> {
     Simulation::from_options("openraft", settings, Server::start)
+        .sizes([3, 5])
         .options([known_bugs::OPTION])
         .options(settings::OPTIONS)
         .decisions(node::DECISIONS)

@@ -46,6 +46,7 @@ pub fn simulation() -> Simulation<RaftNode> {
         .reuse_thread()
         // A joint change needs three nodes to choose from. A membership change has one byte for a set of nodes.
         .node_range(3..=8)
+        .sizes([3, 5])
         .options(Parts::OPTIONS)
         .options(settings::OPTIONS)
         .options([known_bugs::OPTION, symptoms_only::OPTION])

@@ -30,6 +30,7 @@ pub fn simulation() -> Simulation<Library> {
     Simulation::foreign("redis_raft", library)
         // The spec does not describe a single server.
         .node_range(2..=16)
+        .sizes([3, 5])
         .options([known_bugs::OPTION])
         .spec_from_options(spec)
         // Ignored messages change nothing.

@@ -19,7 +19,7 @@
 //! | 12 | call | count | node | the number and the operation as two big-endian bytes each, and ten bytes of arguments |
 //! | 13 | fault | | node | the kind, the variant, the number as two big-endian bytes, and ten bytes that only some kinds use |
 //! | 13 | redeliver | | link | 255 in place of a kind, the high nibbles of the link, and the age |
-//! | 14 | configure | | the values of two options | the values of twelve more options |
+//! | 14 | configure | | the values of two options | the values of twelve more options; with a cluster size, `nodes` in ASCII and the size as the last six |
 //!
 //! ```
 //! use modelfuzz_core::schedule::Choice;
@@ -53,6 +53,9 @@ const REDELIVER: u8 = u8::MAX;
 /// The last bytes of a delivery that stands for [`Choice::Exchange`]. Every code is taken, but the encoder
 /// writes zeros here for a delivery, and no mutation finds eight bytes by chance. Stored schedules thus keep their meaning.
 const EXCHANGE: &[u8; 8] = b"exchange";
+
+/// The bytes before the cluster size of a [`Choice::Configure`]. Stored schedules have none, for the same reason.
+const NODES: &[u8; 5] = b"nodes";
 
 impl Choice {
     /// Decodes a choice. Every bit pattern is valid.
@@ -102,7 +105,10 @@ impl Choice {
                     bytes,
                 })
             }
-            14 => Choice::Configure(Configuration(operands)),
+            14 => Choice::Configure(Configuration {
+                values: operands,
+                nodes: (&bytes[10..15] == NODES).then_some(bytes[15]),
+            }),
             16.. => unreachable!("the code has four bits"),
         };
         choice.clamped()
@@ -154,8 +160,14 @@ impl Choice {
             }
             Choice::Partition {
                 side: NodeSet(operands),
+            } => bytes[1..8].copy_from_slice(&operands),
+            Choice::Configure(Configuration { values, nodes }) => {
+                bytes[1..8].copy_from_slice(&values);
+                if let Some(nodes) = nodes {
+                    bytes[10..15].copy_from_slice(NODES);
+                    bytes[15] = nodes;
+                }
             }
-            | Choice::Configure(Configuration(operands)) => bytes[1..8].copy_from_slice(&operands),
             Choice::Heal => {}
         }
         bytes

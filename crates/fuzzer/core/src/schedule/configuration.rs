@@ -1,4 +1,4 @@
-//! An execution's configuration: the values that its schedule chooses for the varying options.
+//! An execution's configuration: the cluster size and the values of the varying options that its schedule chooses.
 //!
 //! ```
 //! use modelfuzz_core::TargetOption;
@@ -21,12 +21,19 @@ use super::text::TextError;
 use super::{Choice, Rng};
 use crate::{Options, TargetOption};
 
-/// A four-bit value index for each of a target's [varying](TargetOption::varying) options. The
-/// default selects every option's first value.
+/// The word that sets the cluster size in a `configure` choice.
+const NODES: &str = "nodes";
+
+/// What a schedule chooses before the nodes start. The default selects every option's first value.
 ///
-/// The methods take these options as `varying`, in declaration order.
+/// The methods take a target's [varying](TargetOption::varying) options as `varying`, in declaration order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Configuration(pub [u8; 7]);
+pub struct Configuration {
+    /// A four-bit value index for each varying option.
+    pub values: [u8; 7],
+    /// The size of the cluster, which counts only if [the options list it](Options::size_for).
+    pub nodes: Option<u8>,
+}
 
 impl Configuration {
     /// The maximum number of varying options per target.
@@ -88,6 +95,12 @@ impl Configuration {
         used
     }
 
+    /// Makes a schedule start with this configuration, in place of any other.
+    pub fn put_first(self, choices: &mut Vec<Choice>) {
+        let replaced = usize::from(matches!(choices.first(), Some(Choice::Configure(_))));
+        choices.splice(..replaced, [Choice::Configure(self)]);
+    }
+
     /// Lists the configurations in which one option has an earlier value.
     pub fn simpler(self) -> Vec<Configuration> {
         let mut all = Vec::new();
@@ -103,17 +116,17 @@ impl Configuration {
 
     /// Returns the position of the value for the option at this index. It may exceed the last value.
     pub fn get(self, index: usize) -> usize {
-        usize::from(self.0[index / 2] >> (index % 2 * 4) & 15)
+        usize::from(self.values[index / 2] >> (index % 2 * 4) & 15)
     }
 
     fn set(&mut self, index: usize, position: usize) {
-        let (byte, shift) = (&mut self.0[index / 2], index % 2 * 4);
+        let (byte, shift) = (&mut self.values[index / 2], index % 2 * 4);
         *byte = *byte & !(15 << shift) | (position as u8) << shift;
     }
 
     /// Formats everything after `configure`. Unnamed values are printed as indices, as in `2=5`.
     pub(super) fn values_text(self, varying: &[TargetOption]) -> String {
-        let mut text = String::new();
+        let mut text = (self.nodes).map_or_else(String::new, |nodes| format!(" {NODES}={nodes}"));
         for index in 0..Configuration::MAX_OPTIONS {
             let position = self.get(index);
             match varying.get(index) {
@@ -136,6 +149,14 @@ impl Configuration {
 
         while !line.peek().text.is_empty() {
             let name = line.next_word();
+            if name.text == NODES {
+                line.expect("=")?;
+                let size = line.next_word();
+                let expected = |_| line.error(size, "a number of nodes".to_owned());
+                configuration.nodes = Some(size.text.parse().map_err(expected)?);
+                continue;
+            }
+
             let named = varying.iter().position(|option| option.name == name.text);
             let index = named.or(number_below(name.text, Configuration::MAX_OPTIONS));
             let Some(index) = index else {
@@ -239,6 +260,7 @@ mod tests {
             ("configure size=1", "one of pre-vote, batch"),
             ("configure batch=2", "one of 1, 4, no-limit"),
             ("configure batch", "`=`"),
+            ("configure nodes=five", "a number of nodes"),
         ] {
             assert_eq!(format().parse(text).unwrap_err().expected, expected);
         }
@@ -258,8 +280,8 @@ mod tests {
         }
 
         #[test]
-        fn each_configuration_survives_both_formats(bytes: [u8; 7]) {
-            let choice = Choice::Configure(Configuration(bytes));
+        fn each_configuration_survives_both_formats(values: [u8; 7], nodes: Option<u8>) {
+            let choice = Choice::Configure(Configuration { values, nodes });
             prop_assert_eq!(Choice::decode(choice.encode()), choice);
             prop_assert_eq!(choice.to_string().parse(), Ok(choice));
             prop_assert_eq!(format().parse(&format().show(choice)).unwrap().0, [choice]);

@@ -1,14 +1,10 @@
-//! Decides when the directed search gets a turn, and which goals are worth one.
+//! Decides which goals are worth a turn of the directed search.
 
 use modelfuzz_conformance::planning::Goal;
 use modelfuzz_core::schedule::Rng;
 
 use super::Direction;
 use crate::scheduler::one_of;
-
-/// The percentage of the work for what the user has asked for, and for derived goals.
-const ASKED_PERCENT: u64 = 90;
-const DERIVED_PERCENT: u64 = 60;
 
 /// The number of surveys that only cross off common goals.
 const FIRST_SURVEYS: u64 = 40;
@@ -23,19 +19,10 @@ const SHALLOW_CHOICES: u64 = 20;
 const FIRST_QUOTA: u64 = 2 * SIGHTING;
 const MISSES_PER_QUOTA: u64 = 8;
 
-/// The number of ordinary executions before derived goals get any work. By then, the search has found most features
-/// and shallow bugs.
-const HEAD_START: u64 = 500;
-
 #[derive(Debug)]
 pub struct Agenda {
     /// For each goal, how often it has been seen or aimed at. The user's goal has `None`.
     counts: Vec<Option<u64>>,
-    is_asked: bool,
-    /// The work that the directed search may still do, times its percentage.
-    credit: i64,
-    /// The number of ordinary executions that are still to come before the first turn.
-    head_start: u64,
     /// The count below which the current turn aims at a goal.
     quota: u64,
     surveys: u64,
@@ -44,40 +31,13 @@ pub struct Agenda {
 
 impl Agenda {
     pub fn new(goals: &[Goal], direction: &Direction) -> Agenda {
-        let is_asked = direction.goal.is_some() || direction.trace.is_some();
+        let is_asked = direction.destination().is_some();
         Agenda {
             counts: goals.iter().map(|it| it.is_derived.then_some(0)).collect(),
-            is_asked,
-            credit: 0,
             quota: SIGHTING,
-            head_start: if is_asked { 0 } else { HEAD_START },
             surveys: if is_asked { FIRST_SURVEYS } else { 0 },
             misses: 0,
         }
-    }
-
-    fn percent(&self) -> u64 {
-        if self.is_asked {
-            ASKED_PERCENT
-        } else {
-            DERIVED_PERCENT
-        }
-    }
-
-    /// Counts an ordinary execution.
-    pub fn count_search(&mut self, work: u64) {
-        match self.head_start.checked_sub(1) {
-            Some(rest) => self.head_start = rest,
-            None => self.credit += (work * self.percent()) as i64,
-        }
-    }
-
-    pub fn count_direction(&mut self, work: u64) {
-        self.credit -= (work * (100 - self.percent())) as i64;
-    }
-
-    pub fn is_due(&self) -> bool {
-        self.credit > 0
     }
 
     /// Counts a survey, and returns whether it should look for a witness.

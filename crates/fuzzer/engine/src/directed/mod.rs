@@ -141,8 +141,7 @@ impl Director {
     }
 
     /// Takes note of an ordinary schedule that has passed.
-    pub fn offer(&mut self, choices: &[Choice], work: u64) {
-        self.agenda.count_search(work);
+    pub fn offer(&mut self, choices: &[Choice]) {
         if self.starts.len() == MAX_STARTS {
             self.starts.pop_front();
         }
@@ -156,9 +155,10 @@ impl Director {
             .is_some_and(|trace| is_idle && (is_reached || !trace.has_turns_left()))
     }
 
-    /// Plans a schedule of at most `limit` choices, unless it is the ordinary search's turn.
+    /// Plans a schedule of at most `limit` choices, unless the turn is over and no other `may_begin`.
     pub fn plan(
         &mut self,
+        may_begin: bool,
         limit: usize,
         configure: Configure<'_>,
         rng: &mut Rng,
@@ -169,7 +169,7 @@ impl Director {
         }
 
         let attempt = match &mut self.phase {
-            Phase::Idle if !self.agenda.is_due() => return None,
+            Phase::Idle if !may_begin => return None,
             Phase::Idle if self.trace.is_some() => {
                 let choices = Vec::from_iter(configure(rng).map(Choice::Configure));
                 return Some(self.plan_survey(choices, None, limit));
@@ -266,7 +266,7 @@ impl Director {
             keeps_states: aim.goal.is_some(),
         };
         self.phase = Phase::Explore(Box::new(attempt), aim, count);
-        self.plan(limit, &|_| None, rng)
+        self.plan(false, limit, &|_| None, rng)
     }
 
     /// Says how far the code has got, in case the search ends without reaching what the user has asked for.
@@ -287,15 +287,13 @@ impl Director {
 
     /// Runs the last [`Directed::Attempt`].
     pub fn run(&mut self, stage: &mut Stage<'_>) -> Result<(), Failure> {
-        let (evaluations, steps) = (self.planner.work, stage.execution.steps);
+        let evaluations = self.planner.work;
         let result = match self.attempt.take() {
             Some(attempt) => self.run_attempt(&attempt, stage),
             None => self.run_survey(stage),
         };
 
         stage.execution.steps += (self.planner.work - evaluations) / EVALUATIONS_PER_WORK;
-        self.agenda
-            .count_direction(stage.execution.steps - steps + 1);
         result
     }
 

@@ -89,13 +89,6 @@ impl Execution {
         Ok(true)
     }
 
-    /// Returns whether the system saved a snapshot for the current checkpoint.
-    pub(crate) fn has_snapshot(&self) -> bool {
-        self.checkpoint
-            .as_ref()
-            .is_some_and(|known| known.has_snapshot)
-    }
-
     /// Replays a prefix without the model. Returns whether the system behaved as before.
     ///
     /// A nondeterministic system may diverge from the saved model states, which would make the

@@ -24,29 +24,20 @@ const HASH_BITS: u32 = 61;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Feature(u64);
 
-/// A kind of feature. Pruning gives each the same total weight.
+/// A kind of feature. Pruning gives each the same total weight. A campaign's journals store the numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Family {
     /// An effect, a magnitude, or anything else that has no family of its own.
-    Basic,
-    /// A step, with a comparison of one of its arguments.
-    Comparison,
-    /// A step, with a relation that held before it.
-    Context,
+    Basic = 0,
     /// An edge in the system's code.
-    Edge,
+    Edge = 3,
     /// A value of the `VIEW`.
-    View,
+    View = 4,
 }
 
 impl Family {
-    pub(crate) const ALL: [Family; 5] = [
-        Self::Basic,
-        Self::Comparison,
-        Self::Context,
-        Self::Edge,
-        Self::View,
-    ];
+    /// The number of values that a feature's family bits can have.
+    pub(crate) const LIMIT: usize = 1 << (u64::BITS - HASH_BITS);
 }
 
 impl Feature {
@@ -75,13 +66,9 @@ impl Feature {
         Feature(u64::from_le_bytes(bytes))
     }
 
-    /// Returns whether the archive keeps a prefix for the feature. Contexts and comparisons are too many.
-    pub(crate) fn has_prefix(self) -> bool {
-        matches!(self.family(), Family::Basic | Family::View)
-    }
-
-    pub(crate) fn family(self) -> Family {
-        Family::ALL[(self.0 >> HASH_BITS) as usize]
+    /// Returns the number of the family.
+    pub(crate) fn family(self) -> usize {
+        (self.0 >> HASH_BITS) as usize
     }
 
     /// Returns the index of the counter, which is below [`SIZE`].

@@ -8,13 +8,13 @@ use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::search::FeatureSource;
 use modelfuzz_core::state::STATE_EVENT;
 use modelfuzz_core::system::{Applied, Movement};
-use modelfuzz_core::trace::{Event, Value};
+use modelfuzz_core::trace::Event;
 use modelfuzz_tla::hash::stable64;
 
 use super::api::ApiFeatures;
 use super::scalar::{Groups, Place, Scalar};
 use super::traffic::{self, Traffic};
-use super::transitions::{Step, Transitions};
+use super::transitions::Transitions;
 use super::{CoverageSource, Feature, Reader, mix};
 use crate::observer::{ApiVisit, ModelState, Observer, Visit};
 
@@ -90,7 +90,7 @@ impl Extractor {
     }
 
     /// Forgets the features since the last report.
-    pub fn discard(&mut self) {
+    fn discard(&mut self) {
         self.transitions.found.clear();
         self.hashes.clear();
         self.views.clear();
@@ -100,7 +100,6 @@ impl Extractor {
     /// Saves the end of a prefix. Each of its tails reports the transitions since the last report again.
     pub fn save(&mut self) {
         self.saved.0.clone_from(&self.reader.traffic);
-        self.transitions.situations.clear();
         self.saved.1.clone_from(&self.transitions);
     }
 
@@ -151,13 +150,8 @@ impl Extractor {
 
         // An event such as `Ignore(m)` is another action for each type of message.
         let kind = self.arguments.iter().find_map(Scalar::name).unwrap_or(0);
-        let step = Step {
-            node,
-            action: mix(stable64(event.name.as_bytes()), kind),
-            arguments: &self.arguments,
-            peer: named_nodes(event).find(|other| *other != node),
-        };
-        self.transitions.begin_step(&step, &self.reader);
+        let action = mix(stable64(event.name.as_bytes()), kind);
+        self.transitions.begin_step(node, action, &self.reader);
     }
 
     /// Returns the first of some nodes that exists. A step without a node belongs to the receiver of its choice.
@@ -175,15 +169,6 @@ impl Extractor {
     fn is_collecting(&self) -> bool {
         self.uses_relations() && !self.is_paused
     }
-}
-
-/// Lists the nodes among an event's fields, and among the fields of its records.
-fn named_nodes(event: &Event) -> impl Iterator<Item = NodeId> {
-    let values = event.fields.iter().flat_map(|field| match &field.1 {
-        Value::Record(fields) => &fields[..],
-        _ => std::slice::from_ref(field),
-    });
-    values.filter_map(|(_, value)| value.to_node())
 }
 
 impl Observer for Extractor {
@@ -213,20 +198,10 @@ impl Observer for Extractor {
 
         let reader = &mut self.reader;
         let arrived = reader.traffic.movement(movement, &mut reader.units);
-        let Some(message) = arrived.filter(|_| !self.is_paused) else {
-            return;
-        };
 
-        let step = Step {
-            node: movement.to,
-            action: message.kind,
-            arguments: reader.traffic.scalars(&message),
-            peer: Some(movement.from),
-        };
-        // A spec has actions for the rest, but they need not have the message as an argument.
-        match reader.state {
-            Some(_) => self.transitions.compare(&step, reader),
-            None => self.transitions.begin_step(&step, reader),
+        // A spec has actions for the arrivals that matter.
+        if let Some(message) = arrived.filter(|_| !self.is_paused && reader.state.is_none()) {
+            (self.transitions).begin_step(movement.to, message.kind, reader);
         }
     }
 
@@ -280,14 +255,9 @@ impl Observer for Extractor {
 
     fn inferred(&mut self, action: &str, node: Option<NodeId>) {
         if self.is_collecting() {
-            let step = Step {
-                node: self.existing(node.into_iter()),
-                action: stable64(action.as_bytes()),
-                arguments: &[],
-                peer: None,
-            };
-            self.transitions.begin_step(&step, &self.reader);
-            self.actor = Some(step.node);
+            let node = self.existing(node.into_iter());
+            (self.transitions).begin_step(node, stable64(action.as_bytes()), &self.reader);
+            self.actor = Some(node);
         }
     }
 

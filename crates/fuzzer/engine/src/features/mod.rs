@@ -1,12 +1,13 @@
 //! Features: the coverage that guides the search.
 //!
-//! For example, this is a feature of a Raft spec, which stands for a read at a stale leader:
+//! For example, this is a feature of a Raft spec, which stands for a leader that has committed its whole log:
 //!
 //! ```text
-//! Read(i)    state[i] = "Leader"    commitIndex[i] < Len(committed)
+//! AdvanceCommitIndex(i)    state[i] = "Leader"    commitIndex[i] = Len(log[i])
 //! ```
 //!
-//! It combines an action with the acting node's *role* and one of its *relations*. The spec needs no annotations:
+//! It combines an action with the acting node's *role* and a *relation* that holds only afterwards. The spec needs no
+//! annotations:
 //!
 //! 1. `state` and `traffic` split states, events and messages into scalars.
 //! 2. `relations` compares numbers that have the same [type](modelfuzz_spec::types) in the spec.

@@ -9,7 +9,6 @@ use modelfuzz_tla::fast::{FastEvaluator, Word};
 
 use super::mix;
 use super::scalar::{Content, Scalar, Unit};
-use super::transitions::Step;
 
 /// The maximum number of scalars in a group. The number of relations grows with its square.
 const MAX_SCALARS: usize = 48;
@@ -157,24 +156,6 @@ impl Group {
             if count > 0 {
                 relations.push(relation(Form::ConflictWithPeers, path, 0, share(count)));
             }
-        }
-    }
-
-    /// Adds the labels among the arguments of this node's step, and how each number compares with those of the node,
-    /// of the `global` group and of the earlier arguments.
-    pub fn comparisons(&self, step: &Step<'_>, global: &Group, relations: &mut Vec<u64>) {
-        for (index, argument) in step.arguments.iter().enumerate() {
-            let Some(one) = number(argument) else {
-                relations.extend(simple(argument));
-                continue;
-            };
-
-            let about_peer = self.about_peers.iter().filter(|it| Some(it.1) == step.peer);
-            let earlier = step.arguments[..index].iter().filter_map(number);
-            compare(&one, self.numbers.iter().copied(), relations);
-            compare(&one, global.numbers.iter().copied(), relations);
-            compare(&one, about_peer.map(|it| it.0), relations);
-            compare(&one, earlier, relations);
         }
     }
 

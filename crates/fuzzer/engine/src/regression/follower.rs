@@ -71,9 +71,11 @@ pub(super) fn follow(
     let mut recorder = Recorder::default();
     let mut gap = None;
 
-    let failure = runner.run_with(|execution| {
-        let first = script.0.first().and_then(|step| step.choice);
-        execution.begin(Configuration::of(first.as_slice()), &mut recorder)?;
+    let first = script.0.first().and_then(|step| step.choice);
+    let configuration = Configuration::of(first.as_slice());
+
+    let failure = runner.run_with(configuration, |execution| {
+        execution.begin(configuration, &mut recorder)?;
 
         let mut follower = Follower {
             execution,

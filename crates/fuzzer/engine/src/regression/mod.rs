@@ -240,7 +240,7 @@ impl Check<'_, '_> {
             }
 
             // The event may depend on an option that varies between schedules.
-            let length = self.runner.options().max_choices;
+            let length = self.runner.options().usual_choices();
             let mut schedule = factory.random_schedule(rng, length);
             if let Some(&configure @ Choice::Configure(_)) = self.stored.schedule.0.first() {
                 schedule.0.insert(0, configure);

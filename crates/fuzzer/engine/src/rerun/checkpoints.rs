@@ -36,7 +36,7 @@ impl Checkpoints {
         let choices = &schedule.0[..schedule.0.len().min(runner.options().max_choices)];
         let mut applied = AppliedChoices::default();
 
-        let failure = runner.run_with(|execution| {
+        let failure = runner.run_with(Configuration::of(choices), |execution| {
             let start = self.run_prefix(execution, choices, &mut applied)?;
             for (index, choice) in choices.iter().enumerate().skip(start) {
                 execution.step(index, *choice, &mut applied)?;

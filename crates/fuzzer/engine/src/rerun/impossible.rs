@@ -5,7 +5,7 @@
 
 use modelfuzz_core::Runtime;
 use modelfuzz_core::schedule::fault::{Fault, FaultTable, Number};
-use modelfuzz_core::schedule::{Choice, Schedule};
+use modelfuzz_core::schedule::{Choice, Configuration, Schedule};
 use modelfuzz_core::system::Applied;
 
 use crate::execution::SetUpError;
@@ -42,6 +42,7 @@ impl FirstImpossible {
             // These describe a state, which may hold already.
             (Choice::Heal | Choice::INSTANT, _) => true,
             (Choice::Partition { side }, _) => side.iter().all(|node| node.0 < self.nodes),
+            (Choice::Configure(it), _) if it.nodes.is_some_and(|it| it != self.nodes) => false,
             (_, Applied::Skipped) => false,
             (Choice::Tick { .. }, _) if self.has_common_clock => true,
             (Choice::Fault(written), &Applied::Done(Choice::Fault(done)))
@@ -63,6 +64,7 @@ impl Runner<'_> {
     ///
     /// Fails like [`Runner::run`].
     pub fn impossible_choice(&mut self, schedule: &Schedule) -> Result<Option<String>, SetUpError> {
+        self.resize(Configuration::of(&schedule.0))?;
         let mut first = FirstImpossible {
             choices: schedule.0.len(),
             nodes: self.execution().nodes(),

@@ -3,7 +3,7 @@
 mod checkpoints;
 mod impossible;
 
-use modelfuzz_core::schedule::{Choice, Schedule};
+use modelfuzz_core::schedule::{Choice, Configuration, Schedule};
 use modelfuzz_core::system::Applied;
 
 use crate::execution::SetUpError;
@@ -100,7 +100,7 @@ impl Runner<'_> {
         let choices = &schedule.0[..schedule.0.len().min(self.options().max_choices)];
         let mut applied = AppliedChoices::default();
 
-        let failure = self.run_with(|execution| {
+        let failure = self.run_with(Configuration::of(choices), |execution| {
             execution.begin_with(choices, &mut applied)?;
             if has_stable_phase {
                 execution.finish(choices.len(), &mut applied)?;
@@ -120,7 +120,9 @@ impl Runner<'_> {
         let choices = &schedule.0[..schedule.0.len().min(self.options().max_choices)];
         let mut applied = AppliedChoices::default();
 
-        self.run_with(|execution| execution.begin_with(choices, &mut applied))?;
+        self.run_with(Configuration::of(choices), |execution| {
+            execution.begin_with(choices, &mut applied)
+        })?;
         Ok(applied.into_schedule())
     }
 }

@@ -1,4 +1,4 @@
-//! Runs the schedules of the search, and records their features and their cost.
+//! Runs the schedules of the search, and records their features.
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, Configuration, Rng};
@@ -6,47 +6,37 @@ use modelfuzz_core::system::Applied;
 use modelfuzz_core::trace::Event;
 
 use super::Recorder;
-use super::abstractions::{Abstractions, Half, VIEW};
+use super::abstractions::{Abstractions, Origin, State};
 use super::archive::Archive;
-use super::budget::{Budget, Work};
-use super::corpus::Corpus;
 use super::releases::Releases;
+use super::seen::Seen;
 use super::stable_share::{Due, StableShare};
 use super::views::Views;
 use crate::execution::Execution;
 use crate::failure::Failure;
-use crate::features::{Extractor, Family, Feature, Reader};
+use crate::features::{Extractor, Family, Feature};
 use crate::observer::Observer;
 use crate::scheduler::{Effect, Scheduler, choose_effective};
 use crate::totals::Totals;
-
-/// The cost of starting a system, in choices and events.
-const START_COST: u32 = 10;
 
 /// Everything that the search learns from executions.
 #[derive(Debug)]
 pub struct Feedback {
     pub archive: Archive,
-    pub corpus: Corpus,
-    pub budget: Budget,
+    pub seen: Seen,
     /// Whether views and magnitudes count as features in addition to the extractor's.
     pub counts_states: bool,
-    /// Whether the current execution has passed the checks of its last choice.
-    pub has_run_all_choices: bool,
-    /// Whether the current execution must run its stable phase.
-    pub needs_stable_phase: bool,
     stable_share: StableShare,
-    extractor: Extractor,
     pub views: Views,
-    abstractions: Abstractions,
+    pub abstractions: Abstractions,
     /// The number of the current execution.
     execution: u64,
     /// The number of choices and events in the prefix of the checkpoint.
     prefix_cost: u32,
-    /// Whether the current schedule comes from a corpus.
-    is_from_corpus: bool,
-    /// The [work](Execution::work) of the current execution, without its stable phase.
+    /// The [work](Execution::work) of the system in the current execution, without its stable phase.
     pub work: u64,
+    /// The [work of the specs](Execution::work_of_specs) so far, before that phase.
+    pub work_of_specs: u64,
 }
 
 /// A schedule with the execution that runs it.
@@ -56,6 +46,10 @@ pub struct Run<'a> {
     /// The number of choices repeated from an earlier execution.
     pub repeated: usize,
     pub tail: Option<Tail<'a>>,
+    pub needs_stable_phase: bool,
+    /// Whether the schedule comes from a corpus.
+    pub is_stored: bool,
+    pub extractor: &'a mut Extractor,
     pub releases: &'a mut Releases,
     pub totals: &'a mut Totals,
     pub observer: &'a mut dyn Observer,
@@ -71,92 +65,65 @@ pub struct Tail<'a> {
 }
 
 impl Feedback {
-    pub fn new(extractor: Extractor, views: Views, budget: Budget) -> Feedback {
+    pub fn new(views: Views, counts_states: bool) -> Feedback {
         Feedback {
             archive: Archive::default(),
-            corpus: Corpus::new(),
-            budget,
-            counts_states: false,
-            has_run_all_choices: false,
-            needs_stable_phase: false,
+            seen: Seen::default(),
+            counts_states,
             stable_share: StableShare::default(),
-            extractor,
             views,
             abstractions: Abstractions::default(),
             execution: 0,
             prefix_cost: 0,
-            is_from_corpus: false,
             work: 0,
+            work_of_specs: 0,
         }
-    }
-
-    /// Prepares the execution with this number.
-    pub fn begin(&mut self, number: u64, is_from_corpus: bool) {
-        self.archive.begin();
-        self.corpus.begin();
-        self.extractor.begin();
-        self.views.begin(is_from_corpus);
-        self.abstractions
-            .set_penalties(self.views.count(), &mut self.archive);
-
-        self.execution = number;
-        self.is_from_corpus = is_from_corpus;
-        self.has_run_all_choices = false;
-        self.spend(Work::Model, START_COST);
     }
 
     /// Runs a schedule and records its features.
     pub fn run(&mut self, run: &mut Run<'_>) -> Result<(), Failure> {
-        run.begin(&mut self.extractor)?;
-        self.run_with_features(run, 0, 0)
-    }
+        self.execution += 1;
+        self.archive.begin();
+        self.views.begin(run.is_stored);
+        (self.abstractions).begin(run.origin(0), self.views.count(), &mut self.archive);
+        run.extractor.begin();
 
-    /// Runs a schedule whose first `length` choices have no new features.
-    pub fn run_after_prefix(&mut self, run: &mut Run<'_>, length: usize) -> Result<(), Failure> {
-        let watches_messages = self.extractor.watches_messages();
-        if run
-            .execution
-            .resume(&run.choices[..length], watches_messages)?
-        {
-            self.extractor.restore(run.execution.model_state());
-            if !run.execution.has_snapshot() {
-                self.spend(Work::System, self.prefix_cost);
-            }
+        let mut cost = 0;
+        if run.repeated == 0 {
+            run.begin()?;
         } else {
-            self.run_prefix(run, length)?;
+            self.run_prefix(run)?;
+            cost = self.prefix_cost;
+
+            // The features at the end of the prefix become less rare with each tail.
+            self.add_features(run, run.repeated, Some(cost))?;
         }
 
-        // The features at the end of the prefix become less rare with each tail.
-        self.add_features(run, length, self.prefix_cost)?;
-        self.run_with_features(run, length, self.prefix_cost)
-    }
-
-    /// Runs and checks a schedule, but computes no features.
-    pub fn run_without_features(&mut self, run: &mut Run<'_>) -> Result<(), Failure> {
-        self.extractor.is_paused = true;
-        run.begin(&mut self.extractor)?;
-        for index in 0..run.choices.len() {
-            let steps = run.step(index, &mut self.extractor)?;
-            self.spend(Work::Model, steps);
+        for index in run.repeated..run.choices.len() {
+            cost += run.step(index)?;
+            self.add_features(run, index + 1, Some(cost))?;
         }
         self.finish(run)
     }
 
-    /// Ends an execution after its last choice.
-    fn finish(&mut self, run: &mut Run<'_>) -> Result<(), Failure> {
-        self.has_run_all_choices = true;
-        self.work = run.execution.work();
-
-        self.run_stable_phase(run)?;
-        self.corpus.store(run.choices, self.archive.new_prefixes());
-        Ok(())
+    /// Runs and checks a schedule, but computes no features.
+    pub fn run_without_features(&mut self, run: &mut Run<'_>) -> Result<(), Failure> {
+        run.extractor.begin();
+        run.extractor.is_paused = true;
+        run.begin()?;
+        for index in 0..run.choices.len() {
+            run.step(index)?;
+        }
+        self.finish(run)
     }
 
     /// Runs the stable phase, unless the earlier phases have used up their share of the choices.
-    fn run_stable_phase(&mut self, run: &mut Run<'_>) -> Result<(), Failure> {
+    fn finish(&mut self, run: &mut Run<'_>) -> Result<(), Failure> {
+        (self.work, self.work_of_specs) = (run.execution.work(), run.execution.work_of_specs());
+
         let count = run.choices.len();
-        if self.needs_stable_phase || !run.execution.may_skip_stable_phase() {
-            let observer: &mut dyn Observer = if self.is_from_corpus {
+        if run.needs_stable_phase || !run.execution.may_skip_stable_phase() {
+            let observer: &mut dyn Observer = if run.is_stored {
                 &mut (&mut *run.totals, &mut *run.observer)
             } else {
                 run.totals
@@ -177,43 +144,40 @@ impl Feedback {
         Ok(())
     }
 
-    fn run_prefix(&mut self, run: &mut Run<'_>, length: usize) -> Result<(), Failure> {
-        let configuration = Configuration::of(run.choices);
-        run.execution
-            .begin_prefix(configuration, &mut self.extractor)?;
-        self.extractor.end_choice(run.execution.model_state());
+    /// Goes to the end of the repeated choices, and sets a checkpoint there unless there is one.
+    fn run_prefix(&mut self, run: &mut Run<'_>) -> Result<(), Failure> {
+        let (length, watches_messages) = (run.repeated, run.extractor.watches_messages());
+        if (run.execution).resume(&run.choices[..length], watches_messages)? {
+            self.seen.restore();
+        } else {
+            let configuration = Configuration::of(run.choices);
+            run.execution.begin_prefix(configuration, run.extractor)?;
+            run.extractor.end_choice(run.execution.model_state());
 
-        self.prefix_cost = 0;
-        for index in 0..length {
-            self.extractor.discard();
-            self.prefix_cost += run.step(index, &mut self.extractor)?;
+            self.prefix_cost = 0;
+            for index in 0..length {
+                self.prefix_cost += run.step(index)?;
+                if index + 1 < length {
+                    self.add_features(run, index + 1, None)?;
+                }
+            }
+
+            run.execution.end_prefix(&run.choices[..length]);
+            self.seen.save();
+            run.extractor.save();
         }
-        self.spend(Work::Features, self.prefix_cost);
-
-        run.execution.end_prefix(&run.choices[..length]);
-        self.extractor.save();
+        run.extractor.restore(run.execution.model_state());
         Ok(())
     }
 
-    /// Runs the choices from `start` on, and ends the execution. The earlier choices had this `cost`.
-    fn run_with_features(
+    /// Adds the features of the last of `length` choices, and of the state after it. The archive gets them too if
+    /// these choices have a `cost`, and are not just repeated.
+    fn add_features(
         &mut self,
         run: &mut Run<'_>,
-        start: usize,
-        mut cost: u32,
+        length: usize,
+        cost: Option<u32>,
     ) -> Result<(), Failure> {
-        for index in start..run.choices.len() {
-            let steps = run.step(index, &mut self.extractor)?;
-            self.spend(Work::Features, steps);
-
-            cost += steps;
-            self.add_features(run, index + 1, cost)?;
-        }
-        self.finish(run)
-    }
-
-    /// Adds the features of the last of `length` choices, and of the state after it.
-    fn add_features(&mut self, run: &mut Run<'_>, length: usize, cost: u32) -> Result<(), Failure> {
         let view = self
             .current_view(run.execution)
             .map_err(|failure| Failure {
@@ -221,33 +185,32 @@ impl Feedback {
                 ..failure
             })?;
 
-        let corpus = &mut self.corpus;
+        let (origin, extractor) = (run.origin(length), &mut *run.extractor);
+        let (choices, is_archived) = (&run.choices[..length], cost.is_some());
         self.archive
-            .add_prefix(&run.choices[..length], cost, |archive| {
-                let mut add = |feature: Feature, node, abstraction| {
-                    if corpus.add(feature, length) && feature.has_prefix() {
-                        archive.add(feature, node, abstraction);
+            .add_prefix(choices, cost.unwrap_or(0), |archive| {
+                extractor.report(|feature, node| {
+                    self.seen.add(feature);
+                    if is_archived {
+                        archive.add(feature, node, None);
+                    }
+                });
+
+                let mut add_state = |state: State| {
+                    self.seen.add(state.feature);
+                    if is_archived {
+                        self.abstractions.add(state, origin, archive);
                     }
                 };
-
-                self.extractor
-                    .report(|feature, node| add(feature, node, None));
-
-                for view in self.extractor.views.drain(..).map(view_feature) {
-                    if self.views.admits(view, self.execution) {
-                        add(view, None, None);
-                    }
-                }
-
-                if let Some(view) = view {
-                    add(view, None, Some(VIEW));
+                let visited = extractor.views.drain(..).map(view_feature);
+                for view in visited
+                    .filter(|it| self.views.admits(*it, self.execution))
+                    .chain(view)
+                {
+                    add_state(State::of_view(view));
                 }
                 if self.counts_states {
-                    self.extractor.reader.take_magnitudes(|magnitude| {
-                        corpus.add(Feature::from_hash(magnitude.hash()), length);
-                        self.abstractions
-                            .add_magnitude(magnitude, run.half(length), archive);
-                    });
+                    extractor.reader.take_magnitudes(|it| add_state(it.into()));
                 }
             });
 
@@ -270,12 +233,6 @@ impl Feedback {
         let view = execution.current_view()?.map(view_feature);
         Ok(view.filter(|view| self.views.admits(*view, self.execution)))
     }
-
-    fn spend(&mut self, work: Work, count: u32) {
-        if !self.is_from_corpus {
-            self.budget.spend(work, count);
-        }
-    }
 }
 
 fn view_feature(hash: u64) -> Feature {
@@ -283,40 +240,32 @@ fn view_feature(hash: u64) -> Feature {
 }
 
 impl Run<'_> {
-    fn begin(&mut self, extractor: &mut Extractor) -> Result<(), Failure> {
+    fn begin(&mut self) -> Result<(), Failure> {
         let configuration = Configuration::of(self.choices);
-        self.observed(extractor, |execution, observer| {
-            execution.begin(configuration, observer)
-        })?;
-        extractor.end_choice(self.execution.model_state());
-        Ok(())
+        self.observed(|execution, observer| execution.begin(configuration, observer))
     }
 
-    /// Returns the half that contains choice number `length`, if the whole schedule is random.
-    fn half(&self, length: usize) -> Option<Half> {
-        if self.repeated > 0 || self.tail.is_none() {
-            None
-        } else if 2 * length <= self.choices.len() {
-            Some(Half::First)
-        } else {
-            Some(Half::Second)
+    /// Returns where choice number `length` comes from.
+    fn origin(&self, length: usize) -> Origin {
+        match (self.repeated, &self.tail) {
+            (1.., _) => Origin::Tail,
+            (0, None) => Origin::Stored,
+            _ if 2 * length <= self.choices.len() => Origin::FirstHalf,
+            _ => Origin::SecondHalf,
         }
     }
 
     /// Applies and checks one choice. Returns its cost, which is 1 plus the number of its events.
-    fn step(&mut self, index: usize, extractor: &mut Extractor) -> Result<u32, Failure> {
-        let (choice, applied) = self.choose_and_apply(index, &mut extractor.reader);
+    fn step(&mut self, index: usize) -> Result<u32, Failure> {
+        let (choice, applied) = self.choose_and_apply(index);
 
         let cost = 1 + self.execution.unchecked_events() as u32;
-        self.observed(extractor, |execution, observer| {
-            execution.check(index, choice, &applied, observer)
-        })?;
-        extractor.end_choice(self.execution.model_state());
+        self.observed(|execution, observer| execution.check(index, choice, &applied, observer))?;
         Ok(cost)
     }
 
     /// Applies the choice with this index. In a tail, it comes from a release or from the scheduler.
-    fn choose_and_apply(&mut self, index: usize, reader: &mut Reader) -> (Choice, Applied) {
+    fn choose_and_apply(&mut self, index: usize) -> (Choice, Applied) {
         let planned = self.choices[index];
         let mut apply = |execution: &mut Execution, choice| {
             self.choices[index] = choice;
@@ -328,6 +277,7 @@ impl Run<'_> {
             return apply(self.execution, planned);
         };
 
+        let reader = &mut self.extractor.reader;
         if let Some(choice) = self.releases.next(self.execution, reader, tail.rng) {
             let released = apply(self.execution, choice);
             if released.1 != Applied::Skipped {
@@ -341,14 +291,13 @@ impl Run<'_> {
         })
     }
 
-    /// Calls the execution with an observer that also informs the scheduler, the releases, the totals and
+    /// Calls the execution with an observer that informs the extractor, the scheduler, the releases, the totals and
     /// the caller of the search.
     fn observed(
         &mut self,
-        observer: &mut dyn Observer,
         call: impl FnOnce(&mut Execution, &mut dyn Observer) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
-        let observer = &mut (&mut *self.releases, observer);
+        let observer = &mut (&mut *self.releases, &mut *self.extractor);
         let mut others = (&mut *self.observer, observer);
         let observer = &mut (&mut *self.totals, &mut others);
         match &mut self.tail {
@@ -357,7 +306,9 @@ impl Run<'_> {
                 &mut (&mut SchedulerObserver(tail.scheduler), observer),
             ),
             None => call(self.execution, observer),
-        }
+        }?;
+        self.extractor.end_choice(self.execution.model_state());
+        Ok(())
     }
 }
 

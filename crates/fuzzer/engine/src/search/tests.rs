@@ -1,13 +1,14 @@
-use std::cell::Cell;
 use std::collections::BTreeSet;
-use std::rc::Rc;
 
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::Configuration;
 use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::{Event, Trace, Value};
-use modelfuzz_core::{CheckError, Description, Runtime, SpecFiles, TargetError};
+use modelfuzz_core::{CheckError, Description, Options, Runtime, SpecFiles, Target, TargetError};
 
 use super::*;
-use crate::scheduler::Scheduler;
+use crate::edits::Editor;
+use crate::failure::Failure;
 
 const SPEC: &str = r"---- MODULE Sum ----
 EXTENDS Naturals
@@ -104,29 +105,70 @@ impl Target for Sum {
     }
 }
 
-/// Runs some plans, until the first failure.
-fn search(target: &Sum, plans: u64) -> Result<(Search, Execution), Failure> {
-    let options = target.defaults();
-    let mut execution = Execution::new(target, &options).unwrap();
-    let mut search = Search::new(target, &options, CoverageSource::Model, &mut execution);
+/// A search with all that it needs.
+struct Rig<'t> {
+    search: Search,
+    runner: Runner<'t>,
+    totals: Totals,
+    seed: u64,
+}
 
-    for seed in 0..plans {
-        let mut plan = search.plan(&[], 20, seed);
-        search.run(&mut execution, &mut plan, &mut |_, _| {})?;
+impl<'t> Rig<'t> {
+    fn new(target: &'t Sum) -> Rig<'t> {
+        Rig::with(target, &target.defaults(), CoverageSource::Model)
     }
-    Ok((search, execution))
+
+    fn with(target: &'t Sum, options: &Options, coverage: CoverageSource) -> Rig<'t> {
+        let mut runner = Runner::new(target, options).unwrap();
+        Rig {
+            search: Search::new(&mut runner, coverage),
+            totals: runner.new_totals(),
+            runner,
+            seed: 0,
+        }
+    }
+
+    /// Plans at most 20 choices, while libFuzzer has selected an input.
+    fn plan(&mut self, input: &[Choice]) -> Plan {
+        self.seed += 1;
+        let request = Request {
+            input,
+            limit: 20,
+            ..Request::new(self.seed)
+        };
+        (self.search.plan(&self.runner, &mut self.totals, request)).unwrap()
+    }
+
+    fn run(&mut self, mut input: Input<'_>) -> Option<Failure> {
+        let (runner, totals) = (&mut self.runner, &mut self.totals);
+        (self
+            .search
+            .run(runner, totals, &mut input, &mut |_, _| {}, &mut ()))
+        .unwrap()
+    }
+
+    /// Runs some plans, until the first failure.
+    fn search(&mut self, input: &[Choice], count: usize) -> Result<Vec<Plan>, Failure> {
+        let mut next = || {
+            let mut plan = self.plan(input);
+            self.run(Input::Planned(&mut plan)).map_or(Ok(plan), Err)
+        };
+        (0..count).map(|_| next()).collect()
+    }
+
+    /// Returns a stored schedule's features.
+    fn add(&mut self, schedule: &Schedule) -> BTreeSet<Feature> {
+        assert_eq!(self.run(Input::Stored(schedule)), None);
+        self.search.features().iter().copied().collect()
+    }
 }
 
 /// Returns a schedule's features in a search that has run some plans before.
-fn features(schedule: &str, plans: u64) -> Vec<Feature> {
-    let (mut search, mut execution) = search(&Sum::default(), plans).unwrap();
-    search
-        .add(&mut execution, &schedule.parse().unwrap(), &mut |_, _| {})
-        .unwrap();
-
-    let mut features = search.all_features().to_vec();
-    features.sort();
-    features
+fn features(schedule: &str, plans: usize) -> BTreeSet<Feature> {
+    let target = Sum::default();
+    let mut rig = Rig::new(&target);
+    rig.search(&[], plans).unwrap();
+    rig.add(&schedule.parse().unwrap())
 }
 
 #[test]
@@ -136,7 +178,7 @@ fn each_value_of_a_number_is_a_feature() {
 }
 
 /// Returns the features that all schedules share if they end with `read = sum`.
-fn features_of_equality() -> Vec<Feature> {
+fn features_of_equality() -> BTreeSet<Feature> {
     let other = features("call n1 0\ncall n1 0\ncall n1 1", 0);
     let mut shared = features("call n1 0\ncall n1 1", 0);
     shared.retain(|feature| other.contains(feature));
@@ -160,14 +202,11 @@ fn every_entry_of_a_map_has_magnitudes() {
             spec: Some(spec),
             ..Sum::default()
         };
-        let (mut search, mut execution) = search(&target, 0).unwrap();
+        let mut rig = Rig::new(&target);
 
         for writes in [20, 21] {
-            let schedule = "call n1 0\n".repeat(writes).parse().unwrap();
-            search
-                .add(&mut execution, &schedule, &mut |_, _| {})
-                .unwrap();
-            assert_ne!(search.features(), [], "{entry}");
+            rig.add(&"call n1 0\n".repeat(writes).parse().unwrap());
+            assert!(rig.search.has_new_feature(), "{entry}");
         }
     }
 }
@@ -192,138 +231,89 @@ fn one_read(position: usize) -> Schedule {
     lines.join("\n").parse().unwrap()
 }
 
-/// A scheduler that makes given choices and stores its focus.
-struct Script {
-    choices: std::vec::IntoIter<Choice>,
-    focus: Rc<Cell<Option<NodeId>>>,
-}
-
-impl Scheduler for Script {
-    fn begin(&mut self, _: usize, focus: Option<NodeId>, _: &mut Rng) {
-        self.focus.set(focus);
-    }
-
-    fn next(&mut self, _: &dyn System, _: &mut Rng) -> Choice {
-        self.choices.next().unwrap()
-    }
-}
-
-/// Runs a write as the prefix, and then a tail. Returns the focus of the scheduler.
-fn run_tail(search: &mut Search, execution: &mut Execution, tail: &[&str]) -> Option<NodeId> {
-    let schedule: Schedule = format!("call n1 0\n{}", tail.join("\n")).parse().unwrap();
-    let focus = Rc::default();
-    search.mix.schedulers[0].scheduler = Box::new(Script {
-        choices: Vec::from(&schedule.0[1..]).into_iter(),
-        focus: Rc::clone(&focus),
-    });
-
-    let mut plan = Plan {
-        schedule,
-        repeated: 1,
-        decided: 1,
-        strategy: Strategy::Archive,
-        scheduler: 0,
-        needs_stable_phase: false,
-        skips_restart_check: false,
-        has_releases: false,
-        rng: Rng::new(1),
-    };
-    search.run(execution, &mut plan, &mut |_, _| {}).unwrap();
-    focus.get()
-}
-
 #[test]
 fn a_tail_has_the_features_of_the_whole_schedule_also_after_a_checkpoint() {
-    let tail = ["call n1 1", "call n1 0", "call n1 0", "call n1 1"];
-    let whole = features(&format!("call n1 0\n{}", tail.join("\n")), 0);
-    let (mut search, mut execution) = search(&Sum::default(), 0).unwrap();
+    let target = Sum::default();
+    let (mut rig, mut whole) = (Rig::new(&target), Rig::new(&target));
+    rig.add(&one_read(4));
 
-    // The second tail starts at the checkpoint of the first.
-    for _ in 0..2 {
-        run_tail(&mut search, &mut execution, &tail);
-        let mut features = search.all_features().to_vec();
-        features.sort();
-        assert_eq!(features, whole);
+    let mut tails = 0;
+    for _ in 0..100 {
+        let plan = rig.search(&[], 1).unwrap().remove(0);
+        if plan.repeated > 1 {
+            let features = BTreeSet::from_iter(rig.search.features().iter().copied());
+            assert_eq!(features, whole.add(&plan.schedule));
+            tails += 1;
+        }
     }
+    assert!(tails > 10, "{tails}");
 }
 
 #[test]
-fn the_scheduler_of_a_tail_gets_the_node_of_the_prefix() {
+fn a_tail_from_the_archive_has_the_node_of_its_rarest_feature() {
+    let target = Sum::default();
+    let mut rig = Rig::new(&target);
     let node = Some(NodeId(0));
-
-    let (mut search, mut execution) = search(&Sum::default(), 0).unwrap();
-    let archive = &mut search.feedback.archive;
-    archive.add_prefix(&[Choice::Heal], 1, |archive| {
+    (rig.search.feedback.archive).add_prefix(&[Choice::Heal], 1, |archive| {
         archive.add(Feature::from_hash(1), node, None);
     });
 
-    select(&mut search, Strategy::Archive, &[]);
-    assert_eq!(run_tail(&mut search, &mut execution, &["call n1 1"]), node);
-}
-
-/// Selects prefixes until one has this strategy, while libFuzzer keeps selecting the same input.
-fn select(search: &mut Search, strategy: Strategy, input: &[Choice]) {
-    while search.strategy != strategy {
-        search.select_prefix(input, &mut Rng::new(1));
-        search.feedback.budget.count(search.strategy);
-        search.feedback.budget.spend(budget::Work::Model, 100);
-    }
+    rig.search.share.count_blind(1);
+    rig.search
+        .stages
+        .retain(|it| it.payer == Payer::Guidance(ARCHIVED_WEIGHT));
+    assert_eq!(rig.plan(&[]).focus, node);
 }
 
 #[test]
 fn checkpoints_cause_no_failures_in_a_nondeterministic_system() {
-    let (search, _) = search(
-        &Sum {
-            drift: 1,
-            ..Sum::default()
-        },
-        100,
-    )
-    .unwrap();
-    assert_eq!(search.statistics().executions, 100);
+    let target = Sum {
+        drift: 1,
+        ..Sum::default()
+    };
+    let plans = Rig::new(&target).search(&[], 100).unwrap();
+    assert!(plans.iter().any(|plan| plan.repeated > 0));
 }
 
 #[test]
-fn every_strategy_reports_a_failure_that_happens_only_once() {
+fn every_stage_reports_a_failure_that_happens_only_once() {
     for check in 1..200 {
         let target = Sum {
             failing_check: Some(check),
             ..Sum::default()
         };
-        assert!(search(&target, 20).is_err(), "check {check}");
+        let mut rig = Rig::new(&target);
+        rig.search.share.mature();
+        assert!(rig.search(&one_read(4).0, 30).is_err(), "check {check}");
     }
-}
-
-/// Returns the plans without features, among the next 100 plans of a search.
-fn plans_without_features(search: &mut Search, execution: &mut Execution) -> Vec<Plan> {
-    let mut plans = Vec::new();
-    for seed in 0..100 {
-        let mut plan = search.plan(&[], 20, seed);
-        search.run(execution, &mut plan, &mut |_, _| {}).unwrap();
-
-        if plan.strategy == Strategy::CheckOnly {
-            assert_eq!(search.features(), []);
-            plans.push(plan);
-        }
-    }
-    plans
 }
 
 #[test]
-fn the_spec_checks_schedules_without_features() {
-    let (mut search, mut execution) = search(&Sum::default(), 0).unwrap();
-    let plans = plans_without_features(&mut search, &mut execution);
-    assert_eq!(search.statistics().checked, 100);
-
+fn a_blind_schedule_is_the_one_of_coverage_none_and_the_spec_checks_it() {
     let wrong = Sum {
         start: 1,
         ..Sum::default()
     };
-    let mut execution = Execution::new(&wrong, &wrong.defaults()).unwrap();
-    let mut results = plans
-        .into_iter()
-        .map(|mut plan| search.run(&mut execution, &mut plan, &mut |_, _| {}));
-    assert!(results.any(|result| result.is_err()));
+    let target = Sum::default();
+    let mut rig = Rig::new(&target);
+    let mut none = Rig::with(&target, &target.defaults(), CoverageSource::None);
+
+    let (plans, expected) = (
+        rig.search(&[], 200).unwrap(),
+        none.search(&[], 200).unwrap(),
+    );
+    let mut blind = Vec::from_iter(plans.into_iter().zip(expected));
+    blind.retain(|(plan, _)| plan.mode == Mode::Checks);
+    assert!(blind.len() > 100 && blind.iter().all(|it| it.0.schedule == it.1.schedule));
+    assert_eq!(rig.search.statistics().checked, 200);
+
+    let mut rig = Rig::new(&wrong);
+    assert!(
+        blind
+            .iter_mut()
+            .any(|it| rig.run(Input::Planned(&mut it.0)).is_some())
+    );
+    assert_eq!(rig.search.features(), []);
 }
 
 #[test]
@@ -332,93 +322,71 @@ fn all_schedules_of_a_slow_system_have_features() {
         is_slow: true,
         ..Sum::default()
     };
-    let (mut search, mut execution) = search(&slow, 0).unwrap();
-    assert!(plans_without_features(&mut search, &mut execution).is_empty());
+    let plans = Rig::new(&slow).search(&[], 100).unwrap();
+    assert!(plans.iter().all(|plan| plan.mode == Mode::Features));
 }
 
 #[test]
-fn an_input_with_only_code_coverage_is_cut_at_random() {
-    let (mut search, mut execution) = search(&Sum::default(), 0).unwrap();
+fn with_a_corpus_libfuzzer_starts_half_of_the_schedules_and_its_input_is_cut_anywhere() {
+    let target = Sum::default();
     // No scheduler draws this choice twice in a row at the start.
     let input: Schedule = ["duplicate n9->n7"; 12].join("\n").parse().unwrap();
 
-    let (mut cuts, mut mutations) = (Vec::new(), 0);
-    search.feedback.budget.has_loaded = true;
-    for plans in 1..=900 {
-        let mut plan = search.plan(&input.0, 20, plans);
-        if plan.strategy == Strategy::Input {
-            assert_eq!(plan.schedule.0[..plan.repeated], input.0[..plan.repeated]);
-            cuts.push(plan.repeated);
-        }
-        mutations += u64::from(plan.strategy == Strategy::Mutation);
-        search
-            .run(&mut execution, &mut plan, &mut |_, _| {})
-            .unwrap();
-    }
+    let mut rig = Rig::new(&target);
+    rig.search(&input.0, 500).unwrap();
+    assert!((1..50).contains(&rig.search.statistics().selected));
 
-    assert_eq!(search.statistics().selected, cuts.len() as u64 + mutations);
-    assert!(cuts.len() > 90 && (1..=12).all(|cut| cuts.contains(&cut)));
+    let mut rig = Rig::new(&target);
+    rig.add(&input);
+    let mut plans = rig.search(&input.0, 2000).unwrap();
+    plans.retain(|plan| plan.is_selected);
+    assert_eq!(rig.search.statistics().selected, plans.len() as u64);
+    assert!((1000..1500).contains(&plans.len()), "{}", plans.len());
+
+    assert!((plans.iter()).all(|it| it.schedule.0[..it.repeated] == input.0[..it.repeated]));
+    assert!((0..=12).all(|cut| plans.iter().any(|plan| plan.repeated == cut)));
 }
 
 #[test]
-fn a_mutation_reorders_the_selected_input_and_keeps_its_configuration_first() {
-    let (search, _) = search(&Sum::default(), 0).unwrap();
+fn a_mutation_reorders_or_shortens_its_input_and_keeps_its_configuration_first() {
     let calls = (0..10).map(|node| format!("timeout n{}", node + 1));
     let mut input: Schedule = Vec::from_iter(calls).join("\n").parse().unwrap();
     input.0[0] = Choice::Configure(Configuration::default());
 
-    let mut swaps = 0;
+    let (mut swaps, mut cuts) = (0, 0);
     for seed in 0..100 {
-        let mutated = search.mutate(&input.0, Rng::new(seed)).schedule.0;
-        assert!(mutated.len() == 10 && input.0.iter().all(|it| mutated.contains(it)));
-        assert_eq!(mutated[0], input.0[0]);
-        swaps += usize::from(
-            mutated
-                .iter()
-                .zip(&input.0)
-                .filter(|it| it.0 != it.1)
-                .count()
-                == 2,
-        );
+        let mut editor = Editor {
+            nodes: 10,
+            faults: Default::default(),
+            rng: &mut Rng::new(seed),
+        };
+        let mutated = editor.mutate(&input.0);
+        assert!(mutated[0] == input.0[0] && mutated.iter().all(|it| input.0.contains(it)));
+
+        let changed = mutated.iter().zip(&input.0).filter(|it| it.0 != it.1);
+        match (mutated.len(), changed.count()) {
+            (10, 2) => swaps += 1,
+            (..10, 0) => cuts += 1,
+            _ => {}
+        }
     }
-    assert!(swaps > 20, "{swaps}");
+    assert!(swaps > 10 && cuts > 5, "{swaps} and {cuts}");
 }
 
 #[test]
-fn the_selected_input_is_continued_where_it_reaches_its_rarest_features() {
-    let (mut search, mut execution) = search(&Sum::default(), 0).unwrap();
-    let common: Schedule = "call n1 0\n".repeat(10).parse().unwrap();
-    let rare = one_read(4);
-    for schedule in [&common; 10].into_iter().chain([&rare]) {
-        search
-            .add(&mut execution, schedule, &mut |_, _| {})
-            .unwrap();
-    }
-
-    select(&mut search, Strategy::Input, &rare.0);
-
-    assert_eq!(search.prefix, rare.0[..4]);
-}
-
-#[test]
-fn a_view_has_features_and_prefixes_without_libfuzzer() {
-    let prefixes = |view: Option<&str>| {
+fn a_view_has_features_of_its_own() {
+    let features = |view: Option<&str>| {
         let target = Sum::default();
         let mut options = target.defaults();
         options.view = view.map(str::to_owned);
-        let mut execution = Execution::new(&target, &options).unwrap();
-        let mut search = Search::new(&target, &options, CoverageSource::Model, &mut execution);
+        let mut rig = Rig::with(&target, &options, CoverageSource::Model);
 
         // The second schedule has new relations at its read, and nothing but new views after that.
-        for schedule in [&one_read(10), &one_read(2)] {
-            search
-                .add(&mut execution, schedule, &mut |_, _| {})
-                .unwrap();
-        }
-        search.feedback.archive.new_prefixes().len()
+        let first = rig.add(&one_read(10));
+        rig.add(&one_read(2)).difference(&first).count()
     };
 
-    assert!(prefixes(Some("Fine")) > prefixes(None) + 4);
+    assert!(features(Some("Fine")) > features(None) + 4);
 }
 
 /// Runs 600 schedules on a system whose sums never repeat. Returns how many of the last 200 a corpus
@@ -431,19 +399,16 @@ fn search_with_view(view: &str, coverage: CoverageSource) -> (usize, Vec<String>
     };
     let mut options = target.defaults();
     options.view = Some(view.to_owned());
-    let mut execution = Execution::new(&target, &options).unwrap();
-    let mut search = Search::new(&target, &options, coverage, &mut execution);
+    let mut rig = Rig::with(&target, &options, coverage);
     let schedule = "call n1 0\ncall n1 1\n".repeat(45).parse().unwrap();
 
     let mut kept = 0;
     for number in 0..600 {
-        search
-            .add(&mut execution, &schedule, &mut |_, _| {})
-            .unwrap();
-        kept += usize::from(number >= 400 && !search.features().is_empty());
+        rig.add(&schedule);
+        kept += usize::from(number >= 400 && rig.search.has_new_feature());
     }
 
-    let mut warnings = search.totals().warnings();
+    let mut warnings = rig.totals.warnings();
     warnings.retain(|warning| warning.contains("view"));
     (kept, warnings)
 }
@@ -467,20 +432,17 @@ fn a_view_that_saturates_causes_no_warning() {
 
 #[test]
 fn new_schedules_and_tails_start_with_a_dictionary_entry_or_a_part_of_it() {
-    let (mut search, mut execution) = search(&Sum::default(), 0).unwrap();
+    let target = Sum::default();
+    let mut rig = Rig::new(&target);
     let entry: Schedule = ["duplicate n9->n7"; 3].join("\n").parse().unwrap();
-    search.set_dictionary(vec![entry.clone()]);
+    rig.search.set_dictionary(vec![entry.clone()]);
+    rig.search.share.mature();
 
     let mut starts = BTreeSet::new();
-    for seed in 0..600 {
-        let mut plan = search.plan(&[], 40, seed);
+    for plan in rig.search(&[], 600).unwrap() {
         let start = &plan.schedule.0[plan.repeated..plan.decided];
         assert!(entry.0.starts_with(start));
         starts.insert((plan.repeated > 0, start.len()));
-
-        search
-            .run(&mut execution, &mut plan, &mut |_, _| {})
-            .unwrap();
     }
     assert_eq!(starts.len(), 2 * 4);
 }

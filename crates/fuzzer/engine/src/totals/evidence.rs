@@ -157,6 +157,7 @@ impl Totals {
             self.checked(&obligations::crash(node), &Checked::Held);
         }
 
+        self.checked(&obligations::size(execution.nodes()), &Checked::Held);
         let configuration = Configuration::of(choices);
         for (index, option) in execution.text_format().varying.iter().enumerate() {
             let value = option.values[configuration.get(index) % option.values.len()];

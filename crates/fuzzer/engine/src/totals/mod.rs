@@ -54,6 +54,8 @@ pub struct Totals {
     required: Vec<String>,
     /// Spec states that can show why an action never occurs, if anything will ask that.
     sample: Option<Sample>,
+    /// Whether the current execution's cluster is not the usual size, so that its states do not fit the sample.
+    pub(crate) has_other_size: bool,
     faults: FaultTable,
     /// Whether the model's objections count as failures.
     checks_spec: bool,
@@ -96,6 +98,7 @@ impl Totals {
             last_taken: Map::default(),
             required: profile.required.clone(),
             sample: (!profile.required.is_empty()).then(Sample::default),
+            has_other_size: false,
             faults: execution.text_format().faults,
             checks_spec: options.oracles.has(OracleKind::Conformance),
             matching: profile.matching.clone(),
@@ -417,7 +420,7 @@ impl Observer for Totals {
 
     #[inline]
     fn visit(&mut self, visit: Visit<'_>) {
-        if let Some(sample) = &mut self.sample {
+        if let Some(sample) = self.sample.as_mut().filter(|_| !self.has_other_size) {
             sample.offer(visit.after);
         }
 

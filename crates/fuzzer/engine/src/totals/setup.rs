@@ -12,7 +12,7 @@ use crate::execution::Execution;
 use crate::failure::LIVENESS;
 use crate::verdict::obligations::{
     ACTIVITY, API, CONFORMANCE, EXECUTIONS, READ_AFTER_WRITE, STEP, of_assertion, of_calls,
-    property, requirement, setting, stable_call,
+    property, requirement, setting, size, stable_call,
 };
 
 /// Lists everything that is known to need checking before the first execution.
@@ -60,6 +60,12 @@ fn of_system(options: &Options, execution: &Execution) -> Vec<Obligation> {
                 help,
             ));
         }
+    }
+
+    for nodes in &options.sizes()[1..] {
+        let claim = "a schedule with this many nodes passes";
+        let help = "remove the size from `sizes`";
+        all.push(Obligation::new(size(*nodes), Eventually, claim, help));
     }
 
     for name in &profile.required {

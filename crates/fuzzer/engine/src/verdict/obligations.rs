@@ -44,6 +44,10 @@ pub(crate) fn setting(name: &str, value: &str) -> String {
     format!("setting/{name}/{value}")
 }
 
+pub(crate) fn size(nodes: u8) -> String {
+    setting("nodes", &nodes.to_string())
+}
+
 /// Returns the name of an obligation's counterpart for a value, which is given as `NAME=VALUE`.
 pub(crate) fn with_value(obligation: &str, value: &str) -> String {
     format!("{obligation}/{value}")

@@ -7,6 +7,7 @@ pub(crate) mod rust;
 mod varying;
 
 use std::any::Any;
+use std::collections::BTreeSet;
 use std::marker::PhantomData;
 use std::ops::RangeInclusive;
 use std::rc::Rc;
@@ -127,7 +128,30 @@ impl<N> Simulation<N> {
     /// Sets the number of nodes, from 1 to 16. The default is 3.
     pub fn nodes(mut self, nodes: u8) -> Self {
         self.description.defaults.nodes = nodes;
+        self.description.defaults.sizes.clear();
         self.has_nodes = true;
+        self
+    }
+
+    /// Lets each schedule choose among these numbers of nodes. Some bugs are far easier to find with three nodes
+    /// than with five, and others the reverse.
+    ///
+    /// The search gives each size the same time. A schedule that names no size has the first.
+    /// [`Simulation::nodes`] and `--nodes` select a single size.
+    ///
+    /// # Panics
+    ///
+    /// Panics if there is no size, or if one is listed twice.
+    #[track_caller]
+    pub fn sizes(mut self, sizes: impl IntoIterator<Item = u8>) -> Self {
+        let sizes = Vec::from_iter(sizes);
+        assert!(
+            !sizes.is_empty() && BTreeSet::from_iter(&sizes).len() == sizes.len(),
+            "invalid value {sizes:?} for `sizes`: list each number of nodes once, as in [3, 5]"
+        );
+
+        self = self.nodes(sizes[0]);
+        self.description.defaults.sizes = sizes;
         self
     }
 
@@ -146,7 +170,10 @@ impl<N> Simulation<N> {
         self
     }
 
-    /// Sets the maximum number of choices in a schedule. The default is 480.
+    /// Sets the maximum number of choices in a schedule.
+    ///
+    /// By default, schedules start with at most 120 choices. While a choice stays cheap, they grow to 480, or to
+    /// 1,200 with more than three nodes.
     pub fn max_choices(mut self, choices: usize) -> Self {
         self.description.defaults.max_choices = choices;
         self

@@ -7,7 +7,10 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use modelfuzz::{Context, Node, NodeId, Operation, Schedule, Simulation, Summary, TestError};
+use modelfuzz::{
+    ChoiceKind, Context, Node, NodeId, Operation, Schedule, Simulation, SpecFiles, Summary,
+    TestError,
+};
 use tempfile::tempdir;
 
 use crate::files;
@@ -47,6 +50,43 @@ fn write(path: &str, bytes: impl AsRef<[u8]>) {
 
 fn binary(text: &str) -> Vec<u8> {
     text.parse::<Schedule>().unwrap().to_bytes()
+}
+
+#[test]
+fn a_corpus_file_keeps_a_size_that_the_target_lists() {
+    in_project(|| {
+        // With three nodes, these timeouts would go to one node.
+        let timeouts = "timeout n1\ntimeout n4\n".repeat(20);
+        let header = "# modelfuzz schedule, format 1\n# nodes 5\n";
+        write("../corpus/patient/five.txt", format!("{header}{timeouts}"));
+
+        let summary = run(&simulation().max_choices(50).sizes([3, 5]), 0).unwrap();
+        assert_eq!((summary.corpus, summary.warnings), (1, Vec::new()));
+        assert!(run(&simulation(), 0).is_err());
+    });
+}
+
+#[test]
+fn a_corpus_does_not_make_a_test_forget_its_goal() {
+    const MODULE: &str =
+        "---- MODULE M ----\nVARIABLE x\nInit == x = 0\nNext == x' = x\nNever == x = 1\n====";
+
+    in_project(|| {
+        write("../corpus/patient/one", binary("heal"));
+        let spec = SpecFiles::new(
+            [("M.tla", MODULE)],
+            "M.tla",
+            ("M.cfg", "INIT Init NEXT Next"),
+        );
+        let simulation = simulation().spec(spec).disable(&[ChoiceKind::Crash]);
+
+        let result = modelfuzz::test(&simulation).runs(5).goal("Never").try_run();
+        let error = result.unwrap_err().to_string();
+        assert!(
+            error.contains("unknown") && error.contains("Never"),
+            "{error}"
+        );
+    });
 }
 
 /// Runs the current test again, in the `member` directory of a new project.

@@ -7,10 +7,9 @@ use std::fs;
 
 use modelfuzz::{ChoiceKind, Context, Node, NodeId, Simulation, SpecFiles, Value};
 use modelfuzz_core::Target;
-use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::runner::Runner;
-use modelfuzz_engine::search::Search;
+use modelfuzz_engine::search::{Input, Search};
 use tempfile::{TempDir, tempdir};
 
 thread_local! {
@@ -215,16 +214,20 @@ fn a_stored_failure_finds_its_message_at_another_age() {
 #[test]
 fn the_spec_makes_the_search_release_the_unusual_message() {
     let late_arrivals = |coverage| {
-        let target = simulation(Version::Correct).spec(spec(""));
-        let options = target.defaults();
-        let mut execution = Execution::new(&target, &options).unwrap();
-        let mut search = Search::new(&target, &options, coverage, &mut execution);
+        let target = simulation(Version::Correct).spec(spec("")).max_choices(480);
+        let runner = &mut Runner::new(&target, &target.defaults()).unwrap();
+        let (mut search, mut totals) = (Search::new(runner, coverage), runner.new_totals());
+
+        // Most schedules are guided once there is a corpus.
+        let input = &mut Input::Stored(&"heal".parse().unwrap());
+        search
+            .run(runner, &mut totals, input, &mut |_, _| {}, &mut ())
+            .unwrap();
 
         LATE_ARRIVALS.set(0);
-        for seed in 0..100 {
-            let mut plan = search.plan(&[], options.max_choices, seed);
+        for seed in 0..200 {
             search
-                .run(&mut execution, &mut plan, &mut |_, _| {})
+                .run_next(runner, &mut totals, usize::MAX, seed)
                 .unwrap();
         }
         LATE_ARRIVALS.get()

@@ -22,6 +22,7 @@ mod options;
 mod reports;
 mod resources;
 mod situations;
+mod sizes;
 mod slow_tests;
 mod state;
 mod store;

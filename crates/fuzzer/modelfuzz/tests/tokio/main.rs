@@ -51,7 +51,9 @@ fn replay<T>(simulation: &Simulation<T>, choices: &str) -> Vec<String> {
     let schedule = format.parse(&choices.replace("; ", "\n")).unwrap();
 
     let mut lines = Lines(Vec::new());
-    let failure = runner.run_with(|execution| execution.begin_with(&schedule.0, &mut lines));
+    let failure = runner.run_with(Default::default(), |execution| {
+        execution.begin_with(&schedule.0, &mut lines)
+    });
 
     let signature = failure
         .unwrap()

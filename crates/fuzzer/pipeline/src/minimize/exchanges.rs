@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use modelfuzz_core::node::NodeId;
-use modelfuzz_core::schedule::{Choice, LinkRef};
+use modelfuzz_core::schedule::{Choice, Configuration, LinkRef};
 use modelfuzz_core::system::{Moved, Movement};
 use modelfuzz_engine::observer::Observer;
 
@@ -22,7 +22,9 @@ const MIN_RUN_OF_INPUTS: usize = 4;
 pub(super) fn to_exchanges(shrinker: &mut Shrinker<'_, '_, '_, '_>) -> Result<Vec<Choice>, Stop> {
     let (best, mut converter) = (&shrinker.best, Converter::default());
     shrinker.candidates.run_with(|runner| {
-        runner.run_with(|execution| execution.begin_with(best, &mut converter))
+        runner.run_with(Configuration::of(best), |execution| {
+            execution.begin_with(best, &mut converter)
+        })
     })?;
     Ok(converter.choices)
 }
@@ -34,7 +36,9 @@ pub(super) fn to_deliveries(
 ) -> Result<Vec<Choice>, Stop> {
     let mut expander = Expander::default();
     shrinker.candidates.run_with(|runner| {
-        runner.run_with(|execution| execution.begin_with(choices, &mut expander))
+        runner.run_with(Configuration::of(choices), |execution| {
+            execution.begin_with(choices, &mut expander)
+        })
     })?;
     Ok(merge_deliveries(expander.choices))
 }

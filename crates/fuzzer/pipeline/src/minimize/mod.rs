@@ -21,7 +21,7 @@ mod simplify;
 mod tests;
 mod walk;
 
-use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::schedule::{Configuration, Schedule};
 use modelfuzz_engine::failure::Signature;
 use modelfuzz_engine::rerun::FailedRun;
 use modelfuzz_engine::runner::Runner;
@@ -137,7 +137,8 @@ fn attempt(candidates: &mut Candidates<'_, '_, '_>) -> Result<Option<Minimized>,
         && !shrinker.has_stable_phase()
         && shrinker.best == start.0
         && failed.done.len() < start.0.len();
-    let best = Schedule(shrinker.best);
+    let mut best = Schedule(shrinker.best);
+    keep_size(&start, &mut best, shrinker.candidates.minimizer.runner);
     let has_shortcut = candidates.shortcut.take().is_some();
 
     let mut result = None;
@@ -154,6 +155,15 @@ fn attempt(candidates: &mut Candidates<'_, '_, '_>) -> Result<Option<Minimized>,
         spent: candidates.spent,
         has_converged,
     }))
+}
+
+/// Puts back a cluster size that was only redundant because of `--nodes` or a `# nodes` line. A binary file has neither.
+fn keep_size(original: &Schedule, best: &mut Schedule, runner: &Runner<'_>) {
+    let nodes = Configuration::of(&original.0).nodes;
+    if nodes == Some(runner.nodes_for(&best.0)) && best.0.len() < runner.options().max_choices {
+        let values = Configuration::of(&best.0).values;
+        Configuration { values, nodes }.put_first(&mut best.0);
+    }
 }
 
 /// Records a result for the original failure. Returns `None` if it is doubtful, and turns out not to have that failure.

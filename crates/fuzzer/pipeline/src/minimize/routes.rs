@@ -4,6 +4,7 @@ use modelfuzz_core::schedule::{Choice, Schedule};
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::regression::{Recorder, Script};
 use modelfuzz_engine::search::Search;
+use modelfuzz_engine::totals::Totals;
 
 use super::candidates::Stop;
 use super::exchanges::{merge_deliveries, to_deliveries, to_exchanges};
@@ -151,7 +152,7 @@ fn record(shrinker: &mut Shrinker<'_, '_, '_, '_>) -> Result<Script, Stop> {
 /// Searches for other schedules with the same failure, since no deletion leads to another route.
 #[derive(Default)]
 pub(super) struct SearchAgain {
-    search: Option<Search>,
+    search: Option<(Search, Totals)>,
     seed: u64,
     /// The work so far, including that for the routes.
     searched: u64,
@@ -182,18 +183,19 @@ impl Pass for SearchAgain {
         }
 
         let runner = &mut *shrinker.candidates.minimizer.runner;
-        let search =
-            (self.search).get_or_insert_with(|| runner.new_search(CoverageSource::default()));
-        let mut plan = search.plan(&[], usize::MAX, self.seed);
+        let (search, totals) = (self.search).get_or_insert_with(|| {
+            (
+                Search::new(runner, CoverageSource::default()),
+                runner.new_totals(),
+            )
+        });
+        let (schedule, failure) = (shrinker.candidates)
+            .run_with(|runner| search.run_next(runner, totals, usize::MAX, self.seed))?;
         self.seed += 1;
-
-        let failure = shrinker.candidates.run_with(|runner| {
-            runner.run_with(|execution| search.run(execution, &mut plan, &mut |_, _| {}))
-        })?;
         self.searched += shrinker.candidates.spent.work - before;
 
         if failure.is_some_and(|it| it.signature == shrinker.signature)
-            && let Some(failed) = shrinker.fails(plan.schedule())?
+            && let Some(failed) = shrinker.fails(&schedule)?
             && shrinker.fails(&Schedule(failed.done.clone()))?.is_some()
         {
             self.route = Some(Route::new(failed.done, shrinker.uses_tcp));

@@ -100,7 +100,7 @@ impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
     }
 
     pub fn nodes(&self) -> u8 {
-        self.candidates.minimizer.runner.execution().nodes()
+        self.candidates.minimizer.runner.nodes_for(&self.best)
     }
 
     /// Returns whether a schedule would be better than the best one.

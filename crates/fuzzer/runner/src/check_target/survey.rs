@@ -10,7 +10,7 @@ use std::path::Path;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::{Runtime, Target};
 use modelfuzz_engine::failure::Failure;
-use modelfuzz_engine::features::CoverageSource;
+use modelfuzz_pipeline::Session;
 use modelfuzz_report::counted;
 use modelfuzz_tla::shorten;
 
@@ -169,19 +169,23 @@ impl Survey {
     ) -> Result<Option<Survey>, CommandError> {
         let activity =
             Activity::counting(|done| format!("looking for differences: {done} schedules"));
-        let mut runner = Runner::new(target, &settings.options)?;
-        let mut search = runner.new_search(CoverageSource::default());
+        let session = &mut Session::new(target, settings.clone())?;
         let mut survey = Survey::default();
 
         for round in 0..3 {
-            let choices = (settings.options.max_choices >> (3 - round)).max(MIN_CHOICES);
+            let choices = (settings.options.usual_choices() >> (3 - round)).max(MIN_CHOICES);
             let first = survey.executions;
 
             while survey.executions - first < survey.round_length(args.runs >> round) {
                 let seed = args.seed.rotate_left(32) ^ survey.executions;
-                let mut plan = search.plan(&[], choices, seed);
-                let failure = runner.run_with(|it| search.run(it, &mut plan, &mut |_, _| {}))?;
-                if failure.is_none() && search.totals().uncompared_variables().is_none() {
+                let Session {
+                    runner,
+                    search,
+                    totals,
+                    ..
+                } = session;
+                let (schedule, failure) = search.run_next(runner, totals, choices, seed)?;
+                if failure.is_none() && totals.uncompared_variables().is_none() {
                     return Ok(None);
                 }
 
@@ -189,18 +193,16 @@ impl Survey {
                 survey.has_failed |= failure.is_some();
                 activity.set_count(survey.executions);
 
-                let failure = failure.filter(|failure| !search.count_if_known(failure));
-                let undecided = runner
-                    .undecided()
-                    .filter(|it| !search.totals().ledger().waives(it));
+                let failure = failure.filter(|failure| !totals.count_if_known(failure));
+                let undecided = runner.undecided().filter(|it| !totals.ledger().waives(it));
                 if let Some(failure) = failure.or(undecided.cloned()) {
-                    survey.add(failure, plan.schedule());
+                    survey.add(failure, &schedule);
                 }
 
                 // The survey and the minimiser can take minutes, which the user need not wait for.
-                if search.totals().uncompared_variables().is_some() {
+                if totals.uncompared_variables().is_some() {
                     for group in survey.groups.values_mut().filter(|it| !it.is_announced) {
-                        let path = group.save(&mut runner, settings, args)?;
+                        let path = group.save(runner, settings, args)?;
                         group.announce(
                             &crate::command_for(settings, target, "replay", &path),
                             console,
@@ -211,8 +213,8 @@ impl Survey {
         }
 
         survey.drop_redundant();
-        survey.accepted = search.totals().known_failures_text();
-        Ok(search.totals().uncompared_variables().map(|_| survey))
+        survey.accepted = session.totals.known_failures_text();
+        Ok(session.totals.uncompared_variables().map(|_| survey))
     }
 
     fn round_length(&self, runs: u64) -> u64 {

@@ -12,20 +12,21 @@ use std::path::Path;
 
 use functions::Functions;
 use library::Library;
+use modelfuzz_core::schedule::Configuration;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::{Profile, Runtime, Target};
+use modelfuzz_engine::directed::Direction;
 use modelfuzz_engine::directed::GoalCoverage;
-use modelfuzz_engine::execution::{Execution, Observer};
+use modelfuzz_engine::execution::{Observer, SetUpError};
 use modelfuzz_engine::failure::{Failure, KnownFailures, Signature};
-use modelfuzz_engine::search::Search;
 use modelfuzz_engine::verdict::{Ledger, Scope};
+use modelfuzz_pipeline::{Input, Session};
 use modelfuzz_pipeline::{blocked_actions, explain_requirements};
 use modelfuzz_tla::fast::BranchCounts;
 use report::Report;
 pub(super) use statistics::Counts;
 use statistics::SpecCoverage;
 
-use super::Runner;
 use super::random::RandomSchedules;
 use crate::error::sanitize;
 use crate::schedule_files::files_in;
@@ -170,19 +171,32 @@ impl Measurements {
     /// Runs a schedule the way a fuzz run loads its corpus.
     fn run(
         &mut self,
-        search: &mut Search,
-        execution: &mut Execution,
+        session: &mut Session<'_>,
         schedule: &Schedule,
         goals: &mut dyn Observer,
-    ) -> Result<(), Failure> {
-        if let Some(model) = execution.model_mut() {
+    ) -> Result<Option<Failure>, SetUpError> {
+        let Session {
+            runner,
+            search,
+            totals,
+            ..
+        } = session;
+        runner.resize(Configuration::of(&schedule.0))?;
+        runner.skips_views = false;
+        if let Some(model) = runner.execution_mut().model_mut() {
             model.compute_views();
             model.record_steps();
         }
 
         let observer = &mut (&mut self.counts, &mut self.coverage);
         let observer = &mut (observer, goals);
-        search.add_observed(execution, schedule, &mut |_, _| {}, observer)
+        search.run(
+            runner,
+            totals,
+            &mut Input::Stored(schedule),
+            &mut |_, _| {},
+            observer,
+        )
     }
 }
 
@@ -193,15 +207,19 @@ fn measure(
     console: &mut Console<'_>,
 ) -> Result<(Report, Ledger), CommandError> {
     let activity = Activity::for_schedules("measuring coverage", inputs.count as usize);
-    let mut runner = Runner::new(target, &inputs.settings.options)?;
-    if let Some(processes) = runner.execution_mut().system_mut().processes() {
+    let settings = Settings {
+        direction: Direction::default(),
+        ..inputs.settings.clone()
+    };
+    let session = &mut Session::new(target, settings)?;
+    let execution = session.runner.execution_mut();
+    if let Some(processes) = execution.system_mut().processes() {
         processes.trace_functions()?;
     }
-    let mut search = runner.new_search(inputs.settings.coverage);
-    search.totals_mut().sample_states();
-    let mut goals = GoalCoverage::new(&inputs.settings.direction, runner.execution_mut())?;
+    session.totals.sample_states();
+    let mut goals = GoalCoverage::new(&inputs.settings.direction, execution)?;
 
-    let variables = runner.execution().variables();
+    let variables = execution.variables();
     let mut measured = Measurements {
         counts: Counts::default(),
         coverage: SpecCoverage::new(variables.iter().map(ToString::to_string).collect()),
@@ -213,14 +231,18 @@ fn measure(
     let mut next_point = 1;
     for done in 1..=inputs.count {
         let schedule = inputs.schedule(target, done - 1, console)?;
+
+        // Goals belong to the spec for the usual cluster size.
+        let has_usual_size = session.runner.nodes_for(&schedule.0) == session.runner.nodes_for(&[]);
+        let mut goals = goals.as_mut().filter(|_| has_usual_size);
+
         let nobody = &mut ();
-        let observer = goals.as_mut().map_or(nobody as _, GoalCoverage::begin);
-        let failure = runner
-            .run_with(|execution| measured.run(&mut search, execution, &schedule, observer))?;
+        let observer = goals.as_mut().map_or(nobody as _, |it| it.begin());
+        let failure = measured.run(session, &schedule, observer)?;
         measured.coverage.end_execution();
-        if let Some(model) = runner.execution_mut().model_mut() {
+        if let Some(model) = session.runner.execution_mut().model_mut() {
             model.count_branches(&mut measured.branches);
-            goals.as_mut().map(|goals| goals.end(model)).transpose()?;
+            goals.map(|goals| goals.end(model)).transpose()?;
         }
         if let Some(failure) = failure {
             *measured.failures.entry(failure.signature).or_default() += 1;
@@ -230,24 +252,27 @@ fn measure(
         if done == next_point || done == inputs.count {
             measured
                 .growth
-                .push([done, search.statistics().features as u64]);
+                .push([done, session.search.statistics().features as u64]);
             next_point = done + (done / 12).max(1);
         }
         activity.set_count(done);
     }
 
+    let Session { runner, totals, .. } = session;
+    runner.resize(Configuration::default())?;
+
     // This omits operators that only combine the events' actions for a model checker.
     if let Some(model) = runner.execution_mut().model_mut() {
-        let reached = search.totals().reached();
+        let reached = totals.reached();
         let mut actions = reached.missing_actions();
         actions.extend(reached.taken.iter().map(String::as_str));
         model.include_branches(&actions, &mut measured.branches);
     }
 
-    explain_requirements(&mut runner, search.totals_mut());
-    let blocked = blocked_actions(&mut runner, search.totals());
+    explain_requirements(runner, totals);
+    let blocked = blocked_actions(runner, totals);
 
-    let ledger = search.totals().ledger().clone();
+    let ledger = totals.ledger().clone();
     let mut report = Report::new(
         target,
         inputs,

@@ -141,6 +141,7 @@ impl TextSeeds {
             return Ok(None);
         };
 
+        let file = file.with_size_in_schedule(&line.settings.options);
         let current = line.settings.file_args(target);
         if file.options.iter().any(|option| !current.contains(option)) {
             let options = join_options(&file.options);

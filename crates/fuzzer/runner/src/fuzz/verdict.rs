@@ -155,7 +155,7 @@ fn hash_file(path: &Path) -> Option<String> {
 impl Evidence {
     /// Collects a job's evidence.
     pub fn new(session: &mut Session<'_>) -> Evidence {
-        let (totals, execution) = (session.search.totals(), session.runner.execution_mut());
+        let (totals, execution) = (&session.totals, session.runner.execution_mut());
         let mut later_files = BTreeMap::new();
         let processes = execution.system_mut().processes();
         for path in processes.iter().flat_map(|it| it.files_read_later()) {

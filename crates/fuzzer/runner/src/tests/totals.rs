@@ -13,6 +13,9 @@ use modelfuzz_core::{
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::verdict::Scope;
 
+use modelfuzz_engine::search::Request;
+use modelfuzz_pipeline::{self as pipeline, Session};
+
 use super::*;
 
 /// A store in which only `get` succeeds. Both a power failure and a `drop` make it fail.
@@ -205,33 +208,46 @@ fn operations_that_do_not_succeed_get_warnings() {
     assert!(!text.contains("`get`"), "{text}");
 }
 
+fn session(store: &Store, options: Options, coverage: CoverageSource) -> Session<'_> {
+    let settings = Settings {
+        options,
+        coverage,
+        ..Settings::defaults(store)
+    };
+    Session::new(store, settings).unwrap()
+}
+
+/// Runs an input, which may be undecided or have a known failure. Returns whether it has passed.
+fn passes(session: &mut Session<'_>, input: pipeline::Input<'_>) -> bool {
+    let outcome = session.run(input, &mut |_, _| {}, &mut ()).unwrap();
+    assert!(!matches!(outcome, pipeline::Outcome::Failed(_)));
+    matches!(outcome, pipeline::Outcome::Passed)
+}
+
 #[test]
 fn calls_in_a_shared_prefix_are_not_counted_again() {
     let store = safe_store();
-    let mut runner = Runner::new(&store, &store.defaults()).unwrap();
-    let mut search = runner.new_search(CoverageSource::Events);
+    let session = &mut session(&store, store.defaults(), CoverageSource::Events);
 
     // A choice is new if the plan did not contain it before the execution.
     let (mut new_calls, mut shared_calls) = (0, 0);
-    for seed in 0..100 {
-        let mut plan = search.plan(&[], 60, seed);
-        let before = plan.schedule().clone();
-        let failure = runner.run_with(|execution| search.run(execution, &mut plan, &mut |_, _| {}));
-        assert_eq!(failure.unwrap(), None);
-
-        let is_get = |choice: &&Choice| {
-            runner
-                .execution()
-                .text_format()
-                .show(**choice)
-                .ends_with("get")
+    for seed in 0..300 {
+        let request = Request {
+            limit: 60,
+            ..Request::new(seed)
         };
+        let mut plan = session.plan(request).unwrap();
+        let before = plan.schedule().clone();
+        assert!(passes(session, pipeline::Input::Planned(&mut plan)));
+
+        let format = &session.template.text_format;
+        let is_get = |choice: &&Choice| format.show(**choice).ends_with("get");
         let shared = before.0.iter().filter(is_get).count();
         shared_calls += shared;
         new_calls += plan.schedule().0.iter().filter(is_get).count() - shared;
     }
 
-    let text = search.totals().text();
+    let text = session.totals.text();
     let row = Vec::from_iter(text.lines().nth(1).unwrap().split_whitespace());
     let expected = new_calls.to_string();
     assert!(
@@ -247,16 +263,15 @@ fn a_history_without_a_verdict_gets_a_warning() {
     options.oracles = "linearizability".parse().unwrap();
     let mut runner = Runner::new(&store, &options).unwrap();
     let mut totals = runner.new_totals();
-    let mut search = runner.new_search(CoverageSource::Events);
+    let session = &mut session(&store, options, CoverageSource::Events);
 
     for schedule in ["fault 0 n1 0 0", "heal", "heal"] {
         let schedule = schedule.parse().unwrap();
         runner.run_counted(&schedule, &mut totals, &mut ()).unwrap();
-        let failure = runner.run_with(|execution| search.add(execution, &schedule, &mut |_, _| {}));
-        assert_eq!(failure.unwrap(), None);
+        passes(session, pipeline::Input::Stored(&schedule));
     }
 
-    for totals in [&totals, search.totals()] {
+    for totals in [&totals, &session.totals] {
         let warnings = totals.warnings().join("\n");
         assert!(
             warnings.contains("undecided in 1 of 3 executions"),
@@ -287,16 +302,14 @@ fn histories_without_results_do_not_outvote_an_undecided_one() {
 fn no_scheduler_draws_a_choice_that_is_disabled() {
     let store = safe_store();
     let mut random = random::RandomSchedules::new(&store, &store.defaults(), 1).unwrap();
-    let mut runner = Runner::new(&store, &store.defaults()).unwrap();
-    let mut search = runner.new_search(CoverageSource::None);
+    let session = &mut session(&store, store.defaults(), CoverageSource::None);
 
     let (mut drawn, mut searched) = (String::new(), String::new());
     for seed in 0..150 {
         drawn += &random.draw(seed).to_string();
 
-        let mut plan = search.plan(&[], 60, seed);
-        let failure = runner.run_with(|execution| search.run(execution, &mut plan, &mut |_, _| {}));
-        assert_eq!(failure.unwrap(), None);
+        let mut plan = session.plan(Request::new(seed)).unwrap();
+        assert!(passes(session, pipeline::Input::Planned(&mut plan)));
         searched += &plan.schedule().to_string();
     }
 
@@ -322,12 +335,10 @@ fn a_schedule_with_a_choice_that_is_disabled_does_not_pass() {
     assert!(exit == Exit::Failure && out.contains("a message is missing"));
     assert!(err.contains("choice 1 (`crash n1 lose`) does not run"));
 
-    let mut runner = Runner::new(&store, &store.defaults()).unwrap();
-    let mut search = runner.new_search(CoverageSource::Events);
+    let session = &mut session(&store, store.defaults(), CoverageSource::Events);
     let schedule = "crash n1 lose".parse().unwrap();
-    let failure = runner.run_with(|execution| search.add(execution, &schedule, &mut |_, _| {}));
-    assert_eq!(failure.unwrap(), None);
-    assert!(search.totals().warnings()[0].contains("did not run (1 in all)"));
+    assert!(passes(session, pipeline::Input::Stored(&schedule)));
+    assert!(session.totals.warnings()[0].contains("did not run (1 in all)"));
 }
 
 #[test]
@@ -345,18 +356,14 @@ fn an_ignored_failure_ends_its_execution_without_a_failure() {
 #[test]
 fn the_empty_schedule_does_not_make_up_for_known_failures() {
     let store = ignoring(&["data is lost"]);
-    let mut runner = Runner::new(&store, &store.defaults()).unwrap();
-    let mut search = runner.new_search(CoverageSource::None);
+    let session = &mut session(&store, store.defaults(), CoverageSource::None);
 
     for (text, has_passed) in [("", false), ("crash n1 lose", false), ("heal", true)] {
         let schedule = text.parse().unwrap();
-        let failure = runner.run_with(|execution| search.add(execution, &schedule, &mut |_, _| {}));
-        if let Some(failure) = failure.unwrap() {
-            assert!(search.count_if_known(&failure));
-        }
+        passes(session, pipeline::Input::Stored(&schedule));
 
         assert_eq!(
-            search.totals().ledger().has_passed("executions"),
+            session.totals.ledger().has_passed("executions"),
             has_passed,
             "{text}"
         );

@@ -5,8 +5,8 @@ use std::process::Command;
 
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::text::TextFormat;
-use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::features::CoverageSource;
+use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::search::Search;
 use modelfuzz_server::Server;
 use modelfuzz_testkit::{failure, skip};
@@ -46,15 +46,19 @@ fn random_ids_in_messages_add_no_inputs() {
     setup.set_option("cluster", &[env!("CARGO_MANIFEST_DIR"), cluster].concat());
 
     let options = &setup.options;
-    let mut execution = Execution::new(&Server, options).unwrap();
-    let mut search = Search::new(&Server, options, CoverageSource::default(), &mut execution);
+    let runner = &mut Runner::new(&Server, options).unwrap();
+    let (mut search, mut totals) = (
+        Search::new(runner, CoverageSource::default()),
+        runner.new_totals(),
+    );
 
     let mut kept = 0;
     for seed in 0..40 {
-        let mut plan = search.plan(&[], 40, seed);
-        let result = search.run(&mut execution, &mut plan, &mut |_, _| {});
-        result.unwrap();
-        kept += usize::from(!search.features().is_empty());
+        assert_eq!(
+            search.run_next(runner, &mut totals, 40, seed).unwrap().1,
+            None
+        );
+        kept += usize::from(search.has_new_feature());
     }
     assert!(kept < 20, "{kept} of 40");
 }

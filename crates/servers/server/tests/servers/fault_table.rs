@@ -16,6 +16,7 @@ use modelfuzz_core::{
 };
 use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::features::CoverageSource;
+use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::scheduler::{DefaultPolicy, Factory, Kinds, Scheduler};
 use modelfuzz_engine::search::Search;
 
@@ -256,15 +257,17 @@ fn the_search_finds_a_crash_between_two_disk_operations() {
 
     let mut needed = Vec::new();
     for run in 0..21 {
-        let mut execution = execution(&target);
-        let options = target.defaults();
-        let mut search = Search::new(&target, &options, CoverageSource::default(), &mut execution);
+        let runner = &mut Runner::new(&target, &target.defaults()).unwrap();
+        let (mut search, mut totals) = (
+            Search::new(runner, CoverageSource::default()),
+            runner.new_totals(),
+        );
 
         let found = (1..=3000).find(|number| {
-            let mut plan = search.plan(&[], 60, 3000 * run + number);
-            search
-                .run(&mut execution, &mut plan, &mut |_, _| {})
-                .is_err()
+            let (_, failure) = search
+                .run_next(runner, &mut totals, 60, 3000 * run + number)
+                .unwrap();
+            failure.is_some()
         });
         needed.push(found.expect("3,000 executions find the bug"));
     }

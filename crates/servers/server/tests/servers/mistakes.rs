@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::features::CoverageSource;
+use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::search::Search;
 use modelfuzz_server::Server;
 
@@ -28,11 +28,16 @@ fn search(storage: &str, mistake: &str, executions: u64) -> Option<String> {
     setup.options.oracles = "linearizability,liveness".parse().unwrap();
 
     let options = &setup.options;
-    let mut execution = Execution::new(&Server, options).unwrap();
-    let mut search = Search::new(&Server, options, CoverageSource::default(), &mut execution);
+    let runner = &mut Runner::new(&Server, options).unwrap();
+    let (mut search, mut totals) = (
+        Search::new(runner, CoverageSource::default()),
+        runner.new_totals(),
+    );
     for seed in 0..executions {
-        let mut plan = search.plan(&[], options.max_choices, seed);
-        if let Err(failure) = search.run(&mut execution, &mut plan, &mut |_, _| {}) {
+        if let (_, Some(failure)) = search
+            .run_next(runner, &mut totals, usize::MAX, seed)
+            .unwrap()
+        {
             println!("{mistake}: {} executions", seed + 1);
             return Some(format!("{}\n{}", failure.signature, failure.reason));
         }

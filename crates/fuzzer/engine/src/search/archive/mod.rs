@@ -24,8 +24,6 @@ pub struct Archive {
     /// The multiplier for the hit counts of each abstraction's states. New abstractions are missing.
     penalties: Vec<f64>,
     prefixes: Vec<Prefix>,
-    /// The number of prefixes that cheaper ones have replaced for all their features.
-    replaced: usize,
     /// The last known scores with the indices of their prefixes. Scores rarely fall, so they
     /// are updated on demand.
     queue: BinaryHeap<Reverse<(u64, u32)>>,
@@ -77,11 +75,6 @@ struct Current {
 }
 
 impl Archive {
-    /// Returns the number of prefixes that are the cheapest for some feature.
-    pub fn prefixes(&self) -> usize {
-        self.prefixes.len() - self.replaced
-    }
-
     /// Starts an execution.
     pub fn begin(&mut self) {
         self.enqueue_new_prefixes();
@@ -142,7 +135,6 @@ impl Archive {
             if former.owned == 0 {
                 // This frees the memory of the choices.
                 *former = Prefix::default();
-                self.replaced += 1;
             }
 
             (record.cost, record.prefix, record.node) = (current.cost, next, node);
@@ -187,16 +179,6 @@ impl Archive {
         None
     }
 
-    /// Returns the prefix that has the lowest score among those with these indices, unless cheaper prefixes have their
-    /// features.
-    pub fn pick_within(&mut self, indices: Range<usize>) -> Option<&[Choice]> {
-        self.enqueue_new_prefixes();
-
-        let scores = indices.filter_map(|index| Some((self.score(index as u32)?, index)));
-        let (_, index) = scores.min()?;
-        Some(self.pick_at(index))
-    }
-
     fn pick_at(&mut self, index: usize) -> &[Choice] {
         self.picked = index;
 
@@ -221,10 +203,10 @@ impl Archive {
         self.current.first_prefix..self.prefixes.len()
     }
 
-    /// Prevents further picks of the last one, and of any prefix indexed by `longer`.
-    pub fn remove_picked(&mut self, longer: Range<usize>) {
+    /// Prevents picks of the prefixes that the last execution has added.
+    pub fn remove_new(&mut self) {
         // A prefix without features leaves the queue.
-        for index in longer.chain([self.picked]) {
+        for index in self.new_prefixes() {
             self.prefixes[index].features.clear();
         }
     }

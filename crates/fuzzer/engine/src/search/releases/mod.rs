@@ -92,6 +92,7 @@ pub struct Releases {
     faults: Vec<Fault>,
     /// Whether the current execution has releases.
     is_active: bool,
+    is_guided: bool,
     /// The percentage of actions in this execution after which the node gets a fault.
     fault_percent: u8,
     /// The node that has acted in the last choice.
@@ -109,6 +110,7 @@ impl Releases {
             can_reorder: kinds.contains(&ChoiceKind::Reorder),
             faults: kinds.additional_variants().collect(),
             is_active: false,
+            is_guided: false,
             fault_percent: 0,
             node: None,
             delivery: None,
@@ -117,7 +119,8 @@ impl Releases {
     }
 
     /// Starts an execution. It has releases only if it gets a source of random numbers.
-    pub fn begin(&mut self, rng: Option<&mut Rng>) {
+    pub fn begin(&mut self, rng: Option<&mut Rng>, is_guided: bool) {
+        self.is_guided = is_guided;
         self.is_active = rng.is_some();
         self.fault_percent = rng.map_or(0, |rng| one_of([0, 5, 15, 15], rng));
         self.node = None;
@@ -155,7 +158,7 @@ impl Releases {
             can_redeliver: execution.can_redeliver && execution.nodes() > 1,
         };
 
-        let candidate = match &mut self.guide {
+        let candidate = match self.guide.as_mut().filter(|_| self.is_guided) {
             Some(guide) => guide.pick(&candidates, reader, execution.model_state()?, rng)?,
             None if rng.percent(RELEASE_PERCENT) => candidates.draw(rng)?,
             None => return None,
@@ -176,7 +179,7 @@ impl Releases {
 
 impl Observer for Releases {
     fn watches_messages(&self) -> bool {
-        self.is_active && self.guide.is_some()
+        self.is_active && self.is_guided && self.guide.is_some()
     }
 
     fn choice(&mut self, _: usize, _: Choice, applied: &Applied) {

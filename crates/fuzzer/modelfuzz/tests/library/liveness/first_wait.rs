@@ -4,9 +4,9 @@ use modelfuzz::{
     AdapterError, Context, Event, Node, NodeId, Operation, Request, Simulation, SpecFiles,
 };
 use modelfuzz_core::Target;
-use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::features::CoverageSource;
-use modelfuzz_engine::search::{Plan, Search};
+use modelfuzz_engine::runner::Runner;
+use modelfuzz_engine::search::{Input, Plan, Search};
 
 use super::failure;
 
@@ -45,14 +45,20 @@ fn a_stall_in_the_first_wait_is_the_failure_that_a_replay_shows() {
     let config = ("M.cfg", "INIT Init NEXT Next");
     let target = Simulation::new("sleeper", start)
         .operation(Operation::write())
+        .ignore_events(&["Crash", "Restart"])
         .spec(SpecFiles::new([("M.tla", MODULE)], "M.tla", config));
 
-    let options = target.defaults();
-    let mut execution = Execution::new(&target, &options).unwrap();
-    let mut search = Search::new(&target, &options, CoverageSource::Model, &mut execution);
+    let runner = &mut Runner::new(&target, &target.defaults()).unwrap();
+    let (mut search, mut totals) = (
+        Search::new(runner, CoverageSource::Model),
+        runner.new_totals(),
+    );
     let mut run = |text: &str| {
         let mut plan = Plan::replay(text.parse().unwrap(), false);
-        search.run(&mut execution, &mut plan, &mut |_, _| {}).err()
+        let input = &mut Input::Planned(&mut plan);
+        search
+            .run(runner, &mut totals, input, &mut |_, _| {}, &mut ())
+            .unwrap()
     };
 
     // The first schedule uses up the share of whole phases.

@@ -14,7 +14,7 @@ use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::directed::{Direction, GoalCoverage, GoalStatus};
 use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::features::CoverageSource;
-use modelfuzz_pipeline::{Input, Outcome, Session, Settings};
+use modelfuzz_pipeline::{Budget, Input, Session, Settings};
 use modelfuzz_testkit::parse_schedule;
 use tempfile::{TempDir, tempdir};
 
@@ -231,16 +231,14 @@ fn derived_goals_need_no_predicate() {
         };
         let mut session = Session::new(&simulation, settings).unwrap();
 
-        let mut runs = 0;
-        for seed in 0.. {
-            let mut plan = session.search.plan(&[], usize::MAX, seed);
-            runs += usize::from(!plan.is_directed());
-            let outcome = session.run(Input::Planned(&mut plan), &mut |_, _| {}, &mut ());
-            if matches!(outcome.unwrap(), Outcome::Failed(_)) || runs == 1500 {
-                break;
-            }
-        }
-        runs < 1500
+        let budget = Budget {
+            executions: Some(1500),
+            ..Budget::default()
+        };
+        session
+            .search(budget, 0, &|| false, &mut ())
+            .unwrap()
+            .is_some()
     };
 
     assert!(fails(derived()));
@@ -260,7 +258,7 @@ fn a_schedule_that_ends_at_a_goal_has_a_feature_for_pruning() {
         session
             .run(Input::Stored(&schedule), &mut |_, _| {}, &mut ())
             .unwrap();
-        session.search.all_features().len()
+        session.search.features().len()
     };
 
     let goal = Direction {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use modelfuzz::{ChoiceKind, Context, Node, NodeId, Simulation, SpecFiles};
 
-use super::differences::{assert_fails, assert_unknown, search};
+use super::differences::{assert_unknown, search};
 
 #[derive(Clone, Debug)]
 enum Message {
@@ -74,14 +74,18 @@ fn simulation(spec: &str) -> Simulation<Replica> {
 
 #[test]
 fn a_forgotten_removal_is_a_failure_that_names_the_declaration() {
-    assert_fails(
-        &simulation(SPEC),
-        &[
-            "conformance:",
-            "visible[n2]",
-            r#"call `.buffered_messages(&["Remove"])`"#,
-        ],
-    );
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let simulation = simulation(SPEC);
+    let test = modelfuzz::test(&simulation).failures(directory.path());
+    let text = test.try_run().expect_err("the bug is found").to_string();
+
+    for part in [
+        "failure: conformance:",
+        "visible[n2]",
+        r#"call `.buffered_messages(&["Remove"])`"#,
+    ] {
+        assert!(text.contains(part), "{text}");
+    }
 }
 
 #[test]

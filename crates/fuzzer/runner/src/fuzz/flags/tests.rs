@@ -214,7 +214,7 @@ fn a_project_provides_corpora() {
         let line = for_libfuzzer(
             &parse(&format!("canary --project={} {more}", root.display()), "").unwrap(),
         );
-        line.split_once("-max_len=7680 ").unwrap().1.to_owned()
+        line.split_once("-max_len=19200 ").unwrap().1.to_owned()
     };
 
     let prefix = format!(

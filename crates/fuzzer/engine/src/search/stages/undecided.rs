@@ -3,16 +3,14 @@
 //! A short schedule leaves little hidden state to guess, so a real bug usually turns into a failure on the
 //! way. The candidates run like any other schedule of the search, which then reports that failure.
 
-use modelfuzz_core::schedule::{Choice, Schedule};
+use modelfuzz_core::schedule::Schedule;
 use modelfuzz_tla::hash::Set;
 
+use super::{Context, Mode, Plan, Ran, Stage};
 use crate::failure::Failure;
 
 /// The number of candidates for one mismatch. It is low, because an undecided one may take a second.
 const MAX_CANDIDATES: usize = 200;
-
-/// The length below which a schedule is too short to reach most bugs.
-const MIN_LENGTH: usize = 16;
 
 /// A schedule that ends in a mismatch which may or may not be a bug.
 #[derive(Clone, Debug)]
@@ -25,14 +23,10 @@ pub struct Undecided {
 
 /// Deletes runs of choices from one undecided schedule at a time: first halves, then ever shorter runs.
 #[derive(Debug, Default)]
-pub(super) struct Shortener {
+pub struct Shortener {
     /// The signatures that have had their turn.
     seen: Set<String>,
     current: Option<Progress>,
-    /// The shortest schedule so far, until it is taken.
-    shortest: Option<Undecided>,
-    /// The length of the first undecided schedule.
-    first_length: Option<usize>,
 }
 
 #[derive(Debug)]
@@ -45,9 +39,17 @@ struct Progress {
     candidates: usize,
 }
 
-impl Shortener {
-    /// Takes note of an undecided execution.
-    pub fn add(&mut self, choices: &[Choice], mismatch: &Failure) {
+impl Stage for Shortener {
+    fn is_urgent(&self, _: &Context<'_>) -> bool {
+        self.current.is_some()
+    }
+
+    fn note(&mut self, ran: &mut Ran<'_>) {
+        let is_open = |it: &&Failure| it.is_undecided() && !ran.totals.ledger().waives(it);
+        let (Some(mismatch), choices) = (ran.failure.filter(is_open), ran.choices) else {
+            return;
+        };
+
         let length = mismatch
             .choice
             .map_or(0, |index| index + 1)
@@ -56,8 +58,6 @@ impl Shortener {
             schedule: Schedule(choices[..length].to_vec()),
             mismatch: mismatch.clone(),
         };
-
-        self.first_length.get_or_insert(length);
 
         // The nearest spec state is only a guess, so a candidate's signature may differ from the original's.
         let is_new = self.seen.insert(mismatch.signature.to_string());
@@ -76,20 +76,10 @@ impl Shortener {
             }
             _ => return,
         }
-        self.shortest = Some(found());
+        *ran.undecided = Some(found());
     }
 
-    /// Returns a length at which schedules are likely to be decided, once one has not been.
-    pub fn decidable_length(&self) -> Option<usize> {
-        self.first_length.map(|length| MIN_LENGTH.max(length / 2))
-    }
-
-    pub fn is_active(&self) -> bool {
-        self.current.is_some()
-    }
-
-    /// Returns the next candidate, and whether it needs the stable phase.
-    pub fn next(&mut self) -> Option<(Vec<Choice>, bool)> {
+    fn begin_turn(&mut self, cx: &mut Context<'_>) -> Option<Plan> {
         let progress = self.current.as_mut()?;
         let best = &progress.best.schedule.0;
 
@@ -106,13 +96,15 @@ impl Shortener {
         let start = progress
             .end
             .saturating_sub(progress.run.min(best.len() - 1));
-        let candidate = [&best[..start], &best[progress.end..]].concat();
+        let mut candidate = [&best[..start], &best[progress.end..]].concat();
         progress.end = start;
         progress.candidates += 1;
-        Some((candidate, progress.best.mismatch.is_in_stable_phase))
-    }
 
-    pub fn take_shortest(&mut self) -> Option<Undecided> {
-        self.shortest.take()
+        candidate.truncate(cx.request.limit);
+        Some(Plan {
+            needs_stable_phase: progress.best.mismatch.is_in_stable_phase,
+            is_shortening: true,
+            ..Plan::fixed(candidate, Mode::Checks)
+        })
     }
 }

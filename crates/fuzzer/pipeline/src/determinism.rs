@@ -3,12 +3,10 @@
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::system::{Moved, Movement};
 use modelfuzz_core::trace::Value;
-use modelfuzz_engine::execution::Observer;
+use modelfuzz_engine::execution::{Observer, SetUpError};
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_report::ExecutionLog;
-
-use super::TestError;
 
 /// The number of schedules that are checked.
 pub const REPEATED_SCHEDULES: u64 = 10;
@@ -18,7 +16,7 @@ pub const DETERMINISM_HELP: &str = "help: look for global variables, files, and 
     use addresses, as in `ahash` and `hashbrown`: see docs/concepts/determinism.md";
 
 /// Reruns a passing schedule twice. Returns the failure if it fails this time.
-pub fn check(runner: &mut Runner<'_>, schedule: &Schedule) -> Result<Option<Failure>, TestError> {
+pub fn check(runner: &mut Runner<'_>, schedule: &Schedule) -> Result<Option<Failure>, SetUpError> {
     let mut executions: [(ExecutionLog, SentMessages); 2] = Default::default();
     for (log, sent) in &mut executions {
         if let Some(failure) = runner.run(schedule, &mut (log, sent))? {
@@ -39,7 +37,7 @@ pub fn check(runner: &mut Runner<'_>, schedule: &Schedule) -> Result<Option<Fail
     } else {
         return Ok(None);
     };
-    Err(TestError::Setup(difference + DETERMINISM_HELP))
+    Err(SetUpError::Options(difference + DETERMINISM_HELP))
 }
 
 #[derive(Default)]

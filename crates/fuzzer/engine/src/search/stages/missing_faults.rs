@@ -6,10 +6,11 @@
 use modelfuzz_core::Runtime;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::fault::Role;
-use modelfuzz_core::schedule::{Choice, ChoiceKind, NodeRef, Rng, Schedule};
+use modelfuzz_core::schedule::{Choice, ChoiceKind, Configuration, NodeRef, Rng, Schedule};
 
+use super::{Context, Plan, Ran, Stage};
 use crate::execution::Execution;
-use crate::totals::{Cause, Totals};
+use crate::totals::Cause;
 use crate::verdict::Verdict;
 
 /// The number of schedules for a fault that the verdict needs, and for a message fault, which may be impossible.
@@ -40,16 +41,24 @@ impl MissingFaults {
             rng: Rng::new(0),
         }
     }
+}
 
-    /// Keeps a schedule that has passed.
-    pub fn offer(&mut self, schedule: Schedule) {
-        if !schedule.0.is_empty() {
-            self.passed = Some(schedule);
+impl Stage for MissingFaults {
+    fn is_urgent(&self, cx: &Context<'_>) -> bool {
+        cx.request.has_ended
+    }
+
+    /// The faults are those of the usual cluster size.
+    fn note(&mut self, ran: &mut Ran<'_>) {
+        let has_usual_size = Configuration::of(ran.choices).nodes.is_none();
+        if ran.failure.is_none() && has_usual_size && !ran.choices.is_empty() {
+            self.passed = Some(Schedule(ran.choices.to_vec()));
         }
     }
 
-    /// Returns a schedule with a fault that lacks evidence, or `None` once all have had their attempts.
-    pub fn next(&mut self, execution: &Execution, totals: &Totals) -> Option<Schedule> {
+    /// Plans a schedule with a fault that lacks evidence, until all have had their attempts.
+    fn begin_turn(&mut self, cx: &mut Context<'_>) -> Option<Plan> {
+        let (execution, totals) = (cx.runner.execution(), &*cx.totals);
         let passed = self.passed.as_ref()?;
 
         while let Some(&cause) = self.causes.last() {
@@ -63,13 +72,8 @@ impl MissingFaults {
 
             if self.attempts < limit {
                 self.attempts += 1;
-                return Some(extend(
-                    passed,
-                    cause,
-                    self.attempts - 1,
-                    execution,
-                    &mut self.rng,
-                ));
+                let schedule = extend(passed, cause, self.attempts - 1, execution, &mut self.rng);
+                return Some(Plan::replay(schedule, true));
             }
             self.causes.pop();
             self.attempts = 0;

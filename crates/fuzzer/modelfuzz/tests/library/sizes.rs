@@ -1,0 +1,133 @@
+//! Schedules that choose the size of their cluster.
+
+#![allow(clippy::unwrap_used, reason = "a failed test panics")]
+
+use std::fs;
+
+use modelfuzz::{Cluster, Context, Node, NodeId, Simulation, SpecFiles, TestError};
+use modelfuzz_core::Target;
+use modelfuzz_core::schedule::Schedule;
+use modelfuzz_engine::runner::Runner;
+
+/// A node that counts its timeouts up to two, and reports each.
+struct Counter {
+    id: NodeId,
+    count: u64,
+}
+
+impl Node for Counter {
+    type Message = ();
+
+    fn timeout(&mut self, cx: &mut Context<'_, Self>) {
+        self.count = 2.min(self.count + 1);
+        cx.emit(modelfuzz::Event::new("Count").with("i", cx.id()));
+    }
+
+    fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
+}
+
+const MODULE: &str = r"---- MODULE M ----
+CONSTANT Node
+VARIABLE counted
+Init == counted = {}
+Count(i) == i \in Node /\ counted' = counted \cup {i}
+Crash(i) == UNCHANGED counted
+Restart(i) == UNCHANGED counted
+Next == \E i \in Node : Count(i)
+====";
+
+/// Returns a simulation that fails once a node with at least this index has counted twice.
+fn simulation(faulty: u8) -> Simulation<Counter> {
+    let config = ("M.cfg", "INIT Init NEXT Next CONSTANT Node = {n1, n2, n3}");
+    Simulation::new("sizes", |cx| Counter {
+        id: cx.id(),
+        count: 0,
+    })
+    .sizes([3, 5])
+    .spec_from_options(move |options| {
+        SpecFiles::new([("M.tla", MODULE)], "M.tla", config).with_nodes("Node", options.nodes)
+    })
+    .invariant("counts once", move |cluster: &Cluster<Counter>| {
+        let mut nodes = cluster.running();
+        nodes.all(|node| node.id.0 < faulty || node.count < 2)
+    })
+}
+
+#[test]
+fn a_schedule_has_its_own_size_unless_the_options_fix_one() {
+    let fails = |simulation: &Simulation<Counter>, first: &str| {
+        let schedule: Schedule = format!("{first}\ntimeout n5\ntimeout n5").parse().unwrap();
+        let stored = Schedule::from_bytes(&schedule.to_bytes(), 10);
+        let mut runner = Runner::new(simulation, &simulation.defaults()).unwrap();
+
+        // The runner changes its size in both directions.
+        let mut run = |schedule| runner.run(schedule, &mut ()).unwrap().is_some();
+        let empty = Schedule::default();
+        let results = [run(&stored), run(&empty), run(&stored)];
+        assert!(!results[1] && results[0] == results[2]);
+        results[0]
+    };
+
+    assert!(fails(&simulation(4), "configure nodes=5"));
+    assert!(!fails(&simulation(4), "heal"));
+    assert!(!fails(&simulation(4), "configure nodes=6"));
+    assert!(!fails(&simulation(4).nodes(3), "configure nodes=5"));
+}
+
+#[test]
+fn a_failure_that_needs_five_nodes_is_stored_with_them_and_replayed() {
+    let directory = tempfile::tempdir().unwrap();
+    let run = |simulation: Simulation<Counter>, runs| {
+        let test = modelfuzz::test(&simulation).runs(runs);
+        test.failures(directory.path()).try_run()
+    };
+
+    assert!(matches!(
+        run(simulation(4), 50),
+        Err(TestError::Failure { .. })
+    ));
+    let mut files = fs::read_dir(directory.path())
+        .unwrap()
+        .map(|it| it.unwrap().path());
+    let stored = files
+        .find(|it| it.extension().is_some_and(|it| it == "txt"))
+        .unwrap();
+    let text = fs::read_to_string(stored).unwrap();
+    assert!(
+        text.contains("# nodes 5\n") && text.contains("\nconfigure nodes=5\n"),
+        "{text}"
+    );
+
+    // The file keeps its size, even if the target no longer lists it.
+    assert!(matches!(
+        run(simulation(4).nodes(3), 0),
+        Err(TestError::Failure { .. })
+    ));
+    assert_eq!(run(simulation(5), 0).unwrap().fixed.len(), 1);
+}
+
+#[test]
+fn a_pass_needs_a_schedule_of_each_size() {
+    let directory = tempfile::tempdir().unwrap();
+    let run = |simulation: Simulation<Counter>| {
+        let test = modelfuzz::test(&simulation).runs(100);
+        test.failures(directory.path()).try_run().map(drop)
+    };
+    assert_eq!(run(simulation(5)), Ok(()));
+
+    let small =
+        |cluster: &Cluster<Counter>| cluster.running().all(|it| it.id.0 < 3 || it.count == 0);
+    let known = simulation(5)
+        .invariant("is small", small)
+        .known_failure("is small", "for this test");
+    let error = run(known).unwrap_err().to_string();
+    assert!(error.contains("setting/nodes/5"), "{error}");
+
+    let error = run(simulation(5).node_range(3..=4))
+        .unwrap_err()
+        .to_string();
+    assert!(
+        error.contains("with 5 nodes, which the target lists in `sizes`"),
+        "{error}"
+    );
+}
