@@ -8,6 +8,10 @@ use crate::search::SearchPolicy;
 use crate::system::System;
 use crate::{Description, Profile, SpecFiles, TargetError};
 
+/// The default for [`Options::max_choices`], and the length that is enough for three nodes.
+const DEFAULT_CHOICES: usize = 1200;
+const USUAL_CHOICES: usize = 480;
+
 /// The options of an execution. Any release may add fields, so start from [`Options::default`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -19,6 +23,9 @@ pub struct Options {
     pub sizes: Vec<u8>,
     /// The maximum number of choices to execute. The rest of a longer schedule is ignored.
     pub max_choices: usize,
+    /// Whether the user has set `max_choices`, even if to its default.
+    #[doc(hidden)]
+    pub has_choice_limit: bool,
     /// Whether to check executions against the spec.
     #[doc(hidden)]
     pub model: bool,
@@ -51,7 +58,8 @@ impl Default for Options {
         Options {
             nodes: 3,
             sizes: Vec::new(),
-            max_choices: Options::DEFAULT_CHOICES,
+            max_choices: DEFAULT_CHOICES,
+            has_choice_limit: false,
             model: true,
             oracles: Selection::default(),
             frontier: 1000,
@@ -68,17 +76,17 @@ impl Options {
     /// The value that leaves a [varying](crate::TargetOption::varying) option up to the schedule.
     pub const ANY: &'static str = "any";
 
-    /// The default for [`Options::max_choices`], under which the search picks the lengths by their cost.
+    /// Returns the limit of choices that the user or the target has asked for. Without one, the search picks the
+    /// lengths by their cost.
     #[doc(hidden)]
-    pub const DEFAULT_CHOICES: usize = 1200;
+    pub fn asked_choices(&self) -> Option<usize> {
+        (self.has_choice_limit || self.max_choices != DEFAULT_CHOICES).then_some(self.max_choices)
+    }
 
     /// Returns the length of the schedules that are drawn without a search, which would find out what a length costs.
     #[doc(hidden)]
     pub fn usual_choices(&self) -> usize {
-        match self.max_choices {
-            Options::DEFAULT_CHOICES => 480,
-            limit => limit,
-        }
+        self.asked_choices().unwrap_or(USUAL_CHOICES)
     }
 
     /// Lists the cluster sizes among which a schedule chooses. The first is for a schedule that chooses none.

@@ -213,8 +213,11 @@ impl<'a> Runner<'a> {
             return Ok(());
         }
 
-        // The old nodes must release their resources before new nodes start.
+        // The old nodes must release their resources before new nodes start. They are still there after a failure.
+        stop_nodes(&mut self.execution);
         drop(self.execution.take_system());
+        panics::take();
+
         let options = self.options_for(nodes);
         let mut next = match self.parked.iter().position(|it| it.nodes() == nodes) {
             Some(index) => {
@@ -301,6 +304,7 @@ impl<'a> Runner<'a> {
     ) -> Result<Option<Failure>, SetUpError> {
         // Unlike libFuzzer's first input, an empty schedule counts here.
         totals.begin(0..schedule.0.len().max(1));
+        totals.has_other_size = self.nodes_for(&schedule.0) != self.nodes_for(&[]);
         let failure = self.run(schedule, &mut (&mut *totals, observer))?;
 
         totals.end(
@@ -418,13 +422,8 @@ impl<'a> Runner<'a> {
         let mut execute = || {
             let outcome = execute_here(execution, run);
 
-            // After a failure, the nodes are still there. Each one's destructor may panic.
-            for _ in 0..=execution.nodes() {
-                if panics::executing(|| execution.system_mut().stop()).is_ok() {
-                    break;
-                }
-            }
-
+            // After a failure, the nodes are still there.
+            stop_nodes(execution);
             result = Some((outcome, panics::take()));
         };
 
@@ -442,6 +441,15 @@ impl<'a> Runner<'a> {
             .push(ManuallyDrop::new(self.execution.take_system()));
         self.start_system()?;
         Ok((Ok(Err(failure)), None))
+    }
+}
+
+/// Drops the nodes. Each one's destructor may panic.
+fn stop_nodes(execution: &mut Execution) {
+    for _ in 0..=execution.nodes() {
+        if panics::executing(|| execution.system_mut().stop()).is_ok() {
+            break;
+        }
     }
 }
 

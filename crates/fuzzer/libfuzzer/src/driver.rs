@@ -114,6 +114,28 @@ impl Driver {
         Ok(ACCEPT)
     }
 
+    /// Plans the next input, or runs a negative control instead. This work does not count towards libFuzzer's timeout.
+    fn plan(&mut self, input: &Schedule, limit: usize, seed: u64) -> Option<Plan> {
+        (self.filter.is_searching, self.job.seeds.copies) = (true, None);
+        self.check_batch_for_leaks(false);
+
+        let request = Request {
+            input: if self.has_feedback { &input.0 } else { &[] },
+            limit,
+            ..Request::new(seed)
+        };
+        let plan = self
+            .session
+            .plan(request)
+            .expect("the search has not ended");
+        if !plan.is_control() {
+            return Some(plan);
+        }
+
+        self.job.run_control(&mut self.session, plan);
+        None
+    }
+
     /// Exits if the executions since the last check have leaked memory. Unless the run `has_ended`, this
     /// waits for a full batch.
     fn check_batch_for_leaks(&mut self, has_ended: bool) {
@@ -126,26 +148,10 @@ impl Driver {
 
 /// Plans the next input, with at most `limit` choices. libFuzzer selected `input` from its corpus.
 pub(crate) fn plan(input: &Schedule, limit: usize, seed: u64) -> Plan {
-    let driver = &mut *driver().borrow_mut();
-    (driver.filter.is_searching, driver.job.seeds.copies) = (true, None);
-
-    // This work must not count towards libFuzzer's timeout.
-    driver.check_batch_for_leaks(false);
-
-    let request = Request {
-        input: if driver.has_feedback { &input.0 } else { &[] },
-        limit,
-        ..Request::new(seed)
-    };
     loop {
-        let plan = driver
-            .session
-            .plan(request)
-            .expect("the search has not ended");
-        if !plan.is_control() {
+        if let Some(plan) = driver().borrow_mut().plan(input, limit, seed) {
             return plan;
         }
-        driver.job.run_control(&mut driver.session, plan);
         shutdown::poll(finish);
     }
 }

@@ -104,12 +104,14 @@ impl Settings {
     fn all_args(&self) -> Vec<String> {
         let options = &self.options;
         let mut args = vec![
-            format!("--max-choices={}", options.max_choices),
             format!("--oracles={}", options.oracles),
             format!("--max-matching-states={}", options.frontier),
             format!("--coverage={}", self.coverage),
         ];
 
+        if let Some(choices) = options.asked_choices() {
+            args.push(format!("--max-choices={choices}"));
+        }
         if let [nodes] = options.sizes() {
             args.push(format!("--nodes={nodes}"));
         }

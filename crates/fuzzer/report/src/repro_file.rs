@@ -470,15 +470,24 @@ impl ReproFile {
     #[must_use]
     pub fn with_size_in_schedule(mut self, options: &Options) -> ReproFile {
         let nodes = self.node_count().ok().flatten();
-        if let Some(nodes) = nodes.filter(|it| options.sizes()[1..].contains(it)) {
-            let configuration = Configuration {
-                nodes: Some(nodes),
-                ..Configuration::of(&self.schedule.0)
-            };
+        let Some(nodes) =
+            nodes.filter(|it| options.sizes().len() > 1 && options.sizes.contains(it))
+        else {
+            return self;
+        };
+
+        // Without `--nodes`, the usual size only applies to a schedule that names none.
+        let is_fixed = (self
+            .options
+            .extract_if(.., |it| *it == format!("--nodes={nodes}")))
+        .count()
+            > 0;
+        let mut configuration = Configuration::of(&self.schedule.0);
+        if nodes != options.nodes || is_fixed && configuration.nodes.is_some() {
+            configuration.nodes = Some(nodes).filter(|it| *it != options.nodes);
             configuration.put_first(&mut self.schedule.0);
-            self.options.retain(|it| *it != format!("--nodes={nodes}"));
-            self.nodes = None;
         }
+        self.nodes = None;
         self
     }
 

@@ -41,13 +41,17 @@ impl RandomSchedules {
             .factory
             .random_schedule(rng, self.options.usual_choices());
 
+        let (varying, percents) = (&self.varying, Configuration::FEW_OPTIONS);
+        let mut configuration = Configuration::draw(varying, &self.options, percents, rng);
+
+        // The cluster sizes take turns.
+        let sizes = self.options.sizes();
+        if let position @ 1.. = number as usize % sizes.len() {
+            configuration.get_or_insert_default().nodes = Some(sizes[position]);
+        }
+
         if let Some(first) = schedule.0.first_mut()
-            && let Some(configuration) = Configuration::draw(
-                &self.varying,
-                &self.options,
-                Configuration::FEW_OPTIONS,
-                rng,
-            )
+            && let Some(configuration) = configuration
         {
             *first = Choice::Configure(configuration);
         }

@@ -60,6 +60,7 @@ fn set_options(
         (options.nodes, options.sizes) = (nodes, Vec::new());
     }
     options.max_choices = args.choices.unwrap_or(options.max_choices);
+    options.has_choice_limit |= args.choices.is_some();
     options.frontier = args.max_matching_states.unwrap_or(options.frontier);
 
     options.model &= !args.no_model;

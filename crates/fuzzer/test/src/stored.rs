@@ -226,6 +226,7 @@ fn apply_header(head: &ReproFile, options: &mut Options) -> Result<(), String> {
                 options.nodes = head
                     .node_count()?
                     .map_or_else(|| count.parse().map_err(invalid), Ok)?;
+                options.sizes.clear();
             }
             _ => {
                 return Err(format!(

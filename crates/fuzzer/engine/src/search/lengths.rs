@@ -43,7 +43,7 @@ impl Lengths {
         Lengths {
             limit: FIRST_LIMIT.min(most),
             most,
-            is_asked: options.max_choices != Options::DEFAULT_CHOICES,
+            is_asked: options.asked_choices().is_some(),
             samples: [0; 3],
             work: 0,
         }
@@ -123,9 +123,9 @@ mod tests {
 
     #[test]
     fn the_limit_of_a_user_is_soon_reached_and_never_passed() {
-        for limit in [1, 40, 300, 5000] {
+        for limit in [1, 40, 300, 1200, 5000] {
             let mut options = Options::default();
-            options.max_choices = limit;
+            (options.max_choices, options.has_choice_limit) = (limit, true);
             let lengths = &mut Lengths::new(&options, 3);
             assert_eq!(limit_after(lengths, 17, |it| it * it), limit);
         }

@@ -120,11 +120,18 @@ struct Entry {
     spent: u64,
 }
 
+/// The stage whose turn it is.
+#[derive(Clone, Copy)]
+struct Turn {
+    stage: usize,
+    /// An urgent turn is free. Otherwise libFuzzer's half of the schedules could use up the whole share.
+    is_urgent: bool,
+}
+
 /// A search for failures. It can continue after one.
 pub struct Search {
     stages: Vec<Entry>,
-    /// The position of the stage whose turn it is.
-    turn: Option<usize>,
+    turn: Option<Turn>,
     share: Share,
     drawer: Drawer,
     coverage: CoverageSource,
@@ -241,8 +248,8 @@ impl Search {
 
         let turn = self.turn.filter(|_| !request.has_ended);
         let continued =
-            turn.and_then(|index| Some((index, self.stages[index].stage.continue_turn(cx)?)));
-        let (index, mut plan) = continued.or_else(|| begin_turn(&mut self.stages, cx))?;
+            turn.and_then(|it| Some((it, self.stages[it.stage].stage.continue_turn(cx)?)));
+        let (turn, mut plan) = continued.or_else(|| begin_turn(&mut self.stages, cx))?;
 
         // Features do not change a schedule, and the first ones show what guidance has to beat.
         if plan.is_new()
@@ -252,7 +259,7 @@ impl Search {
             plan.mode = Mode::Features;
         }
 
-        (self.turn, plan.stage) = (Some(index), Some(index));
+        (self.turn, plan.stage) = (Some(turn), Some(turn.stage));
         self.statistics.planned += u64::from(plan.is_a_run());
         self.statistics.selected += u64::from(plan.is_selected);
         Some(plan)
@@ -268,6 +275,7 @@ impl Search {
     fn charge(&mut self, stage: usize, work: u64) {
         let entry = &mut self.stages[stage];
         match entry.payer {
+            _ if self.turn.is_some_and(|it| it.is_urgent) => {}
             Payer::Blind => self.share.count_blind(work),
             Payer::Guidance(weight) => {
                 self.share.count_guided(work);
@@ -310,7 +318,7 @@ impl Search {
 }
 
 /// Gives a turn to the first stage that has a plan: an urgent one, a guided one if their share is due, or the blind one.
-fn begin_turn(stages: &mut [Entry], cx: &mut Context<'_>) -> Option<(usize, Plan)> {
+fn begin_turn(stages: &mut [Entry], cx: &mut Context<'_>) -> Option<(Turn, Plan)> {
     let rank = |entry: &Entry| match entry.payer {
         _ if entry.stage.is_urgent(cx) => Some((0, 0)),
         _ if cx.request.has_ended => None,
@@ -322,17 +330,20 @@ fn begin_turn(stages: &mut [Entry], cx: &mut Context<'_>) -> Option<(usize, Plan
     let mut order = Vec::from_iter(ranked.filter_map(|(index, it)| Some((rank(it)?, index))));
     order.sort_unstable();
 
-    let mut plans = order
-        .into_iter()
-        .map(|(_, index)| Some((index, stages[index].stage.begin_turn(cx)?)));
-    let (index, plan) = plans.find_map(|it| it)?;
+    let (turn, plan) = order.into_iter().find_map(|((rank, _), stage)| {
+        let is_urgent = rank == 0;
+        Some((
+            Turn { stage, is_urgent },
+            stages[stage].stage.begin_turn(cx)?,
+        ))
+    })?;
 
     // A stage that had nothing to do does not catch up later.
-    if !stages[index].stage.is_urgent(cx) {
-        let spent = stages[index].spent;
+    if !turn.is_urgent {
+        let spent = stages[turn.stage].spent;
         for entry in stages {
             entry.spent = entry.spent.max(spent);
         }
     }
-    Some((index, plan))
+    Some((turn, plan))
 }

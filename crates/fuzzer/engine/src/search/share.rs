@@ -16,7 +16,7 @@ use crate::prune::default_budget;
 
 /// The percentages of the work for guidance: in a young search, in a mature one, and after a record.
 const YOUNG: u64 = 10;
-const MATURE: u64 = 67;
+const MATURE: u64 = 50;
 pub const LEADING: u64 = 90;
 
 /// The number of [corpus replays](default_budget) whose work a search stays young for. It matures over twice as many.

@@ -339,6 +339,9 @@ fn with_a_corpus_libfuzzer_starts_half_of_the_schedules_and_its_input_is_cut_any
     let mut rig = Rig::new(&target);
     rig.add(&input);
     let mut plans = rig.search(&input.0, 2000).unwrap();
+    let is_archived = |plan: &&Plan| !plan.is_selected && plan.repeated > 0;
+    assert!(plans.iter().filter(is_archived).count() > 100);
+
     plans.retain(|plan| plan.is_selected);
     assert_eq!(rig.search.statistics().selected, plans.len() as u64);
     assert!((1000..1500).contains(&plans.len()), "{}", plans.len());

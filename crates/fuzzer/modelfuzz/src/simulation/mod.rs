@@ -176,6 +176,7 @@ impl<N> Simulation<N> {
     /// 1,200 with more than three nodes.
     pub fn max_choices(mut self, choices: usize) -> Self {
         self.description.defaults.max_choices = choices;
+        self.description.defaults.has_choice_limit = true;
         self
     }
 

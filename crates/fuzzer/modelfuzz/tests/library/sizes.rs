@@ -107,6 +107,25 @@ fn a_failure_that_needs_five_nodes_is_stored_with_them_and_replayed() {
 }
 
 #[test]
+fn a_stored_file_that_fixes_its_size_ignores_the_one_in_its_schedule() {
+    let directory = tempfile::tempdir().unwrap();
+    let header = "# modelfuzz schedule, format 1\n# nodes 3\n# options --nodes=3";
+    let text = format!("{header}\nconfigure nodes=5\ntimeout n1\ntimeout n4\n");
+    fs::write(directory.path().join("three.txt"), text).unwrap();
+
+    // Only with three nodes is n4 the same node as n1.
+    let simulation = simulation(0);
+    let result = modelfuzz::test(&simulation)
+        .runs(0)
+        .failures(directory.path())
+        .try_run();
+    assert!(
+        matches!(result, Err(TestError::Failure { .. })),
+        "{result:?}"
+    );
+}
+
+#[test]
 fn a_pass_needs_a_schedule_of_each_size() {
     let directory = tempfile::tempdir().unwrap();
     let run = |simulation: Simulation<Counter>| {
@@ -121,6 +140,12 @@ fn a_pass_needs_a_schedule_of_each_size() {
         .invariant("is small", small)
         .known_failure("is small", "for this test");
     let error = run(known).unwrap_err().to_string();
+    assert!(error.contains("setting/nodes/5"), "{error}");
+
+    let known = simulation(5).sizes([5, 3]).invariant("is small", small);
+    let error = run(known.known_failure("is small", "for this test"))
+        .unwrap_err()
+        .to_string();
     assert!(error.contains("setting/nodes/5"), "{error}");
 
     let error = run(simulation(5).node_range(3..=4))

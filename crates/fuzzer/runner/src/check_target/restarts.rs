@@ -37,7 +37,8 @@ pub(super) fn check_restarts(
         activity.set_count(run as u64);
 
         // The nodes take turns.
-        let node = NodeId((run % usize::from(runner.execution().nodes())) as u8);
+        let nodes = runner.nodes_for(&[]).min(runner.nodes_for(&schedule.0));
+        let node = NodeId((run % usize::from(nodes)) as u8);
         let (schedule, first) = with_restarts(schedule, settings.options.max_choices, node);
         let (log, failure) = run_logged(&mut runner, &schedule, &mut ())?;
         if failure

@@ -88,7 +88,9 @@ pub(crate) fn run_task(target: &dyn Target, args: &TaskArgs, console: &mut Conso
             recorded_options,
         } => {
             let mut args = args.execution.clone();
-            args.choices = Some(settings.options.max_choices.max(choices));
+            if choices > settings.options.max_choices {
+                args.choices = Some(choices);
+            }
             stored_failure::send_recheck(target, &args, &path, recorded_options, console)?;
         }
     }

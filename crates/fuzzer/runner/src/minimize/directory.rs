@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use modelfuzz_core::Target;
+use modelfuzz_core::schedule::Configuration;
 use modelfuzz_engine::failure::{KnownFailures, Signature};
 use modelfuzz_report::{ReproFile, counted};
 
@@ -34,9 +35,20 @@ pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Consol
     // Each file runs with the options that it records. Only their choice limits may differ in a batch.
     let mut batches: BTreeMap<Vec<String>, Vec<Input>> = BTreeMap::new();
     for path in files_in(&args.path)? {
-        let input = Input::read(target, &path, &args.execution, console)?;
+        let mut input = Input::read(target, &path, &args.execution, console)?;
+
+        // A schedule that names its size fits into a batch with the other sizes.
+        let options = &mut input.settings.options;
+        let size = settings
+            .options
+            .size_for(Configuration::of(&input.schedule.0));
+        if options.nodes == size && options.sizes == settings.options.sizes {
+            options.nodes = settings.options.nodes;
+        }
+
         let mut shared = input.settings.clone();
         shared.options.max_choices = settings.options.max_choices;
+        shared.options.has_choice_limit = settings.options.has_choice_limit;
         batches
             .entry(shared.replay_args(target))
             .or_default()
