@@ -276,8 +276,19 @@ fn compare(cases: Vec<Case>) {
     assert!(differences.is_empty(), "{}", differences.join("\n"));
 }
 
+/// TLC takes a second to start for each spec, so only the daily run compares them all.
 #[test]
 fn small_specs() {
+    compare(small_cases().into_iter().step_by(4).collect());
+}
+
+#[test]
+#[ignore = "daily"]
+fn all_small_specs() {
+    compare(small_cases());
+}
+
+fn small_cases() -> Vec<Case> {
     let directory = root().join("tests/tla/specs");
 
     let mut cases = Vec::new();
@@ -294,7 +305,8 @@ fn small_specs() {
     }
 
     assert!(cases.len() > 70, "only {} specs", cases.len());
-    compare(cases);
+    cases.sort_by(|one, other| one.name.cmp(&other.name));
+    cases
 }
 
 /// Checks the specs of targets in small configurations.

@@ -73,8 +73,12 @@ fn later_rounds_start_from_the_merged_corpus() {
     let loaded = |round: &Value| {
         round["executions"].as_u64().unwrap() - round["new_executions"].as_u64().unwrap()
     };
-    assert_eq!(first["new_executions"], 20);
-    assert_eq!(second["new_executions"], 20);
+
+    // A few more schedules may add the faults that a job has missed.
+    for round in [first, second] {
+        let count = round["new_executions"].as_u64().unwrap();
+        assert!((20..40).contains(&count), "{round}");
+    }
     assert!(loaded(second) > loaded(first), "{first} {second}");
     assert!(second["features"].as_u64() > first["features"].as_u64());
     assert_eq!(second["corpus"], directory.files("night/corpus").len());

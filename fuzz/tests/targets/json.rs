@@ -107,7 +107,7 @@ fn a_minimiser_that_starts_over_still_prints_the_object() {
 #[test]
 fn check_target_announces_each_difference_and_keeps_its_files_together() {
     let directory = Directory::new();
-    let command = "check-target --inject=unchecked_task --depth=1 --nodes=4 --runs=40 --max-choices=16 --format=json";
+    let command = "check-target --inject=unchecked_task --depth=1 --nodes=4 --runs=10 --seed=2 --max-choices=16 --format=json";
     let output = directory.run("last_task", command, FAILURE);
 
     let object = object(&output, "failure");

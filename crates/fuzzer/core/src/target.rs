@@ -23,9 +23,9 @@ pub struct Options {
     pub sizes: Vec<u8>,
     /// The maximum number of choices to execute. The rest of a longer schedule is ignored.
     pub max_choices: usize,
-    /// Whether the user has set `max_choices`, even if to its default.
+    /// Whether the user has set `max_choices` to the number that is also its default.
     #[doc(hidden)]
-    pub has_choice_limit: bool,
+    pub asks_for_default: bool,
     /// Whether to check executions against the spec.
     #[doc(hidden)]
     pub model: bool,
@@ -59,7 +59,7 @@ impl Default for Options {
             nodes: 3,
             sizes: Vec::new(),
             max_choices: DEFAULT_CHOICES,
-            has_choice_limit: false,
+            asks_for_default: false,
             model: true,
             oracles: Selection::default(),
             frontier: 1000,
@@ -76,11 +76,17 @@ impl Options {
     /// The value that leaves a [varying](crate::TargetOption::varying) option up to the schedule.
     pub const ANY: &'static str = "any";
 
+    /// Sets the limit of choices that the user asks for.
+    #[doc(hidden)]
+    pub fn ask_for_choices(&mut self, limit: usize) {
+        (self.max_choices, self.asks_for_default) = (limit, limit == DEFAULT_CHOICES);
+    }
+
     /// Returns the limit of choices that the user or the target has asked for. Without one, the search picks the
     /// lengths by their cost.
     #[doc(hidden)]
     pub fn asked_choices(&self) -> Option<usize> {
-        (self.has_choice_limit || self.max_choices != DEFAULT_CHOICES).then_some(self.max_choices)
+        (self.asks_for_default || self.max_choices != DEFAULT_CHOICES).then_some(self.max_choices)
     }
 
     /// Returns the length of the schedules that are drawn without a search, which would find out what a length costs.

@@ -2,7 +2,6 @@
 
 #![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use modelfuzz_core::node::NodeId;
@@ -310,7 +309,7 @@ fn the_search_stops_extending_a_prefix_that_has_an_ignored_failure() {
         .run(runner, &mut totals, input, &mut |_, _| {}, &mut ())
         .unwrap();
 
-    let mut tails = BTreeMap::<Vec<u8>, usize>::new();
+    let (mut known, mut tails, mut doomed) = (0, 0, 0);
     for seed in 0..500 {
         let mut plan = search
             .plan(runner, &mut totals, Request::new(seed))
@@ -322,23 +321,20 @@ fn the_search_stops_extending_a_prefix_that_has_an_ignored_failure() {
             .unwrap()
         {
             assert!(totals.count_if_known(&failure));
+            known += 1;
         }
 
         // The choices of a tail are `heal` until the execution makes them.
         let mut prefix = planned.clone();
         while prefix.0.pop_if(|last| *last == Choice::Heal).is_some() {}
-        if prefix != planned && alone.run(&prefix, &mut ()).is_err() {
-            *tails.entry(prefix.to_bytes()).or_default() += 1;
+        if prefix != planned && !prefix.0.is_empty() {
+            tails += 1;
+            doomed += usize::from(alone.run(&prefix, &mut ()).is_err());
         }
     }
 
-    // Each prefix would otherwise get six tails in a row.
-    let total: usize = tails.values().sum();
-    assert!(
-        tails.len() > 10 && total < 2 * tails.len(),
-        "{total} of {}",
-        tails.len()
-    );
+    assert!(known > 10 && tails > 50, "{known} and {tails}");
+    assert!(doomed < 10, "{doomed} of {tails}");
 }
 
 #[test]

@@ -50,20 +50,24 @@ fn with_defaults(command: Command, usual: &Description, others: &[&dyn Target]) 
 
     command.mut_args(|argument| {
         let option = argument.get_long().unwrap_or_default();
-        let Some(default) = default_of(&name, option, usual) else {
-            return argument;
-        };
-
-        let help = argument.get_help().expect("every option has help");
-        let mut help = format!("{help} [default: {default}]");
+        let default = default_of(&name, option, usual);
+        let mut notes = Vec::from_iter(default.iter().map(|it| format!(" [default: {it}]")));
         for target in others {
             if let Some(own) = default_of(&name, option, &target.description())
-                && own != default
+                && Some(&own) != default.as_ref()
             {
-                help += &format!(" [{}: {own}]", target.name());
+                notes.push(format!(" [{}: {own}]", target.name()));
             }
         }
-        argument.help(help)
+
+        if notes.is_empty() {
+            return argument;
+        }
+        let help = argument
+            .get_help()
+            .expect("every option has help")
+            .to_string();
+        argument.help(help + &notes.concat())
     })
 }
 
@@ -72,7 +76,7 @@ fn default_of(command: &str, option: &str, target: &Description) -> Option<Strin
         (_, "nodes") => {
             Vec::from_iter(target.defaults.sizes().iter().map(u8::to_string)).join(" and ")
         }
-        (_, "max-choices") => target.defaults.max_choices.to_string(),
+        (_, "max-choices") => target.defaults.asked_choices()?.to_string(),
         (_, "oracles") => target.defaults.oracles.to_string(),
         (_, "max-matching-states") => target.defaults.frontier.to_string(),
         (_, "coverage") => CoverageSource::default().to_string(),

@@ -59,8 +59,9 @@ fn set_options(
     if let Some(nodes) = args.nodes {
         (options.nodes, options.sizes) = (nodes, Vec::new());
     }
-    options.max_choices = args.choices.unwrap_or(options.max_choices);
-    options.has_choice_limit |= args.choices.is_some();
+    if let Some(limit) = args.choices {
+        options.ask_for_choices(limit);
+    }
     options.frontier = args.max_matching_states.unwrap_or(options.frontier);
 
     options.model &= !args.no_model;

@@ -125,7 +125,7 @@ mod tests {
     fn the_limit_of_a_user_is_soon_reached_and_never_passed() {
         for limit in [1, 40, 300, 1200, 5000] {
             let mut options = Options::default();
-            (options.max_choices, options.has_choice_limit) = (limit, true);
+            options.ask_for_choices(limit);
             let lengths = &mut Lengths::new(&options, 3);
             assert_eq!(limit_after(lengths, 17, |it| it * it), limit);
         }

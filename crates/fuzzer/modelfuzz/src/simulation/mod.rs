@@ -175,8 +175,7 @@ impl<N> Simulation<N> {
     /// By default, schedules start with at most 120 choices. While a choice stays cheap, they grow to 480, or to
     /// 1,200 with more than three nodes.
     pub fn max_choices(mut self, choices: usize) -> Self {
-        self.description.defaults.max_choices = choices;
-        self.description.defaults.has_choice_limit = true;
+        self.description.defaults.ask_for_choices(choices);
         self
     }
 

@@ -214,7 +214,10 @@ fn a_stored_failure_finds_its_message_at_another_age() {
 #[test]
 fn the_spec_makes_the_search_release_the_unusual_message() {
     let late_arrivals = |coverage| {
-        let target = simulation(Version::Correct).spec(spec("")).max_choices(480);
+        let target = simulation(Version::Correct)
+            .spec(spec(""))
+            .max_choices(480)
+            .reuse_thread();
         let runner = &mut Runner::new(&target, &target.defaults()).unwrap();
         let (mut search, mut totals) = (Search::new(runner, coverage), runner.new_totals());
 

@@ -18,6 +18,8 @@ pub(crate) struct Counts {
     pub events: BTreeMap<String, u64>,
     /// One event for each name and list of fields.
     examples: BTreeMap<(String, Vec<String>), Event>,
+    /// Whether the current execution may name nodes that the spec of the usual cluster size lacks.
+    pub has_other_size: bool,
 }
 
 impl Counts {
@@ -43,6 +45,9 @@ impl Observer for Counts {
 
     fn event(&mut self, event: &Event) {
         *self.events.entry(event.name.to_string()).or_default() += 1;
+        if self.has_other_size {
+            return;
+        }
 
         let fields = event
             .fields

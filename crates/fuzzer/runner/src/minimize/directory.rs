@@ -48,7 +48,7 @@ pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Consol
 
         let mut shared = input.settings.clone();
         shared.options.max_choices = settings.options.max_choices;
-        shared.options.has_choice_limit = settings.options.has_choice_limit;
+        shared.options.asks_for_default = settings.options.asks_for_default;
         batches
             .entry(shared.replay_args(target))
             .or_default()
