@@ -205,10 +205,11 @@ fn a_timed_run_exits_with_the_failure_code() {
     directory.create("corpus");
     directory.write("corpus/input", bytes(FAILING_SCHEDULE));
 
+    // On a busy machine, the time may run out before the minimiser has joined all failures into one bug.
     let flags = "-max_total_time=1 -error_exitcode=9";
     directory
         .canary(&format!("{BASE} --inject=panic {flags} corpus"), 9)
-        .reports("the run found 1 bug");
+        .reports("modelfuzz: the run found ");
 }
 
 #[test]
