@@ -120,7 +120,7 @@ fn a_fault_that_is_turned_off_causes_no_failure() {
     let parts = [
         "cannot be found: crash lose",
         " calls succeeded (",
-        "most frequent error",
+        "the connection was closed (",
     ];
     cluster.run("-runs=40 -seed=1", SUCCESS, &parts);
     cluster.run("replay lose", USAGE, &["(`crash n1 lose`) does not run"]);
