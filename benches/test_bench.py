@@ -18,6 +18,7 @@ from benchmark import (
     find,
     go_changes,
     project,
+    rivals,
     signatures,
     state_matching,
 )
@@ -143,6 +144,33 @@ def test_find_counts_the_limit_for_a_trial_without_a_find(tmp_path, capsys):
     output = capsys.readouterr().out
     assert "| `B4` (raft_rs 0.7.0) | 2 of 2 | 0.0 | 0 of 2 | none in 0.4 |" in output
     assert "Speedup over `--coverage=none`: " in output
+
+
+def test_find_compares_with_the_binaries_that_another_commit_builds(tmp_path, monkeypatch, capsys):
+    scripts = tmp_path / "benches/benchmark"
+    scripts.mkdir(parents=True)
+    (scripts / "bugs.py").write_text("Bug = dict")
+    (scripts / "binaries.py").write_text(
+        "import os, shutil\n"
+        "def prepare(bug, _):\n"
+        "    shutil.copytree('old', os.environ['BENCH_DIRECTORY'])\n"
+    )
+    (tmp_path / "benches/old").mkdir()
+    write_script(tmp_path / "benches/old/raft_rs", "[[ $* != *-seed=* ]] || while :; do :; done")
+
+    git = ["git", "-c", "user.name=a", "-c", "user.email=a@example.com"]
+    for words in [["init"], ["add", "."], ["commit", "--message=old"], ["rm", "-r", "benches"]]:
+        project.run([*git, *words], cwd=tmp_path)
+
+    monkeypatch.setattr(rivals, "ROOT", tmp_path)
+    monkeypatch.setattr(rivals, "DIRECTORY", tmp_path / "binaries")
+    write_script(tmp_path / "raft_rs", "echo failure: ReadsAreFresh >&2; exit 77")
+
+    options = [f"--binaries={tmp_path}", "--trials=1", "--limit=0.2", "--against=HEAD"]
+    assert main(["find", "hard", "B4", *options]) == 0
+    output = capsys.readouterr().out
+    assert "| 1 of 1 | 0.0 | 0 of 1 | none in 0.2 |" in output
+    assert "Speedup over `HEAD`: " in output
 
 
 def test_find_reuses_only_identical_trials(tmp_path, capsys):

@@ -3,6 +3,7 @@
   bench.py find hard held-out
   bench.py find hard micro_raft --binaries=target/release --trials=3 --limit=20
   bench.py find servers etcd-14370 --trials=5 --compare=--coverage=none
+  bench.py find search tuning --against=HEAD~1 --edges
 
 Each trial starts from an empty corpus, with consecutive seeds. Failing schedules are kept in
 target/bench/failures.
@@ -16,7 +17,7 @@ import tempfile
 from collections import Counter
 from dataclasses import replace
 
-from . import bugs, journal, mutants
+from . import bugs, journal, mutants, rivals
 from .binaries import DIRECTORY, Program, prepare
 from .bugs import Bug
 from .project import ROOT, Error, print_section, print_table
@@ -25,6 +26,7 @@ from .trial import Result, run_trial
 
 DEFAULT = "default"
 SYMPTOMS = "symptoms alone"
+EDGES = "edges alone"
 FAILURES = DIRECTORY / "failures"
 
 # A bug is hard if a search takes more CPU-seconds than this.
@@ -44,6 +46,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="OPTION",
         help="also run each trial with this target option (repeatable)",
     )
+    parser.add_argument("--against", metavar="COMMIT", help="also run this commit's default search")
+    parser.add_argument("--edges", action="store_true", help="also search with edge coverage alone")
 
 
 def add_trial_arguments(parser: argparse.ArgumentParser) -> None:
@@ -67,7 +71,7 @@ def run(args: argparse.Namespace) -> bool:
     print_results(results, with_moments=False)
 
     print_section("summary")
-    for name in args.compare:
+    for name in list(searches[0])[1:]:
         blocks = [[(row[DEFAULT], row[name]) for row in rows.values()] for rows in measured]
         print_comparison(name, blocks)
     print(describe_trials(selected))
@@ -97,6 +101,15 @@ def searches_for(bug: Bug, args: argparse.Namespace) -> dict[str, Program]:
     searches = {DEFAULT: program}
     for option in args.compare:
         searches[option] = replace(program, options=[*program.options, option])
+
+    if bug.mutant and (args.against or args.edges):
+        raise Error(
+            f"{bug.name} is a mutant, which only has one build: remove --against and --edges"
+        )
+    if args.against:
+        searches[args.against] = rivals.at_commit(bug, args.against)
+    if args.edges:
+        searches[EDGES] = rivals.with_edges_alone(bug)
     return searches
 
 
@@ -189,7 +202,7 @@ def finds_column(search: str) -> str:
 
 
 def show(search: str) -> str:
-    return search if search == SYMPTOMS else f"`{search}`"
+    return search if search in (SYMPTOMS, EDGES) else f"`{search}`"
 
 
 def is_mostly_found(trials: list[Result]) -> bool:
