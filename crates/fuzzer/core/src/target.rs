@@ -112,6 +112,17 @@ impl Options {
         chosen.unwrap_or(self.nodes)
     }
 
+    /// Returns the options for a cluster of one of the [sizes](Options::sizes).
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_size(&self, nodes: u8) -> Options {
+        let mut options = self.clone();
+        if self.sizes().len() > 1 {
+            options.nodes = nodes;
+        }
+        options
+    }
+
     /// Returns whether an option is left up to the schedule. Nodes always see the chosen value, but
     /// the spec must cover all of them.
     pub fn is_any(&self, name: &str) -> bool {

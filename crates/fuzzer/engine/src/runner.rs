@@ -218,7 +218,7 @@ impl<'a> Runner<'a> {
         drop(self.execution.take_system());
         panics::take();
 
-        let options = self.options_for(nodes);
+        let options = self.options.with_size(nodes);
         let mut next = match self.parked.iter().position(|it| it.nodes() == nodes) {
             Some(index) => {
                 self.parked[index].start_system(self.target, &options)?;
@@ -249,12 +249,9 @@ impl<'a> Runner<'a> {
         }
     }
 
-    fn options_for(&self, nodes: u8) -> Options {
-        let mut options = self.options.clone();
-        if options.sizes().len() > 1 {
-            options.nodes = nodes;
-        }
-        options
+    /// Returns whether a schedule chooses another cluster size than the usual one.
+    pub fn has_other_size(&self, choices: &[Choice]) -> bool {
+        self.nodes_for(choices) != self.nodes_for(&[])
     }
 
     /// Returns the execution for the usual cluster size. It may have no system.
@@ -304,7 +301,7 @@ impl<'a> Runner<'a> {
     ) -> Result<Option<Failure>, SetUpError> {
         // Unlike libFuzzer's first input, an empty schedule counts here.
         totals.begin(0..schedule.0.len().max(1));
-        totals.has_other_size = self.nodes_for(&schedule.0) != self.nodes_for(&[]);
+        totals.has_other_size = self.has_other_size(&schedule.0);
         let failure = self.run(schedule, &mut (&mut *totals, observer))?;
 
         totals.end(
@@ -404,7 +401,7 @@ impl<'a> Runner<'a> {
     }
 
     fn start_system(&mut self) -> Result<(), SetUpError> {
-        let options = self.options_for(self.execution.nodes());
+        let options = self.options.with_size(self.execution.nodes());
         let started = self.execution.start_system(self.target, &options);
 
         // Do not attribute earlier panics to the next schedule.

@@ -233,13 +233,7 @@ impl<'t> Session<'t> {
             return Outcome::Ignored;
         }
 
-        // The template describes the usual cluster size.
-        let found = if self.runner.nodes_for(&schedule.0) == self.runner.nodes_for(&[]) {
-            Found::new(&self.template, failure, schedule)
-        } else {
-            let file = self.settings.repro_file(&mut self.runner, &schedule);
-            Found::new(&file, failure, schedule)
-        };
+        let found = Found::new(&self.template, failure, schedule);
         reporter.found(&found);
         Outcome::Failed(Box::new(found))
     }

@@ -89,10 +89,7 @@ impl Settings {
     /// Returns the text file for a schedule that runs in this runner's system.
     pub fn repro_file(&self, runner: &mut Runner<'_>, schedule: &Schedule) -> ReproFile {
         let nodes = runner.nodes_for(&schedule.0);
-        let mut options = self.options.clone();
-        if options.sizes().len() > 1 {
-            options.nodes = nodes;
-        }
+        let options = self.options.with_size(nodes);
 
         let mut file = ReproFile::new(runner.target(), &options, schedule);
         (file.options, file.nodes) = (self.file_args(runner.target()), Some(nodes.to_string()));

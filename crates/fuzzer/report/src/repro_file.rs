@@ -88,6 +88,8 @@ pub struct ReproFile {
     pub text_format: TextFormat,
     /// The number of nodes, as text.
     pub nodes: Option<String>,
+    /// The other cluster sizes that a schedule may choose. The file does not store them.
+    pub other_sizes: Vec<u8>,
     /// The result of [`System::dependencies`](modelfuzz_core::system::System::dependencies).
     /// The names are only compared, and never used as paths.
     dependencies: Vec<(String, String)>,
@@ -181,6 +183,7 @@ impl ReproFile {
             target: Some(target.name().to_owned()),
             schedule: schedule.clone(),
             nodes: Some(options.nodes.to_string()),
+            other_sizes: options.sizes()[1..].to_vec(),
             ..ReproFile::default()
         };
 
@@ -204,9 +207,14 @@ impl ReproFile {
         file
     }
 
-    /// Replaces the schedule.
+    /// Replaces the schedule, and the number of nodes if the schedule chooses another.
     #[must_use]
-    pub fn with_schedule(self, schedule: Schedule) -> ReproFile {
+    pub fn with_schedule(mut self, schedule: Schedule) -> ReproFile {
+        let chosen = Configuration::of(&schedule.0).nodes;
+        if let Some(nodes) = chosen.filter(|it| self.other_sizes.contains(it)) {
+            // The hash is that of the configuration for the usual size.
+            (self.nodes, self.config) = (Some(nodes.to_string()), None);
+        }
         ReproFile { schedule, ..self }
     }
 

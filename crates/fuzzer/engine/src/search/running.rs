@@ -141,7 +141,7 @@ impl Search {
         let configuration = Configuration::of(&plan.schedule.0);
         runner.resize(configuration)?;
         let cluster = self.cluster_of(runner);
-        totals.has_other_size = cluster > 0;
+        totals.has_other_size = runner.has_other_size(&plan.schedule.0);
 
         let before = (runner.work(), runner.execution().work_of_specs());
         let mut watchers = Watchers {

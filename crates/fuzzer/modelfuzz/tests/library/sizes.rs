@@ -8,6 +8,7 @@ use modelfuzz::{Cluster, Context, Node, NodeId, Simulation, SpecFiles, TestError
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::runner::Runner;
+use modelfuzz_report::ReproFile;
 
 /// A node that counts its timeouts up to two, and reports each.
 struct Counter {
@@ -104,6 +105,25 @@ fn a_failure_that_needs_five_nodes_is_stored_with_them_and_replayed() {
         Err(TestError::Failure { .. })
     ));
     assert_eq!(run(simulation(5), 0).unwrap().fixed.len(), 1);
+}
+
+/// After an abort or a hang, the file is written without the system.
+#[test]
+fn a_file_that_no_execution_has_recorded_names_the_size_of_its_schedule() {
+    let simulation = simulation(4);
+    let template = ReproFile::new(&simulation, &simulation.defaults(), &Schedule::default());
+
+    for (first, nodes) in [
+        ("configure nodes=5", 5),
+        ("configure nodes=6", 3),
+        ("heal", 3),
+    ] {
+        let text = template
+            .clone()
+            .with_schedule(first.parse().unwrap())
+            .text();
+        assert!(text.contains(&format!("# nodes {nodes}\n")), "{text}");
+    }
 }
 
 #[test]

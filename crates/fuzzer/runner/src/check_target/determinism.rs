@@ -142,7 +142,7 @@ pub(super) fn check_repetition(
         activity.set_count(run as u64);
         let mut log = ExecutionLog::default();
         let mut digest = Digest::default();
-        counts.has_other_size = runner.nodes_for(&schedule.0) != runner.nodes_for(&[]);
+        counts.has_other_size = runner.has_other_size(&schedule.0);
         let observer = &mut (&mut (&mut log, &mut digest), &mut *counts);
         let failure = runner.run_counted(schedule, &mut totals, observer)?;
         undecided += usize::from(runner.undecided().is_some());

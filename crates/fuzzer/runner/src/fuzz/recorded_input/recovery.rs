@@ -127,13 +127,14 @@ fn write_input(
         "modelfuzz: an earlier process was killed during an execution; the input may be the \
          cause: {path}\n"
     );
-    let Ok(recorded) = ReproFile::parse_comments(description) else {
+    let Ok(mut recorded) = ReproFile::parse_comments(description) else {
         return Ok(message);
     };
-    let mut recorded = recorded.with_schedule(Schedule::from_bytes(input, usize::MAX));
     if (&recorded.target, &recorded.options) == (&current.target, &current.options) {
         recorded.text_format = current.text_format.clone();
+        recorded.other_sizes.clone_from(&current.other_sizes);
     }
+    let recorded = recorded.with_schedule(Schedule::from_bytes(input, usize::MAX));
 
     // The directory may be untrusted, so the suggested commands must not include the recorded
     // options. They refer to the text file instead, whose options `replay` checks.
