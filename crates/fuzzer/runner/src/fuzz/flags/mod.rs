@@ -490,8 +490,8 @@ pub(crate) fn project_dictionary(root: &Path, target: &str) -> Option<OsString> 
 /// them.
 ///
 /// - `-len_control=0`: with constant novelty libFuzzer would keep inputs at a few bytes.
-/// - `-entropic=0`: the entropic schedule takes time in proportion to the corpus, and found fewer
-///   failures.
+/// - `-entropic=0`: the entropic schedule reaches rare scenarios later. The engine's design note has
+///   the figures.
 /// - `-mutate_depth=1`: otherwise the mutator would mostly get the last schedule, and not an input
 ///   that libFuzzer has selected.
 /// - `-use_cmp=0`: mutations would copy comparison operands, which include addresses, so a seed
