@@ -7,8 +7,8 @@ from dataclasses import asdict, replace
 from pathlib import Path
 
 from .binaries import DIRECTORY, DIRECTORY_VARIABLE, Program, prepare
-from .bugs import Bug
-from .project import ROOT, run
+from .bugs import Bug, adapters
+from .project import ROOT, Error, run
 
 # A commit's own scripts know how to build its targets.
 BUILD = """
@@ -40,6 +40,9 @@ def at_commit(bug: Bug, commit: str) -> Program:
 
 def with_edges_alone(bug: Bug) -> Program:
     """Returns the program for a bug, with edge coverage in place of the model's."""
+    if bug.cluster or adapters().get(bug.target, {}).keys() & {"debian_source", "module"}:
+        raise Error(f"{bug.name} is not in a Rust library, so it has no edges: remove --edges")
+
     # With an explicit target, cargo does not instrument build scripts.
     host = run(["rustc", "--print=host-tuple"])
     variables = {"RUSTFLAGS": " ".join(EDGE_FLAGS), "CARGO_BUILD_TARGET": host}
