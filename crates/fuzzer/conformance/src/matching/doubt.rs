@@ -1,5 +1,7 @@
 //! The mismatches for which the system may not be to blame, because matching has reached a limit.
 
+use std::rc::Rc;
+
 use modelfuzz_core::state::Trigger;
 use modelfuzz_tla::cold_sort;
 use modelfuzz_tla::fast::bit;
@@ -118,6 +120,15 @@ impl Search<'_, '_> {
         }
     }
 
+    /// Returns whether the code has emitted an action, each time with the value that has one of these names.
+    fn is_emitted(&self, action: &Action, names: &[Rc<str>]) -> bool {
+        let events = self.goal.hints.iter().map(|hint| &hint.event);
+        let mut own = events
+            .filter(|event| *event.name == *action.name)
+            .peekable();
+        own.peek().is_some() && own.all(|event| names.iter().any(|it| event.field(it).is_some()))
+    }
+
     /// Detects an action that can store a value from an infinite set where no report shows it.
     fn unobserved_choice(&mut self, belief: &Belief, causes: u64) -> Option<Doubt> {
         let reported = self.goal.reported;
@@ -130,13 +141,16 @@ impl Search<'_, '_> {
                 reported.observed | reported.transport | self.context.matcher.program_counter;
             let mut unobserved = action.writes & reported.relevant & causes & !shown;
 
-            // A guard may want a value that no report could have shown, unless the code emits the action with its values.
+            // A guard may want a value that no report could have shown.
             let footprint = &action.disjunct.footprint;
             let visible = reported.observed & !reported.hidden | reported.transport;
             let mut values = footprint.open_values.iter();
-            let unshown = values.find(|it| it.tested_with.is_some() && it.stored_in & visible == 0);
-            let is_emitted = (self.goal.hints.iter()).any(|hint| *hint.event.name == *action.name);
-            if unshown.is_some() && !is_emitted {
+            let unshown = values.find(|it| {
+                it.tested_with.is_some()
+                    && it.stored_in & visible == 0
+                    && !self.is_emitted(action, &it.names)
+            });
+            if unshown.is_some() {
                 unobserved |= action.writes & wanted;
             }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use modelfuzz::{NodeId, Options, Request, SpecFiles, Value};
+use modelfuzz::{Event, NodeId, Options, Request, SpecFiles, Value};
 use modelfuzz_conformance::Model;
 use modelfuzz_core::state::{Message, NodeState, StateReport, Trigger};
 use modelfuzz_engine::failure::Failure;
@@ -517,6 +517,27 @@ fn a_value_that_is_only_tested_comes_from_the_state() {
 
     let derived = spec.replace("m.value = v", "m.value + 1 = v");
     assert_setup_error(count(&derived, &[0, 1]), "let the action choose `v` from");
+}
+
+#[test]
+fn an_event_is_to_blame_only_if_it_has_the_value_that_a_guard_rejects() {
+    let spec = r"Init == x = 0 /\ y = {[value |-> 37]}
+        Step(v) == (\E m \in y : m.value + 1 = v) /\ x' = x + 1 /\ UNCHANGED y
+        Next == \E v \in Nat : Step(v)";
+    let follow = |event: Event| {
+        let mut model = model(spec, "");
+        let [before, after] = [0, 1].map(|x| state(N1, "x", x).into_event());
+        let mut events = [before, event, after].into_iter();
+        events.try_for_each(|event| model.step(event, &mut ()).map(drop))
+    };
+
+    follow(Event::new("Step").with("v", 38)).unwrap();
+    assert!(
+        !follow(Event::new("Step").with("v", 5))
+            .unwrap_err()
+            .is_undecided()
+    );
+    assert!(follow(Event::new("Step")).unwrap_err().is_undecided());
 }
 
 #[test]
