@@ -75,7 +75,9 @@ impl Settings {
     /// Returns settings whose choice limit is high enough for a schedule.
     pub fn allowing(&self, schedule: &Schedule) -> Settings {
         let mut settings = self.clone();
-        settings.options.max_choices = self.options.max_choices.max(schedule.0.len());
+        if schedule.0.len() > self.options.max_choices {
+            settings.options.ask_for_choices(schedule.0.len());
+        }
         settings
     }
 

@@ -157,7 +157,9 @@ impl Totals {
             self.checked(&obligations::crash(node), &Checked::Held);
         }
 
-        self.checked(&obligations::size(execution.nodes()), &Checked::Held);
+        let size = obligations::size(execution.nodes());
+        self.checked(&size, &self.evidence_for_size(execution));
+
         let configuration = Configuration::of(choices);
         for (index, option) in execution.text_format().varying.iter().enumerate() {
             let value = option.values[configuration.get(index) % option.values.len()];
@@ -179,6 +181,23 @@ impl Totals {
             for (name, checked) in &self.current.outcomes {
                 self.ledger.record(&with_value(name, &value), checked);
             }
+        }
+    }
+
+    /// Judges whether an execution that has passed has tested its cluster size. The other obligations cannot tell, because
+    /// any size may fulfil them.
+    fn evidence_for_size(&self, execution: &Execution) -> Checked {
+        let is_needed =
+            |name: &str| (self.ledger.tallies.get(name)).is_some_and(|it| it.waiver.is_none());
+
+        if is_needed(API) && execution.is_history_undecided() {
+            Checked::Undecided("the history checker reached its limit".into())
+        } else if is_needed(CALLS) && !self.current.has_success {
+            Checked::Skipped("no call succeeded".into())
+        } else if is_needed(STEP) && !self.current.has_step {
+            Checked::Skipped("the spec took no step other than a fault".into())
+        } else {
+            Checked::Held
         }
     }
 

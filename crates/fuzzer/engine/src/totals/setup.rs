@@ -63,8 +63,9 @@ fn of_system(options: &Options, execution: &Execution) -> Vec<Obligation> {
     }
 
     for nodes in options.sizes().iter().filter(|_| options.sizes().len() > 1) {
-        let claim = "a schedule with this many nodes passes";
-        let help = "remove the size from `sizes`";
+        let claim = "a schedule with this many nodes is checked and passes";
+        let help =
+            "check that the system works with this many nodes, or remove the size from `sizes`";
         all.push(Obligation::new(size(*nodes), Eventually, claim, help));
     }
 

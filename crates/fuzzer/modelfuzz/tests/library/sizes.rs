@@ -14,14 +14,17 @@ use modelfuzz_report::ReproFile;
 struct Counter {
     id: NodeId,
     count: u64,
+    is_idle: bool,
 }
 
 impl Node for Counter {
     type Message = ();
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
-        self.count = 2.min(self.count + 1);
-        cx.emit(modelfuzz::Event::new("Count").with("i", cx.id()));
+        if !self.is_idle {
+            self.count = 2.min(self.count + 1);
+            cx.emit(modelfuzz::Event::new("Count").with("i", cx.id()));
+        }
     }
 
     fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
@@ -39,19 +42,27 @@ Next == \E i \in Node : Count(i)
 
 /// Returns a simulation that fails once a node with at least this index has counted twice.
 fn simulation(faulty: u8) -> Simulation<Counter> {
-    let config = ("M.cfg", "INIT Init NEXT Next CONSTANT Node = {n1, n2, n3}");
-    Simulation::new("sizes", |cx| Counter {
+    simulation_of(faulty, |cx| Counter {
         id: cx.id(),
         count: 0,
+        is_idle: false,
     })
-    .sizes([3, 5])
-    .spec_from_options(move |options| {
-        SpecFiles::new([("M.tla", MODULE)], "M.tla", config).with_nodes("Node", options.nodes)
-    })
-    .invariant("counts once", move |cluster: &Cluster<Counter>| {
-        let mut nodes = cluster.running();
-        nodes.all(|node| node.id.0 < faulty || node.count < 2)
-    })
+}
+
+fn simulation_of(
+    faulty: u8,
+    start: fn(&mut Context<'_, Counter>) -> Counter,
+) -> Simulation<Counter> {
+    let config = ("M.cfg", "INIT Init NEXT Next CONSTANT Node = {n1, n2, n3}");
+    Simulation::new("sizes", start)
+        .sizes([3, 5])
+        .spec_from_options(move |options| {
+            SpecFiles::new([("M.tla", MODULE)], "M.tla", config).with_nodes("Node", options.nodes)
+        })
+        .invariant("counts once", move |cluster: &Cluster<Counter>| {
+            let mut nodes = cluster.running();
+            nodes.all(|node| node.id.0 < faulty || node.count < 2)
+        })
 }
 
 #[test]
@@ -124,6 +135,24 @@ fn a_file_that_no_execution_has_recorded_names_the_size_of_its_schedule() {
             .text();
         assert!(text.contains(&format!("# nodes {nodes}\n")), "{text}");
     }
+}
+
+#[test]
+fn one_size_does_not_vouch_for_another() {
+    let directory = tempfile::tempdir().unwrap();
+    let idle = simulation_of(5, |cx| Counter {
+        id: cx.id(),
+        count: 0,
+        is_idle: cx.peers().count() > 2,
+    });
+
+    let test = modelfuzz::test(&idle).runs(100).failures(directory.path());
+    let error = test.try_run().unwrap_err().to_string();
+    assert!(
+        error.contains("setting/nodes/5") && error.contains("no step"),
+        "{error}"
+    );
+    assert!(!error.contains("setting/nodes/3"), "{error}");
 }
 
 #[test]

@@ -36,9 +36,9 @@ pub(super) fn check_restarts(
     for (run, schedule) in schedules.iter().enumerate() {
         activity.set_count(run as u64);
 
-        // The nodes take turns.
-        let nodes = runner.nodes_for(&[]).min(runner.nodes_for(&schedule.0));
-        let node = NodeId((run % usize::from(nodes)) as u8);
+        // The sizes take turns, and so do the nodes of each size.
+        let turn = run / settings.options.sizes().len();
+        let node = NodeId((turn % usize::from(runner.nodes_for(&schedule.0))) as u8);
         let (schedule, first) = with_restarts(schedule, settings.options.max_choices, node);
         let (log, failure) = run_logged(&mut runner, &schedule, &mut ())?;
         if failure
