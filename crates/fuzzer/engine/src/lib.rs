@@ -23,7 +23,6 @@ pub mod oracle;
 pub mod own_thread;
 pub mod panics;
 pub mod prune;
-pub mod regression;
 pub mod rerun;
 pub mod runner;
 pub mod scheduler;

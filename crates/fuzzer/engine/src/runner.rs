@@ -146,7 +146,7 @@ impl<'a> Runner<'a> {
     }
 
     /// Raises [`Options::max_choices`] to at least `count`.
-    pub(crate) fn allow_choices(&mut self, count: usize) {
+    pub fn allow_choices(&mut self, count: usize) {
         self.options.max_choices = self.options.max_choices.max(count);
         self.execution_mut().max_choices = self.options.max_choices;
     }

@@ -3,9 +3,9 @@
 use modelfuzz_core::schedule::{Choice, Schedule};
 use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_engine::failure::{Failure, Signature};
-use modelfuzz_engine::regression::Recorder;
 use modelfuzz_engine::rerun::AppliedChoices;
 use modelfuzz_engine::runner::Runner;
+use modelfuzz_report::regression::Recorder;
 use modelfuzz_report::{ExecutionLog, Explanation, Recording, ReproFile, Subject};
 
 use crate::Settings;

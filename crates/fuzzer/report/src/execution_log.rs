@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use crate::regression::reported_fields;
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::system::Applied;
 use modelfuzz_core::trace::{Event, OBSERVATION};
 use modelfuzz_engine::execution::{Observer, Visit};
 use modelfuzz_engine::failure::Failure;
-use modelfuzz_engine::regression::reported_fields;
 use modelfuzz_tla::hash::{stable64, stable128};
 use modelfuzz_tla::shorten;
 

@@ -1,7 +1,8 @@
 //! Prints executions for people and for other tools.
 //!
 //! A [`Recording`] observes an execution and, combined with its failure, becomes an [`Explanation`]
-//! that can be rendered in several formats. A [`ReproFile`] stores a failing schedule.
+//! that can be rendered in several formats. A [`ReproFile`] stores a failing schedule, and [`regression`]
+//! decides later whether its bug is fixed.
 
 /// Appends a formatted line to a `String`. Unlike `writeln!`, the macro returns no `Result`.
 macro_rules! push_line {
@@ -23,6 +24,7 @@ mod output;
 mod quote;
 mod readable;
 mod recording;
+pub mod regression;
 mod repro_file;
 mod schedule_text;
 mod script_text;

@@ -35,16 +35,16 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::str::Utf8Error;
 
+use crate::regression::{
+    CallOutcome, FIXED_AT, RecordedCall, RecordedSetup, Script, Step, StoredFailure, check_hashes,
+    is_involved,
+};
 use modelfuzz_core::schedule::text::{TextError, TextFormat};
 use modelfuzz_core::schedule::{Choice, Configuration, Schedule};
 use modelfuzz_core::system::CLIENT_FILES;
 use modelfuzz_core::trace::OBSERVATION;
 use modelfuzz_core::{ApiSpec, Options, SpecFiles, Target};
 use modelfuzz_engine::failure::{Failure, Signature};
-use modelfuzz_engine::regression::{
-    CallOutcome, FIXED_AT, RecordedCall, RecordedSetup, Script, Step, StoredFailure, check_hashes,
-    is_involved,
-};
 use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
 
 use super::execution_log::{ExecutionLog, LoggedStep};

@@ -19,9 +19,9 @@
 //! Someone who edits the choices expects them to run as written, so the comments apply only while
 //! the hash matches.
 
+use crate::regression::{Message, Script, Step};
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::schedule::text::TextFormat;
-use modelfuzz_engine::regression::{Message, Script, Step};
 use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
 
 /// Returns a line without its comment, unless nothing remains.

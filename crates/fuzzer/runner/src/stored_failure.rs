@@ -1,7 +1,7 @@
 //! Tells `replay` and `minimize` what has become of the failure that a file records.
 
-use modelfuzz_engine::regression::{self, Unrecorded, Verdict};
 use modelfuzz_engine::verdict::{Ledger, Scope};
+use modelfuzz_report::regression::{self, Unrecorded, Verdict};
 
 use crate::error::sanitize;
 use crate::input::Input;

@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::{Options, Target};
 use modelfuzz_engine::failure::KnownFailures;
-use modelfuzz_engine::regression::{self, Unrecorded, Verdict};
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::verdict::Scope;
 use modelfuzz_pipeline::Settings;
+use modelfuzz_report::regression::{self, Unrecorded, Verdict};
 use modelfuzz_report::{ReproFile, file_name, printable};
 
 use super::{RunningTest, TestError, failure, reports};

@@ -306,11 +306,7 @@ impl Execution {
 
     /// Runs the stable phase after a schedule of `count` choices, and then the system's cleanup code.
     /// Returns the number of choices in the stable phase.
-    pub(crate) fn finish(
-        &mut self,
-        count: usize,
-        observer: &mut dyn Observer,
-    ) -> Result<usize, Failure> {
+    pub fn finish(&mut self, count: usize, observer: &mut dyn Observer) -> Result<usize, Failure> {
         let stable_choices = self.run_stable_phase(count, observer);
         observer.before_stop(&mut *self.system);
         let stable_choices = stable_choices?;
@@ -461,7 +457,7 @@ impl Execution {
     }
 
     /// Resets everything and checks the startup events.
-    pub(crate) fn begin(
+    pub fn begin(
         &mut self,
         configuration: Configuration,
         observer: &mut dyn Observer,
@@ -547,7 +543,7 @@ impl Execution {
     }
 
     /// Applies a choice with `act`, and checks its events. Returns whether the choice had an effect.
-    pub(crate) fn apply(
+    pub fn apply(
         &mut self,
         index: usize,
         choice: Choice,
@@ -568,7 +564,7 @@ impl Execution {
     }
 
     /// Applies a choice unless the target disables it.
-    pub(crate) fn apply_unchecked(&mut self, choice: Choice) -> Applied {
+    pub fn apply_unchecked(&mut self, choice: Choice) -> Applied {
         if self.profile.disabled.contains(choice) {
             return Applied::Skipped;
         }

@@ -112,11 +112,7 @@ impl Ledger {
 
     /// Like [`Ledger::unknown`], for a single schedule that once failed. The check behind its signature
     /// must have held, and so must the failure's further obligation.
-    pub(crate) fn unknown_replay(
-        &self,
-        signature: &str,
-        obligation: Option<&str>,
-    ) -> Option<String> {
+    pub fn unknown_replay(&self, signature: &str, obligation: Option<&str>) -> Option<String> {
         let check = match Signature::parse(signature) {
             Some(signature) => check_of(&signature),
             None => signature.to_owned(),

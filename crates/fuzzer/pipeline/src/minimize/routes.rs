@@ -2,9 +2,9 @@
 
 use modelfuzz_core::schedule::{Choice, Schedule};
 use modelfuzz_engine::features::CoverageSource;
-use modelfuzz_engine::regression::{Recorder, Script};
 use modelfuzz_engine::search::Search;
 use modelfuzz_engine::totals::Totals;
+use modelfuzz_report::regression::{Recorder, Script};
 
 use super::candidates::Stop;
 use super::exchanges::{merge_deliveries, to_deliveries, to_exchanges};
@@ -124,8 +124,8 @@ impl Pass for DeleteByIdentity {
 
         let candidate = Script([&script.0[..run.start], &script.0[run.end..]].concat());
         let has_stable_phase = shrinker.has_stable_phase();
-        let failed = (shrinker.candidates)
-            .run_with(|runner| runner.follow_script(&candidate, has_stable_phase))?;
+        let failed =
+            (shrinker.candidates).run_with(|runner| candidate.follow(runner, has_stable_phase))?;
 
         let Some((schedule, _)) = failed.filter(|(_, it)| it.signature == shrinker.signature)
         else {

@@ -254,7 +254,7 @@ fn replay_and_minimize_use_a_variation_that_exceeds_the_choice_limit() {
     // An earlier version failed after only two writes.
     let schedule = Schedule::from_bytes(&writes(2), 2);
     let mut runner = Runner::new(&Toy, &Toy.defaults()).unwrap();
-    let mut recorder = modelfuzz_engine::regression::Recorder::default();
+    let mut recorder = modelfuzz_report::regression::Recorder::default();
     runner.run(&schedule, &mut recorder).unwrap();
 
     let mut old = Settings::defaults(&Toy).repro_file(&mut runner, &schedule);

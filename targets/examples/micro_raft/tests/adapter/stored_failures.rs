@@ -4,8 +4,8 @@
 
 use micro_raft_target::simulation;
 use modelfuzz_core::Options;
-use modelfuzz_engine::regression::{self, Recorder, StoredFailure, Verdict};
 use modelfuzz_engine::runner::Runner;
+use modelfuzz_report::regression::{self, Recorder, StoredFailure, Verdict};
 use modelfuzz_testkit::{options, parse_schedule};
 
 use crate::harmless_changes::{Change, Changed};

@@ -124,7 +124,7 @@ impl Execution {
     /// A library's stable phase takes longer than its schedule, and a spec catches most bugs in
     /// individual steps. Without a spec, the phase is often the main check. For servers it is
     /// cheap.
-    pub(crate) fn may_skip_stable_phase(&self) -> bool {
+    pub fn may_skip_stable_phase(&self) -> bool {
         self.checked_model().is_some() && self.runtime != Runtime::Processes
     }
 

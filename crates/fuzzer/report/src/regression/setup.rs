@@ -9,8 +9,8 @@ use modelfuzz_core::schedule::{Configuration, Schedule};
 use modelfuzz_core::{ApiSpec, Options, Profile};
 use modelfuzz_tla::hash::stable64;
 
-use crate::failure::Signature;
-use crate::runner::Runner;
+use modelfuzz_engine::failure::Signature;
+use modelfuzz_engine::runner::Runner;
 
 /// What a file says about the setup of its failure.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

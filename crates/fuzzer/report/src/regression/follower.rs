@@ -6,9 +6,9 @@ use modelfuzz_core::system::PendingLinks;
 
 use super::script::{Recorder, Script, Step};
 use super::similarity::Words;
-use crate::execution::{Execution, Observer, SetUpError};
-use crate::failure::Failure;
-use crate::runner::Runner;
+use modelfuzz_engine::execution::{Execution, Observer, SetUpError};
+use modelfuzz_engine::failure::Failure;
+use modelfuzz_engine::runner::Runner;
 
 /// How many unrecorded messages may be delivered to make a missing message appear.
 const MAX_DETOUR: usize = 16;
@@ -105,23 +105,23 @@ pub(super) fn follow(
     })
 }
 
-impl Runner<'_> {
-    /// Runs the steps of a script that are still possible, and returns the choices that this took if they
+impl Script {
+    /// Runs the steps that are still possible, and returns the choices that this took if they
     /// fail. Unlike the choices of a schedule, the steps keep their messages when others are deleted.
     ///
     /// # Errors
     ///
     /// Fails like [`Runner::run`].
-    pub fn follow_script(
-        &mut self,
-        script: &Script,
+    pub fn follow(
+        &self,
+        runner: &mut Runner<'_>,
         runs_stable_phase: bool,
     ) -> Result<Option<(Schedule, Failure)>, SetUpError> {
         let manner = Manner {
             delivers_unrecorded: false,
             runs_stable_phase,
         };
-        let attempt = follow(self, script, manner, &mut ())?;
+        let attempt = follow(runner, self, manner, &mut ())?;
         Ok(attempt.failure.map(|failure| (attempt.schedule, failure)))
     }
 }

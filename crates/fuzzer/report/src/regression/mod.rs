@@ -31,12 +31,12 @@ pub use script::{Message, Recorder, Script, Step};
 pub use setup::{RecordedSetup, check_hashes, is_involved};
 pub use unrecorded::Unrecorded;
 
-use crate::execution::SetUpError;
-use crate::failure::{CRASH, Failure, KnownFailures, Signature};
-use crate::runner::Runner;
-use crate::scheduler::Factory;
 use calls::Retries;
 use follower::{Attempt, Gap, Manner, Missing, follow};
+use modelfuzz_engine::execution::SetUpError;
+use modelfuzz_engine::failure::{CRASH, Failure, KnownFailures, Signature};
+use modelfuzz_engine::runner::Runner;
+use modelfuzz_engine::scheduler::Factory;
 use observed::Observed;
 
 /// The start of the line with which a user sets [`StoredFailure::fixed_at`].

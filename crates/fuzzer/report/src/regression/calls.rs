@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use modelfuzz_core::trace::{Event, OBSERVATION, Text, Value, call_number};
 
 use super::StoredFailure;
-use crate::failure::Signature;
-use crate::observer::Observer;
+use modelfuzz_engine::failure::Signature;
+use modelfuzz_engine::observer::Observer;
 
 /// A call that a stored schedule made.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

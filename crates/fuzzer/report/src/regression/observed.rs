@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use modelfuzz_core::trace::{Event, Value, call_number};
 
-use crate::observer::{Observer, Visit};
+use modelfuzz_engine::observer::{Observer, Visit};
 
 /// An observer that can watch any number of executions.
 #[derive(Debug, Default)]

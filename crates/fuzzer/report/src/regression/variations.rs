@@ -68,7 +68,7 @@ fn vary(script: &mut Script, nodes: u8, faults: FaultTable, rng: &mut Rng) {
 
 /// Repeats a random share of the steps of these kinds. A changed constant affects many at once.
 fn repeat_some(steps: &mut Vec<Step>, kinds: &[ChoiceKind], rng: &mut Rng) {
-    let share = crate::scheduler::one_of([25, 50, 100], rng);
+    let share = modelfuzz_engine::scheduler::one_of([25, 50, 100], rng);
 
     for step in std::mem::take(steps) {
         let has_kind = step

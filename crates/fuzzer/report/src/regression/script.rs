@@ -6,7 +6,7 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, LinkRef, Schedule};
 use modelfuzz_core::system::{Applied, Moved, Movement};
 
-use crate::observer::Observer;
+use modelfuzz_engine::observer::Observer;
 
 /// The maximum length of a message description, in characters.
 const MAX_DESCRIPTION: usize = 300;
