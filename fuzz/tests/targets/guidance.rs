@@ -40,7 +40,7 @@ fn a_pruned_corpus_carries_the_progress_towards_a_deep_bug() {
         assert_eq!(progress(&pruned), progress(&first));
 
         for corpus in [&pruned, &empty] {
-            run(format!("-runs=120 -seed=1{seed} {corpus}"));
+            run(format!("-runs=400 -seed=1{seed} {corpus}"));
         }
         continued += progress(&pruned);
         afresh += progress(&empty).max(progress(&first));
