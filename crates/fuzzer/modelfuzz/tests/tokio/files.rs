@@ -429,6 +429,12 @@ fn other_inputs_can_arrive_during_a_slow_sync() {
 }
 
 #[test]
+fn code_that_outlives_its_crash_may_open_a_lost_file() {
+    let twice: Change = |at| save(at.join("b"), "1").and(save(at.join("b"), "2"));
+    assert_eq!(after(twice, "crash-at n1 1 lose; timeout n1"), "a=old");
+}
+
+#[test]
 fn modification_times_come_from_the_simulated_clock() {
     let change: Change = |at| {
         fs::write(at.join("a"), "new")?;

@@ -89,7 +89,7 @@ fn opened(descriptor: c_int, flags: c_int) {
         }
 
         // The time of any other file may be the only sign of a write that we have not seen.
-        if status.st_size == 0 && directory.disk.content(inode).size() == 0 {
+        if status.st_size == 0 && directory.is_empty(inode) {
             directory.stamp(inode, descriptor);
         }
         Some(())

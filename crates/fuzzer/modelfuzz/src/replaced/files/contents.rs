@@ -46,6 +46,11 @@ impl Directory {
         ) == (size, modified)
     }
 
+    /// A crash may have removed the file from the model, while the node's code goes on.
+    pub fn is_empty(&self, inode: InodeId) -> bool {
+        !self.is_frozen() && self.disk.content(inode).size() == 0
+    }
+
     pub fn write(&mut self, inode: InodeId, offset: u64, bytes: &[u8]) {
         if !self.is_frozen() {
             self.disk.write(inode, offset, bytes);
