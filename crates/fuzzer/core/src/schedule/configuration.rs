@@ -101,9 +101,14 @@ impl Configuration {
         choices.splice(..replaced, [Choice::Configure(self)]);
     }
 
-    /// Lists the configurations in which one option has an earlier value.
+    /// Lists the configurations with the usual cluster size, or with an earlier value for one option.
     pub fn simpler(self) -> Vec<Configuration> {
-        let mut all = Vec::new();
+        let usual_size = Configuration {
+            nodes: None,
+            ..self
+        };
+        let mut all = Vec::from_iter(self.nodes.map(|_| usual_size));
+
         for index in 0..Configuration::MAX_OPTIONS {
             for position in 0..self.get(index) {
                 let mut other = self;
@@ -209,6 +214,18 @@ mod tests {
             varying: VARYING.into(),
             ..TextFormat::default()
         }
+    }
+
+    #[test]
+    fn a_simpler_configuration_drops_the_size_or_one_option() {
+        let mut both = Configuration {
+            nodes: Some(5),
+            ..Configuration::default()
+        };
+        both.set(0, 1);
+
+        let simpler = both.simpler().into_iter().map(|it| (it.nodes, it.get(0)));
+        assert_eq!(Vec::from_iter(simpler), [(None, 1), (Some(5), 0)]);
     }
 
     /// Returns how many options differ from their first value in each of 1,000 draws.
