@@ -76,6 +76,15 @@ def test_a_trial_continues_with_its_corpus_after_another_failure(trial):
     assert (result.is_found, result.executions, result.others) == (True, 19, {"other": 1})
 
 
+def test_only_a_mature_trial_starts_with_a_corpus(tmp_path):
+    script = f'grep -qx heal "${{@: -1}}"/* || exit 2; {WANTED}'
+    program = Program(write_script(tmp_path / "target", script), [])
+
+    assert run_trial(Bug("bug", "target", is_mature=True), program, 1, 10, tmp_path).is_found
+    with pytest.raises(Error, match="exit code 2"):
+        run_trial(Bug("bug", "target"), program, 1, 10, tmp_path)
+
+
 def test_a_failure_needs_the_choices_of_the_bug(trial):
     script = f"""
         if [ "$1" = minimize ]; then cp "$2" "${{3#--out=}}.txt"; exit; fi

@@ -13,6 +13,7 @@ LISTS = {
     "goals": "benches/goal_bugs.toml",
     "hard": "benches/hard_bugs/bugs.toml",
     "known": "benches/known_bugs/*.toml",
+    "mature": "benches/mature_bugs.toml",
     "mutants": "benches/slow_mutants.toml",
     "search": "benches/search.toml",
     "servers": "benches/server_bugs/bugs.toml",
@@ -63,6 +64,8 @@ class Bug:
     # The number of trials, and the limit of each trial in CPU-seconds.
     trials: int = 10
     limit: float = 60
+    # Whether the corpus starts with a trivial schedule, which makes a search mature at once.
+    is_mature: bool = False
 
     group: str | None = None
     summary: str | None = None

@@ -33,7 +33,7 @@ FAILURES = DIRECTORY / "failures"
 HARD_SECONDS = 30
 
 # In these lists, the nodes and the length are only for the stored schedules.
-WITHOUT_HINTS = ("known", "search")
+WITHOUT_HINTS = ("known", "mature", "search")
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -14,7 +14,8 @@ from .project import ROOT, Error, run
 BUILD = """
 import json, sys
 from benchmark import binaries, bugs
-binaries.prepare(bugs.Bug(**json.loads(sys.argv[1])), None)
+keys = json.loads(sys.argv[1]).items()
+binaries.prepare(bugs.Bug(**{key: it for key, it in keys if it}), None)
 """
 
 # The part of cargo-fuzz's instrumentation that counts edges.

@@ -37,6 +37,8 @@ KEPT_SCHEDULES = 120
 
 MINIMISE_RUNS = 2000
 
+TRIVIAL_SCHEDULE = "# modelfuzz schedule, format 1\nheal\n"
+
 
 @dataclass
 class Result:
@@ -71,6 +73,8 @@ def run_trial(bug: Bug, program: Program, seed: int, limit: float, kept: Path) -
     with tempfile.TemporaryDirectory(prefix="modelfuzz-trial-") as name:
         corpus = Path(name, "corpus")
         corpus.mkdir()
+        if bug.is_mature:
+            (corpus / "first.txt").write_text(TRIVIAL_SCHEDULE, encoding="utf-8")
 
         while result.cpu_seconds < limit:
             failures = Path(name, str(seed))
