@@ -16,15 +16,24 @@ fn directory() -> (TempDir, String) {
     (directory, prefix)
 }
 
-/// Creates the file of a process that executes one choice. The process lives until the returned
-/// file is dropped.
-pub(crate) fn execute(prefix: &str, input: [u8; 16]) -> File {
+/// A process that lives until this is dropped.
+pub(crate) struct Process(File);
+
+impl Drop for Process {
+    /// Closing the file would not do: a child that another test is starting shares its lock.
+    fn drop(&mut self) {
+        self.0.unlock().unwrap();
+    }
+}
+
+/// Creates the file of a process that executes one choice.
+pub(crate) fn execute(prefix: &str, input: [u8; 16]) -> Process {
     let (file, path) = create_file(prefix, 20, DESCRIPTION).unwrap();
     let mut bytes = fs::read(&path).unwrap();
     (bytes[RecorderFile::RUNNING], bytes[RecorderFile::LENGTH]) = (1, 16);
     bytes[HEAD..HEAD + 16].copy_from_slice(&input);
     fs::write(&path, bytes).unwrap();
-    file
+    Process(file)
 }
 
 #[test]
