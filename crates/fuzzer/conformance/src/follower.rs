@@ -81,6 +81,13 @@ impl Model {
         self.matcher.get()
     }
 
+    /// Makes state matching give up early, so that a mismatch that is costly to prove ends as undecided.
+    pub fn set_haste(&self, is_hasty: bool) {
+        if let Some(matcher) = self.matcher() {
+            matcher.budget.is_hasty.set(is_hasty);
+        }
+    }
+
     /// Lists the variables that no state report has been compared with so far.
     pub fn uncompared_variables(&self) -> Vec<&str> {
         let compared = self.matcher().map_or(0, Matcher::compared);

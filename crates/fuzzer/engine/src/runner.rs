@@ -4,6 +4,8 @@
 use std::mem::ManuallyDrop;
 use std::panic::resume_unwind;
 
+use modelfuzz_bridge::node_value;
+use modelfuzz_conformance::Model;
 use modelfuzz_core::environment;
 use modelfuzz_core::schedule::{Choice, Configuration, Schedule};
 use modelfuzz_core::system::System;
@@ -11,7 +13,7 @@ use modelfuzz_core::trace::Trace;
 use modelfuzz_core::{Options, Target};
 
 use crate::execution::{Execution, Observer, SetUpError, ShortPhase};
-use crate::failure::Failure;
+use crate::failure::{Failure, Signature};
 use crate::totals::Totals;
 use crate::verdict::Ledger;
 use crate::{own_thread, panics};
@@ -32,6 +34,9 @@ pub struct Runner<'a> {
     abandoned: Vec<ManuallyDrop<Box<dyn System>>>,
     /// Whether the search needs no views.
     pub skips_views: bool,
+    /// A mismatch that needs no proof. While it is set, state matching gives up early, and an undecided mismatch
+    /// that looks the same counts as this one.
+    pub presumed: Option<Signature>,
     undecided: Option<Failure>,
     work: u64,
 }
@@ -53,6 +58,7 @@ impl<'a> Runner<'a> {
             parked: Vec::new(),
             abandoned: Vec::new(),
             skips_views: false,
+            presumed: None,
             undecided: None,
             work: 0,
         };
@@ -224,7 +230,7 @@ impl<'a> Runner<'a> {
                 self.parked[index].start_system(self.target, &options)?;
                 self.parked.swap_remove(index)
             }
-            None => Execution::new(self.target, &options).map_err(|error| {
+            None => self.new_execution(&options).map_err(|error| {
                 SetUpError::Options(format!(
                     "{}\nnote: this happened with {nodes} nodes, which the target lists in `sizes`",
                     error.to_string().trim_end()
@@ -238,6 +244,29 @@ impl<'a> Runner<'a> {
         self.parked
             .push(std::mem::replace(&mut self.execution, next));
         Ok(())
+    }
+
+    /// Sets up another cluster size. If the spec has named all nodes so far, it must name the new ones too.
+    fn new_execution(&self, options: &Options) -> Result<Execution, SetUpError> {
+        let named = |execution: &Execution| {
+            let spec = execution.model().map(Model::spec);
+            let is_named = |index: &usize| spec.is_some_and(|it| node_value(*index, it).is_ok());
+            (0..).take_while(is_named).count()
+        };
+
+        let next = Execution::new(self.target, options)?;
+        let count = named(&next);
+        if named(&self.execution) == usize::from(self.execution.nodes())
+            && count != usize::from(next.nodes())
+        {
+            return Err(SetUpError::Options(format!(
+                "the spec's configuration has {count} nodes, but the cluster has {}\n\
+                 help: let it follow the size, as in \
+                 `.spec_from_options(|options| include_spec!(..).with_nodes(\"Node\", options.nodes))`",
+                next.nodes()
+            )));
+        }
+        Ok(next)
     }
 
     /// Returns the size of the cluster in which a schedule runs.
@@ -341,8 +370,23 @@ impl<'a> Runner<'a> {
             model.skip_views();
         }
 
+        if let Some(model) = self.execution.model() {
+            model.set_haste(self.presumed.is_some());
+        }
+
         let mut run = Some(run);
-        self.execute(&mut |execution| run.take().expect("the function runs once")(execution))
+        let failure =
+            self.execute(&mut |execution| run.take().expect("the function runs once")(execution))?;
+        Ok(failure.or_else(|| {
+            let signature = self.presumed.clone()?;
+            let mismatch = self
+                .undecided
+                .take_if(|it| it.signature.detail == signature.detail)?;
+            Some(Failure {
+                signature,
+                ..mismatch
+            })
+        }))
     }
 
     fn execute(&mut self, run: &mut Run<'_>) -> Result<Option<Failure>, SetUpError> {

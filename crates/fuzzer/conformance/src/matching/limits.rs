@@ -36,11 +36,18 @@ pub struct Budget {
     base: Cell<usize>,
     /// The work for all reports so far.
     pub total: Cell<u64>,
+    /// Whether each search gets only the work that one report adds.
+    pub is_hasty: Cell<bool>,
 }
 
 impl Budget {
     pub fn open(&self, used: Allowance, evaluator: &FastEvaluator) {
-        self.work.set(used.work.saturating_sub(WORK_PER_REPORT));
+        let work = if self.is_hasty.get() {
+            MAX_WORK
+        } else {
+            used.work
+        };
+        self.work.set(work.saturating_sub(WORK_PER_REPORT));
         self.base.set(evaluator.size().saturating_sub(used.memory));
     }
 
@@ -77,7 +84,11 @@ impl Budget {
     }
 
     pub fn reserve_for_explanation(&self) {
-        self.work
-            .update(|work| work.min(MAX_WORK - WORK_FOR_EXPLANATION));
+        let reserve = if self.is_hasty.get() {
+            WORK_PER_REPORT
+        } else {
+            WORK_FOR_EXPLANATION
+        };
+        self.work.update(|work| work.min(MAX_WORK - reserve));
     }
 }

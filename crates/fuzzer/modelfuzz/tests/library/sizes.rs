@@ -17,6 +17,16 @@ struct Counter {
     is_idle: bool,
 }
 
+impl Counter {
+    fn start(cx: &mut Context<'_, Counter>) -> Counter {
+        Counter {
+            id: cx.id(),
+            count: 0,
+            is_idle: false,
+        }
+    }
+}
+
 impl Node for Counter {
     type Message = ();
 
@@ -42,11 +52,7 @@ Next == \E i \in Node : Count(i)
 
 /// Returns a simulation that fails once a node with at least this index has counted twice.
 fn simulation(faulty: u8) -> Simulation<Counter> {
-    simulation_of(faulty, |cx| Counter {
-        id: cx.id(),
-        count: 0,
-        is_idle: false,
-    })
+    simulation_of(faulty, Counter::start)
 }
 
 fn simulation_of(
@@ -138,12 +144,37 @@ fn a_file_that_no_execution_has_recorded_names_the_size_of_its_schedule() {
 }
 
 #[test]
+fn a_spec_that_does_not_follow_the_size_is_a_setup_error() {
+    for (sizes, nodes, text) in [
+        ([3, 5], "n1, n2, n3", "has 3 nodes, but the cluster has 5"),
+        (
+            [5, 3],
+            "n1, n2, n3, n4, n5",
+            "has 5 nodes, but the cluster has 3",
+        ),
+    ] {
+        let config = format!("INIT Init NEXT Next CONSTANT Node = {{{nodes}}}");
+        let spec = SpecFiles::new([("M.tla", MODULE)], "M.tla", ("M.cfg", &config));
+        let simulation = Simulation::new("sizes", Counter::start)
+            .sizes(sizes)
+            .spec(spec);
+
+        let directory = tempfile::tempdir().unwrap();
+        let test = modelfuzz::test(&simulation).failures(directory.path());
+        let error = test.try_run().unwrap_err().to_string();
+        assert!(
+            error.contains(text) && error.contains("with_nodes"),
+            "{error}"
+        );
+    }
+}
+
+#[test]
 fn one_size_does_not_vouch_for_another() {
     let directory = tempfile::tempdir().unwrap();
     let idle = simulation_of(5, |cx| Counter {
-        id: cx.id(),
-        count: 0,
         is_idle: cx.peers().count() > 2,
+        ..Counter::start(cx)
     });
 
     let test = modelfuzz::test(&idle).runs(100).failures(directory.path());

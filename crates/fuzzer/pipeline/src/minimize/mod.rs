@@ -21,6 +21,7 @@ mod simplify;
 mod tests;
 mod walk;
 
+use modelfuzz_core::oracle::OracleKind;
 use modelfuzz_core::schedule::{Configuration, Schedule};
 use modelfuzz_engine::failure::Signature;
 use modelfuzz_engine::rerun::FailedRun;
@@ -30,6 +31,9 @@ use crate::{Budget, Error, Record, Reporter, Settings, Spent};
 use candidates::{Candidates, Shortcut, Stop};
 pub use normal_form::NormalForm;
 use shrinker::Shrinker;
+
+/// A failure is costly if the budget would not cover this many executions of it.
+const MIN_CANDIDATES: u64 = 100;
 
 /// Runs a schedule in another process, because it may crash or hang. The flag asks for a process that has
 /// run nothing else. Returns the failure, and the work, including that for starting a process.
@@ -119,13 +123,24 @@ impl Minimizer<'_, '_> {
 
 /// Shrinks the confirmed schedule with the current shortcut, and records the result.
 fn attempt(candidates: &mut Candidates<'_, '_, '_>) -> Result<Option<Minimized>, Error> {
-    let start = candidates.confirmed.clone();
+    let (start, before) = (candidates.confirmed.clone(), candidates.spent.work);
     let Some(failed) = candidates.run_regardless(&start, true)? else {
         return Ok(None);
     };
 
+    // Proving a mismatch may take hundreds of times as long as the rest of its execution.
+    let is_costly = (candidates.spent.work - before) * MIN_CANDIDATES > candidates.planned_work()
+        && failed.signature.oracle == OracleKind::Conformance.name()
+        && candidates.shortcut.is_none()
+        && candidates.minimizer.executor.is_none();
+
     let mut shrinker = Shrinker::new(candidates, start.clone(), &failed);
-    let has_converged = match shrinker.run(failed.clone()) {
+    let shrunk = if is_costly {
+        shrinker.run_hastily()
+    } else {
+        Ok(())
+    };
+    let has_converged = match shrunk.and_then(|()| shrinker.run(failed.clone())) {
         Ok(()) => true,
         Err(Stop::Budget) => false,
         Err(Stop::Misled) => return Ok(None),

@@ -78,6 +78,31 @@ impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
         Ok(())
     }
 
+    /// Shrinks the schedule without proving each candidate's mismatch, and keeps the result if it really fails.
+    pub fn run_hastily(&mut self) -> Result<(), Stop> {
+        let original = self.best.clone();
+        self.candidates.minimizer.runner.presumed = Some(self.signature.clone());
+
+        let mut scheduler = Scheduler::new(passes::systematic(false), original.len());
+        let mut result = Ok(true);
+        while let Ok(true) = result {
+            result = scheduler.turn(self);
+            self.candidates.shortest = self.best.len();
+        }
+
+        self.candidates.minimizer.runner.presumed = None;
+        self.tried.clear();
+
+        let best = Schedule(self.best.clone());
+        let failed = self
+            .candidates
+            .run_regardless(&best, self.has_stable_phase())?;
+        if failed.is_none_or(|it| it.signature != self.signature) {
+            self.best = original;
+        }
+        result.map(drop)
+    }
+
     /// Keeps only the choices that had an effect before the failure.
     fn cut(&mut self, failed: FailedRun) -> Result<(), Stop> {
         // If the failure needs the stable phase, start with those choices as well, provided they fit.

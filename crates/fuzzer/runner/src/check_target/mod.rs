@@ -20,7 +20,7 @@ use self::controls::check_control;
 pub(crate) use self::determinism::send_observations;
 use self::determinism::{Observations, check_other_process, check_repetition};
 use self::restarts::check_restarts;
-use self::spec::{check_sizes, check_spec};
+use self::spec::check_spec;
 use self::survey::survey;
 use crate::coverage::Counts;
 use crate::json::{self, CheckEntry};
@@ -167,8 +167,7 @@ pub(super) fn run(
     let activity = Activity::start("checking the spec and settings");
     let mut runner = Runner::new(target, &settings.options)?;
     let controls = modelfuzz_engine::controls::list(&mut runner);
-    report(check_spec(target, &counts, &totals, &mut runner))?;
-    report(Vec::from_iter(check_sizes(&mut runner)?))?;
+    report(check_spec(target, &settings, &counts, &totals, &mut runner))?;
     report(Vec::from_iter(propose_settings(&mut runner)))?;
     drop((runner, activity));
 

@@ -3,11 +3,10 @@
 use modelfuzz_bridge::node_value;
 use modelfuzz_conformance::Model;
 use modelfuzz_core::Runtime;
+use modelfuzz_core::schedule::ChoiceKind;
 use modelfuzz_core::schedule::fault::FaultTable;
-use modelfuzz_core::schedule::{ChoiceKind, Configuration};
 use modelfuzz_core::trace::SIMULATOR_EVENTS;
 use modelfuzz_core::{Profile, Target};
-use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_engine::totals::{Reached, Totals};
 use modelfuzz_pipeline::{Blocked, blocked_actions};
 use modelfuzz_simulator::NODES;
@@ -15,7 +14,7 @@ use modelfuzz_spec::Spec;
 
 use super::CheckResult;
 use crate::coverage::Counts;
-use crate::{Runner, json};
+use crate::{Runner, Settings, json};
 
 /// After this many ineffective choices of one kind, the kind is assumed to be unsupported.
 const MIN_SKIPPED: u64 = 10;
@@ -23,10 +22,12 @@ const MIN_SKIPPED: u64 = 10;
 /// Checks the system's choices, events and nodes against the target description and the spec.
 pub(super) fn check_spec(
     target: &dyn Target,
+    settings: &Settings,
     counts: &Counts,
     totals: &Totals,
     runner: &mut Runner<'_>,
 ) -> Vec<CheckResult> {
+    let options = &settings.options;
     let profile = runner.execution().profile().clone();
     let description = target.description();
     let is_server = description.runtime == Runtime::Processes;
@@ -46,7 +47,7 @@ pub(super) fn check_spec(
         return results;
     }
 
-    let blocked = blocked_actions(runner, totals);
+    let (nodes, blocked) = (runner.execution().nodes(), blocked_actions(runner, totals));
     if let Some(model) = runner.execution_mut().model_mut() {
         // Inferred steps come from the next-state relation, so the advice on events does not apply.
         let uncompared = totals.uncompared_variables();
@@ -55,38 +56,13 @@ pub(super) fn check_spec(
         }
         results.push(check_variables(uncompared));
         results.push(check_actions(totals.reached(), &blocked));
+
+        // A system that sets its own node count may have several roles. For example, the Sentinel
+        // spec describes the sentinels but not the servers they monitor.
+        let may_lack_nodes = nodes != options.nodes;
+        results.push(check_constants(model.spec(), nodes, may_lack_nodes));
     }
     results
-}
-
-/// Compares the spec's nodes with those of the cluster. Reports the first size at which they differ, or the usual one.
-pub(super) fn check_sizes(runner: &mut Runner<'_>) -> Result<Option<CheckResult>, SetUpError> {
-    let mut results = Vec::new();
-    for size in runner.options().sizes().to_vec() {
-        let nodes = Some(size);
-        runner.resize(Configuration {
-            nodes,
-            ..Configuration::default()
-        })?;
-
-        let execution = runner.execution();
-        if let Some(model) = execution
-            .model()
-            .filter(|_| !execution.profile().has_generic_spec)
-        {
-            // A system that sets its own node count may have several roles. For example, the Sentinel
-            // spec describes the sentinels but not the servers they monitor.
-            let may_lack_nodes = execution.nodes() != size;
-            results.push(check_constants(
-                model.spec(),
-                execution.nodes(),
-                may_lack_nodes,
-            ));
-        }
-    }
-
-    runner.resize(Configuration::default())?;
-    Ok(results.into_iter().min_by_key(|it| it.problems.is_empty()))
 }
 
 fn check_events(profile: &Profile, model: &mut Model, counts: &Counts) -> CheckResult {
@@ -307,7 +283,6 @@ mod tests {
     use modelfuzz_tla::loader::Memory;
 
     use super::*;
-    use crate::toy::Toy;
 
     fn spec(definitions: &str, config: &str) -> Spec {
         let module = format!("---- MODULE M ----\nEXTENDS Naturals\n{definitions}\n====");
@@ -369,17 +344,5 @@ ReceiveEvent(i, m) == m \in msgs /\ Receive(i, m)";
     fn a_spec_may_describe_only_some_nodes_of_a_cluster_file() {
         let result = check_constants(&spec("n1 == 1\nn2 == 2", ""), 3, true);
         assert_eq!((result.problems.len(), result.notes.len()), (0, 1));
-    }
-
-    #[test]
-    fn the_constants_must_fit_each_size() {
-        // The toy's spec always has four nodes.
-        let mut options = Toy.defaults();
-        (options.nodes, options.sizes) = (4, vec![4, 3]);
-        let runner = &mut Runner::new(&Toy, &options).unwrap();
-
-        let problems = check_sizes(runner).unwrap().unwrap().problems;
-        assert!(problems[0].contains("has n4, but the cluster has 3 nodes"));
-        assert_eq!(runner.execution().nodes(), 4);
     }
 }

@@ -2,6 +2,7 @@
 
 mod brute_force;
 mod byzantine;
+mod costly_mismatch;
 mod debug_messages;
 mod differences;
 mod first_lines;
