@@ -194,7 +194,7 @@ impl Totals {
             Checked::Undecided("the history checker reached its limit".into())
         } else if is_needed(CALLS) && !self.current.has_success {
             Checked::Skipped("no call succeeded".into())
-        } else if is_needed(STEP) && !self.current.has_step {
+        } else if self.checks_spec && is_needed(STEP) && !self.current.has_step {
             Checked::Skipped("the spec took no step other than a fault".into())
         } else {
             Checked::Held

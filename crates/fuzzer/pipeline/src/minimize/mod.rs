@@ -135,12 +135,7 @@ fn attempt(candidates: &mut Candidates<'_, '_, '_>) -> Result<Option<Minimized>,
         && candidates.minimizer.executor.is_none();
 
     let mut shrinker = Shrinker::new(candidates, start.clone(), &failed);
-    let shrunk = if is_costly {
-        shrinker.run_hastily()
-    } else {
-        Ok(())
-    };
-    let has_converged = match shrunk.and_then(|()| shrinker.run(failed.clone())) {
+    let has_converged = match shrinker.run(failed.clone(), is_costly) {
         Ok(()) => true,
         Err(Stop::Budget) => false,
         Err(Stop::Misled) => return Ok(None),

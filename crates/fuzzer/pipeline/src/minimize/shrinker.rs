@@ -62,8 +62,10 @@ impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
     }
 
     /// Shrinks the schedule, whose execution was `failed`, until no pass can improve it.
-    pub fn run(&mut self, failed: FailedRun) -> Result<(), Stop> {
-        self.cut(failed)?;
+    pub fn run(&mut self, failed: FailedRun, is_costly: bool) -> Result<(), Stop> {
+        if !(is_costly && self.run_hastily(failed.clone())?) {
+            self.cut(failed)?;
+        }
         self.attempt(causality::cone(&self.best))?;
         if self.uses_tcp {
             let converted = exchanges::to_exchanges(self)?;
@@ -78,13 +80,13 @@ impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
         Ok(())
     }
 
-    /// Shrinks the schedule without proving each candidate's mismatch, and keeps the result if it really fails.
-    pub fn run_hastily(&mut self) -> Result<(), Stop> {
-        let original = self.best.clone();
+    /// Shrinks the schedule without proving each candidate's mismatch. Keeps the result only if it really fails.
+    fn run_hastily(&mut self, failed: FailedRun) -> Attempt {
+        let original = (self.best.clone(), self.omits_stable_choices);
         self.candidates.minimizer.runner.presumed = Some(self.signature.clone());
 
-        let mut scheduler = Scheduler::new(passes::systematic(false), original.len());
-        let mut result = Ok(true);
+        let mut result = self.cut(failed).map(|()| true);
+        let mut scheduler = Scheduler::new(passes::systematic(false), self.best.len());
         while let Ok(true) = result {
             result = scheduler.turn(self);
             self.candidates.shortest = self.best.len();
@@ -93,14 +95,18 @@ impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
         self.candidates.minimizer.runner.presumed = None;
         self.tried.clear();
 
-        let best = Schedule(self.best.clone());
-        let failed = self
-            .candidates
-            .run_regardless(&best, self.has_stable_phase())?;
-        if failed.is_none_or(|it| it.signature != self.signature) {
-            self.best = original;
+        let (best, has_stable_phase) = (Schedule(self.best.clone()), self.has_stable_phase());
+        let failed = self.candidates.run_regardless(&best, has_stable_phase)?;
+        let is_confirmed = failed.is_some_and(|it| it.signature == self.signature);
+        if !is_confirmed {
+            (self.best, self.omits_stable_choices) = original;
         }
-        result.map(drop)
+
+        // A hasty matcher may also give up with a setup error. A real one recurs in the other passes.
+        match result {
+            Ok(_) | Err(Stop::Error(_)) => Ok(is_confirmed),
+            Err(stop) => Err(stop),
+        }
     }
 
     /// Keeps only the choices that had an effect before the failure.
