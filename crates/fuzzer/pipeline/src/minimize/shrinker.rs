@@ -62,10 +62,11 @@ impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
     }
 
     /// Shrinks the schedule, whose execution was `failed`, until no pass can improve it.
-    pub fn run(&mut self, failed: FailedRun, is_costly: bool) -> Result<(), Stop> {
-        if !(is_costly && self.run_hastily(failed.clone())?) {
-            self.cut(failed)?;
+    pub fn run(&mut self, mut failed: FailedRun, is_costly: bool) -> Result<(), Stop> {
+        if is_costly {
+            failed = self.run_hastily(failed)?;
         }
+        self.cut(failed)?;
         self.attempt(causality::cone(&self.best))?;
         if self.uses_tcp {
             let converted = exchanges::to_exchanges(self)?;
@@ -81,11 +82,12 @@ impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
     }
 
     /// Shrinks the schedule without proving each candidate's mismatch. Keeps the result only if it really fails.
-    fn run_hastily(&mut self, failed: FailedRun) -> Attempt {
+    /// Returns the execution of the best schedule.
+    fn run_hastily(&mut self, failed: FailedRun) -> Result<FailedRun, Stop> {
         let original = (self.best.clone(), self.omits_stable_choices);
         self.candidates.minimizer.runner.presumed = Some(self.signature.clone());
 
-        let mut result = self.cut(failed).map(|()| true);
+        let mut result = self.cut(failed.clone()).map(|()| true);
         let mut scheduler = Scheduler::new(passes::systematic(false), self.best.len());
         while let Ok(true) = result {
             result = scheduler.turn(self);
@@ -96,15 +98,15 @@ impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
         self.tried.clear();
 
         let (best, has_stable_phase) = (Schedule(self.best.clone()), self.has_stable_phase());
-        let failed = self.candidates.run_regardless(&best, has_stable_phase)?;
-        let is_confirmed = failed.is_some_and(|it| it.signature == self.signature);
-        if !is_confirmed {
+        let confirmed = self.candidates.run_regardless(&best, has_stable_phase)?;
+        let confirmed = confirmed.filter(|it| it.signature == self.signature);
+        if confirmed.is_none() {
             (self.best, self.omits_stable_choices) = original;
         }
 
         // A hasty matcher may also give up with a setup error. A real one recurs in the other passes.
         match result {
-            Ok(_) | Err(Stop::Error(_)) => Ok(is_confirmed),
+            Ok(_) | Err(Stop::Error(_)) => Ok(confirmed.unwrap_or(failed)),
             Err(stop) => Err(stop),
         }
     }
