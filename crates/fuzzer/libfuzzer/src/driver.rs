@@ -121,6 +121,7 @@ impl Driver {
 
         let request = Request {
             input: if self.has_feedback { &input.0 } else { &[] },
+            has_edges: !self.edges.is_empty(),
             limit,
             ..Request::new(seed)
         };

@@ -92,6 +92,8 @@ pub struct Statistics {
 pub struct Request<'a> {
     /// The schedule that libFuzzer has selected from its corpus, or no choices.
     pub input: &'a [Choice],
+    /// Whether libFuzzer also sees the edges of the system's code.
+    pub has_edges: bool,
     /// The greatest number of choices.
     pub limit: usize,
     /// The seed of the plan.
@@ -105,6 +107,7 @@ impl Request<'_> {
     pub fn new(seed: u64) -> Request<'static> {
         Request {
             input: &[],
+            has_edges: false,
             limit: usize::MAX,
             seed,
             has_ended: false,

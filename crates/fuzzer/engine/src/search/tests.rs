@@ -111,6 +111,7 @@ struct Rig<'t> {
     runner: Runner<'t>,
     totals: Totals,
     seed: u64,
+    has_edges: bool,
 }
 
 impl<'t> Rig<'t> {
@@ -125,6 +126,7 @@ impl<'t> Rig<'t> {
             totals: runner.new_totals(),
             runner,
             seed: 0,
+            has_edges: false,
         }
     }
 
@@ -133,6 +135,7 @@ impl<'t> Rig<'t> {
         self.seed += 1;
         let request = Request {
             input,
+            has_edges: self.has_edges,
             limit: 20,
             ..Request::new(self.seed)
         };
@@ -348,6 +351,16 @@ fn with_a_corpus_libfuzzer_starts_half_of_the_schedules_and_its_input_is_cut_any
 
     assert!((plans.iter()).all(|it| it.schedule.0[..it.repeated] == input.0[..it.repeated]));
     assert!((0..=12).all(|cut| plans.iter().any(|plan| plan.repeated == cut)));
+}
+
+#[test]
+fn with_edges_libfuzzer_starts_a_quarter_of_the_first_schedules() {
+    let target = Sum::default();
+    let mut rig = Rig::new(&target);
+    rig.has_edges = true;
+
+    rig.search(&[Choice::Heal; 12], 500).unwrap();
+    assert!((120..175).contains(&rig.search.statistics().selected));
 }
 
 #[test]

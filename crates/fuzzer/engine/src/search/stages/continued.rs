@@ -67,10 +67,15 @@ impl Stage for Archived {
 pub struct Selected(Tails);
 
 impl Stage for Selected {
-    /// In a mature search, libFuzzer starts most schedules.
+    /// libFuzzer starts half of a mature search's schedules. With edges, it starts a quarter of a young one's, because the
+    /// search cannot see the records that they set.
     fn is_urgent(&self, cx: &Context<'_>) -> bool {
-        let ahead = cx.mix.tails_per_prefix as u64;
-        cx.share.is_mature() && 2 * cx.statistics.selected < cx.statistics.planned + ahead
+        let (selected, planned) = (cx.statistics.selected, cx.statistics.planned);
+        if cx.share.is_mature() {
+            2 * selected < planned + cx.mix.tails_per_prefix as u64
+        } else {
+            cx.request.has_edges && 4 * selected < planned
+        }
     }
 
     fn begin_turn(&mut self, cx: &mut Context<'_>) -> Option<Plan> {
