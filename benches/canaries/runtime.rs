@@ -5,11 +5,11 @@
 #[macro_export]
 macro_rules! canary {
     ($name:literal, $condition:expr) => {{
-        static FIRST: std::sync::Once = std::sync::Once::new();
+        static MODELFUZZ_FIRST: std::sync::Once = std::sync::Once::new();
 
         let holds: bool = $condition;
         if holds {
-            FIRST.call_once(|| eprintln!("canary: {}", $name));
+            MODELFUZZ_FIRST.call_once(|| eprintln!("canary: {}", $name));
         }
         holds
     }};

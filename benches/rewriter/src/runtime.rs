@@ -23,14 +23,14 @@ const REACHED: u8 = 1;
 const CHANGED: u8 = 2;
 
 /// The highest state that each mutant has had. Unused entries need no memory.
-static STATES: [AtomicU8; 1 << 20] = [const { AtomicU8::new(0) }; 1 << 20];
+static MODELFUZZ_STATES: [AtomicU8; 1 << 20] = [const { AtomicU8::new(0) }; 1 << 20];
 
 /// Returns whether a mutant changes the behaviour here. `differs` indicates whether the mutant
 /// would change a value.
 #[inline]
 pub fn applies(mutant: usize, differs: bool) -> bool {
     let state = if differs { CHANGED } else { REACHED };
-    if STATES[mutant].load(Ordering::Relaxed) < state {
+    if MODELFUZZ_STATES[mutant].load(Ordering::Relaxed) < state {
         log(mutant, state);
     }
     differs && active() == Some(mutant)
@@ -44,9 +44,9 @@ pub fn force(mutant: usize, forced: bool, value: bool) -> bool {
 
 #[inline]
 fn active() -> Option<usize> {
-    static ACTIVE: OnceLock<Option<usize>> = OnceLock::new();
+    static MODELFUZZ_ACTIVE: OnceLock<Option<usize>> = OnceLock::new();
 
-    *ACTIVE.get_or_init(|| {
+    *MODELFUZZ_ACTIVE.get_or_init(|| {
         let text = env::var("MODELFUZZ_MUTANT").ok()?;
         Some(text.parse().expect("MODELFUZZ_MUTANT must be a number"))
     })
@@ -55,7 +55,7 @@ fn active() -> Option<usize> {
 /// Logs a new state immediately, because a mutant may kill the process at any time.
 #[cold]
 fn log(mutant: usize, state: u8) {
-    STATES[mutant].fetch_max(state, Ordering::Relaxed);
+    MODELFUZZ_STATES[mutant].fetch_max(state, Ordering::Relaxed);
 
     let Some(path) = env::var_os("MODELFUZZ_MUTANT_LOG") else {
         return;

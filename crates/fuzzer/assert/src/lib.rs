@@ -90,9 +90,10 @@ macro_rules! evaluate {
         if $crate::recording::is_on() {
             let holds: bool = $condition;
             let site = {
-                static SITE: $crate::recording::Site =
+                // The name keeps the nodes from getting copies of it.
+                static MODELFUZZ_SITE: $crate::recording::Site =
                     $crate::recording::Site::new($crate::recording::Claim::$claim, $name);
-                &SITE
+                &MODELFUZZ_SITE
             };
             site.record(holds, || ::std::format!($($details)+));
         }

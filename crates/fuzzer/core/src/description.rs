@@ -22,6 +22,8 @@ pub struct Description {
     pub owner: Owner,
     /// What keeps a hang or crash in the target's own code from being blamed on the system.
     pub watchdog: Option<Watchdog>,
+    /// Whose statics this program has, if the nodes are written in Rust.
+    pub statics: Option<crate::statics::Owners>,
 }
 
 impl Description {

@@ -7,6 +7,7 @@ use std::backtrace::Backtrace;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use crate::call_site;
@@ -43,6 +44,8 @@ thread_local! {
     static ERROR: RefCell<Option<String>> = const { RefCell::new(None) };
     static FILE_CHANGES: RefCell<FileChanges> = const { RefCell::new(BTreeMap::new()) };
 }
+
+static HAS_CHANGED_FILE: AtomicBool = AtomicBool::new(false);
 
 /// The path and stack trace of each node's first change to the real file system.
 type FileChanges = BTreeMap<NodeId, (String, Backtrace)>;
@@ -285,6 +288,11 @@ pub fn report_at(stack: &Backtrace, problem: &str, help: &str) {
     });
 }
 
+/// Records a setup error that no call is responsible for.
+pub(crate) fn report_text(text: String) {
+    ERROR.with_borrow_mut(|error| _ = error.get_or_insert(text));
+}
+
 /// Returns the first error reported in this execution.
 pub fn error() -> Option<String> {
     ERROR.with_borrow(Clone::clone)
@@ -293,10 +301,16 @@ pub fn error() -> Option<String> {
 /// Records that the caller modifies a real file or directory.
 pub fn record_file_change(node: NodeId, path: &str) {
     let _real = enter(None);
+    HAS_CHANGED_FILE.store(true, Ordering::Relaxed);
     FILE_CHANGES.with_borrow_mut(|changes| {
         let change = || (path.to_owned(), Backtrace::force_capture());
         changes.entry(node).or_insert_with(change);
     });
+}
+
+/// Returns whether [`record_file_change`] has ever been called. Two processes may then disturb each other's nodes.
+pub fn has_changed_any_file() -> bool {
+    HAS_CHANGED_FILE.load(Ordering::Relaxed)
 }
 
 /// Reports an error if a crashed node has modified real files. Their unsynced data would survive,

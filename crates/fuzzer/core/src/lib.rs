@@ -8,6 +8,7 @@
 
 mod api;
 pub mod assertion;
+pub mod black_box;
 mod call_site;
 mod description;
 mod disabled;
@@ -33,6 +34,7 @@ mod serialize;
 mod signature;
 mod spec_files;
 pub mod state;
+pub mod statics;
 pub mod system;
 mod target;
 pub mod trace;

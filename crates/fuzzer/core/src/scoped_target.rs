@@ -1,9 +1,9 @@
 //! Wraps a target so that panics in its code are blamed on the system under test.
 
+use std::mem::{DropGuard, ManuallyDrop};
 use std::time::Duration;
 
-use std::mem::ManuallyDrop;
-
+use crate::black_box::BlackBox;
 use crate::node::NodeId;
 use crate::obligation::Obligation;
 use crate::schedule::{Choice, Configuration};
@@ -19,9 +19,20 @@ pub struct ScopedTarget<'a> {
     pub target: &'a dyn Target,
     /// A hook that runs after every choice. Tests use it to trigger an internal panic.
     pub after_choice: Option<fn()>,
+    /// What records the executions, in case one ends the process.
+    pub black_box: Option<&'static BlackBox>,
 }
 
-impl ScopedTarget<'_> {
+impl<'a> ScopedTarget<'a> {
+    /// Wraps a target.
+    pub fn new(target: &'a dyn Target) -> ScopedTarget<'a> {
+        ScopedTarget {
+            target,
+            after_choice: None,
+            black_box: None,
+        }
+    }
+
     fn owner(&self) -> Owner {
         self.target.description().owner
     }
@@ -60,7 +71,10 @@ impl Target for ScopedTarget<'_> {
 
         Ok(Box::new(ScopedSystem {
             system: ManuallyDrop::new(system),
-            owner: self.owner(),
+            scope: Scope {
+                owner: self.owner(),
+                black_box: self.black_box,
+            },
             after_choice: self.after_choice,
         }))
     }
@@ -70,31 +84,53 @@ impl Target for ScopedTarget<'_> {
 struct ScopedSystem {
     /// Dropped manually, so that its destructor also runs under the right owner.
     system: ManuallyDrop<Box<dyn System>>,
-    owner: Owner,
+    scope: Scope,
     after_choice: Option<fn()>,
+}
+
+#[derive(Clone, Copy)]
+struct Scope {
+    owner: Owner,
+    black_box: Option<&'static BlackBox>,
+}
+
+impl Scope {
+    #[inline]
+    fn run<T>(self, call: impl FnOnce() -> T) -> T {
+        self.black_box.inspect(|it| it.set_busy(true));
+        let _busy = DropGuard::new(self.black_box, |it| _ = it.inspect(|it| it.set_busy(false)));
+        self.owner.run(call)
+    }
 }
 
 #[deny(clippy::missing_trait_methods)]
 impl System for ScopedSystem {
     fn nodes(&self) -> u8 {
-        self.owner.run(|| self.system.nodes())
+        self.scope.run(|| self.system.nodes())
     }
 
     fn reset(&mut self, trace: &mut Trace) {
-        self.owner.run(|| self.system.reset(trace));
+        self.reset_to(Configuration::default(), trace);
     }
 
     fn reset_to(&mut self, configuration: Configuration, trace: &mut Trace) {
-        self.owner
-            .run(|| self.system.reset_to(configuration, trace));
+        if let Some(black_box) = self.scope.black_box {
+            black_box.begin(configuration);
+        }
+        (self.scope).run(|| self.system.reset_to(configuration, trace));
     }
 
     fn stop(&mut self) {
-        self.owner.run(|| self.system.stop());
+        self.scope.run(|| self.system.stop());
     }
 
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
-        let applied = self.owner.run(|| self.system.apply(choice, trace));
+        let scope = self.scope;
+        let mut apply = || scope.run(|| self.system.apply(choice, trace));
+        let applied = match scope.black_box {
+            Some(black_box) => black_box.applying(choice, apply),
+            None => apply(),
+        };
 
         // Every subcommand and scheduler passes through here mid-execution.
         if let Some(after_choice) = self.after_choice {
@@ -104,71 +140,71 @@ impl System for ScopedSystem {
     }
 
     fn check(&mut self) -> Result<(), CheckError> {
-        self.owner.run(|| self.system.check())
+        self.scope.run(|| self.system.check())
     }
 
     fn check_healed(&mut self) -> Result<(), CheckError> {
-        self.owner.run(|| self.system.check_healed())
+        self.scope.run(|| self.system.check_healed())
     }
 
     fn elapsed(&self) -> Duration {
-        self.owner.run(|| self.system.elapsed())
+        self.scope.run(|| self.system.elapsed())
     }
 
     fn status(&self) -> Status {
-        self.owner.run(|| self.system.status())
+        self.scope.run(|| self.system.status())
     }
 
     fn accepts_call(&self, node: NodeId, operation: &str) -> bool {
-        self.owner.run(|| self.system.accepts_call(node, operation))
+        self.scope.run(|| self.system.accepts_call(node, operation))
     }
 
     fn setup_error(&self) -> Option<String> {
-        self.owner.run(|| self.system.setup_error())
+        self.scope.run(|| self.system.setup_error())
     }
 
     fn obligations(&self, profile: &Profile) -> Vec<(Obligation, bool)> {
-        self.owner.run(|| self.system.obligations(profile))
+        self.scope.run(|| self.system.obligations(profile))
     }
 
     fn digest(&mut self) -> Option<u64> {
-        self.owner.run(|| self.system.digest())
+        self.scope.run(|| self.system.digest())
     }
 
     fn save_snapshot(&mut self) -> bool {
-        self.owner.run(|| self.system.save_snapshot())
+        self.scope.run(|| self.system.save_snapshot())
     }
 
     fn restore_snapshot(&mut self) {
-        self.owner.run(|| self.system.restore_snapshot());
+        self.scope.run(|| self.system.restore_snapshot());
     }
 
     fn pending(&self, links: &mut PendingLinks) {
-        self.owner.run(|| self.system.pending(links));
+        self.scope.run(|| self.system.pending(links));
     }
 
     fn preview(&mut self, choice: Choice) -> Vec<crate::trace::Value> {
-        self.owner.run(|| self.system.preview(choice))
+        self.scope.run(|| self.system.preview(choice))
     }
 
     fn has_used_tcp(&self) -> bool {
-        self.owner.run(|| self.system.has_used_tcp())
+        self.scope.run(|| self.system.has_used_tcp())
     }
 
     fn report_calls(&mut self, operations: &[&'static str]) {
-        self.owner.run(|| self.system.report_calls(operations));
+        self.scope.run(|| self.system.report_calls(operations));
     }
 
     fn keep_past_messages(&mut self, on: bool) {
-        self.owner.run(|| self.system.keep_past_messages(on));
+        self.scope.run(|| self.system.keep_past_messages(on));
     }
 
     fn watch_messages(&mut self, on: bool) {
-        self.owner.run(|| self.system.watch_messages(on));
+        self.scope.run(|| self.system.watch_messages(on));
     }
 
     fn take_movements(&mut self) -> Vec<Movement> {
-        self.owner.run(|| self.system.take_movements())
+        self.scope.run(|| self.system.take_movements())
     }
 
     fn processes(&mut self) -> Option<&mut dyn Processes> {
@@ -179,9 +215,7 @@ impl System for ScopedSystem {
 
 impl Drop for ScopedSystem {
     fn drop(&mut self) {
-        let _scope = self.owner.enter();
-
         // SAFETY: nothing uses the field after this destructor.
-        unsafe { ManuallyDrop::drop(&mut self.system) };
+        (self.scope).run(|| unsafe { ManuallyDrop::drop(&mut self.system) });
     }
 }

@@ -34,6 +34,20 @@ pub fn panicked(info: &PanicHookInfo<'_>) -> Failure {
     }
 }
 
+/// Describes a panic that the system's own hook has kept from us.
+pub(crate) fn panicked_silently() -> Failure {
+    let signature = Signature {
+        oracle: CRASH,
+        detail: "panic under the system's own hook".to_owned(),
+    };
+    let reason = "the system panicked while it had put our panic hook aside, so the message is unknown\n\
+        help: let its hook call the one that `take_hook` has returned";
+    Failure {
+        node: RUNNING_NODE.get(),
+        ..Failure::new(signature, "a panic".to_owned(), reason.to_owned())
+    }
+}
+
 fn panic_signature(message: &str, place: Option<(&str, u32)>) -> String {
     let first = without_numbers(message.lines().next().unwrap_or(""));
     let Some((file, line)) = place else {

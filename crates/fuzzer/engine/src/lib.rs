@@ -18,6 +18,8 @@ pub mod edits;
 pub mod execution;
 pub mod failure;
 pub mod features;
+#[cfg(target_os = "linux")]
+pub mod leaks;
 pub mod observer;
 pub mod oracle;
 pub mod own_thread;

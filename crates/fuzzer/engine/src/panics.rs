@@ -2,9 +2,12 @@
 //!
 //! The thread's [`Owner`] distinguishes the two. The hook has two modes:
 //!
-//! - In `cargo test`, other tests run in the same process, so the hook looks only at threads that
-//!   are running a schedule, and passes all other panics on.
-//! - An executable calls [`handle_all_threads`], after which a panic on any thread counts.
+//! - A process that may run other tests too looks only at threads that are running a schedule, and passes all
+//!   other panics on.
+//! - A fuzz target or a test's job calls [`handle_all_threads`], after which a panic on any thread counts.
+//!
+//! The system's own hook must not replace ours. We put ours back as soon as it is dropped, and before each execution. If
+//! the system has only put it aside, [`unwinds`] still sees the panic, although without its message.
 
 use std::cell::Cell;
 use std::io::{self, Write};
@@ -13,10 +16,9 @@ use std::ptr::NonNull;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, Once, OnceLock, PoisonError};
 
-use modelfuzz_core::Owner;
-use modelfuzz_core::environment;
+use modelfuzz_core::{Owner, environment, statics};
 
-use crate::failure::{Failure, panicked};
+use crate::failure::{Failure, panicked, panicked_silently};
 
 /// The line printed after an internal panic message.
 pub const BUG_NOTICE: &str = "error: this is a bug in modelfuzz, not in your system or spec";
@@ -49,6 +51,9 @@ static HANDLERS: Mutex<Option<Handlers>> = Mutex::new(None);
 /// The number of the current execution, or 0 between executions.
 static CURRENT_EXECUTION: AtomicU64 = AtomicU64::new(0);
 
+/// The number of our newest hook.
+static HOOK_NUMBER: AtomicU64 = AtomicU64::new(0);
+
 /// The record that all threads of a program share.
 static PROCESS_RECORD: Record = Record::new();
 
@@ -60,6 +65,9 @@ thread_local! {
 
     /// Whether this thread has recorded a panic. Reading the flag is faster than locking the record.
     static HAS_PANICKED: Cell<bool> = const { Cell::new(false) };
+
+    /// Whether the hook has seen the panic that is about to unwind.
+    static WAS_HOOKED: Cell<bool> = const { Cell::new(false) };
 
     static LAST_WORDS: Cell<Option<NonNull<LastWords<'static>>>> = const { Cell::new(None) };
 }
@@ -184,6 +192,11 @@ pub(crate) fn executing<T>(run: impl FnOnce() -> T) -> std::thread::Result<T> {
     CURRENT_EXECUTION.store(number, Ordering::Relaxed);
     IS_EXECUTING.set(true);
 
+    // A system that adds its hook to ours does so in each life.
+    if lock(&HANDLERS).is_some() {
+        set_hook();
+    }
+
     let outcome = panic::catch_unwind(AssertUnwindSafe(run));
 
     IS_EXECUTING.set(false);
@@ -220,14 +233,54 @@ pub(crate) fn caught() -> Option<Failure> {
     })
 }
 
+/// Notes that a Rust panic starts to unwind. Unless it `is_resumed`, it should have passed through the hook.
+pub fn unwinds(is_resumed: &dyn Fn() -> bool) {
+    let is_watched = IS_EXECUTING.get() || current_execution() != 0 && lock(&HANDLERS).is_some();
+    if WAS_HOOKED.take()
+        || !is_watched
+        || Owner::current() != Owner::System
+        || environment::excuses_panic()
+    {
+        return;
+    }
+
+    let _real = environment::enter(None);
+    if !is_resumed() {
+        record(panicked_silently);
+    }
+}
+
 fn set_hook() {
-    ORIGINAL_HOOK.get_or_init(panic::take_hook);
-    panic::set_hook(Box::new(hook));
+    /// Puts the hook back, unless we have replaced it ourselves.
+    struct Guard(u64);
+
+    impl Drop for Guard {
+        fn drop(&mut self) {
+            // `std` drops a hook after it has released its lock.
+            if self.0 == HOOK_NUMBER.load(Ordering::Relaxed) && lock(&HANDLERS).is_some() {
+                set_hook();
+            }
+        }
+    }
+
+    // A panicking thread cannot set a hook.
+    if !std::thread::panicking() {
+        ORIGINAL_HOOK.get_or_init(panic::take_hook);
+        let guard = Guard(HOOK_NUMBER.fetch_add(1, Ordering::Relaxed) + 1);
+        panic::set_hook(Box::new(move |info| {
+            let _ = &guard;
+            hook(info);
+        }));
+    }
 }
 
 fn hook(info: &PanicHookInfo<'_>) {
     let handlers = *lock(&HANDLERS);
+    WAS_HOOKED.set(true);
     environment::record_panic(&info.to_string());
+    if environment::is_simulated() && !environment::excuses_panic() {
+        statics::explain_panic();
+    }
 
     // The hook is not part of the node.
     let is_excused = environment::excuses_panic();
@@ -238,11 +291,14 @@ fn hook(info: &PanicHookInfo<'_>) {
 
         (None, _) if !IS_EXECUTING.get() => print(info),
         (None, Owner::Modelfuzz) => print_bug(info),
-        (None, Owner::System) => record(info),
+        (None, Owner::System) => record_hooked(info),
 
         (Some(handlers), Owner::Modelfuzz) => (handlers.modelfuzz)(info),
         (Some(handlers), Owner::System) => {
-            if let Some(handler) = handlers.system {
+            // If nodes share a static, the failure needs a second opinion.
+            if let Some(handler) = handlers.system
+                && statics::sharing() == statics::Sharing::default()
+            {
                 handler(info);
             }
 
@@ -251,19 +307,23 @@ fn hook(info: &PanicHookInfo<'_>) {
             if current_execution() == 0 {
                 print(info);
             }
-            record(info);
+            record_hooked(info);
         }
     }
 }
 
-fn record(info: &PanicHookInfo<'_>) {
+fn record(failure: impl FnOnce() -> Failure) {
     HAS_PANICKED.set(true);
     with_record(|record| {
         lock(&record.first_panic).get_or_insert_with(|| Failure {
             choice: Some(record.choice.load(Ordering::Relaxed)),
-            ..panicked(info)
+            ..failure()
         });
     });
+}
+
+fn record_hooked(info: &PanicHookInfo<'_>) {
+    record(|| panicked(info));
 
     // `PanicHookInfo::can_unwind` is not stable yet.
     if cfg!(panic = "abort") || format!("{info:?}").contains("can_unwind: false") {

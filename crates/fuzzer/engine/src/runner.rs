@@ -39,6 +39,7 @@ pub struct Runner<'a> {
     pub presumed: Option<Signature>,
     undecided: Option<Failure>,
     work: u64,
+    work_of_specs: u64,
 }
 
 impl<'a> Runner<'a> {
@@ -61,6 +62,7 @@ impl<'a> Runner<'a> {
             presumed: None,
             undecided: None,
             work: 0,
+            work_of_specs: 0,
         };
 
         // Do not attribute earlier panics to the first schedule.
@@ -122,7 +124,7 @@ impl<'a> Runner<'a> {
     /// is one unit, and so is each message of a delivery. The searches of the specs count too.
     pub fn work(&self) -> u64 {
         let executions = self.parked.iter().chain([&self.execution]);
-        self.work + executions.map(Execution::work_of_specs).sum::<u64>()
+        self.work + self.work_of_specs + executions.map(Execution::work_of_specs).sum::<u64>()
     }
 
     /// Returns the system's own part of [`Runner::work`], as a number of evaluations of a spec.
@@ -391,6 +393,7 @@ impl<'a> Runner<'a> {
 
     fn execute(&mut self, run: &mut Run<'_>) -> Result<Option<Failure>, SetUpError> {
         self.undecided = None;
+        self.work_of_specs += self.execution.take_work_of_specs();
 
         let (outcome, panic) = if self.execution.profile().needs_new_threads {
             self.execute_on_new_thread(run)?
@@ -399,6 +402,7 @@ impl<'a> Runner<'a> {
         };
 
         self.work += self.execution.work();
+        self.work_of_specs += self.execution.take_work_of_specs();
         self.execution.steps = 0;
 
         if let Some(panic) = panic {

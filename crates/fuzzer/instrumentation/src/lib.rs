@@ -51,7 +51,8 @@ const PASSES: &str = "-Cpasses=function<eager-inv>(lower-expect) \
 /// edge coverage, comparison hooks, AddressSanitizer's checks and debug assertions. Generic code is still
 /// compiled with the user's flags where the user's crates instantiate it.
 ///
-/// Also sets `cfg(sanitized)` if the program links a sanitizer, because `cfg(sanitize)` is unstable.
+/// Also sets `cfg(sanitized)` if the program links a sanitizer, and `cfg(address_sanitized)` for AddressSanitizer,
+/// because `cfg(sanitize)` is unstable.
 ///
 /// # Panics
 ///
@@ -61,7 +62,10 @@ pub fn configure() {
     println!("cargo::rerun-if-env-changed=CARGO_ENCODED_RUSTFLAGS");
     let rustflags = variable("CARGO_ENCODED_RUSTFLAGS");
 
-    println!("cargo::rustc-check-cfg=cfg(sanitized)");
+    println!("cargo::rustc-check-cfg=cfg(sanitized, address_sanitized)");
+    if rustflags.contains("sanitizer=address") {
+        println!("cargo::rustc-cfg=address_sanitized");
+    }
     if rustflags.contains("sanitizer=") {
         println!("cargo::rustc-cfg=sanitized");
     }

@@ -153,7 +153,10 @@ impl Job {
             executions: Some(0),
             ..Budget::default()
         };
-        while let Some(found) = session.search(budget, 0, &must_stop, self).transpose() {
+        while let Some(found) = session
+            .search(budget, 0, &must_stop, None, self)
+            .transpose()
+        {
             self.handle(session, found);
         }
         input_recorder::end();

@@ -64,14 +64,13 @@ struct Checker {
 impl Checker {
     fn new(target: &'static dyn Target) -> Result<Checker, CommandError> {
         let _scope = Owner::Modelfuzz.enter();
-        let target = Box::leak(Box::new(ScopedTarget {
-            target,
-            after_choice: None,
-        }));
+        let target = Box::leak(Box::new(ScopedTarget::new(target)));
 
         // SAFETY: libFuzzer's own threads do not use the environment, and the system has not started.
         unsafe { child::connect() }?;
         let settings = inherited_settings(target, &inherited_options()?)?;
+        // SAFETY: libFuzzer runs one input at a time, and the target has one simulation.
+        unsafe { modelfuzz_pipeline::isolate(target) }?;
         let session = Session::new(target, settings)?;
 
         // The `libfuzzer-sys` panic hook would abort without printing the signature.

@@ -73,8 +73,8 @@ pub fn run(target: &'static dyn Target) -> ExitCode {
 
     // Exit handlers still use the target.
     let target = Box::leak(Box::new(ScopedTarget {
-        target,
         after_choice: is_test_panic_requested().then_some(test_panic),
+        ..ScopedTarget::new(target)
     }));
     TARGET.store(std::ptr::from_mut(target).cast(), Ordering::Relaxed);
 
@@ -98,6 +98,9 @@ fn dispatch(
     if !has_parent() && json::is_requested(command.unwrap_or("run"), arguments) {
         json::start()?;
     }
+
+    // SAFETY: this program has one target, and runs its executions one at a time.
+    unsafe { modelfuzz_pipeline::isolate(target) }?;
 
     if let Some(watchdog) = target.description().watchdog {
         target_watchdog::install(watchdog).map_err(|error| {

@@ -12,11 +12,16 @@ mod blocked;
 mod bottleneck;
 mod budget;
 pub mod corpus;
+pub mod debugger;
 mod determinism;
+#[cfg(unix)]
+pub mod ending;
+mod helpers;
 pub mod minimize;
 mod record;
 mod session;
 mod settings;
+mod statics;
 mod ticker;
 
 use std::fmt;
@@ -30,11 +35,13 @@ pub use blocked::{Blocked, blocked_actions, explain_requirements};
 pub use bottleneck::bottleneck;
 pub use budget::{Budget, Spent, default_work};
 pub use determinism::DETERMINISM_HELP;
+pub use helpers::Helpers;
 pub use minimize::{Minimized, Minimizer};
 pub use modelfuzz_engine::search::Input;
 pub use record::Record;
 pub use session::{Outcome, Session};
 pub use settings::{Settings, dependencies, read_trace};
+pub use statics::isolate;
 pub use ticker::Ticker;
 
 /// A failure, and a file with the schedule that led to it.

@@ -13,7 +13,9 @@ use modelfuzz_engine::totals::Totals;
 use modelfuzz_report::ReproFile;
 
 use crate::corpus::Rank;
-use crate::{Budget, Found, Record, Reporter, Settings, Spent, determinism};
+use crate::helpers::Queue;
+use crate::statics::SecondOpinion;
+use crate::{Budget, Found, Helpers, Record, Reporter, Settings, Spent, determinism};
 
 /// A running system, the search for its failures, and the evidence for the verdict.
 #[expect(missing_debug_implementations, reason = "a target has nothing to show")]
@@ -32,6 +34,9 @@ pub struct Session<'t> {
     pub checks_determinism: bool,
     /// The shortest version of the undecided schedule that the search is shortening.
     undecided: Option<Found>,
+    /// Whether the last input has ended with a mismatch that may or may not be a bug.
+    pub was_undecided: bool,
+    second_opinion: SecondOpinion,
 }
 
 /// What has come of an input.
@@ -61,6 +66,8 @@ impl<'t> Session<'t> {
             template: settings.repro_file(&mut runner, &Schedule::default()),
             checks_determinism: false,
             undecided: None,
+            was_undecided: false,
+            second_opinion: SecondOpinion::default(),
             runner,
             settings,
         })
@@ -77,7 +84,7 @@ impl<'t> Session<'t> {
     }
 
     /// Runs new schedules until one fails or the budget is spent. The stages that serve the verdict may then go on,
-    /// until the session `must_stop`.
+    /// until the session `must_stop`. With `helpers`, the result does not depend on how many there are.
     ///
     /// # Errors
     ///
@@ -87,16 +94,29 @@ impl<'t> Session<'t> {
         budget: Budget,
         seed: u64,
         must_stop: &dyn Fn() -> bool,
+        helpers: Option<&mut dyn Helpers>,
         reporter: &mut dyn Reporter,
     ) -> Result<Option<Box<Found>>, SetUpError> {
         // Without this factor, seed 1 would repeat most schedules of seed 0.
         let mut request = Request::new(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
         let mut spent = Spent::default();
+        let mut queue = helpers.map(|it| Queue::new(it, budget.deadline.is_some()));
 
         loop {
             // A slow start must not turn the search into one that passes without searching.
             let is_late = spent.executions > 0 && budget.is_late();
             request.has_ended = is_late || budget.is_used_up(spent) || self.has_finished();
+
+            if let Some(queue) = &mut queue {
+                if is_late {
+                    queue.cancel();
+                }
+                if let Some(found) =
+                    queue.settle(self, spent.executions, request.has_ended, reporter)?
+                {
+                    return Ok(Some(found));
+                }
+            }
 
             let Some(mut plan) = (!must_stop()).then(|| self.plan(request)).flatten() else {
                 return Ok(None);
@@ -107,6 +127,14 @@ impl<'t> Session<'t> {
             }
 
             reporter.starting(&plan, spent.executions);
+            if let Some(queue) = &mut queue
+                && let Some(ticket) = self.search.issue(&mut plan)
+            {
+                queue.push(ticket);
+                spent.executions += 1;
+                continue;
+            }
+
             let mut outcome = self.run(Input::Planned(&mut plan), &mut |_, _| {}, reporter)?;
             if self.checks_determinism
                 && matches!(outcome, Outcome::Passed)
@@ -176,6 +204,13 @@ impl<'t> Session<'t> {
         let (failure, schedule) = (failure.map(locate), input.schedule().clone());
         reporter.searched(self.search.statistics());
 
+        self.was_undecided = self.runner.undecided().is_some();
+        let failure = match failure {
+            Some(failure) if failure.is_interruption() => Some(failure),
+            _ if self.was_undecided => failure,
+            _ => (self.second_opinion).check(&mut self.runner, &schedule, failure)?,
+        };
+
         if let Some(failure) = failure {
             return Ok(self.classify(failure, schedule, reporter));
         }
@@ -186,14 +221,13 @@ impl<'t> Session<'t> {
             reporter.reached(&destination.expect("the search has reached it"), &file);
         }
 
-        let is_undecided = self.runner.undecided().is_some();
         if let Some(undecided) = self.search.take_undecided() {
             self.undecided = Some(Found {
                 file: (self.settings).undecided_file(&mut self.runner, &undecided.schedule),
                 failure: undecided.mismatch,
             });
         }
-        Ok(if is_undecided {
+        Ok(if self.was_undecided {
             Outcome::Ignored
         } else {
             Outcome::Passed

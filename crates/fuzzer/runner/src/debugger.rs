@@ -1,11 +1,6 @@
 //! Stops this process in the debugger that runs it.
 
-/// Returns whether a debugger is attached.
-pub fn is_attached() -> bool {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let tracer = status.lines().find_map(|it| it.strip_prefix("TracerPid:"));
-    tracer.is_some_and(|process| process.trim() != "0")
-}
+pub use modelfuzz_pipeline::debugger::is_attached;
 
 /// Stops the current thread as a breakpoint would. Without a debugger, this kills the process.
 pub(crate) fn stop() {

@@ -248,7 +248,7 @@ impl<N: Node> Cluster<N> {
             let original = &seen[seen.len() - 1 - usize::from(fault.bytes[0])];
             (self.hooks.owner.run(|| original.clone()), 1)
         } else {
-            let (forge, node) = (forge.as_ref()?, self.hosts[from.index()].node.as_ref()?);
+            let (forge, node) = (forge.as_ref()?, self.hosts[from.index()].visit()?);
             let bytes = &mut Unstructured::new(&fault.bytes);
             let message = self.hooks.owner.run(|| forge(node, seen, bytes)).ok()?;
 

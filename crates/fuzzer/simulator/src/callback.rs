@@ -5,9 +5,9 @@
 
 use std::cell::RefCell;
 
-use modelfuzz_core::RUNNING_NODE;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::trace::{Event, Trace};
+use modelfuzz_core::{RUNNING_NODE, statics};
 
 thread_local! {
     /// The events that are not in the trace yet.
@@ -89,6 +89,9 @@ impl Drop for Callback {
     #[inline]
     fn drop(&mut self) {
         RUNNING_NODE.set(None);
+        if statics::are_isolated() {
+            statics::end_step();
+        }
 
         // After a panic, the remaining events must not reach the next execution.
         discard();

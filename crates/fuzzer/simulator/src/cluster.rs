@@ -23,6 +23,7 @@ use modelfuzz_core::obligation::Obligation;
 use modelfuzz_core::operation::Workload;
 use modelfuzz_core::schedule::{Choice, NodeRef, Unsynced};
 use modelfuzz_core::state::Trigger;
+use modelfuzz_core::statics::{self, Life};
 use modelfuzz_core::system::PendingLinks;
 use modelfuzz_core::system::{Applied, Moved, Movement, Status, System, Time};
 use modelfuzz_core::trace::{Event, Trace, Value};
@@ -69,6 +70,8 @@ type Act<'a, N> = dyn FnMut(&mut Option<N>, &mut Context<'_, N>) + 'a;
 pub(crate) struct Host<N: Node> {
     /// The node that runs on the machine, or `None` after a crash.
     pub(crate) node: Option<N>,
+    /// The node's statics, which must outlast it.
+    life: Life,
     pub(crate) disk: DiskSlot,
     pub(crate) faults: LastingFaults,
     pub(crate) reported: Reported,
@@ -80,11 +83,31 @@ impl<N: Node> Default for Host<N> {
     fn default() -> Host<N> {
         Host {
             node: None,
+            life: Life::default(),
             disk: DiskSlot::default(),
             faults: LastingFaults::default(),
             reported: Reported::default(),
             is_twin: false,
         }
+    }
+}
+
+impl<N: Node> Host<N> {
+    /// Returns the node if it is running, and lets the caller see its statics.
+    pub(crate) fn visit(&self) -> Option<&N> {
+        self.node.as_ref().inspect(|_| self.life.enter())
+    }
+
+    pub(crate) fn drop_node(&mut self) {
+        self.life.enter();
+        self.node = None;
+        self.life = Life::default();
+    }
+}
+
+impl<N: Node> Drop for Host<N> {
+    fn drop(&mut self) {
+        self.drop_node();
     }
 }
 
@@ -170,7 +193,7 @@ impl<N: Node> Cluster<N> {
 
     /// Iterates over the correct nodes that are currently running.
     pub fn running(&self) -> impl Iterator<Item = &N> + Clone {
-        self.correct_hosts().filter_map(|host| host.node.as_ref())
+        self.correct_hosts().filter_map(Host::visit)
     }
 
     /// Iterates over the synced contents of the correct nodes' disks, including those of nodes that are down.
@@ -188,9 +211,7 @@ impl<N: Node> Cluster<N> {
     }
 
     fn running_node(&self, id: NodeId) -> Option<&N> {
-        self.hosts
-            .get(id.index())
-            .and_then(|host| host.node.as_ref())
+        self.hosts.get(id.index()).and_then(Host::visit)
     }
 
     /// Returns the number of nodes, including those that are down.
@@ -199,7 +220,7 @@ impl<N: Node> Cluster<N> {
     }
 
     pub(crate) fn is_up(&self, id: NodeId) -> bool {
-        self.running_node(id).is_some()
+        (self.hosts.get(id.index())).is_some_and(|host| host.node.is_some())
     }
 
     /// Exposes the cluster's clock to Rust nodes. Other language runtimes need the real
@@ -226,6 +247,7 @@ impl<N: Node> Cluster<N> {
         // Whatever the destructors recorded depends on the previous execution.
         modelfuzz_core::assertion::recording::clear();
         environment::reset();
+        statics::begin_execution();
 
         let _environment = self.enter_environment();
         for id in (0..self.size()).map(NodeId) {
@@ -256,7 +278,7 @@ impl<N: Node> Cluster<N> {
         }
 
         if !run_unchecked(|| self.run_node(id, &mut Trace::new(), act)) {
-            run_unchecked(|| self.hooks.owner.run(|| self.hosts[id.index()].node = None));
+            run_unchecked(|| self.hooks.owner.run(|| self.hosts[id.index()].drop_node()));
             self.discard_volatile(id);
         }
     }
@@ -282,6 +304,7 @@ impl<N: Node> Cluster<N> {
             mistake: &mut self.mistake,
         };
 
+        host.life.enter();
         let callback = Callback::begin(id);
         act(&mut host.node, &mut cx);
         callback.end(trace);
@@ -326,7 +349,8 @@ impl<N: Node> Cluster<N> {
     }
 
     fn start(&mut self, id: NodeId, trigger: Trigger, trace: &mut Trace) {
-        let start = Rc::clone(&self.start);
+        let (start, host) = (Rc::clone(&self.start), &mut self.hosts[id.index()]);
+        host.life = Life::begin(2 * id.0 + u8::from(host.is_twin));
         self.with_context(id, trace, |node, cx| {
             cx.is_restarting = matches!(trigger, Trigger::Restart { .. });
             *node = Some(cx.owner.run(|| start(cx)));
@@ -363,6 +387,7 @@ impl<N: Node> Cluster<N> {
         });
         environment::record_crash(id);
         self.discard_volatile(id);
+        self.hosts[id.index()].drop_node();
 
         if !self.adversary.has(id) {
             let kept = Value::Bool(unsynced == Unsynced::Kept);
@@ -587,7 +612,7 @@ impl<N: Node> System for Cluster<N> {
             self.adversary.reset();
 
             for host in &mut self.hosts {
-                host.node = None;
+                host.drop_node();
                 host.disk = DiskSlot::default();
                 host.reported = Reported::default();
                 host.faults.end();
@@ -652,6 +677,7 @@ impl<N: Node> System for Cluster<N> {
 
         for (id, host) in (0..).map(NodeId).zip(&mut self.hosts) {
             if let Some(node) = host.node.as_mut().filter(|_| !self.adversary.has(id)) {
+                host.life.enter();
                 self.hooks.owner.run(|| node.check())?;
             }
         }

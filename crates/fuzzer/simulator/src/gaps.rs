@@ -296,7 +296,7 @@ impl<N: Node> Cluster<N> {
 
                 // The node did not expect this call, so nothing that follows from it is a failure.
                 for host in &mut self.hosts {
-                    environment::ignore_panics(|| self.hooks.owner.run(|| host.node = None));
+                    environment::ignore_panics(|| self.hooks.owner.run(|| host.drop_node()));
                 }
                 self.sent.clear();
                 recording::clear();

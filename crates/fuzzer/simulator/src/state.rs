@@ -192,7 +192,7 @@ impl<N: Node> Cluster<N> {
             return;
         }
 
-        let node = self.hosts[id.index()].node.as_ref();
+        let node = self.hosts[id.index()].visit();
         let node = node.expect("only running nodes report their state");
         let state = self.hooks.owner.run(|| (self.hooks.state)(node));
 

@@ -10,6 +10,7 @@ use modelfuzz_pipeline::corpus::Rank;
 use modelfuzz_pipeline::{Outcome, Session};
 use modelfuzz_report::{ReproFile, counted, join_options, printable};
 
+use super::running::Stage;
 use super::{RunningTest, TestError, failure};
 
 /// What a test has replayed.
@@ -86,10 +87,12 @@ impl Corpus {
             ));
 
             let schedule = self.read(session, path)?;
+            let origin = format!("with {}", printable(&path.to_string_lossy()));
+            test.enter(Stage::Searching(origin.clone()));
+
             match session.replay(schedule, rank, test)? {
                 Some(Outcome::Failed(found)) => {
-                    let origin = format!("with {}", printable(&path.to_string_lossy()));
-                    return Err(failure::report_new(test, session, *found, &origin));
+                    return Err(failure::report_new(test, session, *found, &origin, None));
                 }
                 Some(_) => (self.count, work) = (self.count + 1, work + session.search.work()),
                 None => left_out = "; the others have disabled choices".to_owned(),

@@ -1,4 +1,4 @@
-//! Fails the test binary if a node calls `exit`. With code 0, `cargo test` would report success.
+//! Fails a test without jobs if a node calls `exit`. With code 0, `cargo test` would report success.
 
 use std::ffi::c_int;
 use std::io::{self, Write};

@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::{fs, io};
 
+use modelfuzz_pipeline::minimize::Executor;
 use modelfuzz_pipeline::{Found, Minimized, Minimizer, Session};
 use modelfuzz_report::{Explanation, ReproFile, SeeAlso, Subject, html, quoted, text};
 
@@ -12,13 +13,23 @@ use super::{RunningTest, TestError, stored};
 use modelfuzz_pipeline::DETERMINISM_HELP;
 
 /// Minimises a new failure, stores the result if there is a directory, and returns its explanation.
-/// `origin` says how the test has found it.
+/// `origin` says how the test has found it. The candidates run in the `executor`, if there is one.
 pub fn report_new(
     test: &mut RunningTest,
     session: &mut Session<'_>,
     found: Found,
     origin: &str,
+    mut executor: Option<Executor<'_>>,
 ) -> TestError {
+    let mut signature = found.failure.signature.to_string();
+    if (test.expected.as_ref()).is_some_and(|text| signature.contains(text)) {
+        let explanation = found.failure.to_string();
+        return TestError::Failure {
+            signature,
+            explanation,
+        };
+    }
+
     let target = session.runner.target();
     let (elapsed, runtime) = (test.start.elapsed(), target.description().runtime);
     let mut report = format!("modelfuzz found a failure in {} {origin}", target.name());
@@ -28,16 +39,15 @@ pub fn report_new(
         settings: &session.settings,
         budget: test.limit.for_minimizer(test.start, elapsed, runtime),
         reporter: test,
-        executor: None,
+        executor: executor.as_mut().map(|it| it as Executor<'_>),
         explains: true,
     };
     let result = minimizer.minimize(&found.file.schedule, Some(&found.failure.signature));
-    let mut signature = found.failure.signature.to_string();
 
     match result {
-        Ok(Some(minimized)) if minimized.record.failure.is_some() => {
+        Ok(Some(minimized)) if minimized.record.failure.is_some() || minimized.is_fatal => {
             signature = minimized.signature.to_string();
-            report += &describe_minimized(test, target.name(), minimized, &found.file);
+            report += &describe_minimized(test, target.name(), minimized, &found);
         }
         other => {
             let reason = match other {
@@ -63,7 +73,7 @@ fn describe_minimized(
     test: &mut RunningTest,
     target: &str,
     minimized: Minimized,
-    original: &ReproFile,
+    original: &Found,
 ) -> String {
     let (file, explanation) = (minimized.record.file, minimized.record.explanation);
     let mut report = format!(
@@ -74,7 +84,16 @@ fn describe_minimized(
             "partly "
         },
         file.schedule.0.len(),
-        describe(test, explanation.expect("the minimiser explains"))
+        match explanation {
+            Some(explanation) => describe(test, explanation),
+            // The failure ends its process, so nothing can watch it.
+            None => format!(
+                "{}\n{}\n{}\n",
+                file.text_format.show_schedule(&file.schedule),
+                minimized.signature,
+                original.failure.reason
+            ),
+        }
     );
     let (Some(directory), Some(reports)) = (&test.failures, &test.reports) else {
         return report;
@@ -84,7 +103,7 @@ fn describe_minimized(
 
     // The short schedule may reach the failure by another route, which can have another cause.
     if let Ok(path) = &stored
-        && let Ok(kept) = reports.keep_original(path, &original.text())
+        && let Ok(kept) = reports.keep_original(path, &original.file.text())
     {
         report += &format!("original schedule: {}\n", kept.display());
         if let Some(Ok(long)) = test.original.take() {

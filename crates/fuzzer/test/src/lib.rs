@@ -5,26 +5,34 @@
 mod corpus;
 mod exit_guard;
 mod failure;
+#[cfg(target_os = "linux")]
+mod job;
 mod limit;
 mod reports;
 mod running;
+mod search;
 mod stored;
 mod summary;
 
+use std::ffi::OsString;
 use std::fmt;
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use modelfuzz_core::{Owner, ScopedTarget, Target};
 use modelfuzz_engine::directed::Direction;
 use modelfuzz_engine::execution::SetUpError;
-use modelfuzz_pipeline::{Session, Settings, explain_requirements, read_trace};
+use modelfuzz_pipeline::{Settings, read_trace};
+use serde::{Deserialize, Serialize};
 
 use limit::Limit;
 use running::RunningTest;
 pub use summary::{Calls, Summary};
 
 const DEFAULT_RUNS: u64 = 1000;
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
+const JOBS: RangeInclusive<usize> = 1..=256;
 
 /// Where failures are stored in the user's package, with one subdirectory per target.
 const FAILURES: &str = "modelfuzz-failures";
@@ -32,20 +40,42 @@ const FAILURES: &str = "modelfuzz-failures";
 /// A test builder, created by `modelfuzz::test`.
 #[must_use = "call `run` to start the test"]
 pub struct Test<'a> {
-    target: ScopedTarget<'a>,
+    target: &'a dyn Target,
+    parameters: Parameters,
+}
+
+/// What the user has asked of a test.
+#[derive(Clone, Serialize, Deserialize)]
+struct Parameters {
     limit: Limit,
     seed: u64,
+    /// The number of processes that search, unless that depends on the cores.
+    jobs: Option<usize>,
+    timeout: Duration,
     /// The directory of stored failures, or `None` if the test expects a failure.
-    failures: Option<PathBuf>,
+    failures: Option<OsString>,
     /// A part of the signature of the failure that the test expects.
     expected: Option<String>,
     goal: Option<String>,
-    trace: Option<PathBuf>,
+    trace: Option<OsString>,
     derives_goals: bool,
 }
 
+impl Parameters {
+    fn settings(&self, target: &dyn Target) -> Result<Settings, TestError> {
+        let trace = self.trace.as_ref().map(|path| read_trace(path.as_ref()));
+        let mut settings = Settings::defaults(target);
+        settings.direction = Direction {
+            goal: self.goal.clone(),
+            trace: trace.transpose().map_err(TestError::Setup)?,
+            derives_goals: self.derives_goals,
+        };
+        Ok(settings)
+    }
+}
+
 /// Why a test did not pass.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum TestError {
     /// The system failed a check.
@@ -95,17 +125,18 @@ impl<'a> Test<'a> {
     #[doc(hidden)]
     pub fn new(target: &'a dyn Target) -> Test<'a> {
         Test {
-            target: ScopedTarget {
-                target,
-                after_choice: None,
+            target,
+            parameters: Parameters {
+                limit: Limit::Runs(DEFAULT_RUNS),
+                seed: 0,
+                jobs: None,
+                timeout: DEFAULT_TIMEOUT,
+                failures: Some(Path::new(FAILURES).join(target.name()).into()),
+                expected: None,
+                goal: None,
+                trace: None,
+                derives_goals: false,
             },
-            limit: Limit::Runs(DEFAULT_RUNS),
-            seed: 0,
-            failures: Some(Path::new(FAILURES).join(target.name())),
-            expected: None,
-            goal: None,
-            trace: None,
-            derives_goals: false,
         }
     }
 
@@ -114,7 +145,7 @@ impl<'a> Test<'a> {
     ///
     /// A few more follow if these have missed an enabled fault. The work for minimising a failure grows with this number, too.
     pub fn runs(mut self, runs: u64) -> Self {
-        self.limit = Limit::Runs(runs);
+        self.parameters.limit = Limit::Runs(runs);
         self
     }
 
@@ -126,20 +157,45 @@ impl<'a> Test<'a> {
     /// The test never interrupts an execution, replays all stored schedules, and tries at least one
     /// new schedule unless `time` is zero. The corpus gets at most half of the time.
     pub fn time(mut self, time: Duration) -> Self {
-        self.limit = Limit::Time(time);
+        self.parameters.limit = Limit::Time(time);
         self
     }
 
     /// Sets the random seed for the search. The default is 0.
     pub fn seed(mut self, seed: u64) -> Self {
-        self.seed = seed;
+        self.parameters.seed = seed;
+        self
+    }
+
+    /// Sets the number of processes that search. The default is this test's share of the cores. With a limit on
+    /// [runs](Test::runs), the number does not change the result.
+    ///
+    /// Pass 1 if the nodes use something that the whole machine shares, such as a fixed path.
+    ///
+    /// # Panics
+    ///
+    /// Panics unless the number is from 1 to 256.
+    #[track_caller]
+    pub fn jobs(mut self, jobs: usize) -> Self {
+        assert!(
+            JOBS.contains(&jobs),
+            "invalid number of jobs {jobs}: expected 1 to 256"
+        );
+        self.parameters.jobs = Some(jobs);
+        self
+    }
+
+    /// Sets the CPU time after which one step of the system counts as an infinite loop. The default is ten seconds.
+    /// A step that sleeps for twice as long counts as a deadlock.
+    pub fn timeout(mut self, timeout: Duration) -> Self {
+        self.parameters.timeout = timeout;
         self
     }
 
     /// Sets the directory for stored failures and their reports. Under `cargo test`, relative paths are
     /// resolved from the package root.
     pub fn failures(mut self, directory: impl Into<PathBuf>) -> Self {
-        self.failures = Some(directory.into());
+        self.parameters.failures = Some(directory.into().into());
         self
     }
 
@@ -153,7 +209,7 @@ impl<'a> Test<'a> {
     /// Panics if the test has a goal already.
     #[track_caller]
     pub fn goal(mut self, predicate: &str) -> Self {
-        if let Some(first) = self.goal.replace(predicate.to_owned()) {
+        if let Some(first) = self.parameters.goal.replace(predicate.to_owned()) {
             panic!("the test has the goals `{first}` and `{predicate}`: write one test for each");
         }
         self
@@ -167,7 +223,7 @@ impl<'a> Test<'a> {
     /// Panics if the test has a trace already.
     #[track_caller]
     pub fn follow(mut self, trace: impl Into<PathBuf>) -> Self {
-        if let Some(first) = self.trace.replace(trace.into()) {
+        if let Some(first) = self.parameters.trace.replace(trace.into().into()) {
             panic!(
                 "the test follows {} already: write one test for each trace",
                 first.display()
@@ -178,7 +234,7 @@ impl<'a> Test<'a> {
 
     /// Also aims at each case of the spec's conditions. This is the default for a target with faulty nodes.
     pub fn derive_goals(mut self) -> Self {
-        self.derives_goals = true;
+        self.parameters.derives_goals = true;
         self
     }
 
@@ -209,7 +265,8 @@ impl<'a> Test<'a> {
     /// Panics if the search finds no failure, or finds one with a different signature.
     #[track_caller]
     pub fn expect_failure(mut self, text: &str) {
-        (self.failures, self.expected) = (None, Some(text.to_owned()));
+        self.parameters.failures = None;
+        self.parameters.expected = Some(text.to_owned());
 
         match self.try_run() {
             Err(TestError::Failure { signature, .. }) if signature.contains(text) => {}
@@ -232,80 +289,16 @@ impl<'a> Test<'a> {
     /// Returns the first failure, or the reason that the test could not reach a verdict.
     pub fn try_run(self) -> Result<Summary, TestError> {
         let _scope = Owner::Modelfuzz.enter();
+
+        #[cfg(target_os = "linux")]
+        match job::run(&self) {
+            Some(verdict) => return verdict,
+            None => job::isolate_if_alone(&self)?,
+        }
+
         let _guard = exit_guard::ExitGuard::new();
-        let test = &mut RunningTest::start(self.target.name(), self.limit, self.failures.clone());
-
-        let replayed = match &self.failures {
-            Some(directory) => stored::replay_all(test, &self.target, directory)?,
-            None => stored::Replayed::default(),
-        };
-
-        // Only one system exists at a time, because nodes may own resources such as files.
-        test.show("starting the system".to_owned());
-        let session = &mut Session::new(&self.target, self.settings()?)?;
-        let corpus = match &self.failures {
-            Some(_) => corpus::replay_all(test, session)?,
-            None => corpus::Corpus::default(),
-        };
-        let preparation = test.start.elapsed();
-
-        session.checks_determinism = true;
-        session.search.add_missing_faults(&mut session.runner);
-
-        let budget = self.limit.for_search(test.start);
-        if let Some(found) = session.search(budget, self.seed, &|| false, test)? {
-            let signature = found.failure.signature.to_string();
-            if self.expected.is_some_and(|text| signature.contains(&text)) {
-                let explanation = found.failure.to_string();
-                return Err(TestError::Failure {
-                    signature,
-                    explanation,
-                });
-            }
-            let origin = format!("on run {}", session.search.statistics().executions);
-            return Err(failure::report_new(test, session, *found, &origin));
-        }
-
-        let statistics = session.search.statistics();
-        if replayed.count + corpus.count == 0 && statistics.executions == 0 {
-            return Err(TestError::setup(
-                "the test ran no schedules, because its budget is 0 and none are stored",
-            ));
-        }
-
-        explain_requirements(&mut session.runner, &mut session.totals);
-        let mut summary = Summary::new(replayed, corpus, session);
-
-        // Stored schedules only check that their failures are gone.
-        if statistics.executions == 0 && session.settings.direction.destination().is_none() {
-            return Ok(summary);
-        }
-
-        if matches!(self.limit, Limit::Time(limit) if preparation >= limit) {
-            summary.warnings.push(format!(
-                "starting the system and replaying stored schedules took {:.1} s, which left time \
-                 for only one new schedule; raise the time limit",
-                preparation.as_secs_f64()
-            ));
-        }
-
-        let scope = session.settings.scope();
-        let Some(reason) = session.totals.ledger().unknown(scope) else {
-            return Ok(summary);
-        };
-        let reason = failure::with_undecided(test, session, reason);
-        Err(TestError::Unknown(format!("{reason}{summary}")))
-    }
-
-    fn settings(&self) -> Result<Settings, TestError> {
-        let trace = self.trace.as_deref().map(read_trace).transpose();
-        let mut settings = Settings::defaults(&self.target);
-        settings.direction = Direction {
-            goal: self.goal.clone(),
-            trace: trace.map_err(TestError::Setup)?,
-            derives_goals: self.derives_goals,
-        };
-        Ok(settings)
+        let target = ScopedTarget::new(self.target);
+        search::run(&target, &self.parameters, Duration::ZERO, &mut ())
     }
 
     fn with_environment(mut self) -> Result<Self, TestError> {
@@ -322,6 +315,15 @@ impl<'a> Test<'a> {
 
         if let Some(seed) = number("MODELFUZZ_SEED")? {
             self = self.seed(seed);
+        }
+        match number("MODELFUZZ_JOBS")?.map(|it| it as usize) {
+            Some(jobs) if JOBS.contains(&jobs) => self = self.jobs(jobs),
+            Some(jobs) => {
+                return Err(TestError::Setup(format!(
+                    "invalid value '{jobs}' for MODELFUZZ_JOBS: expected 1 to 256"
+                )));
+            }
+            None => {}
         }
         Ok(self)
     }

@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use modelfuzz_core::Runtime;
 use modelfuzz_pipeline::{Budget, default_work};
+use serde::{Deserialize, Serialize};
 
 /// The number of runs that earn the minimiser its usual work.
 const RUNS_FOR_DEFAULT_WORK: u64 = 2000;
@@ -14,7 +15,7 @@ const MIN_RUNS: u64 = 200;
 /// The minimiser gets at least a [`Limit::Time`] divided by this, however late a failure is found.
 const GRACE_DIVISOR: u32 = 10;
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub enum Limit {
     /// The number of new schedules.
     Runs(u64),

@@ -1,5 +1,6 @@
 //! What a running test shows and stores.
 
+use std::cell::RefCell;
 use std::io;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
@@ -9,13 +10,38 @@ use std::time::{Duration, Instant};
 use modelfuzz_engine::search::Plan;
 use modelfuzz_pipeline::{Found, Reporter, Spent, Ticker};
 use modelfuzz_report::{ReproFile, counted, print_message};
+use serde::{Deserialize, Serialize};
 
+#[cfg(target_os = "linux")]
+use crate::job::{Message, tell};
 use crate::limit::Limit;
 use crate::reports::{Kind, Reports};
-use crate::stored;
+use crate::{Parameters, stored};
 
 /// The first and the longest pause between two lines of progress.
 const PAUSES: [Duration; 2] = [Duration::from_secs(3), Duration::from_secs(30)];
+
+/// What a test is doing, as far as its supervisor needs to know if it dies.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Stage {
+    Starting,
+    /// It replays the stored schedule with this path.
+    Stored(String),
+    /// It runs schedules. The text says where they come from.
+    Searching(String),
+    Minimizing(Unminimized),
+}
+
+/// A failure as it was found.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Unminimized {
+    /// Says where its schedule came from.
+    pub origin: String,
+    /// The schedule in binary form.
+    pub schedule: Vec<u8>,
+    pub signature: String,
+    pub reason: String,
+}
 
 /// What the stages of a test share.
 pub struct RunningTest {
@@ -24,12 +50,16 @@ pub struct RunningTest {
     /// The directory of stored failures. A test that expects a failure has neither this nor `reports`.
     pub failures: Option<PathBuf>,
     pub reports: Option<Reports>,
+    /// A part of the signature of the failure that the test expects.
+    pub expected: Option<String>,
     /// The file with the failure as it was found, until a shorter one replaces it.
     pub original: Option<io::Result<PathBuf>>,
     /// The first mismatch that may or may not be a bug.
     pub undecided: Option<Found>,
     /// The start of each line that the test prints.
     label: String,
+    /// Where the current schedules come from.
+    origin: RefCell<String>,
     activity: Arc<Mutex<String>>,
     _ticker: Ticker,
 }
@@ -37,7 +67,9 @@ pub struct RunningTest {
 impl RunningTest {
     /// Starts the clock and the progress lines, and removes the previous run's reports.
     #[expect(clippy::disallowed_methods, reason = "the user can limit the time")]
-    pub fn start(target: &str, limit: Limit, failures: Option<PathBuf>) -> RunningTest {
+    pub fn start(target: &str, parameters: &Parameters, elapsed: Duration) -> RunningTest {
+        let failures = parameters.failures.clone().map(PathBuf::from);
+
         // The test harness names each thread after its test.
         let thread = thread::current();
         let name = thread.name().unwrap_or("unnamed");
@@ -54,12 +86,14 @@ impl RunningTest {
         let (prefix, shared) = (label.clone(), Arc::clone(&activity));
         let show = move |seconds| {
             let activity = shared.lock().expect("nothing panics under this lock");
-            print_message(format!("{prefix}: {seconds} s: {activity}\n"));
+            print(format!("{prefix}: {seconds} s: {activity}\n"));
         };
 
         RunningTest {
-            limit,
-            start: Instant::now(),
+            limit: parameters.limit,
+            start: Instant::now() - elapsed,
+            expected: parameters.expected.clone(),
+            origin: RefCell::default(),
             failures,
             reports,
             original: None,
@@ -68,6 +102,15 @@ impl RunningTest {
             activity,
             _ticker: Ticker::start(PAUSES, show),
         }
+    }
+
+    /// Tells the supervisor what the test does next.
+    pub fn enter(&self, stage: Stage) {
+        if let Stage::Searching(origin) = &stage {
+            self.origin.replace(origin.clone());
+        }
+        #[cfg(target_os = "linux")]
+        tell(&Message::Stage(stage));
     }
 
     /// Sets what the next line of progress says.
@@ -79,6 +122,15 @@ impl RunningTest {
     }
 }
 
+/// Prints to the terminal, even from a job, whose own output the test harness captures.
+fn print(text: String) {
+    #[cfg(target_os = "linux")]
+    if tell(&Message::Print(text.clone())) {
+        return;
+    }
+    print_message(text);
+}
+
 impl Reporter for RunningTest {
     fn starting(&mut self, _: &Plan, run: u64) {
         self.show(match self.limit {
@@ -88,6 +140,13 @@ impl Reporter for RunningTest {
     }
 
     fn found(&mut self, Found { failure, file }: &Found) {
+        self.enter(Stage::Minimizing(Unminimized {
+            origin: self.origin.take(),
+            schedule: file.schedule.to_bytes(),
+            signature: failure.signature.to_string(),
+            reason: failure.reason.clone(),
+        }));
+
         let Some(directory) = &self.failures else {
             return;
         };
@@ -97,7 +156,7 @@ impl Reporter for RunningTest {
             Ok(path) => format!("saved {}", path.display()),
             Err(error) => format!("not saved: {error}"),
         };
-        print_message(format!(
+        print(format!(
             "{}: found {} ({place})\n",
             self.label, failure.signature
         ));
@@ -112,7 +171,7 @@ impl Reporter for RunningTest {
             Ok(path) => format!("saved {}", path.display()),
             Err(error) => format!("not saved: {error}"),
         };
-        print_message(format!("{}: reached {destination} ({place})\n", self.label));
+        print(format!("{}: reached {destination} ({place})\n", self.label));
     }
 
     fn undecided(&mut self, found: Found) {

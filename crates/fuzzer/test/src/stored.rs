@@ -13,6 +13,7 @@ use modelfuzz_pipeline::Settings;
 use modelfuzz_report::regression::{self, Unrecorded, Verdict};
 use modelfuzz_report::{ReproFile, file_name, printable};
 
+use super::running::Stage;
 use super::{RunningTest, TestError, failure, reports};
 use modelfuzz_pipeline::DETERMINISM_HELP;
 
@@ -74,6 +75,7 @@ pub fn replay_all(
             index + 1
         ));
 
+        test.enter(Stage::Stored(name));
         match replay(test, target, &path)? {
             Status::AsExpected => {}
             Status::Fixed => replayed.fixed.push(path),

@@ -6,13 +6,14 @@ use std::path::PathBuf;
 
 use modelfuzz_pipeline::{Session, bottleneck};
 use modelfuzz_report::print_message;
+use serde::{Deserialize, Serialize};
 
 use super::corpus::Corpus;
 use super::stored::Replayed;
 
 /// Statistics from a test that found no failure. `Display` shows the table of calls, the warnings and
 /// the waivers.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Summary {
     /// The number of stored schedules that passed.
     pub replayed: usize,
@@ -37,7 +38,7 @@ pub struct Summary {
 }
 
 /// The number of an operation's calls with each outcome.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Calls {
     /// Calls that returned a result.
@@ -72,7 +73,12 @@ impl Summary {
         let missing_actions = totals.reached().missing_actions();
         Summary {
             replayed: replayed.count,
-            fixed: replayed.fixed,
+            // A job sends its summary as JSON.
+            fixed: (replayed
+                .fixed
+                .iter()
+                .map(|it| it.to_string_lossy().into_owned().into()))
+            .collect(),
             corpus: corpus.count,
             executions: statistics.executions,
             features: statistics.features,

@@ -107,6 +107,7 @@ impl Target for Server {
             faults: system::fault_table(),
             runtime: Runtime::Processes,
             owner: Owner::Modelfuzz,
+            statics: None,
             watchdog: Some(filter_watchdog::WATCHDOG),
         }
     }

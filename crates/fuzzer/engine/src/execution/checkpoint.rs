@@ -48,6 +48,11 @@ impl Execution {
         });
     }
 
+    /// Drops the checkpoint, as any new execution does.
+    pub fn forget_checkpoint(&mut self) {
+        self.checkpoint = None;
+    }
+
     /// Starts an execution at the checkpoint after `prefix`. Returns false if this is not possible.
     /// The caller must then run the prefix.
     ///

@@ -156,6 +156,8 @@ pub struct Execution {
     observations: Vec<Observation>,
     assertions: recording::Recorder,
     checkpoint: Option<Checkpoint>,
+    /// The evaluations of the specs that a runner has counted.
+    counted_evaluations: u64,
     /// The events so far, while a prefix runs.
     recorded: Option<Trace>,
     pub(crate) short_phase: Option<ShortPhase>,
@@ -247,6 +249,7 @@ impl Execution {
             observations: Vec::new(),
             assertions: recording::Recorder::start(),
             checkpoint: None,
+            counted_evaluations: 0,
             recorded: None,
             short_phase: None,
             must_stop: None,
@@ -363,8 +366,20 @@ impl Execution {
 
     /// Returns the [work](crate::runner::Runner::work) of the specs' searches in all executions so far.
     pub(crate) fn work_of_specs(&self) -> u64 {
+        (self.evaluations() - self.counted_evaluations) / self.evaluations_per_choice()
+    }
+
+    /// Returns [that work](Execution::work_of_specs), and starts again at 0. A remainder would make the work of the next
+    /// execution depend on this one.
+    pub(crate) fn take_work_of_specs(&mut self) -> u64 {
+        let work = self.work_of_specs();
+        self.counted_evaluations = self.evaluations();
+        work
+    }
+
+    fn evaluations(&self) -> u64 {
         let for_calls = self.calls.as_ref().map_or(0, |calls| calls.work.get());
-        (self.model().map_or(0, Model::work) + for_calls) / self.evaluations_per_choice()
+        self.model().map_or(0, Model::work) + for_calls
     }
 
     /// Returns how many evaluations of a spec take about as long as one choice.

@@ -10,7 +10,7 @@ use super::abstractions::{Abstractions, Origin, State};
 use super::archive::Archive;
 use super::releases::Releases;
 use super::seen::Seen;
-use super::stable_share::{Due, StableShare};
+use super::stable_share::{Actions, Due, Phase, StableShare};
 use super::views::Views;
 use crate::execution::Execution;
 use crate::failure::Failure;
@@ -26,7 +26,9 @@ pub struct Feedback {
     pub seen: Seen,
     /// Whether views and magnitudes count as features in addition to the extractor's.
     pub counts_states: bool,
-    stable_share: StableShare,
+    pub stable_share: StableShare,
+    /// What has followed the current schedule.
+    pub phase: Phase,
     pub views: Views,
     pub abstractions: Abstractions,
     /// The number of the current execution.
@@ -35,7 +37,7 @@ pub struct Feedback {
     prefix_cost: u32,
     /// The [work](Execution::work) of the system in the current execution, without its stable phase.
     pub work: u64,
-    /// The [work of the specs](Execution::work_of_specs) so far, before that phase.
+    /// The [work of the specs](Execution::work_of_specs) in that part.
     pub work_of_specs: u64,
 }
 
@@ -47,6 +49,8 @@ pub struct Run<'a> {
     pub repeated: usize,
     pub tail: Option<Tail<'a>>,
     pub needs_stable_phase: bool,
+    /// What follows the schedule otherwise, if that is known.
+    pub due: Option<Due>,
     /// Whether the schedule comes from a corpus.
     pub is_stored: bool,
     pub extractor: &'a mut Extractor,
@@ -71,6 +75,7 @@ impl Feedback {
             seen: Seen::default(),
             counts_states,
             stable_share: StableShare::default(),
+            phase: Phase::default(),
             views,
             abstractions: Abstractions::default(),
             execution: 0,
@@ -132,14 +137,19 @@ impl Feedback {
         }
 
         let share = &mut self.stable_share;
-        match share.after_schedule(count - run.repeated) {
+        self.phase = match (run.due).unwrap_or_else(|| share.after_schedule(count - run.repeated)) {
             Due::Phase => {
-                let observer = &mut (&mut *run.totals, &mut *share);
-                let choices = run.execution.finish(count, observer)?;
-                share.end_phase(choices);
+                let mut actions = Actions::default();
+                let choices =
+                    (run.execution).finish(count, &mut (&mut *run.totals, &mut actions))?;
+                Phase::Whole(choices, actions.hash())
             }
-            Due::FirstWait => share.end_wait(run.execution.run_first_wait(count, run.totals)?),
-            Due::Nothing => {}
+            Due::FirstWait => Phase::FirstWait(run.execution.run_first_wait(count, run.totals)?),
+            Due::Nothing => Phase::Nothing,
+        };
+
+        if run.due.is_none() {
+            share.learn(self.phase);
         }
         Ok(())
     }

@@ -28,8 +28,9 @@ pub struct Lengths {
     is_asked: bool,
     /// The number of the first new schedules, their choices and their work.
     samples: [u64; 3],
-    /// The work of all executions.
+    /// The work of all executions, and their number.
     pub work: u64,
+    executions: u64,
 }
 
 impl Lengths {
@@ -46,6 +47,7 @@ impl Lengths {
             is_asked: options.asked_choices().is_some(),
             samples: [0; 3],
             work: 0,
+            executions: 0,
         }
     }
 
@@ -61,7 +63,19 @@ impl Lengths {
             1
         };
         self.limit = self.most.min(self.limit + step);
-        self.work += work;
+        (self.work, self.executions) = (self.work + work, self.executions + 1);
+    }
+
+    /// Counts an execution that has yet to run, and returns the work that this assumes.
+    pub fn count_in_advance(&mut self) -> u64 {
+        let usual = self.work.checked_div(self.executions).unwrap_or(1);
+        self.count(usual);
+        usual
+    }
+
+    /// Replaces the assumed work of an execution with its real work.
+    pub fn correct(&mut self, assumed: u64, real: u64) {
+        self.work = self.work + real - assumed;
     }
 
     /// Notes the work of a new schedule, and takes back some growth if its choices have cost half as much again as the first.

@@ -42,6 +42,7 @@ mod stable_share;
 mod stages;
 #[cfg(test)]
 mod tests;
+mod tickets;
 mod views;
 
 use modelfuzz_core::schedule::{Choice, Rng, Schedule};
@@ -59,6 +60,7 @@ pub use running::Input;
 use share::Share;
 pub use stages::Undecided;
 use stages::{Archived, Context, Controls, MissingFaults, New, Payer, Selected, Shortener, Stage};
+pub use tickets::{Receipt, Ticket};
 use views::Views;
 
 /// The archive's part of the guided share. New schedules have 2, and libFuzzer's inputs 1 until the search is mature.
@@ -145,6 +147,8 @@ pub struct Search {
     /// The first schedule that has reached what the user asked for, and the last undecided one, until they are taken.
     arrival: Option<Schedule>,
     undecided: Option<Undecided>,
+    /// What the last execution has cost.
+    receipt: Receipt,
     statistics: Statistics,
 }
 
@@ -170,6 +174,7 @@ impl Search {
             director: None,
             arrival: None,
             undecided: None,
+            receipt: Receipt::default(),
             statistics: Statistics::default(),
         };
 

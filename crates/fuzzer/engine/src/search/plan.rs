@@ -4,6 +4,8 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, Rng, Schedule};
 use modelfuzz_core::system::Control;
 
+use super::stable_share::Due;
+
 /// How a plan runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Mode {
@@ -37,6 +39,8 @@ pub struct Plan {
     pub(super) scheduler: usize,
     /// Whether the stable phase must run, even if the search would skip it to save time.
     pub(super) needs_stable_phase: bool,
+    /// What follows the schedule, if that was decided with its ticket.
+    pub(super) due: Option<Due>,
     pub(super) skips_restart_check: bool,
     pub(super) has_releases: bool,
     /// Whether it begins with the input that libFuzzer has selected.
@@ -58,6 +62,7 @@ impl Plan {
             stage: None,
             scheduler: 0,
             needs_stable_phase: false,
+            due: None,
             skips_restart_check: false,
             has_releases: false,
             is_selected: false,

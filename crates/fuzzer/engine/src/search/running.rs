@@ -9,7 +9,7 @@ use super::feedback::{Run, Tail};
 use super::plan::{Mode, Plan};
 use super::releases::Releases;
 use super::stages::{Payer, Ran};
-use super::{Recorder, Request, Search};
+use super::{Receipt, Recorder, Request, Search};
 use crate::controls::{self, Attempt};
 use crate::directed::Director;
 use crate::execution::{Execution, Observer, SetUpError, ShortPhase};
@@ -143,7 +143,7 @@ impl Search {
         let cluster = self.cluster_of(runner);
         totals.has_other_size = runner.has_other_size(&plan.schedule.0);
 
-        let before = (runner.work(), runner.execution().work_of_specs());
+        let before = runner.work();
         let mut watchers = Watchers {
             totals,
             record,
@@ -154,15 +154,23 @@ impl Search {
         })?;
 
         let ending = failure.as_ref().or(runner.undecided());
-        if plan.is_new() && ending.is_none() {
-            let work = self.feedback.work + self.feedback.work_of_specs - before.1;
+        self.receipt = Receipt {
+            work: runner.work() - before,
+            work_of_schedule: (plan.is_new() && ending.is_none())
+                .then(|| self.feedback.work + self.feedback.work_of_specs),
+            phase: std::mem::take(&mut self.feedback.phase),
+        };
+
+        // The search learns from a ticket's execution only when it is redeemed, unless something has gone wrong.
+        let is_ticket = plan.due.is_some();
+        if let Some(work) = self.receipt.work_of_schedule.filter(|_| !is_ticket) {
             let choices = &plan.schedule.0;
             self.drawer.lengths_of(choices).weigh(choices.len(), work);
         }
-        if plan.mode != Mode::Attempt || ending.is_some() {
+        if plan.mode != Mode::Attempt && !is_ticket || ending.is_some() {
             self.learn(plan, ending, totals);
         }
-        self.account(plan, runner, runner.work() - before.0);
+        self.account(plan, runner, self.receipt.work);
         Ok(failure)
     }
 
@@ -241,7 +249,7 @@ impl Search {
         }
 
         let has_spec = execution.model().is_some() && !execution.profile().has_generic_spec;
-        self.statistics.executions += 1;
+        self.statistics.executions += u64::from(plan.due.is_none());
         self.statistics.checked += u64::from(has_spec);
         watchers.totals.begin(plan.repeated..plan.schedule.0.len());
 
@@ -297,6 +305,7 @@ impl Search {
                 rng: &mut plan.rng,
             }),
             needs_stable_phase: plan.needs_stable_phase || plan.mode == Mode::Arrival,
+            due: plan.due,
             is_stored,
             extractor,
             releases,

@@ -1,6 +1,7 @@
 //! Decides which executions get a stable phase, where not all of them can have one.
 
 use modelfuzz_tla::hash::{Set, stable64};
+use serde::{Deserialize, Serialize};
 
 use crate::observer::{Observer, Visit};
 
@@ -14,10 +15,20 @@ const MAX_RATIO: usize = 16;
 const WAIT_RATIO: usize = 8;
 
 /// What follows a schedule.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Due {
     Phase,
     FirstWait,
+    Nothing,
+}
+
+/// What has followed a schedule, with the number of its choices.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub enum Phase {
+    /// The second number is the [hash of its actions](Actions::hash).
+    Whole(usize, u64),
+    FirstWait(usize),
+    #[default]
     Nothing,
 }
 
@@ -25,51 +36,74 @@ pub enum Due {
 /// is new if no earlier one took the same set of actions.
 #[derive(Debug, Default)]
 pub struct StableShare {
-    /// The number of choices that schedules must make before the next phase.
-    debt: usize,
-    /// The same for the next wait.
-    wait_debt: usize,
+    phase: Debt,
+    wait: Debt,
     /// The number of phases since the last new one.
     repeats: usize,
-    /// The hashes of the current phase's actions.
-    actions: Set<u64>,
-    /// The sum of those hashes, for each earlier phase.
+    /// The hash of each earlier phase.
     seen: Set<u64>,
+}
+
+/// A number of choices that schedules must make before the next phase or wait.
+#[derive(Debug, Default)]
+struct Debt {
+    left: usize,
+    /// The price of the last one. The next costs the same, until its own is known.
+    price: usize,
+}
+
+impl Debt {
+    fn set_price(&mut self, price: usize) {
+        self.left = (self.left + price).saturating_sub(self.price);
+        self.price = price;
+    }
 }
 
 impl StableShare {
     /// Counts the choices of a schedule.
     pub fn after_schedule(&mut self, choices: usize) -> Due {
-        self.debt = self.debt.saturating_sub(choices);
-        self.wait_debt = self.wait_debt.saturating_sub(choices);
+        self.phase.left = self.phase.left.saturating_sub(choices);
+        self.wait.left = self.wait.left.saturating_sub(choices);
 
-        match (self.debt, self.wait_debt) {
-            (0, _) => Due::Phase,
-            (_, 0) => Due::FirstWait,
-            _ => Due::Nothing,
-        }
-    }
-
-    /// Counts the choices of a first wait.
-    pub fn end_wait(&mut self, choices: usize) {
-        self.wait_debt = choices * WAIT_RATIO;
-    }
-
-    /// Counts the choices of the phase that was observed.
-    pub fn end_phase(&mut self, choices: usize) {
-        let hash = self.actions.drain().fold(0, u64::wrapping_add);
-        self.repeats = if self.seen.insert(hash) {
-            0
-        } else {
-            self.repeats + 1
+        let (debt, due) = match (self.phase.left, self.wait.left) {
+            (0, _) => (&mut self.phase, Due::Phase),
+            (_, 0) => (&mut self.wait, Due::FirstWait),
+            _ => return Due::Nothing,
         };
-        self.debt = choices * MAX_RATIO.min(MIN_RATIO + self.repeats);
+        debt.left = debt.price;
+        due
+    }
+
+    /// Counts the choices that have followed a schedule.
+    pub fn learn(&mut self, phase: Phase) {
+        match phase {
+            Phase::Whole(choices, hash) => {
+                self.repeats = if self.seen.insert(hash) {
+                    0
+                } else {
+                    self.repeats + 1
+                };
+                (self.phase).set_price(choices * MAX_RATIO.min(MIN_RATIO + self.repeats));
+            }
+            Phase::FirstWait(choices) => self.wait.set_price(choices * WAIT_RATIO),
+            Phase::Nothing => {}
+        }
     }
 }
 
-impl Observer for StableShare {
+/// An observer that collects the actions of a phase.
+#[derive(Default)]
+pub struct Actions(Set<u64>);
+
+impl Actions {
+    pub fn hash(self) -> u64 {
+        self.0.into_iter().fold(0, u64::wrapping_add)
+    }
+}
+
+impl Observer for Actions {
     fn visit(&mut self, visit: Visit<'_>) {
-        self.actions.insert(stable64(visit.action.as_bytes()));
+        self.0.insert(stable64(visit.action.as_bytes()));
     }
 }
 
@@ -79,8 +113,10 @@ mod tests {
 
     /// Returns how many choices pass after a phase of one choice.
     fn wait_after(share: &mut StableShare, actions: &[u64]) -> usize {
-        share.actions.extend(actions);
-        share.end_phase(1);
+        share.learn(Phase::Whole(
+            1,
+            Actions(actions.iter().copied().collect()).hash(),
+        ));
         (1..100)
             .find(|_| share.after_schedule(1) == Due::Phase)
             .unwrap()

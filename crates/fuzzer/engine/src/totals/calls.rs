@@ -6,6 +6,7 @@ use modelfuzz_core::oracle::OracleKind;
 use modelfuzz_core::trace::{Event, Fields, Value, call_number};
 use modelfuzz_core::{Options, Runtime};
 use modelfuzz_tla::hash::Map;
+use serde::{Deserialize, Serialize};
 
 use crate::execution::Execution;
 use crate::verdict::{Ledger, percent};
@@ -44,8 +45,8 @@ pub(super) struct CallCounts {
 }
 
 /// The calls of one operation.
-#[derive(Debug, Default)]
-struct Counts {
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Counts {
     name: String,
     /// Whether schedulers draw the operation.
     is_drawn: bool,
@@ -117,6 +118,29 @@ impl CallCounts {
             error: counts.most_frequent_error(),
         })
         .collect()
+    }
+
+    pub fn into_counts(self) -> Vec<Counts> {
+        self.operations
+    }
+
+    /// Adds the calls of another process.
+    pub fn merge(&mut self, others: Vec<Counts>) {
+        for other in others {
+            let Some(own) = self.operations.iter_mut().find(|it| it.name == other.name) else {
+                self.operations.push(other);
+                continue;
+            };
+
+            own.has_result |= other.has_result;
+            own.called += other.called;
+            own.succeeded += other.succeeded;
+            own.failed += other.failed;
+            own.reported_unknown += other.reported_unknown;
+            for (key, (count, text)) in other.errors {
+                own.errors.entry(key).or_insert((0, text)).0 += count;
+            }
+        }
     }
 
     /// Starts an execution.

@@ -11,6 +11,7 @@ mod reached;
 mod sample;
 mod settings;
 mod setup;
+mod subtotals;
 
 use std::ops::Range;
 
@@ -40,6 +41,7 @@ use settings::Settings;
 pub use calls::OperationTotals;
 pub(crate) use faults::Cause;
 pub use reached::Reached;
+pub use subtotals::Subtotals;
 
 /// An observer that collects the evidence for the verdict. It also counts calls, known failures and
 /// choices that did not run.

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use crate::execution::{Execution, actions};
 use modelfuzz_conformance::action_of;
+use serde::{Deserialize, Serialize};
 
-/// The actions that a run could reach, and those that it did reach. The fields are plain data so that
-/// a job can send them to its parent process.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+/// The actions that a run could reach, and those that it did reach.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reached {
     /// The spec's actions in definition order, each with the definitions it uses. Excludes the
     /// next-state relation.

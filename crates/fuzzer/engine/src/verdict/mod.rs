@@ -11,6 +11,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use modelfuzz_core::obligation::{Checked, Need, Obligation, Waiver};
+use serde::{Deserialize, Serialize};
 
 use crate::failure::{Failure, Signature};
 
@@ -49,9 +50,10 @@ pub enum Verdict {
 }
 
 /// An obligation with the number of executions for each outcome.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tally {
     /// What is counted.
+    #[serde(with = "ObligationFields")]
     pub obligation: Obligation,
     /// The reason of the waiver that covers it, if any.
     pub waiver: Option<String>,
@@ -97,8 +99,8 @@ impl Tally {
     }
 }
 
-/// The evidence of a run. The fields are plain data so that a job can send them to its parent.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+/// The evidence of a run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ledger {
     /// The number of executions that have begun.
     pub executions: u64,
@@ -215,6 +217,27 @@ impl Ledger {
         });
         gaps
     }
+}
+
+/// Mirrors [`Obligation`], so that `core` need not wait for serde's macros to compile.
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "Obligation")]
+struct ObligationFields {
+    name: String,
+    claim: String,
+    help: String,
+    #[serde(with = "NeedNames")]
+    need: Need,
+    obstacle: Option<String>,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "Need")]
+enum NeedNames {
+    Always,
+    Soon,
+    Eventually,
+    Optional,
 }
 
 /// Rejects a waiver that gives no reason.

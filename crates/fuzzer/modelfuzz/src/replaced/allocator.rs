@@ -34,7 +34,7 @@ unsafe extern "C" {
 
 /// A set of functions' addresses. It is used inside the allocator, and so cannot allocate.
 #[derive(Clone, Copy)]
-struct Functions {
+pub(super) struct Functions {
     addresses: [usize; MAX_FUNCTIONS],
     len: usize,
 }
@@ -45,7 +45,7 @@ impl Functions {
         len: 0,
     };
 
-    fn on_stack() -> Functions {
+    pub fn on_stack() -> Functions {
         extern "C" fn visit(frame: *mut c_void, data: *mut c_void) -> c_int {
             // SAFETY: the unwinder passes a frame, and the pointer from below.
             let (functions, address) = unsafe {
@@ -66,6 +66,10 @@ impl Functions {
 
     fn all(&self) -> &[usize] {
         &self.addresses[..self.len]
+    }
+
+    pub fn has(&self, function: *const ()) -> bool {
+        self.all().contains(&function.addr())
     }
 
     fn insert(&mut self, address: usize) {

@@ -12,6 +12,7 @@ pub(crate) mod clocks;
 pub(crate) mod files;
 mod processors;
 mod random;
+mod unwinding;
 
 use std::ffi::{c_int, c_long, c_void};
 use std::sync::atomic::{AtomicPtr, Ordering};
@@ -65,7 +66,7 @@ macro_rules! replace {
 
             let simulate = || -> Option<$result> { $body };
             if modelfuzz_core::environment::is_simulated()
-                && let Some(result) = simulate()
+                && let Some(result) = modelfuzz_core::Owner::Modelfuzz.run(simulate)
             {
                 return result;
             }

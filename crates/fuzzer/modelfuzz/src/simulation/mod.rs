@@ -4,6 +4,7 @@ mod byzantine;
 mod foreign;
 pub(crate) mod machines;
 pub(crate) mod rust;
+mod statics;
 mod varying;
 
 use std::any::Any;

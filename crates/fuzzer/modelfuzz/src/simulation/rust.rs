@@ -1,5 +1,6 @@
 //! Simulations whose nodes are written in Rust.
 
+use std::any::{type_name, type_name_of_val};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
@@ -64,7 +65,8 @@ impl<N: Node + 'static> Simulation<N> {
     /// `start` creates a node, at the start of an execution and after each crash. `name` determines the
     /// directory where failures are stored. In a fuzz target, it must match the target's name.
     pub fn new(name: &'static str, start: impl Fn(&mut Context<'_, N>) -> N + 'static) -> Self {
-        Simulation::from_options(name, |_| Ok(()), move |(), cx| start(cx))
+        let origin = type_name_of_val(&start);
+        Simulation::from_options(name, |_| Ok(()), move |(), cx| start(cx)).written_in(origin)
     }
 
     /// Creates a simulation whose nodes are configured from the command line. `settings` computes
@@ -79,7 +81,9 @@ impl<N: Node + 'static> Simulation<N> {
         settings: impl Fn(&Options) -> Result<S, TargetError> + 'static,
         start: impl Fn(&S, &mut Context<'_, N>) -> N + 'static,
     ) -> Self {
-        Simulation::of(name, Rc::new(RustNodes::new(settings, start)))
+        let origin = type_name_of_val(&start);
+        let simulation = Simulation::of(name, Rc::new(RustNodes::new(settings, start)));
+        simulation.written_in(origin).written_in(type_name::<N>())
     }
 
     /// Adds an operation that clients can call. Handle it in [`Node::call`].
@@ -173,9 +177,6 @@ impl<N: Node + 'static> Simulation<N> {
     ///
     /// By default, every execution runs on a fresh thread, which resets the thread-local seeds of
     /// `HashMap` and `rand`. Use this method only if your nodes depend on neither.
-    ///
-    /// Without a fresh thread, a destructor that panics during another panic aborts the process. A test
-    /// still stores the first failure, but cannot minimise it.
     pub fn reuse_thread(mut self) -> Self {
         self.rust_nodes().needs_new_threads = false;
         self

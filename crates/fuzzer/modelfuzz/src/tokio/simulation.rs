@@ -89,7 +89,7 @@ impl<T: 'static> Simulation<Tokio<T>> {
         name: &'static str,
         start: impl AsyncFn(Host) -> Result<T, Error> + 'static,
     ) -> Simulation<Tokio<T>> {
-        let start = Rc::new(start);
+        let (origin, start) = (std::any::type_name_of_val(&start), Rc::new(start));
         let nodes = AsyncNodes::new(Functions {
             start: Box::new(move |host| {
                 let start = Rc::clone(&start);
@@ -101,6 +101,7 @@ impl<T: 'static> Simulation<Tokio<T>> {
 
         let faults = nodes.nodes.faults.table();
         Simulation::of(name, Rc::new(nodes))
+            .written_in(origin)
             .with_faults(faults)
             .options([RANDOM])
     }

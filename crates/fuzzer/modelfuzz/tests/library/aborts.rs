@@ -3,7 +3,6 @@
 #![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 
 use std::fs;
-use std::process::Command;
 use std::sync::Mutex;
 
 use modelfuzz::{Context, Node, NodeId, Simulation};
@@ -58,29 +57,15 @@ fn the_first_panic_is_named_minimised_and_stored() {
     assert!(text.contains("too many sessions"), "{text}");
 }
 
-/// Names the directory of the process that aborts.
-const DIRECTORY: &str = "ABORTING_TEST_DIRECTORY";
-
 #[test]
-#[expect(clippy::disallowed_methods, reason = "the test starts itself")]
-fn a_process_that_must_abort_names_and_stores_its_failure_first() {
-    if let Some(directory) = std::env::var_os(DIRECTORY) {
-        let simulation = simulation().reuse_thread();
-        return modelfuzz::test(&simulation).failures(directory).run();
-    }
+fn a_panic_that_aborts_its_job_is_minimised_too() {
+    let (simulation, directory) = (simulation().reuse_thread(), tempdir().unwrap());
+    let test = modelfuzz::test(&simulation).failures(directory.path());
 
-    let directory = tempdir().unwrap();
-    let output = Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", std::thread::current().name().unwrap()])
-        .env(DIRECTORY, directory.path())
-        .output()
-        .unwrap();
-
-    let text = String::from_utf8_lossy(&output.stderr);
-    assert!(!output.status.success(), "{text}");
+    let text = test.try_run().unwrap_err().to_string();
     assert!(text.contains("crash: panic at aborts.rs:"), "{text}");
+    assert!(text.contains("its schedule to length 3:"), "{text}");
 
     let stored = fs::read_to_string(&files(&directory)[0]).unwrap();
     assert!(stored.contains("too many sessions"), "{stored}");
-    assert!(stored.matches("\ntimeout ").count() >= 3, "{stored}");
 }

@@ -449,11 +449,17 @@ fn modification_times_come_from_the_simulated_clock() {
 fn a_sync_that_bypasses_libc_is_a_setup_error() {
     let raw: Change = |at| {
         let file = open(at, 0)?;
+        let result: i64;
         // SAFETY: the call has one argument, and changes only these registers.
         unsafe {
-            std::arch::asm!("syscall", inout("rax") libc::SYS_fsync => _, in("rdi") file.as_raw_fd(), out("rcx") _, out("r11") _);
+            std::arch::asm!("syscall", inout("rax") libc::SYS_fsync => result, in("rdi") file.as_raw_fd(), out("rcx") _, out("r11") _);
         }
-        panic!("the result would be garbage");
+
+        // A panic would be excused.
+        if result != i64::from(-libc::EPERM) {
+            std::process::abort();
+        }
+        panic!("the call has failed");
     };
     let indirect: Change = |at| {
         // SAFETY: the call has one argument.

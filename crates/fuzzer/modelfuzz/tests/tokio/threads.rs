@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use modelfuzz::tokio::{Host, Tokio};
 use modelfuzz::{ChoiceKind, Simulation};
 
-use crate::{pair, replay, say, search, setup_error};
+use crate::{pair, replay, say, setup_error};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -148,8 +148,6 @@ impl Drop for Counted {
 #[test]
 fn endless_threads_do_not_pile_up() {
     static OWNED: AtomicUsize = AtomicUsize::new(0);
-    static THREADS: AtomicUsize = AtomicUsize::new(0);
-    thread_local!(static THREAD: Counted = Counted::new(&THREADS));
 
     let simulation = single(|_| {
         thread::spawn(|| {
@@ -159,16 +157,74 @@ fn endless_threads_do_not_pile_up() {
             }
         });
         thread::spawn(|| {
-            THREAD.with(|_| {});
             let (lock, condition) = &*Arc::new((Mutex::new(()), Condvar::new()));
             drop(condition.wait_while(lock.lock().unwrap(), |()| true));
         });
     });
-    search(&simulation, 100).unwrap();
+    for _ in 0..20 {
+        replay(&simulation, "");
+    }
 
-    // The first thread from each chain of calls stays.
+    // The first sleeper from each chain of calls stays.
     assert!(OWNED.load(Ordering::Relaxed) <= 2, "{OWNED:?}");
-    assert!(THREADS.load(Ordering::Relaxed) <= 2, "{THREADS:?}");
+}
+
+#[test]
+fn a_thread_that_never_returns_keeps_its_stack() {
+    let addresses = Arc::new(Mutex::new(Vec::new()));
+    let shared = Arc::clone(&addresses);
+    let start = async move |_| {
+        let addresses = Arc::clone(&shared);
+        thread::spawn(move || {
+            let mut addresses = addresses.lock().unwrap();
+            let linked = AtomicUsize::new(addresses.len());
+            addresses.push((&raw const linked).expose_provenance());
+            drop(addresses);
+            loop {
+                thread::park();
+            }
+        });
+        Ok(())
+    };
+
+    let simulation = modelfuzz::Simulation::tokio("parked", start).nodes(1);
+    for _ in 0..20 {
+        replay(&simulation, "");
+    }
+    for (index, address) in addresses.lock().unwrap().iter().enumerate() {
+        // SAFETY: this is what a channel or a `Notify` does with a waiter that never leaves.
+        let linked = unsafe { &*std::ptr::with_exposed_provenance::<AtomicUsize>(*address) };
+        assert_eq!(linked.load(Ordering::Relaxed), index);
+    }
+}
+
+#[test]
+fn a_read_write_lock_and_a_semaphore_of_c_take_turns() {
+    struct Locks(UnsafeCell<libc::pthread_rwlock_t>, UnsafeCell<libc::sem_t>);
+
+    // SAFETY: these types are made for sharing.
+    unsafe impl Sync for Locks {}
+
+    let simulation = single(|host| {
+        // SAFETY: all bits zero is a free lock, and a semaphore at 0.
+        let locks = &*Box::new(unsafe { std::mem::zeroed::<Locks>() });
+        let start = Instant::now();
+
+        // SAFETY: each thread holds the lock when it unlocks it.
+        thread::scope(|scope| unsafe {
+            scope.spawn(|| {
+                let locks = &locks;
+                libc::pthread_rwlock_wrlock(locks.0.get());
+                libc::sem_post(locks.1.get());
+                libc::sleep(2);
+                libc::pthread_rwlock_unlock(locks.0.get());
+            });
+            assert_eq!(libc::sem_wait(locks.1.get()), 0);
+            assert_eq!(libc::pthread_rwlock_rdlock(locks.0.get()), 0);
+        });
+        say(&host, format!("{:?}", start.elapsed()));
+    });
+    assert_eq!(replay(&simulation, ""), ["n1: 2s"]);
 }
 
 #[test]

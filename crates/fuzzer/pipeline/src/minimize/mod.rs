@@ -67,6 +67,8 @@ pub struct Minimized {
     pub signature: Signature,
     /// The execution of the smallest schedule. A failure that ends its process has only a file.
     pub record: Record,
+    /// Whether the failure ends its process.
+    pub is_fatal: bool,
     /// What the candidates have used of the budget.
     pub spent: Spent,
     /// Whether every pass has failed to improve the result. Otherwise a limit or the user has stopped them.
@@ -162,6 +164,7 @@ fn attempt(candidates: &mut Candidates<'_, '_, '_>) -> Result<Option<Minimized>,
     Ok(result.map(|record| Minimized {
         signature: failed.signature,
         record,
+        is_fatal: failed.is_fatal,
         spent: candidates.spent,
         has_converged,
     }))

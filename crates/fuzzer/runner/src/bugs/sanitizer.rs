@@ -10,17 +10,6 @@ pub(crate) fn needs_job(signature: &str) -> bool {
     signature == OUT_OF_MEMORY || signature == Signature::memory_leak().to_string()
 }
 
-/// Finds a sanitizer's summary in a process's output, as in `AddressSanitizer: heap-use-after-free`.
-pub(crate) fn error_in(output: &str) -> Option<String> {
-    let (_, summary) = output.rsplit_once("SUMMARY: ")?;
-    let mut words = summary.split_whitespace();
-    let (tool, kind) = (words.next()?, words.next()?);
-
-    // The summary of a leak starts with its size.
-    let is_error = tool.ends_with("Sanitizer:") && kind.starts_with(char::is_alphabetic);
-    is_error.then(|| format!("{tool} {kind}"))
-}
-
 /// Returns whether a signature comes from a sanitizer in the fuzzer's own process.
 pub(crate) fn is_needed_for(signature: &str) -> bool {
     let tool = signature

@@ -4,7 +4,6 @@
 //! takes much longer to start than a schedule to run, so it serves until a schedule ends it.
 
 use std::io::{self, PipeWriter};
-use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
@@ -14,14 +13,11 @@ use modelfuzz_core::system::{Applied, System};
 use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::failure::{CRASH, Signature};
 use modelfuzz_engine::rerun::{AppliedChoices, FailedRun};
+use modelfuzz_pipeline::ending;
 
 use super::task::RunningTask;
 use super::{Event, Finished, Mailbox, Message, Supervisor, Task, WATCHED, send};
-use crate::bugs::sanitizer;
 use crate::{CommandError, MinimizeLimits, Runner, Settings};
-
-/// The signals that usually come from another process.
-const EXTERNAL_SIGNALS: [i32; 4] = [libc::SIGHUP, libc::SIGINT, libc::SIGKILL, libc::SIGTERM];
 
 /// Carries out [`Task::Execute`] in the child process.
 pub(super) fn send_all(
@@ -247,51 +243,20 @@ fn outcome(messages: &[Message], schedule: &Schedule, child: Option<&Finished>) 
         applied.before_choice(count, choice);
     }
 
-    let signal = child.status.and_then(|status| status.signal());
     ChildOutcome {
         failure: Some(FailedRun {
             is_fatal: true,
             ..applied.failed_run(schedule, signature)
         }),
-        was_killed: signal.is_some_and(|signal| EXTERNAL_SIGNALS.contains(&signal)),
+        was_killed: ending::was_killed(child.status),
         has_hung: child.status.is_none(),
         work: count as u64,
     }
 }
 
-/// Describes how a process terminated. This becomes a failure signature, so it must stay stable.
+/// Describes how a process has ended.
 pub(crate) fn ending(child: &Finished) -> String {
-    let Some(status) = child.status else {
-        return "the execution timed out".to_owned();
-    };
-
-    if let Some(error) = sanitizer::error_in(&child.output) {
-        return error;
-    }
-
-    // Rust's runtime aborts after this message, and offers no other way to recognise the cause.
-    if child.output.contains("has overflowed its stack") {
-        return "stack overflow".to_owned();
-    }
-
-    match (status.signal(), status.code()) {
-        (Some(signal), _) => format!("signal {signal}{}", signal_name(signal)),
-        (None, Some(code)) => format!("the process exited with code {code}"),
-        (None, None) => unreachable!("a process ends with a signal or a code"),
-    }
-}
-
-/// Returns the name of a signal that has the same number on all systems.
-fn signal_name(signal: i32) -> &'static str {
-    match signal {
-        4 => " (SIGILL)",
-        5 => " (SIGTRAP)",
-        6 => " (SIGABRT)",
-        8 => " (SIGFPE)",
-        9 => " (SIGKILL)",
-        11 => " (SIGSEGV)",
-        _ => "",
-    }
+    ending::describe(child.status, &child.output)
 }
 
 #[cfg(test)]

@@ -7,12 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use modelfuzz_core::Profile;
-use modelfuzz_core::obligation::{Need, Obligation};
 use modelfuzz_engine::totals::Reached;
-use modelfuzz_engine::verdict::{Ledger, Scope, Tally};
+use modelfuzz_engine::verdict::{Ledger, Scope};
 use modelfuzz_pipeline::Session;
 use modelfuzz_report::{ReproFile, file_name};
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 
 /// What one or more jobs have checked.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -21,10 +20,8 @@ pub struct Evidence {
     pub(crate) setup: String,
     /// The hash of each file that the servers read only after their startup, by its path.
     later_files: BTreeMap<String, String>,
-    #[serde(with = "ReachedFields")]
     pub(crate) reached: Reached,
     pub(crate) operations: BTreeMap<String, Calls>,
-    #[serde(with = "LedgerFields")]
     pub(crate) ledger: Ledger,
     /// The warnings about inputs that did not run.
     pub skipped_inputs: BTreeSet<String>,
@@ -37,85 +34,6 @@ pub(crate) struct Calls {
     pub succeeded: u64,
     /// One job's most frequent error.
     pub error: Option<String>,
-}
-
-/// Mirrors [`Reached`]. The engine avoids depending on serde so that tests compile faster.
-#[derive(Serialize, Deserialize)]
-#[serde(remote = "Reached")]
-struct ReachedFields {
-    actions: Vec<(String, Vec<String>)>,
-    inferable: BTreeSet<String>,
-    fault_actions: BTreeSet<String>,
-    exceptions: BTreeSet<String>,
-    uncompared: Option<Vec<String>>,
-    has_unchecked_results: bool,
-    hides_actions: bool,
-    taken: BTreeSet<String>,
-}
-
-#[derive(Serialize, Deserialize)]
-#[serde(remote = "Ledger")]
-struct LedgerFields {
-    executions: u64,
-    #[serde(serialize_with = "write_tallies", deserialize_with = "read_tallies")]
-    tallies: BTreeMap<String, Tally>,
-    waivers: BTreeMap<String, String>,
-}
-
-#[derive(Serialize, Deserialize)]
-struct TallyEntry(#[serde(with = "TallyFields")] Tally);
-
-fn write_tallies<S: Serializer>(
-    tallies: &BTreeMap<String, Tally>,
-    out: S,
-) -> Result<S::Ok, S::Error> {
-    out.collect_map(
-        tallies
-            .iter()
-            .map(|(name, tally)| (name, TallyEntry(tally.clone()))),
-    )
-}
-
-fn read_tallies<'a, D: Deserializer<'a>>(input: D) -> Result<BTreeMap<String, Tally>, D::Error> {
-    let entries = BTreeMap::<String, TallyEntry>::deserialize(input)?;
-    Ok(entries
-        .into_iter()
-        .map(|(name, entry)| (name, entry.0))
-        .collect())
-}
-
-#[derive(Serialize, Deserialize)]
-#[serde(remote = "Tally")]
-struct TallyFields {
-    #[serde(with = "ObligationFields")]
-    obligation: Obligation,
-    waiver: Option<String>,
-    held: u64,
-    skipped: u64,
-    undecided: u64,
-    violated: u64,
-    reason: String,
-    last_execution: u64,
-}
-
-#[derive(Serialize, Deserialize)]
-#[serde(remote = "Obligation")]
-struct ObligationFields {
-    name: String,
-    claim: String,
-    help: String,
-    #[serde(with = "NeedNames")]
-    need: Need,
-    obstacle: Option<String>,
-}
-
-#[derive(Serialize, Deserialize)]
-#[serde(remote = "Need")]
-enum NeedNames {
-    Always,
-    Soon,
-    Eventually,
-    Optional,
 }
 
 /// Lists what never happened and what is waived. A run that may pass with gaps also lists those, and

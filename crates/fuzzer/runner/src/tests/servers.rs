@@ -124,11 +124,7 @@ impl Target for Servers {
 }
 
 fn run_servers(line: &str) -> (String, String, Exit) {
-    let target = ScopedTarget {
-        target: &Servers::default(),
-        after_choice: None,
-    };
-    run_line_on(&target, line)
+    run_line_on(&ScopedTarget::new(&Servers::default()), line)
 }
 
 fn replay(schedule: &str, options: &str) -> (String, String, Exit) {

@@ -124,14 +124,27 @@ pub(super) fn refuse() {
 
 fn handle_signal() {
     // The signal interrupts nothing but the system call, so the handler may do whatever a function could.
-    extern "C" fn handle(_: c_int) {
+    extern "C" fn handle(_: c_int, _: *mut libc::siginfo_t, context: *mut libc::ucontext_t) {
         refuse();
+
+        // The register for the result still holds the call's number or its first argument.
+        // SAFETY: the kernel passes the registers with which the thread will continue.
+        let registers = unsafe { &mut (*context).uc_mcontext };
+        cfg_select! {
+            target_arch = "x86_64" => { registers.gregs[libc::REG_RAX as usize] = (-libc::EPERM).into() }
+            target_arch = "aarch64" => { registers.regs[0] = i64::from(-libc::EPERM).cast_unsigned() }
+            _ => {
+                let _ = registers;
+                modelfuzz_engine::own_thread::give_up()
+            }
+        }
     }
 
-    // SAFETY: an all-zero `sigaction` is valid, and the handler takes the signal number.
+    // SAFETY: an all-zero `sigaction` is valid, and the handler takes the arguments that the flag asks for.
     unsafe {
         let mut action: libc::sigaction = mem::zeroed();
         action.sa_sigaction = handle as *const () as libc::sighandler_t;
+        action.sa_flags = libc::SA_SIGINFO;
         libc::sigaction(libc::SIGSYS, &raw const action, std::ptr::null_mut());
     }
 }

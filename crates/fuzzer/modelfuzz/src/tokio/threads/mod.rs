@@ -6,7 +6,6 @@
 
 mod pthread;
 mod sharing;
-mod stack;
 mod start;
 mod stop;
 mod turn;
@@ -168,9 +167,7 @@ impl Pool {
                 0
             };
             if blocked_seconds == MAX_BLOCKED_SECONDS {
-                give_up(
-                    "has a thread that blocks in the kernel, for example on a pipe or a semaphore",
-                );
+                give_up("has a thread that blocks in the kernel, for example on a pipe");
             }
         };
 

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::sync::atomic::Ordering;
 
-use modelfuzz_core::environment;
+use modelfuzz_core::{environment, statics};
 
 use super::current_pool;
 use super::turn::lock;
@@ -55,7 +55,9 @@ pub(super) fn wake_thread(address: usize) -> bool {
 
     // Conditions may wake any node.
     let own = current_pool().filter(|own| !own.is_stopping.load(Ordering::Relaxed));
-    if own.is_some_and(|own| pools.iter().any(|pool| *pool != own.id)) {
+    if own.is_some_and(|own| pools.iter().any(|pool| *pool != own.id))
+        && !statics::is_private(address)
+    {
         environment::report_sharing(
             "a node wakes a thread that another node or an earlier life has started",
         );

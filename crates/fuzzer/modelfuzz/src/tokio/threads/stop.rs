@@ -4,26 +4,27 @@
 //!
 //! 1. Most threads return, because dropping the node closes their channels or sets their flags.
 //! 2. A thread that loops around `sleep` gets an error from it. `std` then panics, which runs its destructors.
-//! 3. No other wait can fail, so the remaining threads exit without destructors, and leak what they own.
+//! 3. No other wait can fail, so the remaining threads never run again, and leak what they own.
 //!
-//! A thread may also serve the whole process. The first one from each [`Origin`] is therefore only suspended, so that
-//! [`sharing`](super::sharing) notices if a later node wakes it.
+//! Such a thread keeps its stack, because a channel or a lock that outlives the node may point into it. It also still counts
+//! as waiting, so that [`sharing`](super::sharing) notices if a later node wakes it. A sleeper may serve the whole process
+//! too, so the first one from each [`Origin`] gets no error.
 
 use std::backtrace::Backtrace;
 use std::collections::BTreeMap;
-use std::ffi::{c_int, c_void};
+use std::ffi::c_int;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
-use std::ptr::null_mut;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
-use std::{fs, mem};
 
 use modelfuzz_assert::recording;
 use modelfuzz_core::environment::{self, Clock, SERVER_HELP};
+use modelfuzz_core::statics::Growth;
+use modelfuzz_engine::leaks;
 
 use super::start::Worker;
 use super::turn::{Turn, lock};
-use super::{Pool, Waiting, stack};
+use super::{Pool, Waiting};
 use crate::replaced::{files, replace};
 
 /// The number of turns in each of the first two stages. Threads may wake each other for ever.
@@ -32,9 +33,8 @@ const MAX_TURNS: usize = 1000;
 /// How many of a thread's timeouts expire early, so that it can see a flag.
 const MAX_TIMEOUTS: usize = 4;
 
-/// The limits on what threads that never return may cost.
-const MAX_SUSPENDED: usize = 4096;
-const MAX_LEAKED_KIB: u64 = 1 << 20;
+/// The limit on threads that never return. Each stack takes two of the 65,530 mappings that Linux allows by default.
+const MAX_SUSPENDED: usize = 16_384;
 
 /// The number of threads that are suspended for ever.
 static SUSPENDED: AtomicUsize = AtomicUsize::new(0);
@@ -51,7 +51,6 @@ pub(super) struct Fate {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Order {
     Unwind,
-    Exit,
     Suspend,
 }
 
@@ -167,12 +166,9 @@ impl Pool {
     }
 
     fn abandon(&self, waiting: Waiting) {
-        let order = if self.may_serve_process(&waiting) {
-            Order::Suspend
-        } else {
-            Order::Exit
-        };
-        lock(&waiting.thread.fate).order = Some(order);
+        // This refuses a thread that a lazy static has started.
+        self.may_serve_process(&waiting);
+        lock(&waiting.thread.fate).order = Some(Order::Suspend);
         self.run(waiting.thread);
     }
 
@@ -211,52 +207,36 @@ fn repeat(mut turn: impl FnMut() -> bool) {
 }
 
 impl Worker {
-    /// Returns the pool's order for this turn. `futex` is what the thread has waited on.
-    pub(super) fn take_order(&self, futex: Option<usize>) -> Option<Order> {
-        let order = lock(&self.thread.fate).order.take()?;
-
-        // `parking_lot` links a waiting thread's variables into a global table, so they must stay where they are.
-        let is_linked =
-            order == Order::Exit && futex.is_some_and(|it| stack::bounds().contains(&it));
-        Some(if is_linked { Order::Suspend } else { order })
+    /// Returns the pool's order for this turn.
+    pub(super) fn take_order(&self) -> Option<Order> {
+        lock(&self.thread.fate).order.take()
     }
 
+    /// Ends the search with an explanation, if the leaks would soon make a node fail.
     pub(super) fn suspend_for_ever(self) -> ! {
         if SUSPENDED.fetch_add(1, Ordering::Relaxed) >= MAX_SUSPENDED {
-            self.report_leak(&format!("{MAX_SUSPENDED} suspended threads"));
+            self.report_leak(&format!("{MAX_SUSPENDED} stacks"));
         }
-        self.check_resources();
-
+        match leaks::growth() {
+            Growth::Small | Growth::Large => {}
+            Growth::TooMuchMemory => self.report_leak("1 GiB of memory"),
+            Growth::TooManyDescriptors => {
+                self.report_leak("half of the file descriptors (see `ulimit -Hn`)");
+            }
+        }
         self.pool.returned.push((Turn::end(), None));
-        loop {
-            // SAFETY: the function has no preconditions.
-            unsafe { libc::pause() };
-        }
-    }
 
-    /// Ends the thread without unwinding. Its thread-local destructors still run, and hand back the turn.
-    pub(super) fn exit(self) -> ! {
-        self.check_resources();
-        drop(self);
-        stack::abandon();
-
-        // SAFETY: only threads that never run again could refer to the stack, because the node has been dropped.
-        unsafe { exit_without_unwinding(null_mut()) }
-    }
-
-    /// Ends the search with an explanation, before the leaks would make a node fail.
-    fn check_resources(&self) {
-        static FIRST_RESIDENT_KIB: OnceLock<Option<u64>> = OnceLock::new();
-        let _real = environment::enter(None);
-
-        let resident = resident_kib();
-        if let (Some(now), Some(first)) = (resident, FIRST_RESIDENT_KIB.get_or_init(|| resident))
-            && now > first + MAX_LEAKED_KIB
-        {
-            self.report_leak("1 GiB of memory");
-        }
-        if !reserve_descriptors() {
-            self.report_leak("half of the file descriptors (see `ulimit -Hn`)");
+        // Only the kernel's part of the thread ends. glibc never learns of that, so it neither frees nor reuses the stack.
+        // LeakSanitizer needs the thread to find what it owns.
+        // SAFETY: these calls have no preconditions.
+        unsafe {
+            if cfg!(not(sanitized)) {
+                libc::syscall(libc::SYS_set_tid_address, 0_usize);
+                libc::syscall(libc::SYS_exit, 0_usize);
+            }
+            loop {
+                libc::pause();
+            }
         }
     }
 
@@ -270,49 +250,6 @@ impl Worker {
             ),
         );
     }
-}
-
-fn resident_kib() -> Option<u64> {
-    let status = fs::read_to_string("/proc/self/status").ok()?;
-    let (_, rest) = status.split_once("\nVmRSS:")?;
-    rest.split_whitespace().next()?.parse().ok()
-}
-
-/// Raises the limit on file descriptors if half of them are in use. Returns `false` if that is not possible.
-fn reserve_descriptors() -> bool {
-    // SAFETY: all bits zero is a valid `rlimit`, and the new descriptor belongs to nobody else.
-    unsafe {
-        let mut limit: libc::rlimit = mem::zeroed();
-        libc::getrlimit(libc::RLIMIT_NOFILE, &raw mut limit);
-
-        let lowest_free = libc::open(c"/".as_ptr(), libc::O_PATH | libc::O_CLOEXEC);
-        libc::close(lowest_free);
-        if (lowest_free as libc::rlim_t) < limit.rlim_cur / 2 {
-            return true;
-        }
-
-        let can_grow = limit.rlim_cur < limit.rlim_max;
-        limit.rlim_cur = limit.rlim_max;
-        can_grow && libc::setrlimit(libc::RLIMIT_NOFILE, &raw const limit) == 0
-    }
-}
-
-/// Calls `pthread_exit` from a frame without unwind information. glibc takes that for the end of the stack, and does not
-/// unwind Rust's frames, which would abort.
-#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
-#[unsafe(naked)]
-unsafe extern "C" fn exit_without_unwinding(result: *mut c_void) -> ! {
-    #[cfg(target_arch = "x86_64")]
-    std::arch::naked_asm!("push rax", "call {}", "ud2", sym libc::pthread_exit);
-    #[cfg(target_arch = "aarch64")]
-    std::arch::naked_asm!("bl {}", "brk #1", sym libc::pthread_exit);
-}
-
-#[cfg(not(any(target_arch = "x86_64", target_arch = "aarch64")))]
-unsafe fn exit_without_unwinding(_: *mut c_void) -> ! {
-    Worker::current()
-        .expect("only a node's thread exits")
-        .suspend_for_ever()
 }
 
 replace! {

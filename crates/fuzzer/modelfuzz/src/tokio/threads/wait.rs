@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use libc::{clockid_t, timespec};
-use modelfuzz_core::environment;
+use modelfuzz_core::{environment, statics};
 
 use super::start::Worker;
 use super::stop::Order;
@@ -125,7 +125,7 @@ impl Futex {
     fn wait_for_outside(self) -> bool {
         let attempts = match environment::error() {
             Some(_) => 0,
-            None if is_static(self.address()) => DEADLOCK_IN_STATIC,
+            None if !statics::are_isolated() && is_static(self.address()) => DEADLOCK_IN_STATIC,
             None => DEADLOCK_ON_HEAP,
         };
         (0..attempts).any(|_| self.wait_in_real_time())
@@ -251,8 +251,7 @@ pub(crate) unsafe fn futex(
 
 /// Blocks the calling thread until its wait is over. Returns whether the wait must fail, because the node has stopped.
 pub(super) fn block(wait: Wait) -> bool {
-    let address = wait.futex.map(Futex::address);
-    let waiter = address.and_then(sharing::Waiter::at);
+    let _waiter = (wait.futex).and_then(|it| sharing::Waiter::at(it.address()));
 
     let Some(worker) = Worker::current() else {
         block_execution(wait);
@@ -260,14 +259,10 @@ pub(super) fn block(wait: Wait) -> bool {
     };
 
     worker.suspend(wait);
-    match worker.take_order(address) {
+    match worker.take_order() {
         None => false,
         Some(Order::Unwind) => true,
         Some(Order::Suspend) => worker.suspend_for_ever(),
-        Some(Order::Exit) => {
-            drop(waiter);
-            worker.exit()
-        }
     }
 }
 
@@ -308,12 +303,13 @@ fn block_execution(wait: Wait) {
     }
 }
 
-/// Returns whether an address is part of a `static`, like the lock on stdout.
+/// Returns whether an address is part of a `static` that the whole process shares, like the lock on stdout.
 pub(super) fn is_static(address: usize) -> bool {
     let mut symbol = MaybeUninit::uninit();
 
     // SAFETY: the function accepts any address, and only writes to `symbol`.
-    unsafe { libc::dladdr(std::ptr::without_provenance(address), symbol.as_mut_ptr()) != 0 }
+    let found = unsafe { libc::dladdr(std::ptr::without_provenance(address), symbol.as_mut_ptr()) };
+    found != 0 && !statics::is_private(address)
 }
 
 /// Converts a reading of `clock`, or a delay if there is no clock, to a simulated time.

@@ -236,7 +236,7 @@ fn derived_goals_need_no_predicate() {
             ..Budget::default()
         };
         session
-            .search(budget, 0, &|| false, &mut ())
+            .search(budget, 0, &|| false, None, &mut ())
             .unwrap()
             .is_some()
     };

@@ -98,3 +98,9 @@ fn using_a_tokio_socket_from_an_earlier_execution_is_a_setup_error() {
     let fails = Simulation::tokio("fails", async move |_| Ok(send().await?));
     assert!(setup_error(&fails.nodes(1)).contains("the nodes share a static"));
 }
+
+#[test]
+fn cloning_a_socket_is_a_setup_error() {
+    let simulation = pair(async |_| bind().try_clone().unwrap());
+    assert!(setup_error(&simulation).contains("clones a socket"));
+}

@@ -95,6 +95,28 @@ replace! {
         })
     }
 
+    // A second descriptor would reach the real socket behind the simulated one. On Linux, a variadic argument is passed
+    // like an ordinary one.
+    fn fcntl(descriptor: c_int, command: c_int, argument: usize) -> c_int {
+        matches!(command, libc::F_DUPFD | libc::F_DUPFD_CLOEXEC).then(|| refuse_clone(descriptor))?
+    }
+
+    fn fcntl64(descriptor: c_int, command: c_int, argument: usize) -> c_int {
+        matches!(command, libc::F_DUPFD | libc::F_DUPFD_CLOEXEC).then(|| refuse_clone(descriptor))?
+    }
+
+    fn dup(descriptor: c_int) -> c_int {
+        refuse_clone(descriptor)
+    }
+
+    fn dup2(descriptor: c_int, new: c_int) -> c_int {
+        refuse_clone(descriptor)
+    }
+
+    fn dup3(descriptor: c_int, new: c_int, flags: c_int) -> c_int {
+        refuse_clone(descriptor)
+    }
+
     fn getsockname(descriptor: c_int, raw: *mut sockaddr, length: *mut socklen_t) -> c_int {
         command(descriptor, |sockets, id| {
             let socket = sockets.get(id);
@@ -123,7 +145,7 @@ replace! {
         with_sockets(|sockets| {
             let Some(&id) = sockets.descriptors.get(&descriptor) else {
                 if action == libc::EPOLL_CTL_ADD && !owners::refuses_use(sockets, descriptor) {
-                    environment::report_unsupported("starts a second I/O runtime, or waits for a pipe, a process or a cloned socket");
+                    environment::report_unsupported("starts a second I/O runtime, or waits for a pipe or a process");
                 }
                 return None;
             };
@@ -223,6 +245,13 @@ fn command(
     function: impl FnOnce(&mut Sockets, SocketId) -> Result<(), Errno>,
 ) -> Option<c_int> {
     call(descriptor, |sockets, id| function(sockets, id).map(|()| 0))
+}
+
+fn refuse_clone(descriptor: c_int) -> Option<c_int> {
+    command(descriptor, |_, _| {
+        environment::report_unsupported("clones a socket");
+        Err(libc::EPERM)
+    })
 }
 
 fn is_blocking(descriptor: c_int) -> bool {

@@ -1,0 +1,170 @@
+//! Shares the blind schedules of a search with other processes, without changing its result.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use modelfuzz_engine::execution::SetUpError;
+use modelfuzz_engine::search::{Input, Receipt, Ticket};
+use modelfuzz_engine::totals::Subtotals;
+
+use crate::{Found, Outcome, Reporter, Session};
+
+/// The number of open tickets is the number of runs so far divided by this, so that a short search gets guidance too.
+const WINDOW_DIVISOR: u64 = 3;
+
+/// The limit on open tickets, which keeps about thirty helpers busy.
+const MAX_WINDOW: u64 = 128;
+
+/// Processes that [run tickets](Session::run_ticket). The default has none.
+pub trait Helpers {
+    /// Notes how long this process has taken to set up its session.
+    fn note_set_up(&mut self, _: Duration) {}
+
+    /// Starts helpers if they are worth it after this many runs, and collects their answers.
+    fn tend(&mut self, _runs: u64) {}
+
+    /// Gives a ticket to a helper, unless all have enough. The search waits for it after `lead` others.
+    fn send(&mut self, _: &Ticket, _lead: usize) -> bool {
+        false
+    }
+
+    /// Waits until a helper has answered, and removes the answer for this ticket if that has come. It has no receipt
+    /// if the execution did not pass, or if the helper has died.
+    fn receive(&mut self, _: &Ticket) -> Option<Option<Receipt>> {
+        None
+    }
+
+    /// Ends the helpers. Returns their evidence, and the tickets of those that have died with theirs.
+    fn finish(&mut self) -> (Vec<Subtotals>, Vec<Ticket>) {
+        Default::default()
+    }
+
+    /// Ends the helpers, whose work is no longer needed.
+    fn dismiss(&mut self) {}
+}
+
+impl Helpers for () {}
+
+/// The tickets that have not been redeemed, oldest first.
+pub(crate) struct Queue<'h> {
+    helpers: &'h mut dyn Helpers,
+    /// Each ticket, and whether a helper has it.
+    tickets: VecDeque<(Ticket, bool)>,
+    /// Whether time limits the search, so that the helpers' schedules come on top of its own.
+    is_timed: bool,
+    has_finished: bool,
+}
+
+impl<'h> Queue<'h> {
+    pub fn new(helpers: &'h mut dyn Helpers, is_timed: bool) -> Queue<'h> {
+        Queue {
+            helpers,
+            tickets: VecDeque::new(),
+            is_timed,
+            has_finished: false,
+        }
+    }
+
+    pub fn push(&mut self, ticket: Ticket) {
+        self.tickets.push_back((ticket, false));
+    }
+
+    /// Drops the tickets that no helper has.
+    pub fn cancel(&mut self) {
+        self.tickets.retain(|(_, is_sent)| *is_sent);
+    }
+
+    /// Redeems tickets until there is room for another. At the search's end, it redeems all and collects the evidence.
+    pub fn settle(
+        &mut self,
+        session: &mut Session<'_>,
+        runs: u64,
+        has_ended: bool,
+        reporter: &mut dyn Reporter,
+    ) -> Result<Option<Box<Found>>, SetUpError> {
+        let window = if has_ended {
+            0
+        } else {
+            MAX_WINDOW.min(runs / WINDOW_DIVISOR) as usize
+        };
+
+        self.feed(runs);
+        while self.tickets.len() > window {
+            if let Outcome::Failed(found) = self.redeem_oldest(session, runs, reporter)? {
+                return Ok(Some(found));
+            }
+            self.feed(runs);
+        }
+
+        if has_ended && !std::mem::replace(&mut self.has_finished, true) {
+            let (evidence, lost) = self.helpers.finish();
+            for subtotals in evidence {
+                session.totals.merge(subtotals);
+            }
+            for ticket in lost {
+                if let (Outcome::Failed(found), _) = session.run_ticket(&ticket, reporter)? {
+                    return Ok(Some(found));
+                }
+            }
+
+            // The last stages plan for the cluster that ran last.
+            session.runner.resize(Default::default())?;
+        }
+        Ok(None)
+    }
+
+    /// Helpers get the newest tickets, so that they are done by the time these are due.
+    fn feed(&mut self, runs: u64) {
+        self.helpers.tend(runs);
+        for (lead, (ticket, is_sent)) in self.tickets.iter_mut().enumerate().skip(1).rev() {
+            *is_sent = *is_sent || self.helpers.send(ticket, lead);
+            if !*is_sent {
+                return;
+            }
+        }
+    }
+
+    fn redeem_oldest(
+        &mut self,
+        session: &mut Session<'_>,
+        runs: u64,
+        reporter: &mut dyn Reporter,
+    ) -> Result<Outcome, SetUpError> {
+        let (ticket, is_sent) = self.tickets.pop_front().expect("there is a ticket");
+
+        let mut answer = (!is_sent).then_some(None);
+        while answer.is_none() {
+            self.feed(runs);
+            answer = self.helpers.receive(&ticket);
+        }
+
+        // Whatever has gone wrong in a helper happens again here, in its turn.
+        let (outcome, receipt) = match answer.flatten() {
+            Some(receipt) => (Outcome::Passed, receipt),
+            None => session.run_ticket(&ticket, reporter)?,
+        };
+        (session.search).redeem(
+            &mut session.runner,
+            &ticket,
+            receipt,
+            is_sent && self.is_timed,
+        );
+        Ok(outcome)
+    }
+}
+
+impl Session<'_> {
+    /// Runs a ticket, and adds its evidence to this session's totals.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Session::run`].
+    pub fn run_ticket(
+        &mut self,
+        ticket: &Ticket,
+        reporter: &mut dyn Reporter,
+    ) -> Result<(Outcome, Receipt), SetUpError> {
+        let outcome = self.run(Input::Planned(&mut ticket.plan()), &mut |_, _| {}, reporter)?;
+        Ok((outcome, self.search.receipt()))
+    }
+}

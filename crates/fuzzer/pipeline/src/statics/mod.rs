@@ -1,0 +1,114 @@
+//! Finds the statics of this program, and checks the results that may depend on their sharing.
+//!
+//! [`modelfuzz_core::statics`] then gives each life its own values.
+
+#[cfg(target_os = "linux")]
+mod classes;
+#[cfg(target_os = "linux")]
+mod symbols;
+
+use modelfuzz_core::Target;
+use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::statics;
+use modelfuzz_engine::execution::SetUpError;
+use modelfuzz_engine::failure::Failure;
+use modelfuzz_engine::runner::Runner;
+
+/// The number of executions with shared values that are all repeated in full.
+const SAMPLES: u64 = 64;
+
+/// Of the later ones in which a shared value changes, one in this many is repeated with its stable phase.
+const PHASE_INTERVAL: u64 = 8;
+
+/// Gives each life of the target's nodes its own statics, from now on. Only Linux supports this.
+///
+/// # Errors
+///
+/// Fails if the executable has no symbols, or if the target names a static that does not exist.
+///
+/// # Safety
+///
+/// This process must run only one simulation at a time, and nothing else that uses the system's statics.
+pub unsafe fn isolate(target: &dyn Target) -> Result<(), SetUpError> {
+    let Some(owners) = target.description().statics else {
+        return Ok(());
+    };
+
+    // The other sanitizers keep data about each byte, which a copy would not move.
+    #[cfg(all(target_os = "linux", any(address_sanitized, not(sanitized))))]
+    if !statics::are_isolated() {
+        let program = symbols::Program::read().map_err(SetUpError::Options)?;
+        let found = classes::select(&program, owners).map_err(SetUpError::Options)?;
+
+        // SAFETY: the symbols are in writable sections. The rest is guaranteed by the caller.
+        unsafe { statics::isolate(found, program.addresses, modelfuzz_engine::leaks::growth) };
+        return Ok(());
+    }
+    drop(owners);
+    Ok(())
+}
+
+/// Repeats the executions whose nodes have shared statics, with private ones.
+#[derive(Debug, Default)]
+pub(crate) struct SecondOpinion {
+    /// The number of such executions.
+    count: u64,
+}
+
+impl SecondOpinion {
+    /// Returns what to make of the last execution, which has ended with this failure or passed.
+    pub fn check(
+        &mut self,
+        runner: &mut Runner<'_>,
+        schedule: &Schedule,
+        failure: Option<Failure>,
+    ) -> Result<Option<Failure>, SetUpError> {
+        let sharing = statics::sharing();
+        if sharing == statics::Sharing::default() {
+            return Ok(failure);
+        }
+
+        // Each strict execution initialises the constants again, and leaks them.
+        self.count += 1;
+        let is_sample = self.count <= SAMPLES || self.count.is_power_of_two();
+        if failure.is_none() && !is_sample {
+            let has_phase = self.count.is_multiple_of(PHASE_INTERVAL);
+            if !sharing.has_changed
+                || statics::strictly(|| runner.failed_run(schedule, has_phase))?.is_none()
+            {
+                return Ok(None);
+            }
+        }
+
+        let strict = statics::strictly(|| runner.run(schedule, &mut ()))?;
+        if strict.is_some() == failure.is_some() {
+            return Ok(failure);
+        }
+
+        // The search may have skipped the stable phase, or a constant may point to data that changes.
+        let was_keeping = statics::stop_keeping();
+        match (runner.run(schedule, &mut ())?, strict) {
+            (None, None) if was_keeping => Ok(None),
+            (None, None) => Ok(failure),
+            (usual @ Some(_), Some(_)) => Ok(usual),
+            (Some(usual), None) => ambiguous(usual, "all nodes and lives share"),
+            (None, Some(strict)) => ambiguous(strict, "each life of each node has its own copy of"),
+        }
+    }
+}
+
+fn ambiguous(failure: Failure, condition: &str) -> Result<Option<Failure>, SetUpError> {
+    let names = statics::doubtful();
+
+    // Without such statics, the system is not deterministic.
+    if names.is_empty() {
+        return Ok(Some(failure));
+    }
+    Err(SetUpError::Options(format!(
+        "a schedule fails only if {condition} these statics, which may belong to the system or to its test: {}\n\
+         {failure}\
+         help: if they are the system's, call `.private_statics(&{names:?})`\n\
+         help: if they are the test's, call `.shared_statics(&{names:?})`",
+        names.join(", ")
+    )))
+}

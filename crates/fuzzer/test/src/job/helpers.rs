@@ -1,0 +1,237 @@
+//! Starts jobs that run the leader's blind schedules on other cores.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::{Duration, Instant};
+
+use modelfuzz_core::{Target, environment};
+use modelfuzz_engine::search::{Receipt, Ticket};
+use modelfuzz_engine::totals::Subtotals;
+use modelfuzz_pipeline::{Helpers, Outcome, Session};
+
+use super::cores::Seat;
+use super::link::{Link, wait_for_any};
+use super::process::{Job, Launcher, POLL};
+use super::{Message, Request, Role, tell};
+use crate::limit::Limit;
+use crate::{Parameters, TestError};
+
+/// A helper starts only if each job will then search this many times as long as it takes to start.
+const WORK_PER_START: u32 = 5;
+
+/// The least that starting a helper is assumed to cost.
+const MIN_START: Duration = Duration::from_millis(40);
+
+/// The number of runs from which the search's duration is estimated. By then, the nodes have shown whether they write to
+/// files that all jobs would share.
+const FIRST_RUNS: u64 = 12;
+
+/// The least and the greatest number of tickets that one helper has at a time.
+const BACKLOG: [usize; 2] = [2, 8];
+
+struct Helper {
+    job: Job,
+    is_ready: bool,
+    /// The tickets that it has not answered, and those for which it holds the evidence.
+    open: VecDeque<Ticket>,
+    done: Vec<Ticket>,
+}
+
+/// The leader's helpers.
+pub struct Pool<'a> {
+    launcher: &'a Launcher<'a>,
+    seat: Seat,
+    helpers: Vec<Helper>,
+    /// How many of them get tickets now.
+    wanted: usize,
+    /// Whether a helper has died, after which no more are started.
+    has_lost_one: bool,
+    answers: BTreeMap<u64, Option<Receipt>>,
+    lost: Vec<Ticket>,
+
+    /// The starts of the test and of its search, and the last look at the other simulations.
+    test_start: Instant,
+    search_start: Option<Instant>,
+    last_look: Instant,
+    /// The time that this job took to reach its simulation and set it up.
+    start_cost: Duration,
+}
+
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the number of helpers changes no result"
+)]
+fn now() -> Instant {
+    Instant::now()
+}
+
+impl<'a> Pool<'a> {
+    pub fn new(launcher: &'a Launcher<'a>, elapsed: Duration) -> Pool<'a> {
+        Pool {
+            launcher,
+            seat: Seat::take(),
+            helpers: Vec::new(),
+            wanted: 0,
+            has_lost_one: false,
+            answers: BTreeMap::new(),
+            lost: Vec::new(),
+            test_start: now() - elapsed,
+            search_start: None,
+            last_look: now(),
+            start_cost: super::watchdog::cpu_time(),
+        }
+    }
+
+    /// Returns how many jobs should be searching, including the leader.
+    fn jobs(&mut self, runs: u64, searched: Duration) -> usize {
+        let Parameters { jobs, limit, .. } = &self.launcher.parameters;
+        if let Some(jobs) = jobs {
+            return *jobs;
+        }
+        if runs < FIRST_RUNS || environment::has_changed_any_file() {
+            return 1;
+        }
+
+        let remaining = match *limit {
+            Limit::Runs(all) => {
+                searched.as_secs_f64() * all.saturating_sub(runs) as f64 / runs as f64
+            }
+            Limit::Time(time) => time.saturating_sub(self.test_start.elapsed()).as_secs_f64(),
+        };
+        let affordable =
+            remaining / (WORK_PER_START * self.start_cost.max(MIN_START)).as_secs_f64();
+        (self.seat.cores()).min((affordable as usize).max(self.helpers.len() + 1))
+    }
+
+    fn adjust(&mut self, runs: u64, searched: Duration) {
+        self.wanted = self.jobs(runs, searched) - 1;
+
+        while self.helpers.len() < self.wanted && !self.has_lost_one {
+            // The leader can do all the work itself.
+            match self.launcher.start(Role::Help) {
+                Ok(job) => self.helpers.push(Helper {
+                    job,
+                    is_ready: false,
+                    open: VecDeque::new(),
+                    done: Vec::new(),
+                }),
+                Err(_) => self.has_lost_one = true,
+            }
+        }
+    }
+
+    fn collect(&mut self, checks_exits: bool) {
+        self.helpers.retain_mut(|helper| {
+            let has_ended = (checks_exits || helper.job.link.is_closed) && helper.job.has_ended();
+            while let Some(message) = helper.job.receive(Duration::ZERO) {
+                helper.is_ready |= matches!(message, Message::Ready);
+                if let Message::Receipt(number, receipt) = message {
+                    let ticket = helper.open.pop_front().expect("it has a ticket");
+                    helper.done.extend(receipt.map(|_| ticket));
+                    self.answers.insert(number, receipt);
+                }
+            }
+
+            if has_ended {
+                self.answers
+                    .extend(helper.open.iter().map(|it| (it.number, None)));
+                self.lost.append(&mut helper.done);
+                self.has_lost_one = true;
+            }
+            !has_ended
+        });
+    }
+}
+
+impl Helpers for Pool<'_> {
+    fn note_set_up(&mut self, time: Duration) {
+        self.start_cost += time;
+    }
+
+    fn tend(&mut self, runs: u64) {
+        let is_first = self.search_start.is_none();
+        let searched = self.search_start.get_or_insert_with(now).elapsed();
+
+        let is_due = is_first || self.last_look.elapsed() >= POLL;
+        if is_due {
+            self.last_look = now();
+            self.adjust(runs, searched);
+        }
+        self.collect(is_due);
+    }
+
+    fn send(&mut self, ticket: &Ticket, lead: usize) -> bool {
+        // The helper should be done well before the leader gets to this ticket.
+        let backlog = (lead / (2 * (self.wanted + 1))).clamp(BACKLOG[0], BACKLOG[1]);
+        let working = self.helpers.iter_mut().take(self.wanted);
+        let free = working.filter(|it| it.is_ready && it.open.len() < backlog);
+
+        let helper = free.min_by_key(|it| it.open.len());
+        helper.is_some_and(|helper| {
+            helper.job.send(&Request::Ticket(ticket.clone()));
+            helper.open.push_back(ticket.clone());
+            true
+        })
+    }
+
+    fn receive(&mut self, ticket: &Ticket) -> Option<Option<Receipt>> {
+        let answer = self.answers.remove(&ticket.number);
+        if answer.is_none() {
+            wait_for_any(
+                &Vec::from_iter(self.helpers.iter().map(|it| &it.job.link)),
+                POLL,
+            );
+        }
+        answer
+    }
+
+    fn finish(&mut self) -> (Vec<Subtotals>, Vec<Ticket>) {
+        self.has_lost_one = true;
+        for helper in &self.helpers {
+            helper.job.link.end();
+        }
+
+        let mut evidence = Vec::new();
+        for mut helper in self.helpers.drain(..).filter(|it| it.is_ready) {
+            loop {
+                match helper.job.receive(POLL) {
+                    Some(Message::Subtotals(subtotals)) => break evidence.push(*subtotals),
+                    None if helper.job.has_ended() => break self.lost.append(&mut helper.done),
+                    _ => {}
+                }
+            }
+        }
+        (evidence, std::mem::take(&mut self.lost))
+    }
+
+    fn dismiss(&mut self) {
+        self.has_lost_one = true;
+        for helper in &self.helpers {
+            helper.job.link.close();
+        }
+        self.helpers.clear();
+    }
+}
+
+/// Runs the leader's tickets in a helper.
+pub fn help(
+    target: &dyn Target,
+    parameters: &Parameters,
+    link: &mut Link,
+) -> Result<(), TestError> {
+    let mut session = Session::new(target, parameters.settings(target)?)?;
+    let mut is_needed = tell(&Message::Ready);
+
+    while is_needed && let Some(Request::Ticket(ticket)) = link.wait() {
+        // The leader repeats an execution that has more to it than its evidence.
+        let (outcome, receipt) = session.run_ticket(&ticket, &mut ())?;
+        let is_plain = !matches!(outcome, Outcome::Failed(_)) && !session.was_undecided;
+        is_needed = tell(&Message::Receipt(
+            ticket.number,
+            is_plain.then_some(receipt),
+        ));
+    }
+    tell(&Message::Subtotals(Box::new(
+        session.totals.into_subtotals(),
+    )));
+    Ok(())
+}
