@@ -110,6 +110,7 @@ pub fn minimized(target: &dyn Target, schedule: &Schedule, options: &Options) ->
         },
         reporter: &mut (),
         executor: None,
+        helpers: &mut (),
         explains: false,
     };
     let result = minimizer.minimize(schedule, None).unwrap();

@@ -429,6 +429,20 @@ fn a_job_does_not_reload_the_corpus() {
 }
 
 #[test]
+#[ignore = "daily"]
+fn jobs_continue_from_each_other_s_schedules() {
+    let project = Project::counter(&["-DON_THIRD_TIMEOUT=usleep(100000)"]);
+    project.expect(
+        "seeds -seed=1 -max_total_time=70 -verbosity=2 --jobs=2",
+        PASSED,
+        "",
+    );
+
+    let output = fs::read_to_string(project.path("jobs/run-1/1.txt")).unwrap();
+    assert!(output.contains("Reload: "), "{output}");
+}
+
+#[test]
 fn a_signal_in_the_middle_of_minimising_keeps_the_failure() {
     // Only the minimiser has another parent than this test.
     let project = Project::counter(&[&format!(

@@ -12,7 +12,7 @@ use modelfuzz_report::ExecutionLog;
 pub const REPEATED_SCHEDULES: u64 = 10;
 
 /// The help text for a nondeterministic system.
-pub const DETERMINISM_HELP: &str = "help: look for global variables, files, and maps whose hashers \
+pub const DETERMINISM_HELP: &str = "help: look for shared statics, files, and maps whose hashers \
     use addresses, as in `ahash` and `hashbrown`: see docs/concepts/determinism.md";
 
 /// Reruns a passing schedule twice. Returns the failure if it fails this time.

@@ -1,4 +1,4 @@
-//! Shares the blind schedules of a search with other processes, without changing its result.
+//! Shares the executions of a search or of the minimiser with other processes, without changing the result.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -6,7 +6,9 @@ use std::time::Duration;
 use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_engine::search::{Input, Receipt, Ticket};
 use modelfuzz_engine::totals::Subtotals;
+use serde::{Deserialize, Serialize};
 
+use crate::minimize::Candidate;
 use crate::{Found, Outcome, Reporter, Session};
 
 /// The number of open tickets is the number of runs so far divided by this, so that a short search gets guidance too.
@@ -15,32 +17,54 @@ const WINDOW_DIVISOR: u64 = 3;
 /// The limit on open tickets, which keeps about thirty helpers busy.
 const MAX_WINDOW: u64 = 128;
 
-/// Processes that [run tickets](Session::run_ticket). The default has none.
+/// The least and the greatest number of tickets that one helper has at a time.
+const BACKLOG: [usize; 2] = [2, 8];
+
+/// An execution that any session with the same settings can run.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Errand {
+    /// A blind schedule of a search.
+    Ticket(Ticket),
+    /// A schedule that the minimiser will probably try.
+    Candidate(Candidate),
+}
+
+impl Errand {
+    /// Tells it from the other errands.
+    pub fn number(&self) -> u64 {
+        match self {
+            Errand::Ticket(ticket) => ticket.number,
+            Errand::Candidate(candidate) => candidate.number(),
+        }
+    }
+}
+
+/// Processes that [run errands](Session::run_errand). The default has none.
 pub trait Helpers {
     /// Notes how long this process has taken to set up its session.
     fn note_set_up(&mut self, _: Duration) {}
 
-    /// Starts helpers if they are worth it after this many runs, and collects their answers.
-    fn tend(&mut self, _runs: u64) {}
+    /// Starts helpers if they are worth it, and collects their answers. A search passes its runs so far. Returns the
+    /// number of helpers that take errands.
+    fn tend(&mut self, _runs: Option<u64>) -> usize {
+        0
+    }
 
-    /// Gives a ticket to a helper, unless all have enough. The search waits for it after `lead` others.
-    fn send(&mut self, _: &Ticket, _lead: usize) -> bool {
+    /// Gives an errand to a helper that has fewer than `backlog`, if there is one.
+    fn send(&mut self, _: Errand, _backlog: usize) -> bool {
         false
     }
 
-    /// Waits until a helper has answered, and removes the answer for this ticket if that has come. It has no receipt
-    /// if the execution did not pass, or if the helper has died.
-    fn receive(&mut self, _: &Ticket) -> Option<Option<Receipt>> {
+    /// Removes the answer for the errand with this number, or else waits until some helper has answered. It has no
+    /// receipt if the execution did not pass, or if the helper has died.
+    fn receive(&mut self, _number: u64) -> Option<Option<Receipt>> {
         None
     }
 
-    /// Ends the helpers. Returns their evidence, and the tickets of those that have died with theirs.
-    fn finish(&mut self) -> (Vec<Subtotals>, Vec<Ticket>) {
+    /// Returns the helpers' evidence, and the tickets of those that have died with theirs.
+    fn evidence(&mut self) -> (Vec<Subtotals>, Vec<Ticket>) {
         Default::default()
     }
-
-    /// Ends the helpers, whose work is no longer needed.
-    fn dismiss(&mut self) {}
 }
 
 impl Helpers for () {}
@@ -97,7 +121,7 @@ impl<'h> Queue<'h> {
         }
 
         if has_ended && !std::mem::replace(&mut self.has_finished, true) {
-            let (evidence, lost) = self.helpers.finish();
+            let (evidence, lost) = self.helpers.evidence();
             for subtotals in evidence {
                 session.totals.merge(subtotals);
             }
@@ -115,9 +139,12 @@ impl<'h> Queue<'h> {
 
     /// Helpers get the newest tickets, so that they are done by the time these are due.
     fn feed(&mut self, runs: u64) {
-        self.helpers.tend(runs);
-        for (lead, (ticket, is_sent)) in self.tickets.iter_mut().enumerate().skip(1).rev() {
-            *is_sent = *is_sent || self.helpers.send(ticket, lead);
+        let jobs = 1 + self.helpers.tend(Some(runs));
+        let backlog = (self.tickets.len() / (2 * jobs)).clamp(BACKLOG[0], BACKLOG[1]);
+
+        for (ticket, is_sent) in self.tickets.iter_mut().skip(1).rev() {
+            *is_sent =
+                *is_sent || jobs > 1 && self.helpers.send(Errand::Ticket(ticket.clone()), backlog);
             if !*is_sent {
                 return;
             }
@@ -135,7 +162,7 @@ impl<'h> Queue<'h> {
         let mut answer = (!is_sent).then_some(None);
         while answer.is_none() {
             self.feed(runs);
-            answer = self.helpers.receive(&ticket);
+            answer = self.helpers.receive(ticket.number);
         }
 
         // Whatever has gone wrong in a helper happens again here, in its turn.
@@ -154,12 +181,25 @@ impl<'h> Queue<'h> {
 }
 
 impl Session<'_> {
-    /// Runs a ticket, and adds its evidence to this session's totals.
+    /// Runs an errand for another process. Returns its receipt, unless that process must repeat it to see what happens.
     ///
     /// # Errors
     ///
     /// Fails like [`Session::run`].
-    pub fn run_ticket(
+    pub fn run_errand(&mut self, errand: &Errand) -> Result<Option<Receipt>, SetUpError> {
+        Ok(match errand {
+            Errand::Ticket(ticket) => match self.run_ticket(ticket, &mut ())? {
+                (Outcome::Failed(_), _) => None,
+                (_, receipt) => (!self.was_undecided).then_some(receipt),
+            },
+            Errand::Candidate(candidate) => candidate
+                .work_if_passing(&mut self.runner)?
+                .map(Receipt::of),
+        })
+    }
+
+    /// Runs a ticket, and adds its evidence to this session's totals.
+    fn run_ticket(
         &mut self,
         ticket: &Ticket,
         reporter: &mut dyn Reporter,

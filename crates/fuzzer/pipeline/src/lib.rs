@@ -35,7 +35,7 @@ pub use blocked::{Blocked, blocked_actions, explain_requirements};
 pub use bottleneck::bottleneck;
 pub use budget::{Budget, Spent, default_work};
 pub use determinism::DETERMINISM_HELP;
-pub use helpers::Helpers;
+pub use helpers::{Errand, Helpers};
 pub use minimize::{Minimized, Minimizer};
 pub use modelfuzz_engine::search::Input;
 pub use record::Record;

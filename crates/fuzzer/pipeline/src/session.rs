@@ -35,7 +35,7 @@ pub struct Session<'t> {
     /// The shortest version of the undecided schedule that the search is shortening.
     undecided: Option<Found>,
     /// Whether the last input has ended with a mismatch that may or may not be a bug.
-    pub was_undecided: bool,
+    pub(crate) was_undecided: bool,
     second_opinion: SecondOpinion,
 }
 

@@ -7,7 +7,7 @@ use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::prune::default_budget;
 use modelfuzz_engine::verdict::Scope;
 use modelfuzz_pipeline::corpus::Rank;
-use modelfuzz_pipeline::{Outcome, Session};
+use modelfuzz_pipeline::{Helpers, Outcome, Session};
 use modelfuzz_report::{ReproFile, counted, join_options, printable};
 
 use super::running::Stage;
@@ -27,7 +27,11 @@ pub struct Corpus {
 /// # Errors
 ///
 /// Returns the first failure, or says why a file cannot be checked.
-pub fn replay_all(test: &mut RunningTest, session: &mut Session<'_>) -> Result<Corpus, TestError> {
+pub fn replay_all(
+    test: &mut RunningTest,
+    session: &mut Session<'_>,
+    helpers: &mut dyn Helpers,
+) -> Result<Corpus, TestError> {
     let (root, target) = (project_root(), session.runner.target());
 
     // The second directory grows with every run, and must not slow the test down without end.
@@ -36,7 +40,7 @@ pub fn replay_all(test: &mut RunningTest, session: &mut Session<'_>) -> Result<C
     for (parent, budget) in [("corpus", u64::MAX), ("fuzz/corpus", budget)] {
         let directory = root.join(parent).join(target.name());
         if directory.is_dir() {
-            corpus.replay(test, session, &directory, budget)?;
+            corpus.replay(test, session, helpers, &directory, budget)?;
         }
     }
 
@@ -59,6 +63,7 @@ impl Corpus {
         &mut self,
         test: &mut RunningTest,
         session: &mut Session<'_>,
+        helpers: &mut dyn Helpers,
         directory: &Path,
         budget: u64,
     ) -> Result<(), TestError> {
@@ -92,7 +97,9 @@ impl Corpus {
 
             match session.replay(schedule, rank, test)? {
                 Some(Outcome::Failed(found)) => {
-                    return Err(failure::report_new(test, session, *found, &origin, None));
+                    return Err(failure::report_new(
+                        test, session, *found, &origin, None, helpers,
+                    ));
                 }
                 Some(_) => (self.count, work) = (self.count + 1, work + session.search.work()),
                 None => left_out = "; the others have disabled choices".to_owned(),

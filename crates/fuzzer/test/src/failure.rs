@@ -4,7 +4,7 @@ use std::path::Path;
 use std::{fs, io};
 
 use modelfuzz_pipeline::minimize::Executor;
-use modelfuzz_pipeline::{Found, Minimized, Minimizer, Session};
+use modelfuzz_pipeline::{Found, Helpers, Minimized, Minimizer, Session};
 use modelfuzz_report::{Explanation, ReproFile, SeeAlso, Subject, html, quoted, text};
 
 use super::limit::Limit;
@@ -20,6 +20,7 @@ pub fn report_new(
     found: Found,
     origin: &str,
     mut executor: Option<Executor<'_>>,
+    helpers: &mut dyn Helpers,
 ) -> TestError {
     let mut signature = found.failure.signature.to_string();
     if (test.expected.as_ref()).is_some_and(|text| signature.contains(text)) {
@@ -40,6 +41,7 @@ pub fn report_new(
         budget: test.limit.for_minimizer(test.start, elapsed, runtime),
         reporter: test,
         executor: executor.as_mut().map(|it| it as Executor<'_>),
+        helpers,
         explains: true,
     };
     let result = minimizer.minimize(&found.file.schedule, Some(&found.failure.signature));

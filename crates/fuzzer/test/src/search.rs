@@ -31,7 +31,7 @@ pub fn run(
     helpers.note_set_up(test.start.elapsed() - before);
 
     let corpus = match test.failures {
-        Some(_) => corpus::replay_all(test, session)?,
+        Some(_) => corpus::replay_all(test, session, helpers)?,
         None => corpus::Corpus::default(),
     };
     let preparation = test.start.elapsed();
@@ -43,11 +43,12 @@ pub fn run(
     let origin = "during its search".to_owned();
     test.enter(Stage::Searching(origin));
     let found = session.search(budget, parameters.seed, &|| false, Some(helpers), test);
-    helpers.dismiss();
 
     if let Some(found) = found? {
         let origin = format!("on run {}", session.search.statistics().executions);
-        return Err(failure::report_new(test, session, *found, &origin, None));
+        return Err(failure::report_new(
+            test, session, *found, &origin, None, helpers,
+        ));
     }
 
     let statistics = session.search.statistics();

@@ -31,10 +31,21 @@ pub struct Ticket {
 /// What a ticket's execution has cost.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub struct Receipt {
-    pub(super) work: u64,
+    /// The [work](Runner::work) of the whole execution.
+    pub work: u64,
     /// The part before the stable phase, if the execution has passed.
     pub(super) work_of_schedule: Option<u64>,
     pub(super) phase: Phase,
+}
+
+impl Receipt {
+    /// Creates the receipt of an execution that belongs to no search.
+    pub fn of(work: u64) -> Receipt {
+        Receipt {
+            work,
+            ..Receipt::default()
+        }
+    }
 }
 
 impl Ticket {

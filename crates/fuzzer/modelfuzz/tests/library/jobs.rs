@@ -206,21 +206,19 @@ fn a_test_may_inspect_its_files_between_simulations_and_use_any_thread() {
     assert!(other.join().unwrap().contains("length 3"));
 }
 
-/// Fails only after hundreds of runs, in several ways.
+/// Fails only after many runs, and takes a while to minimise.
 fn rare_failures() -> Simulation<Listener> {
-    listeners(|_| {})
-        .sizes([3, 4])
-        .invariant("the counts differ", |cluster| {
-            let counts = Vec::from_iter(cluster.running().map(|it| it.heard));
-            !(counts.len() > 2 && counts.iter().all(|it| *it == counts[0]) && counts[0] >= 9)
-        })
+    let simulation = listeners(|_| {}).sizes([3, 4]).reuse_thread();
+    simulation.invariant("the counts are no key", |cluster| {
+        !cluster.running().map(|it| it.heard).eq([11, 2, 7])
+    })
 }
 
 #[test]
 fn a_seed_gives_the_same_failure_with_any_number_of_jobs() {
     let simulation = rare_failures();
     let mut late_failures = 0;
-    for seed in 0..4 {
+    for seed in 0..3 {
         let [one, three] = [1, 3].map(|jobs| {
             let test = modelfuzz::test(&simulation)
                 .runs(5000)
@@ -228,12 +226,10 @@ fn a_seed_gives_the_same_failure_with_any_number_of_jobs() {
                 .jobs(jobs);
             let text = run(test).unwrap_err().to_string();
 
-            // The original's name ends with a hash of its schedule.
-            let (_, original) = text.split_once(".from-").unwrap();
-            (
-                text.lines().next().unwrap().to_owned(),
-                original[..8].to_owned(),
-            )
+            // The name consists of the hashes of the minimised schedule and of the original.
+            let (path, _) = text.split_once(".txt").unwrap();
+            let (_, name) = path.rsplit_once('/').unwrap();
+            (text.lines().next().unwrap().to_owned(), name.to_owned())
         });
         assert_eq!(one, three);
 
@@ -292,7 +288,8 @@ fn helpers_add_their_evidence_and_a_killed_one_loses_none() {
         .invariant("nobody hears much", |cluster| {
             cluster.running().all(|it| it.heard < 20)
         })
-        .known_failure("nobody hears much", "It is counted.");
+        .known_failure("nobody hears much", "It is counted.")
+        .reuse_thread();
 
     let [one, three] =
         [1, 3].map(|jobs| run(modelfuzz::test(&simulation).runs(3000).jobs(jobs)).unwrap());

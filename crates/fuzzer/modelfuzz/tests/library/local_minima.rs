@@ -49,6 +49,7 @@ fn minimize(has_failed: fn(&Player) -> bool, text: &str, work: Option<u64>) -> M
         },
         reporter: &mut (),
         executor: None,
+        helpers: &mut (),
         explains: false,
     };
 

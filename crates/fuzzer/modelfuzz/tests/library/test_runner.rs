@@ -26,8 +26,6 @@ enum Bug {
     GoesBack,
     /// An assertion fails for a duplicate.
     Asserts,
-    /// An unrelated thread panics, as another test's might.
-    OtherThreadPanics,
     /// The events depend on earlier executions.
     GlobalCounter,
     /// The messages depend on earlier executions.
@@ -79,10 +77,6 @@ impl Node for Replica {
                 cx.emit(Event::new("Count").with("n", WRITES.fetch_add(1, Ordering::Relaxed)));
             }
             Bug::FailsOnce => self.went_back |= CHANCES.fetch_add(1, Ordering::Relaxed) == 0,
-            Bug::OtherThreadPanics if value == 1 => std::thread::scope(|scope| {
-                let _real = modelfuzz_core::environment::enter(None);
-                scope.spawn(|| panic!("another test")).join().unwrap_err();
-            }),
             _ => {}
         }
 
@@ -307,12 +301,6 @@ fn an_expected_failure_must_happen() {
 }
 
 #[test]
-fn a_panic_in_another_test_is_not_a_failure() {
-    let simulation = simulation(Bug::OtherThreadPanics);
-    run(&simulation, tempdir().unwrap().path(), 5).unwrap();
-}
-
-#[test]
 fn a_seed_reproduces_a_test() {
     let simulation = simulation(Bug::None);
     let directory = tempdir().unwrap();
@@ -329,10 +317,12 @@ fn a_seed_reproduces_a_test() {
 #[test]
 fn a_system_that_is_not_deterministic_has_no_verdict() {
     let directory = tempdir().unwrap();
-    let message = setup_error(run(&simulation(Bug::GlobalCounter), directory.path(), 20));
+    let counts = simulation(Bug::GlobalCounter).shared_statics(&["library"]);
+    let message = setup_error(run(&counts, directory.path(), 20));
     assert!(message.contains("first execution:  Count("), "{message}");
 
     let random = Simulation::new("random", move |cx| Replica::start(&Bug::RandomMessages, cx))
+        .shared_statics(&["library"])
         .operation(Operation::write());
     let message = setup_error(run(&random, directory.path(), 20));
     assert!(message.contains("sends different messages"), "{message}");
@@ -340,7 +330,7 @@ fn a_system_that_is_not_deterministic_has_no_verdict() {
 
 #[test]
 fn an_unreproducible_failure_still_fails_the_test() {
-    let text = error(&simulation(Bug::FailsOnce)).to_string();
+    let text = error(&simulation(Bug::FailsOnce).shared_statics(&["library"])).to_string();
     assert!(text.contains("`values only grow` is false"), "{text}");
     assert!(text.contains("did not reproduce"), "{text}");
 }

@@ -86,6 +86,7 @@ fn minimize<T>(simulation: &Simulation<T>, choices: &str) -> Minimized {
         budget: Budget::default(),
         reporter: &mut (),
         executor: None,
+        helpers: &mut (),
         explains: true,
     };
     minimizer.minimize(&schedule, None).unwrap().unwrap()

@@ -6,6 +6,7 @@ use modelfuzz_engine::execution::{SetUpError, ShortPhase};
 use modelfuzz_engine::failure::Signature;
 use modelfuzz_engine::rerun::{Checkpoints, FailedRun};
 use modelfuzz_engine::runner::Runner;
+use modelfuzz_tla::hash::Set;
 
 use super::Minimizer;
 use crate::{Error, Spent, default_work};
@@ -38,7 +39,7 @@ impl<E: Into<Error>> From<E> for Stop {
 /// A cheap way to see whether a candidate probably has a certain failure.
 pub(super) struct Shortcut {
     signature: Signature,
-    phase: Option<ShortPhase>,
+    pub phase: Option<ShortPhase>,
     /// Only servers take longer to repeat a prefix than to restore it.
     checkpoints: Option<Checkpoints>,
 }
@@ -103,6 +104,8 @@ pub(super) struct Candidates<'m, 'a, 't> {
     next_confirmation: u64,
     /// The length of the best schedule, for the reporter.
     pub shortest: usize,
+    /// The numbers of the candidates that helpers have got.
+    pub sent: Set<u64>,
 }
 
 impl<'m, 'a, 't> Candidates<'m, 'a, 't> {
@@ -114,6 +117,7 @@ impl<'m, 'a, 't> Candidates<'m, 'a, 't> {
             confirmed: schedule.clone(),
             next_confirmation: 0,
             shortest: schedule.0.len(),
+            sent: Set::default(),
         }
     }
 
@@ -132,6 +136,11 @@ impl<'m, 'a, 't> Candidates<'m, 'a, 't> {
         schedule: &Schedule,
         has_stable_phase: bool,
     ) -> Result<Option<FailedRun>, Error> {
+        if let Some(work) = self.work_in_helper(schedule, has_stable_phase) {
+            self.spent.work += work;
+            return self.count(|_, _| Ok(None));
+        }
+
         let Some(executor) = &mut self.minimizer.executor else {
             return self.count(|minimizer, shortcut| match shortcut {
                 Some(it) => Ok(it.run(minimizer.runner, schedule, has_stable_phase)?),

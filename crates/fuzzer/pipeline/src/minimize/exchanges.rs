@@ -45,10 +45,14 @@ pub(super) fn to_deliveries(
 
 /// The pass that deletes everything but the exchanges from runs of choices. Those that remain still complete the
 /// handshakes and requests on which later choices depend, and the others vanish because they have no effect.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct DeleteInputs(Runs);
 
 impl Pass for DeleteInputs {
+    fn copy(&self) -> Option<Box<dyn Pass>> {
+        Some(Box::new(self.clone()))
+    }
+
     fn step(&mut self, shrinker: &mut Shrinker<'_, '_, '_, '_>) -> Result<bool, Stop> {
         let Some(run) = self.0.next(shrinker.best.len()) else {
             return Ok(false);
@@ -66,13 +70,17 @@ impl Pass for DeleteInputs {
 }
 
 /// The pass that joins each delivery or exchange with the previous one between the same nodes, in the place of either.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct JoinExchanges {
     /// The number of choices at the end that have had their turn.
     visited: usize,
 }
 
 impl Pass for JoinExchanges {
+    fn copy(&self) -> Option<Box<dyn Pass>> {
+        Some(Box::new(self.clone()))
+    }
+
     fn step(&mut self, shrinker: &mut Shrinker<'_, '_, '_, '_>) -> Result<bool, Stop> {
         self.visited += 1;
         let Some(later) = shrinker.best.len().checked_sub(self.visited) else {

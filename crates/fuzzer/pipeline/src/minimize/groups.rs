@@ -23,6 +23,7 @@ pub(super) enum Group {
 }
 
 /// Deletes each group from the whole schedule, then from each half, and so on.
+#[derive(Clone)]
 pub(super) struct DeleteGroups {
     /// Lists the groups, in the opposite order of their turns.
     list: fn(&Shrinker<'_, '_, '_, '_>) -> Vec<Group>,
@@ -58,6 +59,10 @@ impl DeleteGroups {
 }
 
 impl Pass for DeleteGroups {
+    fn copy(&self) -> Option<Box<dyn Pass>> {
+        Some(Box::new(self.clone()))
+    }
+
     fn step(&mut self, shrinker: &mut Shrinker<'_, '_, '_, '_>) -> Result<bool, Stop> {
         let Some((group, part)) = self.waiting.pop() else {
             return Ok(self.divide(shrinker));

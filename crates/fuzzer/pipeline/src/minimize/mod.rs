@@ -7,6 +7,7 @@
 mod candidates;
 mod causality;
 mod exchanges;
+mod forecast;
 mod groups;
 mod normal_form;
 mod pairs;
@@ -27,8 +28,9 @@ use modelfuzz_engine::failure::Signature;
 use modelfuzz_engine::rerun::FailedRun;
 use modelfuzz_engine::runner::Runner;
 
-use crate::{Budget, Error, Record, Reporter, Settings, Spent};
+use crate::{Budget, Error, Helpers, Record, Reporter, Settings, Spent};
 use candidates::{Candidates, Shortcut, Stop};
+pub use forecast::Candidate;
 pub use normal_form::NormalForm;
 use shrinker::Shrinker;
 
@@ -56,6 +58,8 @@ pub struct Minimizer<'a, 't> {
     pub reporter: &'a mut dyn Reporter,
     /// Runs the candidates instead of the runner.
     pub executor: Option<Executor<'a>>,
+    /// Run some of the candidates in advance.
+    pub helpers: &'a mut dyn Helpers,
     /// Whether the result gets a [`Record::explanation`].
     pub explains: bool,
 }

@@ -11,6 +11,7 @@ pub(super) const MAX_CHOICES: usize = 60;
 
 /// A pass that calls a function for each pair of positions, with the earlier one first. Neighbours come first, since
 /// they are the likeliest to depend on each other.
+#[derive(Clone)]
 pub(super) struct Pairs {
     edit: fn(&mut Shrinker<'_, '_, '_, '_>, usize, usize) -> Attempt,
     first: usize,
@@ -31,6 +32,10 @@ impl Pairs {
 }
 
 impl Pass for Pairs {
+    fn copy(&self) -> Option<Box<dyn Pass>> {
+        Some(Box::new(self.clone()))
+    }
+
     fn step(&mut self, shrinker: &mut Shrinker<'_, '_, '_, '_>) -> Result<bool, Stop> {
         let length = shrinker.best.len();
         if self.first + self.distance >= length {

@@ -77,6 +77,10 @@ fn escape(pass: impl Pass + 'static) -> Box<dyn Pass> {
 struct Escape(Option<Box<dyn Pass>>);
 
 impl Pass for Escape {
+    fn copy(&self) -> Option<Box<dyn Pass>> {
+        Some(Box::new(Escape(self.0.as_ref()?.copy())))
+    }
+
     fn step(&mut self, shrinker: &mut Shrinker<'_, '_, '_, '_>) -> Result<bool, Stop> {
         let short_enough = if shrinker.uses_tcp {
             SHORT_ENOUGH_OVER_TCP

@@ -11,7 +11,7 @@ use super::shrinker::Shrinker;
 
 /// Goes through the runs of a list that may shrink meanwhile. Later runs come first, because fewer items depend
 /// on them.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Runs {
     /// The length of the runs, or 0 between two sweeps.
     length: usize,
@@ -42,10 +42,14 @@ impl Runs {
 }
 
 /// The pass that deletes runs of choices.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct DeleteRuns(Runs);
 
 impl Pass for DeleteRuns {
+    fn copy(&self) -> Option<Box<dyn Pass>> {
+        Some(Box::new(self.clone()))
+    }
+
     fn step(&mut self, shrinker: &mut Shrinker<'_, '_, '_, '_>) -> Result<bool, Stop> {
         let Some(run) = self.0.next(shrinker.best.len()) else {
             return Ok(false);

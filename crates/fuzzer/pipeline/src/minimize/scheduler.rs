@@ -4,7 +4,7 @@ use super::candidates::Stop;
 use super::shrinker::Shrinker;
 
 /// The executions in a turn. A pass's candidates share prefixes, which a server restores from a checkpoint.
-const TURN: u64 = 8;
+pub(super) const TURN: u64 = 8;
 
 /// The part of every pass's gain and work that still counts after a turn. What suits a long schedule rarely suits a
 /// short one.
@@ -14,6 +14,11 @@ const MEMORY: f64 = 0.95;
 pub(super) trait Pass {
     /// Tries the next candidates. Returns false at the end of a sweep, after which the next call begins another.
     fn step(&mut self, shrinker: &mut Shrinker<'_, '_, '_, '_>) -> Result<bool, Stop>;
+
+    /// Returns a pass that would take the same steps, if these only ask the shrinker to try schedules.
+    fn copy(&self) -> Option<Box<dyn Pass>> {
+        None
+    }
 }
 
 /// A pass and its record.
@@ -45,6 +50,8 @@ pub(super) struct Scheduler {
     accounts: Vec<Account>,
     /// How many turns have changed the schedule.
     changes: u64,
+    /// Whether the last one has, in which case a forecast would probably be wrong.
+    has_just_changed: bool,
 }
 
 impl Scheduler {
@@ -65,6 +72,7 @@ impl Scheduler {
         Scheduler {
             accounts,
             changes: 0,
+            has_just_changed: true,
         }
     }
 
@@ -84,6 +92,10 @@ impl Scheduler {
             (account.began_at, account.is_sweeping) = (Some(self.changes), true);
         }
 
+        if !self.has_just_changed {
+            shrinker.look_ahead(&*account.pass);
+        }
+
         let (before, start) = (shrinker.best.clone(), shrinker.candidates.spent);
         let end = start.executions + TURN;
         while account.is_sweeping && shrinker.candidates.spent.executions < end {
@@ -92,7 +104,8 @@ impl Scheduler {
 
         account.gain += (before.len() - shrinker.best.len()) as f64;
         account.work += (shrinker.candidates.spent.work - start.work) as f64;
-        self.changes += u64::from(shrinker.best != before);
+        self.has_just_changed = shrinker.best != before;
+        self.changes += u64::from(self.has_just_changed);
         Ok(true)
     }
 }

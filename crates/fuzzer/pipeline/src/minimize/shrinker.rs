@@ -25,6 +25,8 @@ pub(super) struct Shrinker<'c, 'm, 'a, 't> {
     pub uses_tcp: bool,
     /// Hashes of the candidates that have been rejected.
     tried: Set<u128>,
+    /// While a copy of a pass [looks ahead](Shrinker::look_ahead), its candidates end up here and count as passing.
+    pub forecast: Option<Vec<Schedule>>,
 }
 
 /// Orders schedules by length, then weight, then the length of their requests, then bytes.
@@ -58,6 +60,7 @@ impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
             best: schedule.0,
             signature: failed.signature.clone(),
             tried: Set::default(),
+            forecast: None,
         }
     }
 
@@ -147,9 +150,15 @@ impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
     /// becomes the best schedule.
     pub fn attempt(&mut self, candidate: Vec<Choice>) -> Attempt {
         let schedule = Schedule(candidate);
-        if !self.is_smaller(&schedule.0) || !self.tried.insert(stable128(&schedule.to_bytes())) {
+        if !self.is_smaller(&schedule.0) {
             return Ok(false);
         }
+
+        let hash = stable128(&schedule.to_bytes());
+        if self.tried.contains(&hash) {
+            return Ok(false);
+        }
+        self.tried.extend(self.forecast.is_none().then_some(hash));
 
         match self.fails(&schedule)? {
             Some(failed) => self.adopt(schedule, failed),
@@ -187,6 +196,11 @@ impl<'c, 'm, 'a, 't> Shrinker<'c, 'm, 'a, 't> {
 
     /// Runs a schedule, and returns the execution if it reproduces the failure.
     pub fn fails(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, Stop> {
+        if let Some(forecast) = &mut self.forecast {
+            forecast.push(schedule.clone());
+            return Ok(None);
+        }
+
         let failed = self.candidates.run(schedule, self.has_stable_phase())?;
         Ok(failed.filter(|failed| failed.signature == self.signature))
     }

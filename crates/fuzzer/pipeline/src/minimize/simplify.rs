@@ -13,12 +13,16 @@ use super::simpler::{plain_crashes, simpler, simpler_requests};
 
 /// Replaces each choice with the simplest one that still reproduces the failure. Then renames
 /// nodes, so that low numbers are used first.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Simplify {
     index: usize,
 }
 
 impl Pass for Simplify {
+    fn copy(&self) -> Option<Box<dyn Pass>> {
+        Some(Box::new(self.clone()))
+    }
+
     fn step(&mut self, shrinker: &mut Shrinker<'_, '_, '_, '_>) -> Result<bool, Stop> {
         let Some(choice) = shrinker.best.get(self.index).copied() else {
             self.index = 0;

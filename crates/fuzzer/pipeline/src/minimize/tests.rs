@@ -78,6 +78,7 @@ fn minimize_with(
         budget,
         reporter: &mut (),
         executor: executor.map(|it| it as Executor<'_>),
+        helpers: &mut (),
         explains: false,
     };
     let schedule = text.parse().unwrap();
@@ -308,6 +309,7 @@ fn the_pass_that_gains_most_for_its_work_gets_the_turns() {
         budget: executions(400),
         reporter: &mut (),
         executor: Some(&mut executor),
+        helpers: &mut (),
         explains: false,
     };
 

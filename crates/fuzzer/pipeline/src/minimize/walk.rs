@@ -36,6 +36,16 @@ impl Default for Walk {
 }
 
 impl Pass for Walk {
+    /// Copying the hashes would take longer than the candidates that they save.
+    fn copy(&self) -> Option<Box<dyn Pass>> {
+        Some(Box::new(Walk {
+            rng: self.rng.clone(),
+            current: self.current.clone(),
+            tried: Set::default(),
+            futile: self.futile,
+        }))
+    }
+
     fn step(&mut self, shrinker: &mut Shrinker<'_, '_, '_, '_>) -> Result<bool, Stop> {
         if self.current.is_empty() || shrinker.best.len() < self.current.len() {
             (self.current, self.futile) = (shrinker.best.clone(), 0);

@@ -62,7 +62,7 @@ pub struct FuzzArgs {
     /// Show libFuzzer's output and counter statistics
     #[arg(long)]
     pub verbose: bool,
-    /// Number of parallel workers, which search independently
+    /// Number of parallel workers, which share one corpus
     #[arg(long, value_name = "N", default_value_t = 1)]
     #[arg(value_parser = clap::value_parser!(u16).range(1..=256))]
     pub jobs: u16,

@@ -10,7 +10,7 @@ use modelfuzz_pipeline::{bottleneck, explain_requirements};
 use sha1_smol::Sha1;
 
 use super::{CheckResult, Severity, run_logged};
-use crate::child::{Message, Task, TaskRunner, executions, send};
+use crate::child::{Finished, Message, send};
 use crate::coverage::Counts;
 use crate::json::{self, FailureEntry};
 use crate::printed_command::shell_command;
@@ -234,7 +234,7 @@ fn check_failures(
     result
 }
 
-/// Carries out [`Task::Observe`] in the child process.
+/// Carries out [`Task::Observe`](crate::child::Task::Observe) in the child process.
 pub(crate) fn send_observations(
     target: &dyn Target,
     settings: &Settings,
@@ -258,29 +258,17 @@ fn hash_of(observations: &[Observations]) -> String {
     hasher.digest().to_string()[..12].to_owned()
 }
 
-/// Reruns all schedules in another process, where addresses and hash seeds differ.
-pub(super) fn check_other_process(
-    target: &dyn Target,
-    settings: &Settings,
-    schedules: &[Schedule],
-    observations: &[Observations],
-) -> Result<CheckResult, CommandError> {
+/// Compares the executions with those of [another process](send_observations), where addresses and hash seeds differ.
+pub(super) fn check_other_process(child: Finished, observations: &[Observations]) -> CheckResult {
     let checked = format!(
         "{} schedules ran again in another process (hash {})",
         observations.len(),
         hash_of(observations)
     );
     let mut result = CheckResult::new("other process", checked);
-    let _activity = Activity::start("checking determinism across processes");
-
-    let task = Task::Observe(schedules.iter().map(Schedule::to_bytes).collect());
-    let child = TaskRunner::new(target, settings).run(task)?;
     if !child.is_success() {
-        let (ending, output) = (executions::ending(&child), child.output.trim_end());
-        result
-            .problems
-            .push(format!("the other process failed ({ending}):\n{output}"));
-        return Ok(result);
+        result.add_ending(&child);
+        return result;
     }
 
     let mut others = Vec::new();
@@ -295,7 +283,7 @@ pub(super) fn check_other_process(
     for (run, (first, other)) in observations.iter().zip(&others).enumerate() {
         result.compare(run, first, other);
     }
-    Ok(result)
+    result
 }
 
 #[cfg(test)]

@@ -9,8 +9,8 @@ mod restarts;
 mod spec;
 mod survey;
 
-use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::{Target, environment};
 use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::verdict::{Ledger, Scope, Verdict};
@@ -20,13 +20,15 @@ use self::controls::check_control;
 pub(crate) use self::determinism::send_observations;
 use self::determinism::{Observations, check_other_process, check_repetition};
 use self::restarts::check_restarts;
+pub(crate) use self::restarts::send_restarts;
 use self::spec::check_spec;
 use self::survey::survey;
+use crate::child::{Finished, Task, TaskRunner, executions};
 use crate::coverage::Counts;
 use crate::json::{self, CheckEntry};
 use crate::random::RandomSchedules;
 use crate::{
-    Activity, CheckTargetArgs, CommandError, Console, ExecutionLog, Exit, Outcome, Runner,
+    Activity, CheckTargetArgs, CommandError, Console, ExecutionLog, Exit, Outcome, Runner, Settings,
 };
 
 /// What a check's problems mean, in ascending order of urgency.
@@ -82,6 +84,11 @@ impl CheckResult {
                 "two executions of the same schedule differ (run {run})\n{difference}"
             ));
         }
+    }
+
+    fn add_ending(&mut self, child: &Finished) {
+        let (ending, output) = (executions::ending(child), child.output.trim_end());
+        (self.problems).push(format!("the other process failed ({ending}):\n{output}"));
     }
 
     fn print(&self, console: &mut Console<'_>) -> Result<(), CommandError> {
@@ -154,15 +161,29 @@ pub(super) fn run(
 
     let mut random = RandomSchedules::new(target, &settings.options, args.seed)?;
     let schedules: Vec<Schedule> = (0..runs).map(|run| random.draw(run)).collect();
+
+    let may_overlap = may_overlap(target, &settings, &schedules)?;
+    let [other_process, restarts] = [Task::Observe, Task::Restart].map(|task| {
+        let task = task(schedules.iter().map(Schedule::to_bytes).collect());
+        TaskRunner::new(target, &settings).defer(task, may_overlap)
+    });
+
     let mut counts = Counts::default();
     let (repetition, observations, totals) =
         check_repetition(target, &settings, &schedules, &mut counts)?;
 
     report(repetition)?;
     report(vec![check_obligations(totals.ledger())])?;
-    let other = check_other_process(target, &settings, &schedules, &observations)?;
-    report(vec![other])?;
-    report(vec![check_restarts(target, &settings, &schedules)?])?;
+
+    let activity = Activity::start("checking determinism across processes");
+    let child = other_process()?;
+    drop(activity);
+    report(vec![check_other_process(child, &observations)])?;
+
+    let activity = Activity::start("checking restarts");
+    let child = restarts()?;
+    drop(activity);
+    report(vec![check_restarts(child)])?;
 
     let activity = Activity::start("checking the spec and settings");
     let mut runner = Runner::new(target, &settings.options)?;
@@ -183,6 +204,25 @@ pub(super) fn run(
         Some(Severity::Problem | Severity::Failure) => Exit::Failure,
         Some(Severity::Nondeterminism) => Exit::Differs,
     })
+}
+
+/// Returns whether several processes can run the system at once. Rust nodes show whether they write to a file that all
+/// would share.
+fn may_overlap(
+    target: &dyn Target,
+    settings: &Settings,
+    schedules: &[Schedule],
+) -> Result<bool, CommandError> {
+    let has_cores = std::thread::available_parallelism().is_ok_and(|cores| cores.get() > 1);
+    let Some(first) = schedules
+        .first()
+        .filter(|_| has_cores && target.description().statics.is_some())
+    else {
+        return Ok(false);
+    };
+
+    Runner::new(target, &settings.options)?.run(first, &mut ())?;
+    Ok(!environment::has_changed_any_file())
 }
 
 fn check_obligations(ledger: &Ledger) -> CheckResult {

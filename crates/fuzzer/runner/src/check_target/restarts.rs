@@ -8,7 +8,8 @@ use modelfuzz_engine::failure::{Failure, KnownFailures, LIVENESS};
 use modelfuzz_report::LoggedStep;
 
 use super::{CheckResult, run_logged};
-use crate::{Activity, CommandError, ExecutionLog, Runner, Settings};
+use crate::child::{Finished, Message, send};
+use crate::{CommandError, ExecutionLog, Runner, Settings};
 
 /// Events that complete calls. Only the first restart can complete calls that were already pending.
 const OUTCOMES: [&str; 3] = ["observe Returned", "observe Failed", "observe Unknown"];
@@ -16,26 +17,23 @@ const OUTCOMES: [&str; 3] = ["observe Returned", "observe Failed", "observe Unkn
 /// The number of choices that [`with_restarts`] adds.
 const ADDED_CHOICES: usize = 5;
 
-/// Crashes and restarts one node twice in the middle of every schedule, and compares the restarts.
-pub(super) fn check_restarts(
+/// Carries out [`Task::Restart`](crate::child::Task::Restart) in the child process: crashes and restarts one node twice
+/// in the middle of every schedule, and compares the restarts.
+pub(crate) fn send_restarts(
     target: &dyn Target,
     settings: &Settings,
     schedules: &[Schedule],
-) -> Result<CheckResult, CommandError> {
-    let activity = Activity::for_schedules("checking restarts", schedules.len());
+) -> Result<(), CommandError> {
     let mut runner = Runner::new(target, &settings.options)?;
-    let mut result = CheckResult::new("restart", String::new());
     let profile = runner.execution().profile().clone();
     let known = KnownFailures::of(&profile);
-    let mut restarted = 0;
+    let (mut restarted, mut problems) = (0, Vec::new());
 
     // A server sees different random numbers after every restart, so any of its events may differ.
     let is_server = target.description().runtime == Runtime::Processes;
     let is_compared = |name: &str| !is_server && !profile.ignored_events.contains(&name);
 
     for (run, schedule) in schedules.iter().enumerate() {
-        activity.set_count(run as u64);
-
         // The sizes take turns, and so do the nodes of each size.
         let turn = run / settings.options.sizes().len();
         let node = NodeId((turn % usize::from(runner.nodes_for(&schedule.0))) as u8);
@@ -55,19 +53,29 @@ pub(super) fn check_restarts(
 
         restarted += 1;
         if let Err(problem) = compared
-            && result.problems.is_empty()
+            && problems.is_empty()
         {
-            result.problems.push(format!("{problem} (run {run})"));
+            problems.push(format!("{problem} (run {run})"));
         }
     }
+    send(&Message::Restarted(restarted, problems))
+}
 
-    result.checked = format!("{restarted} nodes crashed and restarted twice");
-    if restarted == 0 {
-        result
-            .notes
-            .push("no node could crash and restart".to_owned());
+/// Reads the child's result.
+pub(super) fn check_restarts(mut child: Finished) -> CheckResult {
+    let mut result = CheckResult::new("restart", "nodes crashed and restarted twice".to_owned());
+    let mut messages = std::mem::take(&mut child.messages).into_iter();
+
+    match messages.rfind(|it| matches!(it, Message::Restarted(..))) {
+        Some(Message::Restarted(count, problems)) => {
+            (result.checked, result.problems) = (format!("{count} {}", result.checked), problems);
+            result
+                .notes
+                .extend((count == 0).then(|| "no node could crash and restart".to_owned()));
+        }
+        _ => result.add_ending(&child),
     }
-    Ok(result)
+    result
 }
 
 /// Returns the first half of a schedule with two crashes and restarts, and the index of the first

@@ -63,6 +63,8 @@ pub enum Message {
     Ended(Option<String>),
     /// The kind and description of everything that was observable about an execution.
     Observed(Vec<(String, String)>),
+    /// This many nodes have crashed and restarted twice, with these problems.
+    Restarted(usize, Vec<String>),
 
     /// The minimiser's result.
     Minimized {

@@ -6,13 +6,13 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom, Write};
-use std::iter;
 use std::os::fd::{AsFd, AsRawFd};
 use std::process::{ExitStatus, Stdio};
 use std::time::{Duration, Instant};
+use std::{iter, thread};
 
-use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::{Owner, Target};
 use serde::{Deserialize, Serialize};
 
 use super::{Event, Mailbox, Message, Supervisor, executions, has_parent, own_command};
@@ -40,6 +40,8 @@ pub(crate) enum Task {
     Execute(Vec<u8>),
     /// Run schedules, and report everything that is observable.
     Observe(Vec<Vec<u8>>),
+    /// Crash and restart a node in each of these schedules.
+    Restart(Vec<Vec<u8>>),
     Minimize(Turn),
     /// Find out whether the failure in a file is fixed.
     Recheck {
@@ -80,6 +82,10 @@ pub(crate) fn run_task(target: &dyn Target, args: &TaskArgs, console: &mut Conso
         Task::Observe(schedules) => {
             let schedules = Vec::from_iter(schedules.into_iter().map(decode));
             check_target::send_observations(target, &settings, &schedules)?;
+        }
+        Task::Restart(schedules) => {
+            let schedules = Vec::from_iter(schedules.into_iter().map(decode));
+            check_target::send_restarts(target, &settings, &schedules)?;
         }
         Task::Minimize(turn) => turn.run(target, settings)?,
         Task::Recheck {
@@ -158,6 +164,31 @@ impl TaskRunner<'_> {
 
         let mut finished = result.expect("the task has started");
         finished.error.take().map_or(Ok(finished), Err)
+    }
+
+    /// Returns a function that waits for a task. It starts at once if it `may_overlap` with the caller's work.
+    pub(crate) fn defer(
+        self,
+        task: Task,
+        may_overlap: bool,
+    ) -> Box<dyn FnOnce() -> Result<Finished, CommandError>> {
+        let options = self.options;
+        let run = move || {
+            let _scope = Owner::Modelfuzz.enter();
+            let (processes, must_stop) = (1, &|| false);
+            TaskRunner {
+                options,
+                processes,
+                must_stop,
+            }
+            .run(task)
+        };
+        if !may_overlap {
+            return Box::new(run);
+        }
+
+        let thread = thread::Builder::new().spawn(run);
+        Box::new(|| thread?.join().expect("a panic ends the process"))
     }
 
     /// Calls `accept` with the index and result of each task, as soon as it has finished.

@@ -1,7 +1,6 @@
 //! Jobs: libFuzzer processes that search for a parent, which is `run` or a campaign's worker.
 //!
-//! Jobs add to the same corpus, but never read each other's schedules: each would have to run them
-//! all again. libFuzzer's own `-jobs` offers no combined view, and `-fork` spends most of its time
+//! Jobs add to the same corpus, and read each other's schedules once a minute. libFuzzer's own `-jobs` offers no combined view, and `-fork` spends most of its time
 //! starting and merging.
 //!
 //! If the system kills or hangs a job, that becomes a failure like any other, and with `--keep-going` a
@@ -27,6 +26,9 @@ use crate::{CommandError, Exit, Settings, files, warn, write_text_beside};
 
 /// How often a job may start, including its restarts.
 pub(crate) const MAX_STARTS: usize = 10;
+
+/// Each job must run the others' schedules again. In a short run, new ones find more bugs.
+const RELOAD_SECONDS: u32 = 60;
 
 /// libFuzzer's exit codes.
 const TIMED_OUT: i32 = 70;
@@ -158,7 +160,9 @@ impl<'a> Jobs<'a> {
 
         // The last occurrence of a flag wins.
         let mut command = own_command()?;
-        if self.plan.directory.is_some() || self.plan.keeps_going {
+        if self.plan.count > 1 {
+            command.arg(format!("-reload={RELOAD_SECONDS}"));
+        } else if self.plan.directory.is_some() || self.plan.keeps_going {
             command.arg("-reload=0");
         }
         command.args(&self.plan.arguments);

@@ -87,6 +87,7 @@ pub(super) fn with_minimizer<T>(
         budget,
         reporter: &mut Activity::counting(status),
         executor: (*isolation != Isolation::None).then_some(&mut executor),
+        helpers: &mut (),
         explains: false,
     })?)
 }

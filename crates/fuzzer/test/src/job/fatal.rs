@@ -18,7 +18,7 @@ use super::{Message, Request, Role, tell, watchdog};
 use crate::running::{RunningTest, Unminimized};
 use crate::{TestError, failure};
 
-/// The error for a schedule that passes, although a job was killed during it.
+/// The error for a schedule that does not kill a job again.
 pub const WAS_KILLED: &str = "a job was killed";
 
 /// Starting an executor costs the minimiser's usual work divided by this.
@@ -132,8 +132,11 @@ pub fn recover(
         launcher,
         idle: None,
     };
-    if wreck.was_killed && (executors.run(&schedule, true).map_err(TestError::setup)?.0).is_none() {
-        return Err(TestError::setup(WAS_KILLED));
+    if wreck.was_killed {
+        let (failed, _) = executors.run(&schedule, true).map_err(TestError::setup)?;
+        if failed.is_none_or(|it| it.signature != signature) {
+            return Err(TestError::setup(WAS_KILLED));
+        }
     }
 
     let test = &mut RunningTest::start(target.name(), parameters, elapsed);
@@ -152,6 +155,7 @@ pub fn recover(
         found,
         &failure.origin,
         Some(executor),
+        &mut (),
     ))
 }
 

@@ -1,4 +1,4 @@
-//! Starts jobs that run the leader's blind schedules on other cores.
+//! Starts jobs that run the leader's errands on other cores.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use modelfuzz_core::{Target, environment};
 use modelfuzz_engine::search::{Receipt, Ticket};
 use modelfuzz_engine::totals::Subtotals;
-use modelfuzz_pipeline::{Helpers, Outcome, Session};
+use modelfuzz_pipeline::{Errand, Helpers, Session};
 
 use super::cores::Seat;
 use super::link::{Link, wait_for_any};
@@ -25,14 +25,11 @@ const MIN_START: Duration = Duration::from_millis(40);
 /// files that all jobs would share.
 const FIRST_RUNS: u64 = 12;
 
-/// The least and the greatest number of tickets that one helper has at a time.
-const BACKLOG: [usize; 2] = [2, 8];
-
 struct Helper {
     job: Job,
     is_ready: bool,
-    /// The tickets that it has not answered, and those for which it holds the evidence.
-    open: VecDeque<Ticket>,
+    /// The errands that it has not answered, and the tickets for which it holds the evidence.
+    open: VecDeque<Errand>,
     done: Vec<Ticket>,
 }
 
@@ -82,27 +79,28 @@ impl<'a> Pool<'a> {
     }
 
     /// Returns how many jobs should be searching, including the leader.
-    fn jobs(&mut self, runs: u64, searched: Duration) -> usize {
+    fn jobs(&mut self, runs: Option<u64>, searched: Duration) -> usize {
         let Parameters { jobs, limit, .. } = &self.launcher.parameters;
-        if let Some(jobs) = jobs {
-            return *jobs;
-        }
-        if runs < FIRST_RUNS || environment::has_changed_any_file() {
-            return 1;
-        }
-
-        let remaining = match *limit {
-            Limit::Runs(all) => {
+        let remaining = match (jobs, runs, *limit) {
+            (Some(jobs), ..) => return *jobs,
+            _ if environment::has_changed_any_file() => return 1,
+            (_, Some(..FIRST_RUNS), _) => return 1,
+            (_, Some(runs), Limit::Runs(all)) => {
                 searched.as_secs_f64() * all.saturating_sub(runs) as f64 / runs as f64
             }
-            Limit::Time(time) => time.saturating_sub(self.test_start.elapsed()).as_secs_f64(),
+            (_, Some(_), Limit::Time(time)) => {
+                time.saturating_sub(self.test_start.elapsed()).as_secs_f64()
+            }
+            // The minimiser's end is unknown, so assume that it is halfway there.
+            (_, None, _) => searched.as_secs_f64(),
         };
-        let affordable =
-            remaining / (WORK_PER_START * self.start_cost.max(MIN_START)).as_secs_f64();
-        (self.seat.cores()).min((affordable as usize).max(self.helpers.len() + 1))
+
+        let cost = WORK_PER_START * self.start_cost.max(MIN_START);
+        let affordable = (remaining / cost.as_secs_f64()) as usize;
+        (self.seat.cores()).min(affordable.max(self.helpers.len() + 1))
     }
 
-    fn adjust(&mut self, runs: u64, searched: Duration) {
+    fn adjust(&mut self, runs: Option<u64>, searched: Duration) {
         self.wanted = self.jobs(runs, searched) - 1;
 
         while self.helpers.len() < self.wanted && !self.has_lost_one {
@@ -125,15 +123,18 @@ impl<'a> Pool<'a> {
             while let Some(message) = helper.job.receive(Duration::ZERO) {
                 helper.is_ready |= matches!(message, Message::Ready);
                 if let Message::Receipt(number, receipt) = message {
-                    let ticket = helper.open.pop_front().expect("it has a ticket");
-                    helper.done.extend(receipt.map(|_| ticket));
+                    if let (Some(Errand::Ticket(ticket)), Some(_)) =
+                        (helper.open.pop_front(), receipt)
+                    {
+                        helper.done.push(ticket);
+                    }
                     self.answers.insert(number, receipt);
                 }
             }
 
             if has_ended {
                 self.answers
-                    .extend(helper.open.iter().map(|it| (it.number, None)));
+                    .extend(helper.open.iter().map(|it| (it.number(), None)));
                 self.lost.append(&mut helper.done);
                 self.has_lost_one = true;
             }
@@ -147,7 +148,7 @@ impl Helpers for Pool<'_> {
         self.start_cost += time;
     }
 
-    fn tend(&mut self, runs: u64) {
+    fn tend(&mut self, runs: Option<u64>) -> usize {
         let is_first = self.search_start.is_none();
         let searched = self.search_start.get_or_insert_with(now).elapsed();
 
@@ -157,81 +158,77 @@ impl Helpers for Pool<'_> {
             self.adjust(runs, searched);
         }
         self.collect(is_due);
+        let working = self.helpers.iter().take(self.wanted);
+        working.filter(|it| it.is_ready).count()
     }
 
-    fn send(&mut self, ticket: &Ticket, lead: usize) -> bool {
-        // The helper should be done well before the leader gets to this ticket.
-        let backlog = (lead / (2 * (self.wanted + 1))).clamp(BACKLOG[0], BACKLOG[1]);
+    fn send(&mut self, errand: Errand, backlog: usize) -> bool {
         let working = self.helpers.iter_mut().take(self.wanted);
         let free = working.filter(|it| it.is_ready && it.open.len() < backlog);
 
         let helper = free.min_by_key(|it| it.open.len());
         helper.is_some_and(|helper| {
-            helper.job.send(&Request::Ticket(ticket.clone()));
-            helper.open.push_back(ticket.clone());
+            helper.job.send(&Request::Errand(errand.clone()));
+            helper.open.push_back(errand);
             true
         })
     }
 
-    fn receive(&mut self, ticket: &Ticket) -> Option<Option<Receipt>> {
-        let answer = self.answers.remove(&ticket.number);
+    fn receive(&mut self, number: u64) -> Option<Option<Receipt>> {
+        let answer = self.answers.remove(&number);
         if answer.is_none() {
-            wait_for_any(
-                &Vec::from_iter(self.helpers.iter().map(|it| &it.job.link)),
-                POLL,
-            );
+            let links = self.helpers.iter().map(|it| &it.job.link);
+            wait_for_any(&Vec::from_iter(links), POLL);
         }
         answer
     }
 
-    fn finish(&mut self) -> (Vec<Subtotals>, Vec<Ticket>) {
-        self.has_lost_one = true;
-        for helper in &self.helpers {
-            helper.job.link.end();
-        }
-
+    fn evidence(&mut self) -> (Vec<Subtotals>, Vec<Ticket>) {
         let mut evidence = Vec::new();
-        for mut helper in self.helpers.drain(..).filter(|it| it.is_ready) {
+        for helper in self.helpers.iter_mut().filter(|it| it.is_ready) {
+            helper.job.send(&Request::Subtotals);
+            let mut done = std::mem::take(&mut helper.done);
             loop {
                 match helper.job.receive(POLL) {
                     Some(Message::Subtotals(subtotals)) => break evidence.push(*subtotals),
-                    None if helper.job.has_ended() => break self.lost.append(&mut helper.done),
+                    None if helper.job.has_ended() => break self.lost.append(&mut done),
                     _ => {}
                 }
             }
         }
         (evidence, std::mem::take(&mut self.lost))
     }
+}
 
-    fn dismiss(&mut self) {
-        self.has_lost_one = true;
+impl Drop for Pool<'_> {
+    /// Lets all helpers end at once, after their current errands.
+    fn drop(&mut self) {
         for helper in &self.helpers {
             helper.job.link.close();
         }
-        self.helpers.clear();
     }
 }
 
-/// Runs the leader's tickets in a helper.
+/// Runs the leader's errands in a helper.
 pub fn help(
     target: &dyn Target,
     parameters: &Parameters,
     link: &mut Link,
 ) -> Result<(), TestError> {
     let mut session = Session::new(target, parameters.settings(target)?)?;
-    let mut is_needed = tell(&Message::Ready);
+    let mut answer = Message::Ready;
 
-    while is_needed && let Some(Request::Ticket(ticket)) = link.wait() {
-        // The leader repeats an execution that has more to it than its evidence.
-        let (outcome, receipt) = session.run_ticket(&ticket, &mut ())?;
-        let is_plain = !matches!(outcome, Outcome::Failed(_)) && !session.was_undecided;
-        is_needed = tell(&Message::Receipt(
-            ticket.number,
-            is_plain.then_some(receipt),
-        ));
+    while tell(&answer) {
+        answer = match link.wait() {
+            Some(Request::Errand(errand)) => {
+                Message::Receipt(errand.number(), session.run_errand(&errand)?)
+            }
+            Some(Request::Subtotals) => {
+                let totals = std::mem::replace(&mut session.totals, session.runner.new_totals());
+                Message::Subtotals(Box::new(totals.into_subtotals()))
+            }
+            _ => break,
+        };
     }
-    tell(&Message::Subtotals(Box::new(
-        session.totals.into_subtotals(),
-    )));
     Ok(())
 }

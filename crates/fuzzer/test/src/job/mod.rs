@@ -24,8 +24,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use std::{fs, thread};
 
-use modelfuzz_engine::search::{Receipt, Ticket};
+use modelfuzz_engine::search::Receipt;
 use modelfuzz_engine::totals::Subtotals;
+use modelfuzz_pipeline::Errand;
 use serde::{Deserialize, Serialize};
 
 use crate::running::Stage;
@@ -70,7 +71,7 @@ enum Role {
     Lead(Duration),
     /// Minimise and report the failure that has ended an earlier leader.
     Recover(Duration, fatal::Wreck),
-    /// Run tickets.
+    /// Run errands.
     Help,
     /// Run schedules that may end the process.
     Execute,
@@ -79,7 +80,9 @@ enum Role {
 /// What a parent sends afterwards.
 #[derive(Serialize, Deserialize)]
 enum Request {
-    Ticket(Ticket),
+    Errand(Errand),
+    /// Send the totals of the tickets so far.
+    Subtotals,
     /// A schedule in binary form, and the time after which a call of the system counts as a hang.
     Execute(Vec<u8>, Duration),
 }

@@ -15,7 +15,7 @@ const DIVISORS: [usize; 2] = [16, 4];
 const MIN_ROUNDS: usize = 2;
 
 /// A stable phase that gives up early.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct ShortPhase {
     divisor: usize,
     pub(super) has_restart_check: bool,

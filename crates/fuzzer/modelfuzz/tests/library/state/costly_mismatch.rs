@@ -85,6 +85,7 @@ fn the_minimiser_does_not_prove_it_for_each_candidate() {
         },
         reporter: &mut (),
         executor: None,
+        helpers: &mut (),
         explains: false,
     };
 
