@@ -15,7 +15,9 @@ const CAPACITY: usize = 1 << 14;
 pub struct BlackBox {
     /// Counts the calls of the system and their returns, so it is odd during a call.
     calls: AtomicU64,
+    /// The number of choices, now and at the system's snapshot.
     length: AtomicUsize,
+    saved_length: AtomicUsize,
     choices: [[AtomicU8; CHOICE_BYTES]; CAPACITY],
 }
 
@@ -44,6 +46,14 @@ impl BlackBox {
         if configuration != Configuration::default() {
             self.push(Choice::Configure(configuration));
         }
+    }
+
+    pub(crate) fn save(&self) {
+        self.saved_length.store(self.length.load(Relaxed), Relaxed);
+    }
+
+    pub(crate) fn restore(&self) {
+        self.length.store(self.saved_length.load(Relaxed), Relaxed);
     }
 
     /// Records a choice while a function applies it.

@@ -172,10 +172,12 @@ impl System for ScopedSystem {
     }
 
     fn save_snapshot(&mut self) -> bool {
+        self.scope.black_box.inspect(|it| it.save());
         self.scope.run(|| self.system.save_snapshot())
     }
 
     fn restore_snapshot(&mut self) {
+        self.scope.black_box.inspect(|it| it.restore());
         self.scope.run(|| self.system.restore_snapshot());
     }
 

@@ -297,7 +297,7 @@ fn hook(info: &PanicHookInfo<'_>) {
         (Some(handlers), Owner::System) => {
             // If nodes share a static, the failure needs a second opinion.
             if let Some(handler) = handlers.system
-                && statics::sharing() == statics::Sharing::default()
+                && !statics::sharing().matters()
             {
                 handler(info);
             }

@@ -3,7 +3,9 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::execution::SetUpError;
+use modelfuzz_engine::failure::{Failure, Signature};
 use modelfuzz_engine::search::{Input, Receipt, Ticket};
 use modelfuzz_engine::totals::Subtotals;
 use serde::{Deserialize, Serialize};
@@ -39,6 +41,33 @@ impl Errand {
     }
 }
 
+/// What has come of an errand.
+#[derive(Debug, Serialize, Deserialize)]
+pub enum Answer {
+    /// Nothing but evidence.
+    Passed(Receipt),
+    /// The asking process must repeat the execution to see what happens.
+    Open,
+    /// The same, but a schedule in binary form has failed, whether or not it does so again.
+    #[expect(missing_docs, reason = "see above")]
+    Failed {
+        signature: String,
+        reason: String,
+        schedule: Vec<u8>,
+    },
+}
+
+impl Answer {
+    /// Describes a failure.
+    pub fn of_failure(failure: Failure, schedule: &Schedule) -> Answer {
+        Answer::Failed {
+            signature: failure.signature.to_string(),
+            reason: failure.reason,
+            schedule: schedule.to_bytes(),
+        }
+    }
+}
+
 /// Processes that [run errands](Session::run_errand). The default has none.
 pub trait Helpers {
     /// Notes how long this process has taken to set up its session.
@@ -55,9 +84,8 @@ pub trait Helpers {
         false
     }
 
-    /// Removes the answer for the errand with this number, or else waits until some helper has answered. It has no
-    /// receipt if the execution did not pass, or if the helper has died.
-    fn receive(&mut self, _number: u64) -> Option<Option<Receipt>> {
+    /// Removes the answer for the errand with this number, or else waits until some helper has answered.
+    fn receive(&mut self, _number: u64) -> Option<Answer> {
         None
     }
 
@@ -159,17 +187,34 @@ impl<'h> Queue<'h> {
     ) -> Result<Outcome, SetUpError> {
         let (ticket, is_sent) = self.tickets.pop_front().expect("there is a ticket");
 
-        let mut answer = (!is_sent).then_some(None);
+        let mut answer = (!is_sent).then_some(Answer::Open);
         while answer.is_none() {
             self.feed(runs);
             answer = self.helpers.receive(ticket.number);
         }
 
         // Whatever has gone wrong in a helper happens again here, in its turn.
-        let (outcome, receipt) = match answer.flatten() {
-            Some(receipt) => (Outcome::Passed, receipt),
-            None => session.run_ticket(&ticket, reporter)?,
+        let (mut outcome, receipt) = match answer {
+            Some(Answer::Passed(receipt)) => (Outcome::Passed, receipt),
+            _ => session.run_ticket(&ticket, reporter)?,
         };
+
+        // A system that is not deterministic must not pass by luck.
+        if let Some(Answer::Failed {
+            signature,
+            reason,
+            schedule,
+        }) = answer
+            && !matches!(outcome, Outcome::Failed(_))
+        {
+            let signature = Signature::parse(&signature).expect("all jobs have the same oracles");
+            let failure = Failure::new(signature, "an execution in another job".to_owned(), reason);
+            outcome = session.classify(
+                failure,
+                Schedule::from_bytes(&schedule, usize::MAX),
+                reporter,
+            );
+        }
         (session.search).redeem(
             &mut session.runner,
             &ticket,
@@ -181,21 +226,24 @@ impl<'h> Queue<'h> {
 }
 
 impl Session<'_> {
-    /// Runs an errand for another process. Returns its receipt, unless that process must repeat it to see what happens.
+    /// Runs an errand for another process.
     ///
     /// # Errors
     ///
     /// Fails like [`Session::run`].
-    pub fn run_errand(&mut self, errand: &Errand) -> Result<Option<Receipt>, SetUpError> {
-        Ok(match errand {
+    pub fn run_errand(&mut self, errand: &Errand) -> Result<Answer, SetUpError> {
+        let receipt = match errand {
             Errand::Ticket(ticket) => match self.run_ticket(ticket, &mut ())? {
-                (Outcome::Failed(_), _) => None,
+                (Outcome::Failed(it), _) => {
+                    return Ok(Answer::of_failure(it.failure, &it.file.schedule));
+                }
                 (_, receipt) => (!self.was_undecided).then_some(receipt),
             },
             Errand::Candidate(candidate) => candidate
                 .work_if_passing(&mut self.runner)?
                 .map(Receipt::of),
-        })
+        };
+        Ok(receipt.map_or(Answer::Open, Answer::Passed))
     }
 
     /// Runs a ticket, and adds its evidence to this session's totals.

@@ -35,13 +35,13 @@ pub use blocked::{Blocked, blocked_actions, explain_requirements};
 pub use bottleneck::bottleneck;
 pub use budget::{Budget, Spent, default_work};
 pub use determinism::DETERMINISM_HELP;
-pub use helpers::{Errand, Helpers};
+pub use helpers::{Answer, Errand, Helpers};
 pub use minimize::{Minimized, Minimizer};
 pub use modelfuzz_engine::search::Input;
 pub use record::Record;
 pub use session::{Outcome, Session};
 pub use settings::{Settings, dependencies, read_trace};
-pub use statics::isolate;
+pub use statics::{isolate, warnings_about_statics};
 pub use ticker::Ticker;
 
 /// A failure, and a file with the schedule that led to it.

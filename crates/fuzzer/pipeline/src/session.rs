@@ -2,8 +2,8 @@
 
 use std::cell::{Cell, RefCell};
 
-use modelfuzz_core::Target;
 use modelfuzz_core::schedule::{Configuration, Schedule};
+use modelfuzz_core::{Target, statics};
 use modelfuzz_engine::execution::{SetUpError, ShortPhase};
 use modelfuzz_engine::failure::{CRASH, Failure};
 use modelfuzz_engine::panics;
@@ -200,7 +200,13 @@ impl<'t> Session<'t> {
         let failure = panics::with_last_words(&last_words, || {
             let (runner, totals) = (&mut self.runner, &mut self.totals);
             self.search.run(runner, totals, &mut input, record, &mut ())
-        })?;
+        });
+
+        // A static that only seemed constant may have carried a socket or a file into another life.
+        let failure = match failure {
+            Err(_) if statics::stop_keeping() => return Ok(Outcome::Ignored),
+            other => other?,
+        };
         let (failure, schedule) = (failure.map(locate), input.schedule().clone());
         reporter.searched(self.search.statistics());
 
@@ -257,7 +263,7 @@ impl<'t> Session<'t> {
     }
 
     /// Counts a known failure, or reports a new one.
-    fn classify(
+    pub(crate) fn classify(
         &mut self,
         failure: Failure,
         schedule: Schedule,

@@ -114,7 +114,7 @@ impl<N: Node> Drop for Host<N> {
 /// A cluster of nodes with simulated disks and a simulated network.
 ///
 /// Invariants and other conditions receive a reference to it, through which they can inspect nodes
-/// and disks. The engine drives it through [`System`].
+/// and disks. They see the statics of the node that they have got last. The engine drives it through [`System`].
 pub struct Cluster<N: Node> {
     start: Start<N>,
     pub(crate) hooks: Hooks<N>,
@@ -607,6 +607,14 @@ impl<N: Node> System for Cluster<N> {
 
         // Dropping a message or timer can also run the system's code.
         self.hooks.owner.run(|| {
+            for (id, host) in (0..)
+                .map(NodeId)
+                .zip(&self.hosts)
+                .filter(|_| statics::are_isolated())
+            {
+                host.life.enter();
+                self.clock.cancel_all(id);
+            }
             self.network.reset();
             self.clock = Clock::new();
             self.adversary.reset();

@@ -26,13 +26,16 @@ use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_pipeline::{Settings, read_trace};
 use serde::{Deserialize, Serialize};
 
+#[cfg(target_os = "linux")]
+#[doc(hidden)]
+pub use job::repeat_randomness;
 use limit::Limit;
 use running::RunningTest;
 pub use summary::{Calls, Summary};
 
 const DEFAULT_RUNS: u64 = 1000;
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
-const JOBS: RangeInclusive<usize> = 1..=256;
+const JOBS: RangeInclusive<usize> = 0..=256;
 
 /// Where failures are stored in the user's package, with one subdirectory per target.
 const FAILURES: &str = "modelfuzz-failures";
@@ -172,14 +175,17 @@ impl<'a> Test<'a> {
     ///
     /// Pass 1 if the nodes use something that the whole machine shares, such as a fixed path.
     ///
+    /// Pass 0 to search in the test's own process, so that the test can inspect what the nodes have recorded in its variables.
+    /// It then misses panics on other threads, a hang or an abort loses its schedule, and nodes share their statics.
+    ///
     /// # Panics
     ///
-    /// Panics unless the number is from 1 to 256.
+    /// Panics unless the number is from 0 to 256.
     #[track_caller]
     pub fn jobs(mut self, jobs: usize) -> Self {
         assert!(
             JOBS.contains(&jobs),
-            "invalid number of jobs {jobs}: expected 1 to 256"
+            "invalid number of jobs {jobs}: expected 0 to 256"
         );
         self.parameters.jobs = Some(jobs);
         self
@@ -320,7 +326,7 @@ impl<'a> Test<'a> {
             Some(jobs) if JOBS.contains(&jobs) => self = self.jobs(jobs),
             Some(jobs) => {
                 return Err(TestError::Setup(format!(
-                    "invalid value '{jobs}' for MODELFUZZ_JOBS: expected 1 to 256"
+                    "invalid value '{jobs}' for MODELFUZZ_JOBS: expected 0 to 256"
                 )));
             }
             None => {}

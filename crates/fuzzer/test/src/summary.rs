@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
 
-use modelfuzz_pipeline::{Session, bottleneck};
+use modelfuzz_pipeline::{Session, bottleneck, warnings_about_statics};
 use modelfuzz_report::print_message;
 use serde::{Deserialize, Serialize};
 
@@ -84,7 +84,7 @@ impl Summary {
             features: statistics.features,
             calls,
             missing_actions: missing_actions.into_iter().map(str::to_owned).collect(),
-            warnings: [corpus.warnings, totals.warnings()].concat(),
+            warnings: [corpus.warnings, totals.warnings(), warnings_about_statics()].concat(),
             table: totals.text(),
             notes,
         }

@@ -19,6 +19,9 @@ use table::Table;
 static TABLE: Mutex<Option<Table>> = Mutex::new(None);
 static IS_ON: AtomicBool = AtomicBool::new(false);
 
+/// The reason for which the statics of `log` and `tracing` are [watched](Class::Watched).
+pub const LOGGER: &str = "it belongs to the logger";
+
 /// What a target knows about the owners of statics. Each entry is a crate, a module or a static.
 #[derive(Clone, Debug, Default)]
 pub struct Owners {
@@ -48,10 +51,14 @@ pub struct Static {
 pub enum Class {
     /// One life.
     Private,
+    /// One life, because the user says so.
+    Declared,
     /// All lives in one execution, because the static may be the test's. In a [strict](strictly) execution, it is private.
     Doubtful,
     /// The whole process, because copies would be unsound for this reason. Only one life may change it.
     Watched(&'static str),
+    /// The whole process, because a watched static points to it.
+    Shared,
 }
 
 /// How much the process has grown since a life first leaked its statics.
@@ -155,6 +162,15 @@ pub struct Sharing {
     pub has_changed: bool,
     /// Whether a value from an earlier life was kept because it seems constant. It may still point to data that changes.
     pub has_kept: bool,
+    /// Whether the process has grown too much to let every execution leak such values.
+    pub is_thrifty: bool,
+}
+
+impl Sharing {
+    /// Returns whether a [strict](strictly) execution may differ.
+    pub fn matters(&self) -> bool {
+        self.has_changed || self.has_kept
+    }
 }
 
 /// Returns how the current or last execution may differ from a [strict](strictly) one.
@@ -165,6 +181,11 @@ pub fn sharing() -> Sharing {
 /// Lists the doubtful statics that have ever changed.
 pub fn doubtful() -> Vec<String> {
     with_table(|table| table.doubtful())
+}
+
+/// Lists the statics that a node has initialised, and whose value other lives may see although it points to the heap.
+pub fn unchecked() -> Vec<String> {
+    with_table(|table| table.unchecked())
 }
 
 /// Calls a function in whose executions no two lives share a value, unless it is watched.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::sync::Once;
 use std::{ptr, slice};
 
 use super::{Class, Growth, Sharing, Static};
@@ -9,9 +10,6 @@ use crate::environment::{self, SERVER_HELP};
 
 /// The greatest distance between two statics that are compared at once.
 const MAX_GAP: usize = 32;
-
-/// The size of a `Once`, or of any smaller flag.
-const GUARD_BYTES: usize = size_of::<std::sync::Once>();
 
 /// The number of executions between two looks at the process's growth.
 const GROWTH_INTERVAL: u64 = 8;
@@ -82,6 +80,8 @@ pub(super) struct Table {
     /// What each machine's next life starts with.
     kept: BTreeMap<u8, Values>,
     keeping: Keeping,
+    /// Whether a guard has become watched, so that later lives skip what it guards.
+    has_shared_guard: bool,
 
     /// Whether the next executions are strict, and whether the current one is.
     pub wants_strict: bool,
@@ -144,6 +144,7 @@ impl Table {
             has_changed_common: false,
             kept: BTreeMap::new(),
             keeping: Keeping::NotYet,
+            has_shared_guard: false,
             wants_strict: false,
             is_strict: false,
             executions: 0,
@@ -231,11 +232,12 @@ impl Table {
         }
 
         let is_watched = |index: &usize| matches!(self.entries[*index].it.class, Class::Watched(_));
-        if changed.iter().any(is_watched) {
-            changed.retain(|index| !is_watched(index));
-            for index in changed {
-                self.suspect_guard(index);
-            }
+        let (watched, others): (Vec<_>, Vec<_>) = changed.into_iter().partition(is_watched);
+        for index in &watched {
+            self.share_pointees(*index);
+        }
+        for index in others.into_iter().filter(|_| !watched.is_empty()) {
+            self.suspect_guard(index);
         }
     }
 
@@ -249,6 +251,15 @@ impl Table {
         }
         seen.copy_from_slice(now);
 
+        for word in words(entry.it.address, now) {
+            let is_address = (1 << 32..1 << 48).contains(&(word as u64));
+            entry.owns_memory |= is_address && !self.executable.contains(&word);
+            sanitizer::allow_leak(word);
+        }
+
+        if entry.it.class == Class::Shared {
+            return false;
+        }
         if let Class::Watched(reason) = entry.it.class {
             if ![0, self.running].contains(&std::mem::replace(&mut entry.writer, self.running)) {
                 report_watched(&entry.it.name, reason);
@@ -256,11 +267,6 @@ impl Table {
             return true;
         }
 
-        for word in words(entry.it.address, now) {
-            let is_address = (1 << 32..1 << 48).contains(&(word as u64));
-            entry.owns_memory |= is_address && !self.executable.contains(&word);
-            sanitizer::allow_leak(word);
-        }
         if !self.changed.contains(&index) {
             self.changed.push(index);
         }
@@ -279,30 +285,56 @@ impl Table {
         true
     }
 
-    /// A service installs its logger under a `Once`, and a second attempt would panic.
-    fn suspect_guard(&mut self, index: usize) {
-        let entry = &mut self.entries[index];
-        if entry.it.initial.len() > GUARD_BYTES {
-            entry.may_guard = true;
-            return;
+    /// A logger may live in a static.
+    fn share_pointees(&mut self, index: usize) {
+        let addresses = self.entries[index].addresses();
+        for word in words(addresses.start, memory(&addresses)) {
+            if let Some(pointee) = self.position_of(word).filter(|it| *it != index) {
+                self.share(pointee, Class::Shared);
+            }
         }
+    }
 
-        entry.it.class = Class::Watched("a node set it while it changed the whole process");
-        entry.writer = self.running;
+    /// A service installs its logger under a `Once` or a flag, and a second attempt would panic.
+    fn suspect_guard(&mut self, index: usize) {
+        // SAFETY: a `Once` is one integer.
+        let once = unsafe { std::mem::transmute::<Once, [u8; size_of::<Once>()]>(Once::new()) };
+
+        let entry = &mut self.entries[index];
+        match entry.it.class {
+            Class::Shared => {}
+            Class::Private | Class::Doubtful
+                if entry.it.initial == once || entry.it.initial == [0] =>
+            {
+                self.has_shared_guard = true;
+                self.share(
+                    index,
+                    Class::Watched("a node set it while it changed the whole process"),
+                );
+            }
+            _ => entry.may_guard = true,
+        }
+    }
+
+    fn share(&mut self, index: usize, class: Class) {
+        (self.entries[index].it.class, self.entries[index].writer) = (class, self.running);
         self.changed.retain(|it| *it != index);
         self.common.remove(&index);
     }
 
     pub fn explain_panic(&self) {
         let is_running = |it: &&Entry| {
-            it.may_guard
-                && *memory(&it.addresses()) != self.seen[it.offset..][..it.it.initial.len()]
+            let (now, initial) = (memory(&it.addresses()), &it.it.initial[..]);
+            let before = &self.seen[it.offset..][..now.len()];
+
+            // The node is setting it for the first time, or a shared guard has kept it from doing so.
+            it.may_guard && before == initial && (now != initial) != self.has_shared_guard
         };
         if let Some(Entry { it, .. }) = self.entries.iter().find(is_running) {
             environment::report_error(
                 &format!(
-                    "a node panics while it sets its own copy of `{}`, probably because another node has \
-                     installed the process's logger",
+                    "a node panics, probably because the first node to start has installed the process's logger, \
+                     and has set its own copy of `{}` along with it",
                     it.name
                 ),
                 &format!(
@@ -341,14 +373,17 @@ impl Table {
         }
     }
 
-    pub fn is_private(&self, address: usize) -> bool {
+    fn position_of(&self, address: usize) -> Option<usize> {
         let after = self.entries.partition_point(|it| it.it.address <= address);
-        let entry = self.entries[..after].last();
-        entry.is_some_and(|it| {
-            it.addresses().contains(&address)
-                && (it.it.class == Class::Private
-                    || it.it.class == Class::Doubtful && self.is_strict)
-        })
+        (after.checked_sub(1)).filter(|it| self.entries[*it].addresses().contains(&address))
+    }
+
+    pub fn is_private(&self, address: usize) -> bool {
+        let class = self
+            .position_of(address)
+            .map(|it| self.entries[it].it.class);
+        matches!(class, Some(Class::Private | Class::Declared))
+            || class == Some(Class::Doubtful) && self.is_strict
     }
 
     pub fn sharing(&mut self) -> Sharing {
@@ -362,6 +397,7 @@ impl Table {
             has_changed: self.has_changed_common,
             has_kept: !self.common.is_empty()
                 || self.keeping == Keeping::Yes && self.changed.iter().any(owns),
+            is_thrifty: self.keeping != Keeping::NotYet,
         }
     }
 
@@ -369,6 +405,17 @@ impl Table {
         let changed = self.changed.iter().map(|it| &self.entries[*it].it);
         let doubtful = changed.filter(|it| it.class == Class::Doubtful);
         doubtful.map(|it| it.name.clone()).collect()
+    }
+
+    pub fn unchecked(&self) -> Vec<String> {
+        let is_unchecked = |it: &&Entry| match it.it.class {
+            Class::Watched(reason) => it.owns_memory && reason != super::LOGGER,
+            Class::Shared => false,
+            Class::Doubtful => it.seems_constant() && self.keeping != Keeping::NotYet,
+            Class::Private | Class::Declared => it.seems_constant() && self.keeping == Keeping::Yes,
+        };
+        let entries = self.entries.iter().filter(is_unchecked);
+        entries.map(|it| it.it.name.clone()).collect()
     }
 
     pub fn stop_keeping(&mut self) -> bool {

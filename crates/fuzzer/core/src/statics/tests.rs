@@ -1,4 +1,4 @@
-use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::{AtomicU8, AtomicUsize, Ordering::Relaxed};
 
 use super::table::Table;
 use super::{Class, Growth, Static};
@@ -29,21 +29,24 @@ fn start(table: &mut Table, machine: u8, step: impl FnOnce()) -> u64 {
 
 #[test]
 fn the_guard_of_a_logger_stays_set_for_all_nodes() {
-    let ([logger, identity], guard) = (<[AtomicUsize; 2]>::default(), AtomicU32::new(0));
+    let ([logger, sink, identity], guard) = (<[AtomicUsize; 3]>::default(), AtomicU8::new(0));
     let statics = vec![
         describe("logger", &logger, Class::Watched("")),
         describe("identity", &identity, Class::Private),
+        describe("sink", &sink, Class::Private),
         describe("guard", &guard, Class::Private),
     ];
     let table = &mut table(statics, || Growth::Small);
 
     start(table, 0, || {
-        logger.store(1, Relaxed);
+        logger.store((&raw const sink).addr(), Relaxed);
+        sink.store(1, Relaxed);
         identity.store(1, Relaxed);
         guard.store(1, Relaxed);
     });
     start(table, 1, || {
         assert_eq!((guard.load(Relaxed), identity.load(Relaxed)), (1, 0));
+        assert_eq!(sink.fetch_add(1, Relaxed), 1);
     });
     assert_eq!(environment::error(), None);
 

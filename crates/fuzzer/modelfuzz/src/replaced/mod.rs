@@ -14,10 +14,17 @@ mod processors;
 mod random;
 mod unwinding;
 
-use std::ffi::{c_int, c_long, c_void};
+use std::ffi::{CStr, c_char, c_int, c_long, c_void};
+use std::net::IpAddr;
 use std::sync::atomic::{AtomicPtr, Ordering};
 
 use modelfuzz_core::environment;
+
+/// Finds out what the interposed functions must know about this program.
+pub(crate) fn learn() {
+    allocator::learn();
+    unwinding::learn();
+}
 
 /// The function that a new thread runs.
 pub(crate) type Routine = extern "C" fn(*mut c_void) -> *mut c_void;
@@ -51,9 +58,9 @@ macro_rules! weak {
 pub(crate) use weak;
 
 /// Interposes libc functions. Each body runs only in the simulated environment, and can return
-/// `None` to fall through to the original.
+/// `None` to fall through to the original. A closure after `then` sees the original's result.
 macro_rules! replace {
-    ($(fn $name:ident($($argument:ident: $type:ty),* $(,)?) -> $result:ty $body:block)*) => {$(
+    ($(fn $name:ident($($argument:ident: $type:ty),* $(,)?) -> $result:ty $body:block $(then $after:expr;)?)*) => {$(
         $crate::replaced::weak!($name, concat!("__interceptor_", stringify!($name)));
 
         #[unsafe(no_mangle)]
@@ -77,7 +84,9 @@ macro_rules! replace {
                 original = $crate::replaced::original(&ORIGINAL, concat!(stringify!($name), "\0"));
             }
             // SAFETY: the original has this signature, and the caller upholds its contract.
-            unsafe { std::mem::transmute::<*mut c_void, Function>(original)($($argument),*) }
+            let result = unsafe { std::mem::transmute::<*mut c_void, Function>(original)($($argument),*) };
+            $(($after)(result);)?
+            result
         }
     )*};
 }
@@ -122,6 +131,29 @@ replace! {
 
         environment::report_unsupported("starts a thread outside a tokio runtime");
         None
+    }
+
+    fn getaddrinfo(
+        name: *const c_char,
+        service: *const c_char,
+        hints: *const libc::addrinfo,
+        result: *mut *mut libc::addrinfo,
+    ) -> c_int {
+        // SAFETY: the caller passes a C string.
+        let name = (!name.is_null()).then(|| unsafe { CStr::from_ptr(name) })?.to_string_lossy();
+
+        #[cfg(feature = "tokio")]
+        if let Some(found) = crate::tokio::look_up(&name) {
+            // libc must allocate the result, because the caller passes it to `freeaddrinfo`.
+            let _real = environment::enter(None);
+            // SAFETY: the address is a C string, and the other arguments are the caller's.
+            return Some(found.map_or(libc::EAI_NONAME, |ip| unsafe { getaddrinfo(ip.as_ptr(), service, hints, result) }));
+        }
+
+        (name != "localhost" && name.parse::<IpAddr>().is_err()).then(|| {
+            environment::report_unsupported(&format!("looks up the real host `{name}`"));
+            libc::EAI_NONAME
+        })
     }
 
     fn socket(family: c_int, kind: c_int, protocol: c_int) -> c_int {

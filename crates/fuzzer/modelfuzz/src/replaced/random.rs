@@ -13,7 +13,12 @@ replace! {
     fn getrandom(buffer: *mut c_void, length: usize, flags: c_uint) -> isize {
         // SAFETY: the caller provides `length` bytes.
         Some(unsafe { fill(buffer, length) })
-    }
+    } then |filled: isize| {
+        if let Ok(filled @ 1..) = usize::try_from(filled) {
+            // SAFETY: the original has written these bytes.
+            modelfuzz_test::repeat_randomness(unsafe { std::slice::from_raw_parts_mut(buffer.cast(), filled) });
+        }
+    };
 
     fn getentropy(buffer: *mut c_void, length: usize) -> c_int {
         // SAFETY: the caller provides `length` bytes.
@@ -37,6 +42,13 @@ replace! {
 
     fn read(descriptor: c_int, buffer: *mut c_void, length: usize) -> isize {
         let status = files::status_of(descriptor)?;
+
+        #[cfg(feature = "tokio")]
+        if status.st_mode & libc::S_IFMT == libc::S_IFSOCK {
+            // SAFETY: the caller provides `length` bytes.
+            return unsafe { crate::tokio::read_from_socket(descriptor, buffer, length) };
+        }
+
         let is_random = status.st_mode & libc::S_IFMT == libc::S_IFCHR && DEVICES.contains(&status.st_rdev);
 
         // SAFETY: the caller provides `length` bytes.

@@ -1,8 +1,10 @@
 //! Notices a panic that has bypassed our hook, because the system has put the hook aside.
 
+use std::cell::Cell;
 use std::ffi::{c_int, c_void};
-use std::panic::resume_unwind;
-use std::sync::atomic::AtomicPtr;
+use std::panic::{catch_unwind, resume_unwind};
+use std::sync::Once;
+use std::sync::atomic::{AtomicBool, AtomicPtr, Ordering};
 
 use modelfuzz_engine::panics;
 
@@ -11,6 +13,25 @@ use super::{original, weak};
 
 /// The first word of a Rust panic's exception. C++ exceptions take the same way.
 const RUST: u64 = u64::from_ne_bytes(*b"MOZ\0RUST");
+
+/// Whether `resume_unwind` has a frame of its own. Link-time optimisation may inline it.
+static SEES_RESUMING: AtomicBool = AtomicBool::new(false);
+
+thread_local! {
+    static IS_PROBING: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Finds out whether we can tell `resume_unwind` from a panic, unless that is known.
+pub(crate) fn learn() {
+    static LEARN: Once = Once::new();
+
+    LEARN.call_once(|| {
+        if cfg!(panic = "unwind") {
+            IS_PROBING.set(true);
+            let _ = catch_unwind(|| resume_unwind(Box::new(())));
+        }
+    });
+}
 
 weak!(sanitizer, "__interceptor__Unwind_RaiseException");
 
@@ -22,7 +43,12 @@ unsafe extern "C-unwind" fn _Unwind_RaiseException(exception: *mut u64) -> c_int
     // SAFETY: every exception starts with its class.
     if unsafe { *exception } == RUST {
         // `resume_unwind` calls no hook either, and some libraries use it to cancel their work.
-        panics::unwinds(&|| Functions::on_stack().has(resume_unwind as *const ()));
+        let is_resumed = || Functions::on_stack().has(resume_unwind as *const ());
+        if IS_PROBING.take() {
+            SEES_RESUMING.store(is_resumed(), Ordering::Relaxed);
+        } else {
+            panics::unwinds(&|| !SEES_RESUMING.load(Ordering::Relaxed) || is_resumed());
+        }
     }
 
     let mut address = sanitizer::address();

@@ -643,7 +643,7 @@ impl<N> Target for Simulation<N> {
             target_env = "gnu",
             not(target_feature = "crt-static")
         ))]
-        crate::replaced::allocator::learn();
+        crate::replaced::learn();
 
         let system = self.start(options)?;
         self.check_injected_bug()?;

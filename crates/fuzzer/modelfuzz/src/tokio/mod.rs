@@ -85,6 +85,6 @@ pub use host::Host;
 pub use runtime::Runtime;
 pub use simulation::{AsyncSimulation, Tokio};
 pub use sockets::{address, node_at};
-pub(crate) use sockets::{open_socket, write_to_socket};
+pub(crate) use sockets::{look_up, open_socket, read_from_socket, write_to_socket};
 pub(crate) use threads::{futex, start_thread, wait_for_disk};
 pub(crate) use wakers::is_waker;

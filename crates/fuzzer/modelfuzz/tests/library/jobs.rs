@@ -358,3 +358,38 @@ fn the_system_s_output_is_shown_once_and_no_job_outlives_its_test() {
         thread::sleep(Duration::from_millis(10));
     }
 }
+
+#[test]
+fn a_job_runs_the_simulation_that_its_test_has_drawn() {
+    #[expect(clippy::disallowed_types, reason = "its order is random")]
+    let names = std::collections::HashSet::<char>::from_iter('a'..='z');
+
+    for name in names.into_iter().take(4) {
+        let simulation = listeners(move |_| panic!("in {name}"));
+        modelfuzz::test(&simulation).expect_failure(&format!("in {name}"));
+    }
+}
+
+#[test]
+fn a_failure_that_only_a_helper_sees_is_reported() {
+    let is_helper = is_helper();
+    let simulation = listeners(move |_| assert!(!is_helper, "in a helper"));
+
+    let text = run(modelfuzz::test(&simulation).runs(u64::MAX).jobs(2))
+        .unwrap_err()
+        .to_string();
+    assert!(
+        text.contains("in a helper") && text.contains("did not reproduce"),
+        "{text}"
+    );
+}
+
+#[test]
+fn without_jobs_a_test_sees_what_its_nodes_record() {
+    let most = Rc::new(std::cell::Cell::new(0));
+    let shared = Rc::clone(&most);
+    let simulation = listeners(move |heard| shared.update(|most: u32| most.max(heard)));
+
+    run(modelfuzz::test(&simulation).runs(50).jobs(0)).unwrap();
+    assert!(most.get() > 1);
+}

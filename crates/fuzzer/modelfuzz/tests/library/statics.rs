@@ -201,3 +201,14 @@ fn a_misspelled_static_is_an_error() {
     let error = error(&counters(|_, count| count, true).private_statics(&["library::stactics"]));
     assert!(error.contains("has no such static"), "{error}");
 }
+
+#[test]
+fn looking_up_a_real_host_is_an_error() {
+    use std::net::ToSocketAddrs;
+
+    let looks_up = counters(
+        |_, count| count + u64::from("db.invalid:1".to_socket_addrs().is_ok()),
+        true,
+    );
+    assert!(error(&looks_up).contains("looks up the real host `db.invalid`"));
+}

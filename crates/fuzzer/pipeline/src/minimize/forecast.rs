@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::candidates::Candidates;
 use super::scheduler::{Pass, TURN};
 use super::shrinker::Shrinker;
-use crate::Errand;
+use crate::{Answer, Errand};
 
 /// A pass may take many steps without a new candidate.
 const MAX_STEPS: usize = 64;
@@ -105,10 +105,13 @@ impl Candidates<'_, '_, '_> {
 
         loop {
             self.minimizer.helpers.tend(None);
-            if let Some(receipt) = self.minimizer.helpers.receive(number) {
+            if let Some(answer) = self.minimizer.helpers.receive(number) {
                 // A later search must cost the same as if the execution had taken place here.
                 self.minimizer.runner.execution_mut().forget_checkpoint();
-                return Some(receipt?.work);
+                return match answer {
+                    Answer::Passed(receipt) => Some(receipt.work),
+                    _ => None,
+                };
             }
         }
     }

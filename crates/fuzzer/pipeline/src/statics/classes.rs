@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::hint::black_box;
 
-use modelfuzz_core::statics::{Class, Owners, Static};
+use modelfuzz_core::statics::{Class, LOGGER, Owners, Static};
 
 use super::symbols::Program;
 
 /// The crates that serve the whole process: loggers, runtimes, and those that track threads or cache facts about the
 /// machine. Our own crates are among them, as is whatever they use while nodes run.
-const SHARED_CRATES: [&str; 29] = [
+const SHARED_CRATES: [&str; 28] = [
     "ahash",
     "alloc",
     "arc_swap",
@@ -33,7 +33,6 @@ const SHARED_CRATES: [&str; 29] = [
     "slog_scope",
     "std",
     "std_detect",
-    "test",
     "thread_local",
     "tokio",
     "tracing",
@@ -41,8 +40,12 @@ const SHARED_CRATES: [&str; 29] = [
     "tracing_subscriber",
 ];
 
-/// The statics that say whether the process has a logger.
-const LOGGER_FLAGS: [&str; 2] = ["log::STATE", "tracing_core::dispatcher::GLOBAL_INIT"];
+/// The statics that change when the process gets a logger.
+const LOGGER_STATICS: [&str; 3] = [
+    "log::STATE",
+    "log::LOGGER",
+    "tracing_core::dispatcher::GLOBAL_INIT",
+];
 
 /// The names of the statics that macros of the shared crates put into other crates.
 const SHARED_NAMES: [&str; 3] = ["__CALLSITE", "CALLSITE", "MODELFUZZ_"];
@@ -70,7 +73,7 @@ pub(super) fn select(program: &Program, owners: Owners) -> Result<Vec<Static>, S
     rules.test_crates.insert(&program.main_crate);
     for (symbol, (before, after)) in program.statics.iter().zip(before.iter().zip(&after)) {
         if before != after && !rules.test_crates.contains(crate_of(&symbol.name)) {
-            rules.allocators.insert(crate_of(&symbol.name));
+            rules.allocators.insert(module_of(&symbol.name));
         }
     }
 
@@ -97,7 +100,7 @@ pub(super) fn select(program: &Program, owners: Owners) -> Result<Vec<Static>, S
 struct Rules<'a> {
     owners: &'a Owners,
     test_crates: BTreeSet<&'a str>,
-    /// The crates whose statics change when the program allocates memory.
+    /// The modules whose statics change when the program allocates memory.
     allocators: BTreeSet<&'a str>,
     modules_with_thread_locals: BTreeSet<&'a str>,
 }
@@ -106,13 +109,14 @@ impl Rules<'_> {
     /// Returns `None` for a static that belongs to the process. It `is_used` if it has changed since the program began.
     fn class(&self, path: &str, is_used: bool) -> Option<Class> {
         let (package, name) = (crate_of(path), path.rsplit("::").next().unwrap_or(path));
-        if LOGGER_FLAGS.contains(&path) {
-            return Some(Class::Watched("it belongs to the logger"));
+        if LOGGER_STATICS.contains(&path) {
+            return Some(Class::Watched(LOGGER));
         }
         if SHARED_CRATES.contains(&package)
-            || package.split('_').next() == Some("modelfuzz")
+            || package == "modelfuzz"
+            || package.starts_with("modelfuzz_") && !self.test_crates.contains(package)
             || SHARED_NAMES.iter().any(|it| name.starts_with(it))
-            || self.allocators.contains(package)
+            || self.allocators.contains(module_of(path))
         {
             return None;
         }
@@ -129,7 +133,7 @@ impl Rules<'_> {
                 "the program has used it before the simulation",
             ))
         } else if is_private {
-            Some(Class::Private)
+            Some(Class::Declared)
         } else if is_test {
             Some(Class::Doubtful)
         } else if self.modules_with_thread_locals.contains(module_of(path)) {
@@ -191,8 +195,8 @@ mod tests {
                 .into(),
         };
         let class = |path, is_used| match rules.class(path, is_used) {
-            None => "shared",
-            Some(Class::Private) => "private",
+            None | Some(Class::Shared) => "shared",
+            Some(Class::Private | Class::Declared) => "private",
             Some(Class::Doubtful) => "doubtful",
             Some(Class::Watched(_)) => "watched",
         };
@@ -216,7 +220,7 @@ mod tests {
             ("pool::other::NEXT", "private", "watched"),
             ("flat::NEXT", "watched", "watched"),
             ("bump::LARGE", "shared", "shared"),
-            ("log::LOGGER", "shared", "shared"),
+            ("log::MAX_LOG_LEVEL_FILTER", "shared", "shared"),
             ("log::STATE", "watched", "watched"),
             ("modelfuzz_core::statics::TABLE", "shared", "shared"),
         ] {

@@ -13,12 +13,13 @@ use modelfuzz_core::statics;
 use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::runner::Runner;
+use modelfuzz_tla::hash::stable64;
 
-/// The number of executions with shared values that are all repeated in full.
+/// Once the process has grown, kept values are checked in this many executions, and then ever more rarely.
 const SAMPLES: u64 = 64;
 
-/// Of the later ones in which a shared value changes, one in this many is repeated with its stable phase.
-const PHASE_INTERVAL: u64 = 8;
+/// One in this many passing schedules is repeated with its stable phase.
+const PHASE_INTERVAL: u64 = 4;
 
 /// Gives each life of the target's nodes its own statics, from now on. Only Linux supports this.
 ///
@@ -48,10 +49,32 @@ pub unsafe fn isolate(target: &dyn Target) -> Result<(), SetUpError> {
     Ok(())
 }
 
+/// Returns warnings about the statics that have slowed the search down, or may have hidden a failure.
+pub fn warnings_about_statics() -> Vec<String> {
+    let (doubtful, unchecked) = (statics::doubtful(), statics::unchecked());
+    let help = "pass them to `.private_statics` if they are the system's, or to `.shared_statics`";
+
+    let mut warnings = Vec::new();
+    if !doubtful.is_empty() {
+        warnings.push(format!(
+            "schedules ran twice, because nodes change statics that may be the test's: {}; {help}",
+            doubtful.join(", ")
+        ));
+    }
+    if !unchecked.is_empty() {
+        warnings.push(format!(
+            "these statics seem constant, and outlived crashes along with whatever they point to: {}; \
+             if that does no harm, pass them to `.shared_statics`",
+            unchecked.join(", ")
+        ));
+    }
+    warnings
+}
+
 /// Repeats the executions whose nodes have shared statics, with private ones.
 #[derive(Debug, Default)]
 pub(crate) struct SecondOpinion {
-    /// The number of such executions.
+    /// The number of such executions since the process has grown.
     count: u64,
 }
 
@@ -64,18 +87,17 @@ impl SecondOpinion {
         failure: Option<Failure>,
     ) -> Result<Option<Failure>, SetUpError> {
         let sharing = statics::sharing();
-        if sharing == statics::Sharing::default() {
+        self.count += u64::from(sharing.is_thrifty);
+
+        // Each strict execution initialises the constants again, and leaks them.
+        let is_sample = self.count <= SAMPLES || self.count.is_power_of_two();
+        if !sharing.matters() || failure.is_none() && !sharing.has_changed && !is_sample {
             return Ok(failure);
         }
 
-        // Each strict execution initialises the constants again, and leaks them.
-        self.count += 1;
-        let is_sample = self.count <= SAMPLES || self.count.is_power_of_two();
-        if failure.is_none() && !is_sample {
-            let has_phase = self.count.is_multiple_of(PHASE_INTERVAL);
-            if !sharing.has_changed
-                || statics::strictly(|| runner.failed_run(schedule, has_phase))?.is_none()
-            {
+        if failure.is_none() {
+            let has_phase = stable64(&schedule.to_bytes()).is_multiple_of(PHASE_INTERVAL);
+            if statics::strictly(|| runner.failed_run(schedule, has_phase))?.is_none() {
                 return Ok(None);
             }
         }
@@ -86,9 +108,9 @@ impl SecondOpinion {
         }
 
         // The search may have skipped the stable phase, or a constant may point to data that changes.
-        let was_keeping = statics::stop_keeping();
+        statics::stop_keeping();
         match (runner.run(schedule, &mut ())?, strict) {
-            (None, None) if was_keeping => Ok(None),
+            (None, None) if sharing.has_kept => Ok(None),
             (None, None) => Ok(failure),
             (usual @ Some(_), Some(_)) => Ok(usual),
             (Some(usual), None) => ambiguous(usual, "all nodes and lives share"),

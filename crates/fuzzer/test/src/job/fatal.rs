@@ -83,7 +83,7 @@ impl Wreck {
     }
 }
 
-fn failure_of(ending: &Ending) -> Failure {
+pub fn failure_of(ending: &Ending) -> Failure {
     let detail = ending::describe(ending.status, &ending.output);
     let mut reason = format!("the system ended its process: {detail}\n");
     if ending.status.is_none() {

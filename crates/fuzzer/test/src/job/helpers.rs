@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
 use modelfuzz_core::{Target, environment};
-use modelfuzz_engine::search::{Receipt, Ticket};
+use modelfuzz_engine::search::Ticket;
 use modelfuzz_engine::totals::Subtotals;
-use modelfuzz_pipeline::{Errand, Helpers, Session};
+use modelfuzz_pipeline::{Answer, Errand, Helpers, Session, ending};
 
 use super::cores::Seat;
 use super::link::{Link, wait_for_any};
 use super::process::{Job, Launcher, POLL};
-use super::{Message, Request, Role, tell};
+use super::{Message, Request, Role, fatal, tell};
 use crate::limit::Limit;
 use crate::{Parameters, TestError};
 
@@ -42,7 +42,7 @@ pub struct Pool<'a> {
     wanted: usize,
     /// Whether a helper has died, after which no more are started.
     has_lost_one: bool,
-    answers: BTreeMap<u64, Option<Receipt>>,
+    answers: BTreeMap<u64, Answer>,
     lost: Vec<Ticket>,
 
     /// The starts of the test and of its search, and the last look at the other simulations.
@@ -122,19 +122,28 @@ impl<'a> Pool<'a> {
             let has_ended = (checks_exits || helper.job.link.is_closed) && helper.job.has_ended();
             while let Some(message) = helper.job.receive(Duration::ZERO) {
                 helper.is_ready |= matches!(message, Message::Ready);
-                if let Message::Receipt(number, receipt) = message {
-                    if let (Some(Errand::Ticket(ticket)), Some(_)) =
-                        (helper.open.pop_front(), receipt)
+                if let Message::Answer(number, answer) = message {
+                    if let (Some(Errand::Ticket(ticket)), Answer::Passed(_)) =
+                        (helper.open.pop_front(), &answer)
                     {
                         helper.done.push(ticket);
                     }
-                    self.answers.insert(number, receipt);
+                    self.answers.insert(number, answer);
                 }
             }
 
             if has_ended {
                 self.answers
-                    .extend(helper.open.iter().map(|it| (it.number(), None)));
+                    .extend(helper.open.iter().map(|it| (it.number(), Answer::Open)));
+
+                let end = helper.job.ending();
+                if let Some(errand) = helper.open.front()
+                    && end.is_in_system
+                    && !ending::was_killed(end.status)
+                {
+                    let answer = Answer::of_failure(fatal::failure_of(&end), &end.schedule);
+                    self.answers.insert(errand.number(), answer);
+                }
                 self.lost.append(&mut helper.done);
                 self.has_lost_one = true;
             }
@@ -174,7 +183,7 @@ impl Helpers for Pool<'_> {
         })
     }
 
-    fn receive(&mut self, number: u64) -> Option<Option<Receipt>> {
+    fn receive(&mut self, number: u64) -> Option<Answer> {
         let answer = self.answers.remove(&number);
         if answer.is_none() {
             let links = self.helpers.iter().map(|it| &it.job.link);
@@ -221,7 +230,7 @@ pub fn help(
     while tell(&answer) {
         answer = match link.wait() {
             Some(Request::Errand(errand)) => {
-                Message::Receipt(errand.number(), session.run_errand(&errand)?)
+                Message::Answer(errand.number(), session.run_errand(&errand)?)
             }
             Some(Request::Subtotals) => {
                 let totals = std::mem::replace(&mut session.totals, session.runner.new_totals());

@@ -13,6 +13,7 @@ mod fatal;
 mod helpers;
 mod link;
 mod process;
+mod randomness;
 mod serve;
 mod supervisor;
 mod watchdog;
@@ -24,19 +25,20 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use std::{fs, thread};
 
-use modelfuzz_engine::search::Receipt;
+use modelfuzz_core::Target;
 use modelfuzz_engine::totals::Subtotals;
-use modelfuzz_pipeline::Errand;
+use modelfuzz_pipeline::{Answer, Errand};
 use serde::{Deserialize, Serialize};
 
 use crate::running::Stage;
 use crate::{Parameters, Summary, Test, TestError};
 use link::Link;
 use process::Launcher;
+pub use randomness::repeat_randomness;
 pub use serve::tell;
 
 /// A job repeats the code between all earlier simulations, so the later ones of a test use forks.
-const MAX_EARLIER: usize = 16;
+const MAX_EARLIER: usize = 64;
 
 /// Whether this process is a job that has done its work, although its test may have caught the unwinding.
 static HAS_SERVED: AtomicBool = AtomicBool::new(false);
@@ -57,7 +59,7 @@ thread_local! {
 struct Order {
     /// The results of the test's earlier simulations.
     earlier: Vec<Verdict>,
-    /// The name of the simulation.
+    /// The [identity](identity) of the simulation.
     target: String,
     /// The parent's, because the job's copy of the test may have chosen another temporary directory.
     parameters: Parameters,
@@ -92,8 +94,8 @@ enum Request {
 pub enum Message {
     /// The job has reached its simulation.
     Arrived,
-    /// A call of the system has not returned, so the job exits.
-    Hung,
+    /// A call of the system has not returned, so the job exits. The flag says whether it was asleep.
+    Hung(bool),
     /// Code outside the nodes has panicked with this message.
     Panicked(String),
 
@@ -104,7 +106,7 @@ pub enum Message {
 
     /// A helper or an executor has set up the system.
     Ready,
-    Receipt(u64, Option<Receipt>),
+    Answer(u64, Answer),
     Subtotals(Box<Subtotals>),
 
     /// A schedule has ended after this much work, perhaps with a failure's signature and its choices that had an effect.
@@ -121,7 +123,7 @@ struct Assignment {
 }
 
 /// Runs a test in jobs. In a job, returns the known result of an earlier simulation, or does the job's work and never
-/// returns. Returns `None` if a debugger needs the test to run in this process.
+/// returns. Returns `None` if the test must run in this process.
 pub fn run(test: &Test<'_>) -> Option<Verdict> {
     if HAS_SERVED.load(Ordering::Relaxed) {
         resume_unwind(Box::new(()));
@@ -137,7 +139,12 @@ pub fn run(test: &Test<'_>) -> Option<Verdict> {
             ASSIGNMENT.set(Some(it));
             verdict
         }
-        // It would not stop at a breakpoint in another process.
+        None if test.parameters.jobs == Some(0) => {
+            // A job would have to repeat this simulation.
+            MUST_FORK.set(true);
+            return None;
+        }
+        // A debugger would not stop at a breakpoint in another process.
         None if modelfuzz_pipeline::debugger::is_attached() => return None,
         None => {
             let thread = thread::current();
@@ -161,10 +168,17 @@ pub fn run(test: &Test<'_>) -> Option<Verdict> {
     Some(verdict)
 }
 
+/// Tells a simulation from most others of the same test.
+fn identity(target: &dyn Target) -> String {
+    format!("{} {:?}", target.name(), target.defaults())
+}
+
 /// Gives the nodes their own statics in this process, unless other tests are running in it.
 pub fn isolate_if_alone(test: &Test<'_>) -> Result<(), TestError> {
-    // The test harness has a thread of its own.
-    if fs::read_dir("/proc/self/task").is_ok_and(|threads| threads.count() <= 2) {
+    // The test harness has a thread of its own. A test that asks for no jobs may inspect its statics.
+    if test.parameters.jobs != Some(0)
+        && fs::read_dir("/proc/self/task").is_ok_and(|threads| threads.count() <= 2)
+    {
         // SAFETY: the harness starts no other test while its only one is running.
         unsafe { modelfuzz_pipeline::isolate(test.target) }?;
     }

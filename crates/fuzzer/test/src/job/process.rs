@@ -1,11 +1,14 @@
 //! Starts a job, passes on its output, and notices its end.
 
+use std::ffi::OsString;
 use std::fs::File;
 use std::io::{self, Write};
 use std::os::fd::{AsRawFd, FromRawFd, RawFd};
+use std::os::unix::ffi::OsStringExt;
 use std::os::unix::fs::FileExt;
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::{CommandExt, ExitStatusExt, parent_id};
+use std::path::{Path, PathBuf};
 use std::process::{self, Command, ExitStatus, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -16,7 +19,7 @@ use modelfuzz_core::black_box::BlackBox;
 use modelfuzz_core::schedule::Schedule;
 
 use super::link::Link;
-use super::{Assignment, Message, Order, Request, Role, Verdict, serve};
+use super::{Assignment, Message, Order, Request, Role, Verdict, randomness, serve};
 use crate::Parameters;
 
 /// Tells a job its parent, its two descriptors and its test, with a space between them.
@@ -48,7 +51,9 @@ pub struct Job {
     /// Whether its output is shown.
     is_heard: bool,
     pub has_arrived: bool,
-    has_hung: bool,
+    /// Whether it was asleep, if it has hung.
+    hang: Option<bool>,
+    _scratch: Option<Scratch>,
     status: Option<ExitStatus>,
 }
 
@@ -56,6 +61,7 @@ pub struct Job {
 pub struct Ending {
     /// `None` after a hang.
     pub status: Option<ExitStatus>,
+    pub was_asleep: bool,
     /// The end of its standard error.
     pub output: String,
     /// Its last execution, as far as that got.
@@ -71,6 +77,30 @@ struct Output {
     tail: Vec<u8>,
 }
 
+/// A job's directory for temporary files. Jobs do not disturb each other's, and one that dies leaves none behind.
+struct Scratch(PathBuf);
+
+impl Scratch {
+    fn create() -> io::Result<Scratch> {
+        let mut template = env::temp_dir()
+            .join("modelfuzz-XXXXXX\0")
+            .into_os_string()
+            .into_vec();
+        // SAFETY: the template is a C string, which the call changes in place.
+        if unsafe { libc::mkdtemp(template.as_mut_ptr().cast()) }.is_null() {
+            return Err(io::Error::last_os_error());
+        }
+        template.pop();
+        std::path::absolute(OsString::from_vec(template)).map(Scratch)
+    }
+}
+
+impl Drop for Scratch {
+    fn drop(&mut self) {
+        let _ = std::fs::remove_dir_all(&self.0);
+    }
+}
+
 impl Launcher<'_> {
     pub fn start(&self, role: Role) -> io::Result<Job> {
         let (own, theirs) = UnixStream::pair()?;
@@ -80,14 +110,21 @@ impl Launcher<'_> {
         let is_heard = !matches!(role, Role::Execute);
         let mut order = Order {
             earlier: Vec::new(),
-            target: self.target.name().to_owned(),
+            target: super::identity(self.target),
             parameters: self.parameters.clone(),
             directory: env::current_dir().ok().map(Into::into),
             role,
         };
 
+        let mut scratch = None;
         let id = if let Some((test, earlier)) = &self.test {
-            let id = start_again(test, [theirs.as_raw_fd(), black_box.as_raw_fd()], &outputs)?;
+            let scratch = scratch.insert(Scratch::create()?);
+            let id = start_again(
+                test,
+                [theirs.as_raw_fd(), black_box.as_raw_fd()],
+                &outputs,
+                &scratch.0,
+            )?;
             drop(theirs);
             order.earlier.clone_from(earlier);
             Link::send(&own, &order);
@@ -108,7 +145,8 @@ impl Launcher<'_> {
             outputs,
             is_heard,
             has_arrived: false,
-            has_hung: false,
+            hang: None,
+            _scratch: scratch,
             status: None,
         })
     }
@@ -118,6 +156,7 @@ fn start_again(
     test: &str,
     descriptors: [RawFd; 2],
     outputs: &[Output; 2],
+    scratch: &Path,
 ) -> io::Result<libc::pid_t> {
     let (parent, [link, black_box]) = (process::id(), descriptors);
 
@@ -127,6 +166,11 @@ fn start_again(
         .arg0(env::args_os().next().unwrap_or_default())
         .args(["--exact", test, "--include-ignored", "--nocapture"])
         .env(VARIABLE, format!("{parent} {link} {black_box} {test}"))
+        .env(
+            &*randomness::VARIABLE.to_string_lossy(),
+            randomness::value(),
+        )
+        .env("TMPDIR", scratch)
         .stdin(Stdio::null())
         .stdout(outputs[0].file.try_clone()?)
         .stderr(outputs[1].file.try_clone()?);
@@ -231,7 +275,7 @@ impl Job {
         loop {
             match self.link.receive(patience)? {
                 Message::Arrived => self.has_arrived = true,
-                Message::Hung => self.has_hung = true,
+                Message::Hung(is_asleep) => self.hang = Some(is_asleep),
                 message => return Some(message),
             }
         }
@@ -254,7 +298,8 @@ impl Job {
     pub fn ending(&self) -> Ending {
         let black_box = Mapping::of(&self.black_box);
         Ending {
-            status: self.status.filter(|_| !self.has_hung),
+            status: self.status.filter(|_| self.hang.is_none()),
+            was_asleep: self.hang == Some(true),
             output: String::from_utf8_lossy(&self.outputs[1].tail).into_owned(),
             schedule: black_box.get().schedule(),
             is_in_system: black_box.get().current_call().is_some(),

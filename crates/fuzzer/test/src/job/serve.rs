@@ -32,7 +32,7 @@ pub fn tell(message: &Message) -> bool {
 /// Does a job's work, and ends the process.
 pub(super) fn serve(target: &dyn Target, assignment: Assignment, is_fork: bool) -> ! {
     // The test has taken another way than in the parent.
-    if assignment.order.target != target.name() {
+    if assignment.order.target != super::identity(target) {
         exit(1);
     }
 

@@ -22,6 +22,13 @@ const POLLS_FOR_TEST: u32 = 1200;
 /// The same for a fork, which may lack a thread that held a lock. This doubles with each attempt.
 const POLLS_FOR_FORK: u32 = 100;
 
+/// The poll at which the user learns what the test is waiting for.
+const POLLS_FOR_NOTE: u32 = 100;
+
+const ASLEEP_IN_FORK: &str = "a step of the system waits for ever, perhaps for a thread that is older than the simulation\n\
+    note: the test could not be started again, so the simulation ran in a fork, which lacks such threads\n\
+    help: run it in a `#[test]` of its own, on the test's thread, or call `.jobs(0)`";
+
 /// What has become of a leader.
 enum Fate {
     Finished(Verdict),
@@ -57,6 +64,10 @@ pub fn supervise(launcher: &mut Launcher<'_>) -> Verdict {
             }
             Fate::Died(stage, ending) => (stage, ending),
         };
+
+        if ending.was_asleep && launcher.test.is_none() && !matches!(stage, Stage::Minimizing(_)) {
+            return Err(TestError::setup(ASLEEP_IN_FORK));
+        }
 
         let was_killed = ending::was_killed(ending.status);
         problem = format!(
@@ -111,7 +122,11 @@ fn watch(launcher: &Launcher<'_>, role: Role, polls: u32) -> Fate {
             Some(Message::Stage(next)) => stage = next,
             Some(Message::Verdict(verdict)) => return Fate::Finished(*verdict),
             Some(Message::Panicked(text)) => {
+                // A fork has printed it into its own copy of the test's output.
                 drop(job);
+                if launcher.test.is_none() {
+                    print_message(format_args!("{text}\n"));
+                }
                 resume_unwind(Box::new(text))
             }
             _ => {}
@@ -120,8 +135,14 @@ fn watch(launcher: &Launcher<'_>, role: Role, polls: u32) -> Fate {
         if is_quiet && job.has_ended() {
             break;
         }
-        if !job.has_arrived && polls.next().is_none() {
-            job.kill();
+        match polls.next() {
+            _ if job.has_arrived => {}
+            Some(POLLS_FOR_NOTE) => print_message(format_args!(
+                "modelfuzz: {}: waiting for a job to repeat the test's code up to this simulation\n",
+                launcher.target.name()
+            )),
+            Some(_) => {}
+            None => job.kill(),
         }
     }
 

@@ -56,7 +56,7 @@ fn watch(black_box: &BlackBox, call: u64) {
         }
 
         if spent > timeout || asleep / SLEEP_FACTOR > timeout {
-            serve::tell(&Message::Hung);
+            serve::tell(&Message::Hung(spent <= timeout));
             serve::exit(1);
         }
         if runnable_threads() <= 1 {

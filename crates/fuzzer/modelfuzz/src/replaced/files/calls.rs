@@ -66,7 +66,13 @@ replace! {
         if crate::tokio::is_waker(descriptor) {
             return Some(length as isize);
         }
-        unsafe { write_parts(descriptor, &[iovec { iov_base: bytes.cast_mut(), iov_len: length }], -1, 0) }
+
+        let parts = &[iovec { iov_base: bytes.cast_mut(), iov_len: length }];
+        #[cfg(feature = "tokio")]
+        if let Some(sent) = unsafe { crate::tokio::write_to_socket(descriptor, parts) } {
+            return Some(sent);
+        }
+        unsafe { write_parts(descriptor, parts, -1, 0) }
     }
 
     fn writev(descriptor: c_int, parts: *const iovec, count: c_int) -> isize {

@@ -28,8 +28,9 @@ use std::time::Duration;
 pub use address::{address, node_at};
 pub(super) use failures::Machine;
 pub(super) use functions::{ThreadState, enter, write_events};
-pub(crate) use functions::{open_socket, write_to_socket};
+pub(crate) use functions::{open_socket, read_from_socket, write_to_socket};
 pub(super) use names::HostNames;
+pub(crate) use names::look_up;
 
 use super::{decisions, describe};
 use crate::{NodeId, Value};

@@ -1,9 +1,8 @@
 //! Resolves `localhost`, node names such as `n2`, and the host names that the target has declared.
 
-use std::ffi::{CStr, CString, c_char, c_int};
+use std::ffi::{CString, c_char, c_int};
 use std::net::{IpAddr, Ipv4Addr};
 
-use libc::addrinfo;
 use modelfuzz_core::environment;
 
 use super::address;
@@ -63,38 +62,30 @@ impl HostNames {
     }
 }
 
-replace! {
-    fn getaddrinfo(
-        name: *const c_char,
-        service: *const c_char,
-        hints: *const addrinfo,
-        result: *mut *mut addrinfo,
-    ) -> c_int {
-        if name.is_null() {
-            return None;
-        }
-        // SAFETY: the caller passes a C string.
-        let name = unsafe { CStr::from_ptr(name) }.to_string_lossy();
+/// Returns the address for a host name, or reports that the cluster has none. Returns `None` unless an async node is running.
+pub(crate) fn look_up(name: &str) -> Option<Option<CString>> {
+    let (ip, nodes) = with_sockets(|sockets| {
+        Some((
+            sockets
+                .host_names
+                .borrow()
+                .resolve(&canonical(name), sockets.nodes),
+            sockets.nodes,
+        ))
+    })?;
 
-        let (ip, nodes) = with_sockets(|sockets| {
-            Some((sockets.host_names.borrow().resolve(&canonical(&name), sockets.nodes), sockets.nodes))
-        })?;
-        let Some(ip) = ip else {
-            environment::report_error(
-                &format!("a node looks up the host name `{name}`, which is not in the cluster"),
-                &format!("help: use `localhost` or a node name from `n1` to `n{nodes}`, or declare it with `.host_name(node, {name:?})`"),
-            );
-            return Some(libc::EAI_NONAME);
-        };
-
-        // libc must allocate the result, because the caller passes it to `freeaddrinfo`.
-        let ip = CString::new(ip.to_string()).expect("an IP address contains no NUL");
-        let _real = environment::enter(None);
-
-        // SAFETY: the address is a C string, and the other arguments are the caller's.
-        Some(unsafe { getaddrinfo(ip.as_ptr(), service, hints, result) })
+    if ip.is_none() {
+        environment::report_error(
+            &format!("a node looks up the host name `{name}`, which is not in the cluster"),
+            &format!(
+                "help: use `localhost` or a node name from `n1` to `n{nodes}`, or declare it with `.host_name(node, {name:?})`"
+            ),
+        );
     }
+    Some(ip.map(|ip| CString::new(ip.to_string()).expect("an IP address contains no NUL")))
+}
 
+replace! {
     fn gethostname(buffer: *mut c_char, length: usize) -> c_int {
         let name = with_sockets(|sockets| Some(sockets.host_names.borrow().first_of(sockets.node)))? + "\0";
         if name.len() > length {

@@ -1,14 +1,18 @@
 //! Emulates the locks, semaphores and condition variables of C libraries, for which glibc would wait without calling `syscall`.
 
+use std::any::TypeId;
+use std::collections::BTreeMap;
 use std::ffi::c_int;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use libc::{clockid_t, pthread_cond_t, pthread_mutex_t, pthread_rwlock_t, timespec};
 use modelfuzz_core::environment;
 
-use super::wait::{PATIENCE, Wait, block, deadline, is_static, now};
-use super::{current_pool, sharing};
+use super::turn::lock;
+use super::wait::{PATIENCE, Wait, block, deadline, is_static, now, refuse_deadline};
+use super::{current_pool, give_up, is_node_thread, sharing};
 use crate::replaced::clocks::to_timespec;
 use crate::replaced::{replace, set_errno};
 
@@ -46,6 +50,26 @@ replace! {
     fn pthread_rwlock_timedwrlock(lock: *mut pthread_rwlock_t, time: *const timespec) -> c_int {
         // SAFETY: see above.
         unsafe { acquire(lock, libc::pthread_rwlock_trywrlock, Some(date(time)?)) }
+    }
+
+    fn pthread_mutex_clocklock(lock: *mut pthread_mutex_t, clock: clockid_t, time: *const timespec) -> c_int {
+        // SAFETY: see above.
+        unsafe { acquire(lock, libc::pthread_mutex_trylock, Some(deadline(&*time, Some(clock))?)) }
+    }
+
+    fn pthread_rwlock_clockrdlock(lock: *mut pthread_rwlock_t, clock: clockid_t, time: *const timespec) -> c_int {
+        // SAFETY: see above.
+        unsafe { acquire(lock, libc::pthread_rwlock_tryrdlock, Some(deadline(&*time, Some(clock))?)) }
+    }
+
+    fn pthread_rwlock_clockwrlock(lock: *mut pthread_rwlock_t, clock: clockid_t, time: *const timespec) -> c_int {
+        // SAFETY: see above.
+        unsafe { acquire(lock, libc::pthread_rwlock_trywrlock, Some(deadline(&*time, Some(clock))?)) }
+    }
+
+    fn pthread_barrier_wait(barrier: *mut libc::pthread_barrier_t) -> c_int {
+        // The pool notices if one of its own threads is stuck.
+        current_pool().filter(|_| !is_node_thread()).map(|_| give_up("blocks its async tasks at a barrier"))
     }
 
     fn pthread_spin_lock(lock: *mut libc::pthread_spinlock_t) -> c_int {
@@ -89,13 +113,11 @@ replace! {
     }
 
     fn pthread_cond_signal(condition: *mut pthread_cond_t) -> c_int {
-        // SAFETY: the caller passes a condition variable.
-        unsafe { notify(condition) }
+        notify(condition)
     }
 
     fn pthread_cond_broadcast(condition: *mut pthread_cond_t) -> c_int {
-        // SAFETY: the caller passes a condition variable.
-        unsafe { notify(condition) }
+        notify(condition)
     }
 }
 
@@ -104,39 +126,46 @@ replace! {
 /// # Safety
 ///
 /// The lock must be initialised, and releasing it must change its first word.
-unsafe fn acquire<T>(
+unsafe fn acquire<T: 'static>(
     lock: *mut T,
     attempt: unsafe extern "C" fn(*mut T) -> c_int,
     deadline: Option<Duration>,
 ) -> Option<c_int> {
-    if deadline.is_some() {
-        current_pool()?;
-    }
-
     // SAFETY: guaranteed by the caller.
-    let word = unsafe { AtomicU32::from_ptr(lock.cast()) };
+    let (word, attempt) = unsafe { (AtomicU32::from_ptr(lock.cast()), || attempt(lock)) };
+
+    // Waiting is the usual state of a semaphore.
+    let is_semaphore = TypeId::of::<T>() == TypeId::of::<libc::sem_t>();
     loop {
+        let mut result = attempt();
+        if result == libc::EBUSY && !is_semaphore && is_static(lock.addr()) {
+            result = attempt_in_real_time(&attempt);
+        }
+
+        // A thread outside the simulation may release the lock at any time.
         let held = word.load(Ordering::Relaxed);
-        // SAFETY: guaranteed by the caller.
-        match unsafe { attempt(lock) } {
-            libc::EBUSY if deadline.is_some_and(|time| time <= now()) => {
-                return Some(libc::ETIMEDOUT);
-            }
-            libc::EBUSY if is_static(lock.addr()) && changes_in_real_time(word, held) => {}
-            libc::EBUSY => _ = block(Wait::for_change(word, held).or_until(deadline)),
-            result => return Some(result),
+        if result == libc::EBUSY {
+            result = attempt();
+        }
+
+        match deadline {
+            _ if result != libc::EBUSY => return Some(result),
+            Some(time) if time <= now() => return Some(libc::ETIMEDOUT),
+            Some(_) if current_pool().is_none() => return Some(refuse_deadline(libc::ETIMEDOUT)),
+            _ => _ = block(Wait::for_change(word, held).or_until(deadline)),
         }
     }
 }
 
-/// Waits for a thread outside the simulation, such as another test, and returns whether it has changed the word. glibc
-/// does not know that we wait, so it would not wake us.
-fn changes_in_real_time(word: &AtomicU32, held: u32) -> bool {
+/// Waits for a thread outside the simulation, such as another test. glibc does not know that we wait, so it would not
+/// wake us.
+fn attempt_in_real_time(attempt: &dyn Fn() -> c_int) -> c_int {
     let _real = environment::enter(None);
-    (0..POLLS).any(|_| {
+    let mut results = (0..POLLS).map(|_| {
         std::thread::sleep(PATIENCE / POLLS);
-        word.load(Ordering::Relaxed) != held
-    })
+        attempt()
+    });
+    results.find(|it| *it != libc::EBUSY).unwrap_or(libc::EBUSY)
 }
 
 /// # Safety
@@ -166,41 +195,59 @@ fn with_errno(error: c_int) -> c_int {
     -1
 }
 
-/// Waits until the variable's first word changes. glibc uses that word only while it has waiters of its own.
+/// Waits for a notification. The variable may be freed as soon as that has come, so only its address is used.
 ///
 /// # Safety
 ///
-/// Both pointers must be initialised, and the caller must hold the mutex.
+/// The caller must hold the mutex.
 unsafe fn wait(
     condition: *mut pthread_cond_t,
     mutex: *mut pthread_mutex_t,
     deadline: Option<Duration>,
 ) -> Option<c_int> {
-    current_pool()?;
+    if current_pool().is_none() {
+        return deadline.map(|_| refuse_deadline(libc::ETIMEDOUT));
+    }
+
+    let is_notified = Arc::new(AtomicU32::new(0));
+    let key = (condition.addr(), Arc::as_ptr(&is_notified).addr());
+    with_waiters(|waiters| waiters.insert(key, Arc::clone(&is_notified)));
+    let waiter = sharing::Waiter::at(condition.addr());
 
     // SAFETY: guaranteed by the caller.
-    unsafe {
-        let word = AtomicU32::from_ptr(condition.cast());
-        let before = word.load(Ordering::Relaxed);
+    unsafe { libc::pthread_mutex_unlock(mutex) };
+    block(Wait::for_change(&is_notified, 0).or_until(deadline));
 
-        libc::pthread_mutex_unlock(mutex);
-        block(Wait::for_change(word, before).or_until(deadline));
-        let is_notified = word.load(Ordering::Relaxed) != before;
-        libc::pthread_mutex_lock(mutex);
-
-        Some(if is_notified { 0 } else { libc::ETIMEDOUT })
-    }
+    drop(waiter);
+    let has_expired = with_waiters(|waiters| waiters.remove(&key)).is_some();
+    // SAFETY: as above.
+    unsafe { libc::pthread_mutex_lock(mutex) };
+    Some(if has_expired { libc::ETIMEDOUT } else { 0 })
 }
 
-/// Wakes all waiters, since any wake-up may be spurious.
-///
-/// # Safety
-///
-/// `condition` must be initialised.
-unsafe fn notify(condition: *mut pthread_cond_t) -> Option<c_int> {
-    sharing::wake_thread(condition.addr()).then(|| {
-        // SAFETY: guaranteed by the caller. The lowest bit has a meaning of its own.
-        unsafe { AtomicU32::from_ptr(condition.cast()) }.fetch_add(2, Ordering::Relaxed);
-        0
+/// Wakes all waiters, since any wake-up may be spurious. The original then wakes those outside the simulation.
+fn notify(condition: *mut pthread_cond_t) -> Option<c_int> {
+    let address = condition.addr();
+    with_waiters(|waiters| {
+        let mut woken = waiters
+            .extract_if((address, 0)..(address + 1, 0), |_, _| true)
+            .peekable();
+        let has_waiters = woken.peek().is_some();
+        for (_, is_notified) in woken {
+            is_notified.store(1, Ordering::Relaxed);
+        }
+        has_waiters
     })
+    .then(|| sharing::wake_thread(address));
+    None
+}
+
+/// The flag of each waiting thread, by the addresses of its condition variable and of the flag.
+type Waiters = BTreeMap<(usize, usize), Arc<AtomicU32>>;
+
+fn with_waiters<T>(access: impl FnOnce(&mut Waiters) -> T) -> T {
+    static WAITERS: Mutex<Waiters> = Mutex::new(BTreeMap::new());
+
+    let _real = environment::enter(None);
+    access(&mut lock(&WAITERS))
 }

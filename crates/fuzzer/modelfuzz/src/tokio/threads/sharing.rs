@@ -42,8 +42,8 @@ impl Drop for Waiter {
     }
 }
 
-/// Checks a wake-up at an address, and returns whether a node's thread is waiting there.
-pub(super) fn wake_thread(address: usize) -> bool {
+/// Checks a wake-up at an address.
+pub(super) fn wake_thread(address: usize) {
     let _real = environment::enter(None);
     let waiters = lock(&WAITERS);
     let pools = Vec::from_iter(
@@ -62,5 +62,4 @@ pub(super) fn wake_thread(address: usize) -> bool {
             "a node wakes a thread that another node or an earlier life has started",
         );
     }
-    !pools.is_empty()
 }

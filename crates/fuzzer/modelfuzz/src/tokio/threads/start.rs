@@ -1,6 +1,7 @@
 //! Starts a node's thread, which waits for its first turn.
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 use std::ffi::{c_int, c_void};
 use std::ptr::{null, null_mut};
 use std::sync::atomic::{AtomicI32, AtomicU32, Ordering};
@@ -14,12 +15,15 @@ use modelfuzz_core::environment;
 use super::stop::{self, Origin};
 use super::turn::{Queue, Turn, lock};
 use super::wait::{self, Wait};
-use super::{Pool, Waiting, current_pool};
+use super::{Pool, Waiting, current_pool, give_up};
 use crate::replaced::files::RawSyncs;
 use crate::replaced::{Routine, replace};
 
 /// The size of a thread's stack for signal handlers, in bytes.
 const SIGNAL_STACK: usize = 64 << 10;
+
+/// The handles of all nodes' threads that have not ended, in any of the process's tests.
+static UNFINISHED: Mutex<BTreeSet<pthread_t>> = Mutex::new(BTreeSet::new());
 
 thread_local! {
     /// The pool of the blocking thread that tokio is about to start.
@@ -82,7 +86,12 @@ struct Running {
 
 impl Drop for Running {
     fn drop(&mut self) {
-        self.worker.thread.has_ended.store(1, Ordering::Relaxed);
+        let thread = &self.worker.thread;
+        thread.has_ended.store(1, Ordering::Relaxed);
+        {
+            let _real = environment::enter(None);
+            lock(&UNFINISHED).remove(thread.handle.wait());
+        }
         self.worker.pool.returned.push((Turn::end(), None));
     }
 }
@@ -175,6 +184,7 @@ pub(crate) unsafe fn start_thread(
             return Some(error);
         }
         thread.handle.get_or_init(|| *handle);
+        lock(&UNFINISHED).insert(*handle);
     }
 
     let wait = Wait::until(Duration::ZERO);
@@ -213,11 +223,21 @@ extern "C" fn run(start: *mut c_void) -> *mut c_void {
 replace! {
     // glibc would wait without calling `syscall`. The original then finds a thread that is about to exit.
     fn pthread_join(handle: pthread_t, result: *mut *mut c_void) -> c_int {
-        let pool = current_pool()?;
-        let thread = {
+        let find = |pool: Arc<Pool>| {
             let (waiting, new) = (lock(&pool.waiting), lock(&pool.new));
             let mut threads = waiting.iter().chain(&*new).map(|it| &it.thread);
-            Arc::clone(threads.find(|it| it.handle.get() == Some(&handle))?)
+            threads.find(|it| it.handle.get() == Some(&handle)).cloned()
+        };
+        let Some(thread) = current_pool().and_then(find) else {
+            // The pool notices if one of its own threads is stuck.
+            let is_stuck = {
+                let _real = environment::enter(None);
+                lock(&UNFINISHED).contains(&handle)
+            };
+            if is_stuck && Worker::current().is_none() {
+                give_up("joins a thread whose runtime is not running");
+            }
+            return None;
         };
 
         wait::block(Wait::for_change(&thread.has_ended, 0));

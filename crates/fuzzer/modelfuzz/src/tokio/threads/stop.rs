@@ -116,7 +116,9 @@ impl Pool {
 
         let assertions = recording::ThreadState::take();
         if files::exist() {
-            while_panicking(|| environment::ignore_panics(shut_down_runtime));
+            environment::ignore_panics(|| {
+                while_panicking(|| environment::ignore_panics(shut_down_runtime))
+            });
         } else {
             environment::ignore_panics(shut_down_runtime);
         }

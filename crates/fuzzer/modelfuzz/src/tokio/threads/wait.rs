@@ -152,7 +152,8 @@ replace! {
         let is_absolute = flags & libc::TIMER_ABSTIME != 0;
 
         // SAFETY: the caller passes a time.
-        sleep_until(deadline(unsafe { time.as_ref() }?, is_absolute.then_some(clock))?)
+        let deadline = deadline(unsafe { time.as_ref() }?, is_absolute.then_some(clock))?;
+        sleep_until(deadline).or_else(|| is_absolute.then(|| refuse_deadline(0)))
     }
 
     fn usleep(microseconds: c_uint) -> c_int {
@@ -185,6 +186,12 @@ fn sleep_until(deadline: Duration) -> Option<c_int> {
         ..Wait::until(deadline)
     });
     Some(if must_fail { libc::EINVAL } else { 0 })
+}
+
+/// Reports a wait whose simulated deadline the kernel would compare with the real clock. Returns the result.
+pub(super) fn refuse_deadline(result: c_int) -> c_int {
+    environment::report_unsupported("waits for a timeout outside a tokio runtime");
+    result
 }
 
 /// Suspends a node's thread at the start of a sync, if the schedule makes that sync slow.

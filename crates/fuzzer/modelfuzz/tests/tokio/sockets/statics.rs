@@ -104,3 +104,29 @@ fn cloning_a_socket_is_a_setup_error() {
     let simulation = pair(async |_| bind().try_clone().unwrap());
     assert!(setup_error(&simulation).contains("clones a socket"));
 }
+
+#[test]
+fn read_and_write_reach_the_simulated_socket() {
+    let simulation = pair(async |host| {
+        let socket = bind();
+        socket.connect("127.0.0.1:7").unwrap();
+
+        let mut file = File::from(OwnedFd::from(socket));
+        let mut bytes = [0; 3];
+        file.write_all(b"abc").unwrap();
+        io::Read::read_exact(&mut file, &mut bytes).unwrap();
+        say(&host, bytes.escape_ascii());
+    });
+    assert_eq!(replay(&simulation.nodes(1), ""), ["n1: abc"]);
+}
+
+#[test]
+fn connecting_with_a_timeout_is_a_setup_error() {
+    let (peer, time) = (
+        modelfuzz::tokio::address(crate::N2, 7),
+        std::time::Duration::from_secs(1),
+    );
+    let simulation =
+        pair(async move |_| std::net::TcpStream::connect_timeout(&peer, time).unwrap());
+    assert!(setup_error(&simulation).contains("waits for a socket with `poll`"));
+}

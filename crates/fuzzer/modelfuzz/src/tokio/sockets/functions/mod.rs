@@ -7,7 +7,7 @@ mod options;
 mod owners;
 mod transfer;
 
-pub(crate) use transfer::write_to_socket;
+pub(crate) use transfer::{read_from_socket, write_to_socket};
 
 use std::cell::RefCell;
 use std::ffi::c_int;
@@ -76,6 +76,21 @@ replace! {
             // SAFETY: the caller provides the memory for the address.
             unsafe { address::write(socket.in_family(peer), raw, length) };
             Ok(add_descriptor(sockets, id, libc::SOCK_STREAM | flags))
+        })
+    }
+
+    fn accept(listener: c_int, raw: *mut sockaddr, length: *mut socklen_t) -> c_int {
+        // SAFETY: these are the arguments of the function.
+        is_simulated(listener).then(|| unsafe { accept4(listener, raw, length, 0) })
+    }
+
+    // `std` uses this for `connect_timeout`.
+    fn poll(entries: *mut libc::pollfd, count: libc::nfds_t, milliseconds: c_int) -> c_int {
+        // SAFETY: the caller passes `count` entries.
+        (0..count as usize).any(|index| is_simulated(unsafe { (*entries.add(index)).fd })).then(|| {
+            environment::report_unsupported("waits for a socket with `poll`, as `std::net` does");
+            set_errno(libc::EPERM);
+            -1
         })
     }
 
@@ -198,7 +213,9 @@ pub(super) fn with_sockets<T>(function: impl FnOnce(&mut Sockets) -> Option<T>) 
     let _real = environment::enter(None);
     let _owner = Owner::Modelfuzz.enter();
 
-    CURRENT.with_borrow(|sockets| function(&mut sockets.as_ref()?.borrow_mut()))
+    // The variable is gone while the thread's destructors run.
+    let sockets = CURRENT.try_with(|it| it.borrow().clone()).ok()??;
+    function(&mut sockets.borrow_mut())
 }
 
 /// Calls a function with a socket, and converts an error to -1 and `errno`.
@@ -219,6 +236,14 @@ fn call_with_flags<T: From<i8>>(
         set_errno(error);
         T::from(-1)
     };
+
+    if with_sockets(|_| Some(())).is_none() && owners::is_simulated(descriptor) {
+        environment::report_error(
+            "a check uses a socket, which only the node's own code can",
+            "help: store what the check needs, such as the address, when the node starts",
+        );
+        return Some(fail(libc::EPERM));
+    }
 
     with_sockets(|sockets| {
         let Some(&id) = sockets.descriptors.get(&descriptor) else {
@@ -245,6 +270,10 @@ fn command(
     function: impl FnOnce(&mut Sockets, SocketId) -> Result<(), Errno>,
 ) -> Option<c_int> {
     call(descriptor, |sockets, id| function(sockets, id).map(|()| 0))
+}
+
+fn is_simulated(descriptor: c_int) -> bool {
+    with_sockets(|sockets| sockets.descriptors.get(&descriptor).copied()).is_some()
 }
 
 fn refuse_clone(descriptor: c_int) -> Option<c_int> {

@@ -73,6 +73,12 @@ pub(super) fn check_close(sockets: &Sockets, descriptor: c_int) {
     }
 }
 
+/// Returns whether a descriptor is a running node's socket.
+pub(super) fn is_simulated(descriptor: c_int) -> bool {
+    let _real = environment::enter(None);
+    owner_of(descriptor).is_some_and(|owner| owner.is_running())
+}
+
 fn owner_of(descriptor: c_int) -> Option<Owner> {
     let owner = owners().get(&descriptor)?.clone();
     (file_id(descriptor)? == owner.file).then_some(owner)

@@ -100,6 +100,28 @@ pub(crate) unsafe fn write_to_socket(descriptor: c_int, parts: &[iovec]) -> Opti
     unsafe { send_parts(descriptor, parts, 0, null(), 0) }
 }
 
+/// Emulates `read`, like [`write_to_socket`].
+///
+/// # Safety
+///
+/// The buffer must be writable.
+pub(crate) unsafe fn read_from_socket(
+    descriptor: c_int,
+    buffer: *mut c_void,
+    length: usize,
+) -> Option<isize> {
+    // SAFETY: guaranteed by the caller.
+    unsafe {
+        receive_parts(
+            descriptor,
+            &[part(buffer, length)],
+            0,
+            null_mut(),
+            null_mut(),
+        )
+    }
+}
+
 /// Transfers a batch of messages, and returns their number. `transfer` returns a message's length,
 /// and whether another may follow. Only the first message's error is reported.
 ///
