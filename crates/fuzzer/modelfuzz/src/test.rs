@@ -28,10 +28,10 @@ use crate::Simulation;
 /// | `MODELFUZZ_RUNS` | [`Test::runs`] |
 /// | `MODELFUZZ_SECONDS` | [`Test::time`] |
 /// | `MODELFUZZ_SEED` | [`Test::seed`] |
+/// | `MODELFUZZ_JOBS` | [`Test::jobs`] |
 ///
-/// Because the test runs in the current process, it cannot save the schedule behind an infinite
-/// loop or a stack overflow, and it does not detect panics on other threads. Use a [fuzz
-/// target](crate::fuzz_target) to catch those.
+/// On Linux, the search runs in child processes, so a hang, a stack overflow or a panic on any thread is a failure like
+/// any other. Each of them repeats the test's code up to this simulation. See [`Test::jobs`].
 pub fn test<N>(simulation: &Simulation<N>) -> Test<'_> {
     Test::new(simulation)
 }

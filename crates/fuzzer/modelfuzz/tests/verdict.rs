@@ -298,9 +298,9 @@ fn each_outcome_of_an_assertion_is_a_feature() {
 
 #[test]
 #[expect(clippy::disallowed_methods, reason = "the test starts itself again")]
-fn a_node_that_exits_fails_the_test() {
+fn a_node_that_exits_fails_a_test_without_jobs() {
     if std::env::var_os("NODE_EXITS").is_some() {
-        let _ = run(simulation(Bug::Exits));
+        let _ = modelfuzz::test(&simulation(Bug::Exits)).jobs(0).try_run();
         return;
     }
 

@@ -106,12 +106,15 @@ impl Program {
                 continue;
             }
 
-            // The statics of C libraries have no path, and stay as they are.
+            // The globals of C and C++ stay as they are. Unlike a Rust path, a C++ one has no hash.
             let name = String::from_utf8_lossy(symbols.symbol_name(endian, symbol)?);
             let Ok(path) = rustc_demangle::try_demangle(&name) else {
                 continue;
             };
             let name = format!("{path:#}");
+            if name == path.to_string() {
+                continue;
+            }
             if !is_static {
                 program.thread_locals.push(name);
                 continue;
