@@ -7,9 +7,9 @@ use modelfuzz_core::statics::{Class, LOGGER, Owners, Static};
 
 use super::symbols::Program;
 
-/// The crates that serve the whole process: loggers, runtimes, and those that track threads or cache facts about the
+/// The crates that serve the whole process: loggers, runtimes, interners, and those that track threads or cache facts about the
 /// machine. Our own crates are among them, as is whatever they use while nodes run.
-const SHARED_CRATES: [&str; 28] = [
+const SHARED_CRATES: [&str; 31] = [
     "ahash",
     "alloc",
     "arc_swap",
@@ -19,6 +19,7 @@ const SHARED_CRATES: [&str; 28] = [
     "fastrand",
     "foldhash",
     "getrandom",
+    "internment",
     "libfuzzer_sys",
     "log",
     "memchr",
@@ -33,11 +34,13 @@ const SHARED_CRATES: [&str; 28] = [
     "slog_scope",
     "std",
     "std_detect",
+    "string_cache",
     "thread_local",
     "tokio",
     "tracing",
     "tracing_core",
     "tracing_subscriber",
+    "ustr",
 ];
 
 /// The statics that change when the process gets a logger.
