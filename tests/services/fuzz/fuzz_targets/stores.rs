@@ -32,8 +32,8 @@ fn sleep_for_ever() {
 
 /// Tells the script which directory must disappear with this process.
 fn print_directory(host: &Host) {
-    static FIRST_START: Once = Once::new();
-    FIRST_START.call_once(|| eprintln!("directory: {}", host.directory().display()));
+    static MODELFUZZ_FIRST_START: Once = Once::new();
+    MODELFUZZ_FIRST_START.call_once(|| eprintln!("directory: {}", host.directory().display()));
 }
 
 fn start(host: &Host) -> Result<Node, Error> {

@@ -88,9 +88,15 @@ fn who_am_i(client: fn() -> Client) -> Simulation<Tokio<(Client, String)>> {
 }
 
 #[test]
-fn a_static_reqwest_client_is_refused() {
+fn a_static_reqwest_client_is_refused_unless_it_is_private() {
     static CLIENT: LazyLock<Client> = LazyLock::new(new_client);
-    assert_setup_error(&who_am_i(|| CLIENT.clone()), "wakes another node's task");
+    let simulation = || who_am_i(|| CLIENT.clone());
+
+    assert_setup_error(&simulation(), "wakes another node's task");
+    assert_passes(
+        &simulation().private_statics(&["services::setup_errors"]),
+        50,
+    );
 }
 
 #[test]
