@@ -162,8 +162,6 @@ pub struct Sharing {
     pub has_changed: bool,
     /// Whether a value from an earlier life was kept because it seems constant. It may still point to data that changes.
     pub has_kept: bool,
-    /// Whether the process has grown too much to let every execution leak such values.
-    pub is_thrifty: bool,
 }
 
 impl Sharing {
@@ -196,7 +194,7 @@ pub fn strictly<T>(run: impl FnOnce() -> T) -> T {
     result
 }
 
-/// Stops keeping private statics that seem constant. Returns whether any was kept.
+/// Stops keeping the statics that seem constant. Returns whether any was kept.
 pub fn stop_keeping() -> bool {
     with_table(Table::stop_keeping)
 }

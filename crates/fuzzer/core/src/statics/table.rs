@@ -53,7 +53,7 @@ struct Life {
     values: Values,
 }
 
-/// Whether machines keep the private statics that seem constant.
+/// Whether machines keep the statics that seem constant.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Keeping {
     NotYet,
@@ -157,9 +157,8 @@ impl Table {
         self.end_step();
         (self.is_strict, self.has_changed_common) = (self.wants_strict, false);
 
-        // The test's own constants may be expensive, such as a certificate.
-        let entries = &self.entries;
-        (self.common).retain(|index, _| entries[*index].seems_constant());
+        let (entries, is_keeping) = (&self.entries, self.keeping == Keeping::Yes);
+        (self.common).retain(|index, _| is_keeping && entries[*index].seems_constant());
         self.install(0);
 
         self.executions += 1;
@@ -357,9 +356,8 @@ impl Table {
             Growth::Small | Growth::Large => return,
             Growth::TooManyDescriptors => "half of the file descriptors (see `ulimit -Hn`)",
             Growth::TooMuchMemory => {
-                let may_keep =
-                    |it: &Entry| self.keeping == Keeping::Yes || it.it.class == Class::Doubtful;
-                leaking.retain(|it| it.owns_memory && !(it.seems_constant() && may_keep(it)));
+                let is_keeping = self.keeping == Keeping::Yes;
+                leaking.retain(|it| it.owns_memory && !(is_keeping && it.seems_constant()));
                 "1 GiB of memory"
             }
         };
@@ -395,9 +393,7 @@ impl Table {
         let owns = |it: &usize| self.entries[*it].seems_constant();
         Sharing {
             has_changed: self.has_changed_common,
-            has_kept: !self.common.is_empty()
-                || self.keeping == Keeping::Yes && self.changed.iter().any(owns),
-            is_thrifty: self.keeping != Keeping::NotYet,
+            has_kept: self.keeping == Keeping::Yes && self.changed.iter().any(owns),
         }
     }
 
@@ -411,8 +407,7 @@ impl Table {
         let is_unchecked = |it: &&Entry| match it.it.class {
             Class::Watched(reason) => it.owns_memory && reason != super::LOGGER,
             Class::Shared => false,
-            Class::Doubtful => it.seems_constant() && self.keeping != Keeping::NotYet,
-            Class::Private | Class::Declared => it.seems_constant() && self.keeping == Keeping::Yes,
+            _ => it.seems_constant() && self.keeping == Keeping::Yes,
         };
         let entries = self.entries.iter().filter(is_unchecked);
         entries.map(|it| it.it.name.clone()).collect()

@@ -100,7 +100,7 @@ fn a_cache_does_not_survive_a_crash() {
 
 #[test]
 fn a_static_of_the_test_s_crate_that_hides_a_failure_is_named() {
-    for (cache, name) in store::CACHES.into_iter().zip(["COUNTS", "MAP"]) {
+    for (cache, name) in store::CACHES.into_iter().zip(["COUNTS", "MAP", "LAZY"]) {
         let error = error(&counters(cache, false));
         assert!(error.contains("only if each life of each node"), "{error}");
         assert!(
@@ -108,12 +108,6 @@ fn a_static_of_the_test_s_crate_that_hides_a_failure_is_named() {
             "{error}"
         );
     }
-}
-
-#[test]
-fn a_lazy_static_of_the_test_s_crate_cannot_hide_a_failure_either() {
-    let error = error(&counters(store::CACHES[2], false));
-    assert!(error.contains("statics"), "{error}");
 }
 
 fn with_identity() -> Simulation<Counter> {

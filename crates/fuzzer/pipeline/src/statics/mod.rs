@@ -74,7 +74,7 @@ pub fn warnings_about_statics() -> Vec<String> {
 /// Repeats the executions whose nodes have shared statics, with private ones.
 #[derive(Debug, Default)]
 pub(crate) struct SecondOpinion {
-    /// The number of such executions since the process has grown.
+    /// The number of executions with kept values.
     count: u64,
 }
 
@@ -87,7 +87,7 @@ impl SecondOpinion {
         failure: Option<Failure>,
     ) -> Result<Option<Failure>, SetUpError> {
         let sharing = statics::sharing();
-        self.count += u64::from(sharing.is_thrifty);
+        self.count += u64::from(sharing.has_kept);
 
         // Each strict execution initialises the constants again, and leaks them.
         let is_sample = self.count <= SAMPLES || self.count.is_power_of_two();
