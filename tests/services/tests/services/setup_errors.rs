@@ -28,6 +28,9 @@ fn the_global_pool_of_sled_is_refused() {
             Ok(next)
         })))
     });
+
+    // sled only calls `sync_file_range`, so a power failure could lose a write before the pool is noticed.
+    let simulation = simulation.disable(&[modelfuzz::ChoiceKind::Crash]);
     assert_setup_error(&simulation, "wakes a thread that another node");
 }
 
