@@ -5,6 +5,9 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
+/// How the [`CheckError`] of an invariant over the whole cluster starts.
+pub const INVARIANT_PREFIX: &str = "the invariant";
+
 /// An error in setting up a target's spec or system.
 ///
 /// Any message converts to this type with `into` or `?`:

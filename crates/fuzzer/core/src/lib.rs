@@ -44,7 +44,7 @@ mod watchdog;
 pub use api::{Api, ApiSpec, Consistency, ParseConsistencyError};
 pub use description::{Description, Runtime, TargetOption};
 pub use disabled::{Disabled, Variant};
-pub use error::{CheckError, TargetError};
+pub use error::{CheckError, INVARIANT_PREFIX, TargetError};
 pub use liveness::Liveness;
 pub use lossless::lossless_text;
 pub use owner::{Owner, OwnerScope, RUNNING_NODE};

@@ -68,6 +68,8 @@ pub struct Profile {
     pub unused: Vec<ChoiceKind>,
     /// Whether each execution needs a new thread, because the system may have thread-local seeds.
     pub needs_new_threads: bool,
+    /// Whether the user has written a condition over all nodes that must hold after every choice.
+    pub has_invariants: bool,
     /// The name of the function with which a node tells clients not to call it, such as
     /// `Node::accepts_call`. `None` if the user cannot write one.
     pub call_filter: Option<&'static str>,

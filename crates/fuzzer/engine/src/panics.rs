@@ -278,9 +278,8 @@ fn hook(info: &PanicHookInfo<'_>) {
     let handlers = *lock(&HANDLERS);
     WAS_HOOKED.set(true);
     environment::record_panic(&info.to_string());
-    if environment::is_simulated() && !environment::excuses_panic() {
-        statics::explain_panic();
-    }
+    let is_in_node = environment::is_simulated() && !environment::excuses_panic();
+    let note = is_in_node.then(statics::explain_panic).flatten();
 
     // The hook is not part of the node.
     let is_excused = environment::excuses_panic();
@@ -291,7 +290,7 @@ fn hook(info: &PanicHookInfo<'_>) {
 
         (None, _) if !IS_EXECUTING.get() => print(info),
         (None, Owner::Modelfuzz) => print_bug(info),
-        (None, Owner::System) => record_hooked(info),
+        (None, Owner::System) => record_hooked(info, note),
 
         (Some(handlers), Owner::Modelfuzz) => (handlers.modelfuzz)(info),
         (Some(handlers), Owner::System) => {
@@ -307,7 +306,7 @@ fn hook(info: &PanicHookInfo<'_>) {
             if current_execution() == 0 {
                 print(info);
             }
-            record_hooked(info);
+            record_hooked(info, note);
         }
     }
 }
@@ -322,8 +321,12 @@ fn record(failure: impl FnOnce() -> Failure) {
     });
 }
 
-fn record_hooked(info: &PanicHookInfo<'_>) {
-    record(|| panicked(info));
+fn record_hooked(info: &PanicHookInfo<'_>, note: Option<String>) {
+    record(|| {
+        let mut failure = panicked(info);
+        failure.reason.extend(note);
+        failure
+    });
 
     // `PanicHookInfo::can_unwind` is not stable yet.
     if cfg!(panic = "abort") || format!("{info:?}").contains("can_unwind: false") {

@@ -28,7 +28,7 @@ use crate::Simulation;
 /// | `MODELFUZZ_RUNS` | [`Test::runs`] |
 /// | `MODELFUZZ_SECONDS` | [`Test::time`] |
 /// | `MODELFUZZ_SEED` | [`Test::seed`] |
-/// | `MODELFUZZ_JOBS` | [`Test::jobs`] |
+/// | `MODELFUZZ_JOBS` | [`Test::jobs`], unless that is 0 or 1 |
 ///
 /// On Linux, the search runs in child processes, so a hang, a stack overflow or a panic on any thread is a failure like
 /// any other. Each of them repeats the test's code up to this simulation. See [`Test::jobs`].

@@ -3,13 +3,18 @@
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 
+const TIMEOUT: &str = "the execution timed out";
+const OVERFLOW: &str = "stack overflow";
+const SIGNAL: &str = "signal";
+const EXIT: &str = "the process exited with code";
+
 /// SIGHUP, SIGINT, SIGKILL and SIGTERM.
 const EXTERNAL_SIGNALS: [i32; 4] = [1, 2, 9, 15];
 
 /// Describes the end of a process with this standard error. One that was stopped after a hang has no status.
 pub fn describe(status: Option<ExitStatus>, output: &str) -> String {
     let Some(status) = status else {
-        return "the execution timed out".to_owned();
+        return TIMEOUT.to_owned();
     };
 
     if let Some(error) = sanitizer_error(output) {
@@ -18,14 +23,21 @@ pub fn describe(status: Option<ExitStatus>, output: &str) -> String {
 
     // Rust's runtime aborts after this message, and offers no other way to recognise the cause.
     if output.contains("has overflowed its stack") {
-        return "stack overflow".to_owned();
+        return OVERFLOW.to_owned();
     }
 
     match (status.signal(), status.code()) {
-        (Some(signal), _) => format!("signal {signal}{}", signal_name(signal)),
-        (None, Some(code)) => format!("the process exited with code {code}"),
+        (Some(signal), _) => format!("{SIGNAL} {signal}{}", signal_name(signal)),
+        (None, Some(code)) => format!("{EXIT} {code}"),
         (None, None) => unreachable!("a process ends with a signal or a code"),
     }
+}
+
+/// Returns whether a text is a [description](describe) that needs no sanitizer.
+pub fn is_seen_by_any_build(text: &str) -> bool {
+    [TIMEOUT, OVERFLOW, SIGNAL, EXIT]
+        .iter()
+        .any(|it| text.starts_with(it))
 }
 
 /// Returns whether the signal that has killed a process usually comes from another process.

@@ -204,7 +204,9 @@ impl<'t> Session<'t> {
 
         // A static that only seemed constant may have carried a socket or a file into another life.
         let failure = match failure {
-            Err(_) if statics::stop_keeping() => return Ok(Outcome::Ignored),
+            Err(_) if statics::sharing().has_kept && statics::stop_keeping() => {
+                self.runner.run(input.schedule(), &mut ())?
+            }
             other => other?,
         };
         let (failure, schedule) = (failure.map(locate), input.schedule().clone());

@@ -4,7 +4,7 @@ use std::fmt::Display;
 use std::rc::Rc;
 
 use super::{Cluster, Node};
-use modelfuzz_core::CheckError;
+use modelfuzz_core::{CheckError, INVARIANT_PREFIX};
 
 /// The result of a condition: a `bool`, or a `Result` whose error explains why the condition is
 /// false.
@@ -82,6 +82,11 @@ impl<N: Node> Checks<N> {
             .map(|(name, _)| *name)
     }
 
+    /// Returns whether any condition must hold after every choice.
+    pub fn has_invariants(&self) -> bool {
+        !self.invariants.is_empty()
+    }
+
     /// Returns whether any condition must hold after the cluster has healed.
     pub fn needs_healing(&self) -> bool {
         !self.after_healing.is_empty()
@@ -89,7 +94,7 @@ impl<N: Node> Checks<N> {
 
     pub(crate) fn check_invariants(&self, cluster: &Cluster<N>) -> Result<(), CheckError> {
         match first_violation(&self.invariants, cluster) {
-            Some((name, why)) => Err(format!("the invariant `{name}` is false\n{why}").into()),
+            Some((name, why)) => Err(format!("{INVARIANT_PREFIX} `{name}` is false\n{why}").into()),
             None => Ok(()),
         }
     }

@@ -323,6 +323,12 @@ impl<'a> Test<'a> {
             self = self.seed(seed);
         }
         match number("MODELFUZZ_JOBS")?.map(|it| it as usize) {
+            // The test would be wrong with more.
+            Some(jobs)
+                if self
+                    .parameters
+                    .jobs
+                    .is_some_and(|own| own <= 1 && own < jobs) => {}
             Some(jobs) if JOBS.contains(&jobs) => self = self.jobs(jobs),
             Some(jobs) => {
                 return Err(TestError::Setup(format!(

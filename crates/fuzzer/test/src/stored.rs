@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::{Options, Target};
-use modelfuzz_engine::failure::KnownFailures;
+use modelfuzz_engine::failure::{KnownFailures, Signature};
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::verdict::Scope;
 use modelfuzz_pipeline::Settings;
@@ -153,7 +153,7 @@ fn replay(test: &RunningTest, target: &dyn Target, path: &Path) -> Result<Status
         }
         Some(Verdict::Fixed) => Status::Fixed,
         Some(Verdict::NoLongerApplies | Verdict::Unchecked) => Status::Unknown(text),
-        None if passes && file.failure.is_some() => {
+        None if passes && file.failure.is_some() && !is_fixed_crash(&file, &mut runner)? => {
             Status::Unknown(Unrecorded::Finding.explanation())
         }
         None if passes => match runner.evidence(&schedule)?.unknown(Scope::Schedules) {
@@ -162,6 +162,17 @@ fn replay(test: &RunningTest, target: &dyn Target, path: &Path) -> Result<Status
         },
         None | Some(Verdict::StillFails) => Status::AsExpected,
     })
+}
+
+/// Returns whether a passing schedule has once ended its process, and still has all its effects. Nothing could record
+/// such a failure, so the file becomes a plain schedule.
+fn is_fixed_crash(file: &ReproFile, runner: &mut Runner<'_>) -> Result<bool, TestError> {
+    let signature = file.failure.as_deref().and_then(Signature::parse);
+    let was_fatal = cfg_select! {
+        unix => { signature.is_some_and(|it| it.oracle == modelfuzz_engine::failure::CRASH && modelfuzz_pipeline::ending::is_seen_by_any_build(&it.detail)) }
+        _ => { signature.is_some_and(|_| false) }
+    };
+    Ok(was_fatal && runner.impossible_choice(&file.schedule)?.is_none())
 }
 
 /// Lists a directory's files in name order, skipping the reports and hidden files such as

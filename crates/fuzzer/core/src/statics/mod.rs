@@ -22,6 +22,9 @@ static IS_ON: AtomicBool = AtomicBool::new(false);
 /// The reason for which the statics of `log` and `tracing` are [watched](Class::Watched).
 pub const LOGGER: &str = "it belongs to the logger";
 
+/// The reason for which a static is watched if the test has changed it. No node may then do so.
+pub const USED: &str = "the test has used it before the simulation";
+
 /// What a target knows about the owners of statics. Each entry is a crate, a module or a static.
 #[derive(Clone, Debug, Default)]
 pub struct Owners {
@@ -49,16 +52,36 @@ pub struct Static {
 /// Who sees the value of a static.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Class {
-    /// One life.
+    /// One life, except in a [loose](Mode::Loose) execution.
     Private,
     /// One life, because the user says so.
     Declared,
-    /// All lives in one execution, because the static may be the test's. In a [strict](strictly) execution, it is private.
+    /// All lives in one execution, because the static may be the test's. In a [strict](Mode::Strict) execution, it is private.
     Doubtful,
     /// The whole process, because copies would be unsound for this reason. Only one life may change it.
     Watched(&'static str),
     /// The whole process, because a watched static points to it.
     Shared,
+}
+
+/// Which statics the lives of an execution share.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Mode {
+    /// The doubtful ones, and any that are kept.
+    Usual,
+    /// None that can be private.
+    Strict,
+    /// All that the user has not declared private.
+    Loose,
+}
+
+impl Mode {
+    fn shares(self, class: Class) -> bool {
+        matches!(
+            (self, class),
+            (Mode::Usual | Mode::Loose, Class::Doubtful) | (Mode::Loose, Class::Private)
+        )
+    }
 }
 
 /// How much the process has grown since a life first leaked its statics.
@@ -145,9 +168,10 @@ pub fn end_step() {
     with_table(Table::end_step);
 }
 
-/// Reports a setup error if the running node seems to panic because it installs a logger for the second time.
-pub fn explain_panic() {
-    with_table(|table| table.explain_panic());
+/// Reports a setup error if the running node seems to panic because another has installed the logger. Returns a note
+/// for the failure if that is only a possibility.
+pub fn explain_panic() -> Option<String> {
+    with_table(|table| table.explain_panic())
 }
 
 /// Returns whether an address has another value for each life.
@@ -162,23 +186,25 @@ pub struct Sharing {
     pub has_changed: bool,
     /// Whether a value from an earlier life was kept because it seems constant. It may still point to data that changes.
     pub has_kept: bool,
+    /// Whether a private static has changed, so that a [loose](Mode::Loose) execution may differ.
+    pub has_changed_private: bool,
 }
 
 impl Sharing {
-    /// Returns whether a [strict](strictly) execution may differ.
+    /// Returns whether a [strict](Mode::Strict) execution may differ.
     pub fn matters(&self) -> bool {
         self.has_changed || self.has_kept
     }
 }
 
-/// Returns how the current or last execution may differ from a [strict](strictly) one.
+/// Returns how the current or last execution may differ from a [strict](Mode::Strict) one.
 pub fn sharing() -> Sharing {
     with_table(Table::sharing)
 }
 
-/// Lists the doubtful statics that have ever changed.
-pub fn doubtful() -> Vec<String> {
-    with_table(|table| table.doubtful())
+/// Lists the statics of a class that have ever changed.
+pub fn changed(class: Class) -> Vec<String> {
+    with_table(|table| table.changed(class))
 }
 
 /// Lists the statics that a node has initialised, and whose value other lives may see although it points to the heap.
@@ -186,11 +212,11 @@ pub fn unchecked() -> Vec<String> {
     with_table(|table| table.unchecked())
 }
 
-/// Calls a function in whose executions no two lives share a value, unless it is watched.
-pub fn strictly<T>(run: impl FnOnce() -> T) -> T {
-    with_table(|table| table.wants_strict = true);
+/// Calls a function whose executions have another mode.
+pub fn in_mode<T>(mode: Mode, run: impl FnOnce() -> T) -> T {
+    with_table(|table| table.next_mode = mode);
     let result = run();
-    with_table(|table| table.wants_strict = false);
+    with_table(|table| table.next_mode = Mode::Usual);
     result
 }
 

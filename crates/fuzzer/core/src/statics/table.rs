@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::Once;
 use std::{ptr, slice};
 
-use super::{Class, Growth, Sharing, Static};
+use super::{Class, Growth, Mode, Sharing, Static, USED};
 use crate::environment::{self, SERVER_HELP};
 
 /// The greatest distance between two statics that are compared at once.
@@ -51,6 +51,7 @@ struct Block {
 struct Life {
     machine: u8,
     values: Values,
+    has_started: bool,
 }
 
 /// Whether machines keep the statics that seem constant.
@@ -74,18 +75,19 @@ pub(super) struct Table {
     /// The numbers of the running life and of the newest one.
     running: u64,
     newest: u64,
-    /// The doubtful statics, unless the execution is strict.
+    /// The statics that the mode shares, and whether any of them, or any private one, has changed in this execution.
     common: Values,
     has_changed_common: bool,
+    has_changed_private: bool,
     /// What each machine's next life starts with.
     kept: BTreeMap<u8, Values>,
     keeping: Keeping,
     /// Whether a guard has become watched, so that later lives skip what it guards.
     has_shared_guard: bool,
 
-    /// Whether the next executions are strict, and whether the current one is.
-    pub wants_strict: bool,
-    is_strict: bool,
+    /// The modes of the next executions and of the current one.
+    pub next_mode: Mode,
+    mode: Mode,
     executions: u64,
     executable: Range<usize>,
     growth: fn() -> Growth,
@@ -142,11 +144,12 @@ impl Table {
             newest: 0,
             common: Values::new(),
             has_changed_common: false,
+            has_changed_private: false,
             kept: BTreeMap::new(),
             keeping: Keeping::NotYet,
             has_shared_guard: false,
-            wants_strict: false,
-            is_strict: false,
+            next_mode: Mode::Usual,
+            mode: Mode::Usual,
             executions: 0,
             executable,
             growth,
@@ -155,10 +158,14 @@ impl Table {
 
     pub fn begin_execution(&mut self) {
         self.end_step();
-        (self.is_strict, self.has_changed_common) = (self.wants_strict, false);
+        self.mode = self.next_mode;
+        (self.has_changed_common, self.has_changed_private) = (false, false);
 
         let (entries, is_keeping) = (&self.entries, self.keeping == Keeping::Yes);
-        (self.common).retain(|index, _| is_keeping && entries[*index].seems_constant());
+        (self.common).retain(|index, _| {
+            let entry = &entries[*index];
+            is_keeping && entry.seems_constant() && Mode::Usual.shares(entry.it.class)
+        });
         self.install(0);
 
         self.executions += 1;
@@ -168,11 +175,18 @@ impl Table {
     }
 
     pub fn begin_life(&mut self, machine: u8) -> u64 {
-        let kept = (!self.is_strict).then(|| self.kept.remove(&machine));
+        let kept = (self.mode == Mode::Usual).then(|| self.kept.remove(&machine));
         let values = kept.flatten().unwrap_or_default();
 
         self.newest += 1;
-        self.lives.insert(self.newest, Life { machine, values });
+        self.lives.insert(
+            self.newest,
+            Life {
+                machine,
+                values,
+                has_started: false,
+            },
+        );
         self.newest
     }
 
@@ -183,7 +197,7 @@ impl Table {
         }
 
         let mut life = self.lives.remove(&number).expect("a life ends once");
-        if self.keeping == Keeping::Yes && !self.is_strict {
+        if self.keeping == Keeping::Yes && self.mode == Mode::Usual {
             (life.values).retain(|index, _| self.entries[*index].seems_constant());
             self.kept.insert(life.machine, life.values);
         }
@@ -206,7 +220,10 @@ impl Table {
         for index in &self.changed {
             let entry = &self.entries[*index];
             let own = life.and_then(|life| life.values.get(index));
-            let common = self.common.get(index).filter(|_| !self.is_strict);
+            let common = self
+                .common
+                .get(index)
+                .filter(|_| self.mode.shares(entry.it.class));
             let value = own.or(common).unwrap_or(&entry.it.initial);
 
             self.seen[entry.offset..][..value.len()].copy_from_slice(value);
@@ -217,6 +234,10 @@ impl Table {
     }
 
     pub fn end_step(&mut self) {
+        if let Some(life) = self.lives.get_mut(&self.running) {
+            life.has_started = true;
+        }
+
         let mut changed = Vec::new();
         for position in 0..self.blocks.len() {
             let block = &self.blocks[position];
@@ -260,7 +281,9 @@ impl Table {
             return false;
         }
         if let Class::Watched(reason) = entry.it.class {
-            if ![0, self.running].contains(&std::mem::replace(&mut entry.writer, self.running)) {
+            if reason == USED
+                || ![0, self.running].contains(&std::mem::replace(&mut entry.writer, self.running))
+            {
                 report_watched(&entry.it.name, reason);
             }
             return true;
@@ -270,7 +293,8 @@ impl Table {
             self.changed.push(index);
         }
 
-        let values = if entry.it.class == Class::Doubtful && !self.is_strict {
+        self.has_changed_private |= entry.it.class == Class::Private;
+        let values = if self.mode.shares(entry.it.class) {
             self.has_changed_common = true;
             Some(&mut self.common)
         } else {
@@ -321,7 +345,7 @@ impl Table {
         self.common.remove(&index);
     }
 
-    pub fn explain_panic(&self) {
+    pub fn explain_panic(&self) -> Option<String> {
         let is_running = |it: &&Entry| {
             let (now, initial) = (memory(&it.addresses()), &it.it.initial[..]);
             let before = &self.seen[it.offset..][..now.len()];
@@ -329,19 +353,20 @@ impl Table {
             // The node is setting it for the first time, or a shared guard has kept it from doing so.
             it.may_guard && before == initial && (now != initial) != self.has_shared_guard
         };
-        if let Some(Entry { it, .. }) = self.entries.iter().find(is_running) {
-            environment::report_error(
-                &format!(
-                    "a node panics, probably because the first node to start has installed the process's logger, \
-                     and has set its own copy of `{}` along with it",
-                    it.name
-                ),
-                &format!(
-                    "help: install the logger before the test, or call `.shared_statics(&[{:?}])`",
-                    it.name
-                ),
-            );
+        let name = &self.entries.iter().find(is_running)?.it.name;
+        let cause = format!(
+            "the first node to start has installed the process's logger, and has set its own copy of `{name}` along with it"
+        );
+        let help = format!(
+            "help: install the logger before the test, or call `.shared_statics(&[{name:?}])`"
+        );
+
+        // A later panic is as likely to have nothing to do with that.
+        if self.has_shared_guard && self.lives.get(&self.running)?.has_started {
+            return Some(format!("\nnote: this may be because {cause}\n{help}"));
         }
+        environment::report_error(&format!("a node panics, probably because {cause}"), &help);
+        None
     }
 
     fn check_growth(&mut self) {
@@ -380,8 +405,9 @@ impl Table {
         let class = self
             .position_of(address)
             .map(|it| self.entries[it].it.class);
-        matches!(class, Some(Class::Private | Class::Declared))
-            || class == Some(Class::Doubtful) && self.is_strict
+        class.is_some_and(|it| {
+            !matches!(it, Class::Watched(_) | Class::Shared) && !self.mode.shares(it)
+        })
     }
 
     pub fn sharing(&mut self) -> Sharing {
@@ -393,14 +419,17 @@ impl Table {
         let owns = |it: &usize| self.entries[*it].seems_constant();
         Sharing {
             has_changed: self.has_changed_common,
+            has_changed_private: self.has_changed_private,
             has_kept: self.keeping == Keeping::Yes && self.changed.iter().any(owns),
         }
     }
 
-    pub fn doubtful(&self) -> Vec<String> {
+    pub fn changed(&self, class: Class) -> Vec<String> {
         let changed = self.changed.iter().map(|it| &self.entries[*it].it);
-        let doubtful = changed.filter(|it| it.class == Class::Doubtful);
-        doubtful.map(|it| it.name.clone()).collect()
+        changed
+            .filter(|it| it.class == class)
+            .map(|it| it.name.clone())
+            .collect()
     }
 
     pub fn unchecked(&self) -> Vec<String> {
@@ -427,7 +456,8 @@ fn report_watched(name: &str, reason: &str) {
     environment::report_text(format!(
         "the static `{name}` carries data between nodes or across a crash, and a node cannot have its own copy, \
          because {reason}\n\
-         help: if that does no harm, as with a pool or a counter of IDs, call `.shared_statics(&[{name:?}])`\n\
+         help: leave it to the nodes, or if sharing does no harm, as with a counter of IDs, call \
+         `.shared_statics(&[{name:?}])`\n\
          {SERVER_HELP}"
     ));
 }

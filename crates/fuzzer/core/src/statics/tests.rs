@@ -1,7 +1,7 @@
 use std::sync::atomic::{AtomicU8, AtomicUsize, Ordering::Relaxed};
 
 use super::table::Table;
-use super::{Class, Growth, Static};
+use super::{Class, Growth, Mode, Static};
 use crate::environment;
 
 fn describe<T>(name: &str, value: &T, class: Class) -> Static {
@@ -76,9 +76,9 @@ fn a_machine_keeps_a_constant_once_the_process_has_grown() {
     assert_eq!((lives[1], lives[19]), ([0, 0], [POINTER, 0]));
     assert_eq!(live(table, 1), [0, 0]);
 
-    table.wants_strict = true;
+    table.next_mode = Mode::Strict;
     assert_eq!(live(table, 0), [0, 0]);
-    table.wants_strict = false;
+    table.next_mode = Mode::Usual;
     assert_eq!(live(table, 0), [POINTER, 0]);
 
     assert!(table.stop_keeping());

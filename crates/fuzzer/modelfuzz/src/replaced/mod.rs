@@ -115,7 +115,12 @@ replace! {
                 }
             }
         }
-    }
+    } then |filled: c_long| {
+        if number == libc::SYS_getrandom {
+            // SAFETY: the kernel has written this many bytes.
+            unsafe { random::repeat(first, filled as isize) };
+        }
+    };
 
     fn pthread_create(
         thread: *mut libc::pthread_t,

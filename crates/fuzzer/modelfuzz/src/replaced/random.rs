@@ -14,10 +14,8 @@ replace! {
         // SAFETY: the caller provides `length` bytes.
         Some(unsafe { fill(buffer, length) })
     } then |filled: isize| {
-        if let Ok(filled @ 1..) = usize::try_from(filled) {
-            // SAFETY: the original has written these bytes.
-            modelfuzz_test::repeat_randomness(unsafe { std::slice::from_raw_parts_mut(buffer.cast(), filled) });
-        }
+        // SAFETY: the original has written this many bytes.
+        unsafe { repeat(buffer, filled) };
     };
 
     fn getentropy(buffer: *mut c_void, length: usize) -> c_int {
@@ -53,6 +51,20 @@ replace! {
 
         // SAFETY: the caller provides `length` bytes.
         is_random.then(|| unsafe { fill(buffer, length) })
+    }
+}
+
+/// Lets a test's jobs get the same real random bytes as the test.
+///
+/// # Safety
+///
+/// The buffer must have `filled` bytes, unless that is negative.
+pub(super) unsafe fn repeat(buffer: *mut c_void, filled: isize) {
+    if let Ok(filled @ 1..) = usize::try_from(filled) {
+        // SAFETY: guaranteed by the caller.
+        modelfuzz_test::repeat_randomness(unsafe {
+            std::slice::from_raw_parts_mut(buffer.cast(), filled)
+        });
     }
 }
 

@@ -228,6 +228,7 @@ impl<N: Node + 'static> Nodes for RustNodes<N> {
             assertions: Some(modelfuzz_assert::recording::declared()),
             unused,
             needs_new_threads: self.needs_new_threads,
+            has_invariants: self.checks.has_invariants(),
             call_filter: Some("Node::accepts_call"),
             ..Profile::default()
         })

@@ -10,7 +10,8 @@ impl<N> Simulation<N> {
     /// ```
     ///
     /// By default, each life of each node has its own statics, as a process would. Share one that belongs to the test,
-    /// that is slow to initialise, or that messages point into, as with interned strings.
+    /// that is slow to initialise, or that messages point into, as with interned strings. Nothing resets a shared static, so
+    /// clear the test's notes when the first node starts.
     pub fn shared_statics(mut self, paths: &[&'static str]) -> Self {
         if let Some(owners) = &mut self.description.statics {
             owners.shared.extend(paths);

@@ -81,6 +81,10 @@ fn assert_minimised_and_stored(act: fn(), expected: &str) {
     assert!(replayed.starts_with("a stored schedule for"), "{replayed}");
     assert!(replayed.contains(expected), "{replayed}");
     assert_eq!(files(&directory).len(), 1);
+
+    let fixed = on_second_message(|| {});
+    let test = modelfuzz::test(&fixed).failures(directory.path());
+    assert_eq!(test.runs(0).try_run().unwrap().replayed, 1);
 }
 
 #[test]

@@ -154,6 +154,34 @@ fn an_invariant_sees_the_statics_of_the_node_that_it_looks_at() {
 }
 
 #[test]
+fn an_invariant_that_reads_the_notes_of_all_nodes_in_a_dependency_is_named() {
+    use statics_fixture::NOTES;
+
+    let noting = || {
+        counters(
+            |id, count| (NOTES.lock().unwrap().insert(id.0), count).1,
+            true,
+        )
+    };
+    let misses = noting().invariant("one node", |_| NOTES.lock().unwrap().len() <= 1);
+    let blames = noting().invariant("all nodes", |_| NOTES.lock().unwrap().len() == 3);
+
+    for (simulation, condition) in [
+        (misses, "all nodes and lives share"),
+        (blames, "its own copy"),
+    ] {
+        let error = error(&simulation);
+        assert!(
+            error.contains(condition) && error.contains("statics_fixture::NOTES"),
+            "{error}"
+        );
+    }
+
+    let correct = noting().invariant("some node", |_| !NOTES.lock().unwrap().is_empty());
+    search(&correct).unwrap();
+}
+
+#[test]
 fn a_static_that_the_test_has_used_is_left_alone() {
     static SETTINGS: OnceLock<Vec<u64>> = OnceLock::new();
     static SEEN: Mutex<Vec<u64>> = Mutex::new(Vec::new());

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::hint::black_box;
 
-use modelfuzz_core::statics::{Class, LOGGER, Owners, Static};
+use modelfuzz_core::statics::{Class, LOGGER, Owners, Static, USED};
 
 use super::symbols::Program;
 
@@ -80,12 +80,12 @@ pub(super) fn select(program: &Program, owners: Owners) -> Result<Vec<Static>, S
         }
     }
 
-    // A misspelled name would silently have no effect. The optimiser may remove the statics of a shared crate.
-    let mut named = owners.private.iter();
+    // A misspelled name would silently have no effect.
+    let mut named = owners.private.iter().chain(&owners.shared);
     if let Some(path) = named.find(|path| !program.statics.iter().any(|it| is_in(&it.name, path))) {
         return Err(format!(
-            "`private_statics` names `{path}`, but the program has no such static that can change\n\
-             help: start the path with the name of its crate"
+            "the simulation names `{path}`, but the program has no such static that can change\n\
+             help: give the whole path, starting with the name of its crate"
         ));
     }
 
@@ -132,9 +132,7 @@ impl Rules<'_> {
         if shared > private || is_used && is_test && !is_private {
             None
         } else if is_used {
-            Some(Class::Watched(
-                "the program has used it before the simulation",
-            ))
+            Some(Class::Watched(USED))
         } else if is_private {
             Some(Class::Declared)
         } else if is_test {

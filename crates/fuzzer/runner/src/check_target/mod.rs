@@ -162,15 +162,23 @@ pub(super) fn run(
     let mut random = RandomSchedules::new(target, &settings.options, args.seed)?;
     let schedules: Vec<Schedule> = (0..runs).map(|run| random.draw(run)).collect();
 
-    let may_overlap = may_overlap(target, &settings, &schedules)?;
-    let [other_process, restarts] = [Task::Observe, Task::Restart].map(|task| {
-        let task = task(schedules.iter().map(Schedule::to_bytes).collect());
-        TaskRunner::new(target, &settings).defer(task, may_overlap)
-    });
+    let mut may_overlap = may_overlap(target, &settings, &schedules)?;
+    let ([other_process, restarts], counts, (repetition, observations, totals)) = loop {
+        let children = [Task::Observe, Task::Restart].map(|task| {
+            let task = task(schedules.iter().map(Schedule::to_bytes).collect());
+            TaskRunner::new(target, &settings).defer(task, may_overlap)
+        });
 
-    let mut counts = Counts::default();
-    let (repetition, observations, totals) =
-        check_repetition(target, &settings, &schedules, &mut counts)?;
+        let mut counts = Counts::default();
+        let results = check_repetition(target, &settings, &schedules, &mut counts)?;
+        if !(may_overlap && environment::has_changed_any_file()) {
+            break (children, counts, results);
+        }
+
+        // The processes may have disturbed each other after all.
+        drop(children.map(|wait| wait()));
+        may_overlap = false;
+    };
 
     report(repetition)?;
     report(vec![check_obligations(totals.ledger())])?;

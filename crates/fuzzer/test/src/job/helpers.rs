@@ -28,6 +28,8 @@ const FIRST_RUNS: u64 = 12;
 struct Helper {
     job: Job,
     is_ready: bool,
+    /// Whether it has ended through no fault of the system.
+    has_panicked: bool,
     /// The errands that it has not answered, and the tickets for which it holds the evidence.
     open: VecDeque<Errand>,
     done: Vec<Ticket>,
@@ -109,6 +111,7 @@ impl<'a> Pool<'a> {
                 Ok(job) => self.helpers.push(Helper {
                     job,
                     is_ready: false,
+                    has_panicked: false,
                     open: VecDeque::new(),
                     done: Vec::new(),
                 }),
@@ -118,10 +121,12 @@ impl<'a> Pool<'a> {
     }
 
     fn collect(&mut self, checks_exits: bool) {
+        let is_fork = self.launcher.test.is_none();
         self.helpers.retain_mut(|helper| {
             let has_ended = (checks_exits || helper.job.link.is_closed) && helper.job.has_ended();
             while let Some(message) = helper.job.receive(Duration::ZERO) {
                 helper.is_ready |= matches!(message, Message::Ready);
+                helper.has_panicked |= matches!(message, Message::Panicked(_));
                 if let Message::Answer(number, answer) = message {
                     if let (Some(Errand::Ticket(ticket)), Answer::Passed(_)) =
                         (helper.open.pop_front(), &answer)
@@ -139,6 +144,7 @@ impl<'a> Pool<'a> {
                 let end = helper.job.ending();
                 if let Some(errand) = helper.open.front()
                     && end.is_in_system
+                    && !(helper.has_panicked || is_fork && end.was_asleep)
                     && !ending::was_killed(end.status)
                 {
                     let answer = Answer::of_failure(fatal::failure_of(&end), &end.schedule);

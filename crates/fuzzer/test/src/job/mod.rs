@@ -7,6 +7,8 @@
 //! A job is this program again, with only this test. The test's code runs up to the same simulation, and the earlier ones
 //! return their known results. If that does not work, for example because the test inspects the files of an earlier
 //! simulation, the job is a fork. That is only the second choice, because a fork lacks the process's other threads.
+//!
+//! A job never returns to its test. Its parent removes its temporary files, and ends the processes that it has started.
 
 mod cores;
 mod fatal;
@@ -20,8 +22,6 @@ mod watchdog;
 
 use std::cell::{Cell, RefCell};
 use std::ffi::OsString;
-use std::panic::resume_unwind;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use std::{fs, thread};
 
@@ -39,9 +39,6 @@ pub use serve::tell;
 
 /// A job repeats the code between all earlier simulations, so the later ones of a test use forks.
 const MAX_EARLIER: usize = 64;
-
-/// Whether this process is a job that has done its work, although its test may have caught the unwinding.
-static HAS_SERVED: AtomicBool = AtomicBool::new(false);
 
 type Verdict = Result<Summary, TestError>;
 
@@ -125,10 +122,6 @@ struct Assignment {
 /// Runs a test in jobs. In a job, returns the known result of an earlier simulation, or does the job's work and never
 /// returns. Returns `None` if the test must run in this process.
 pub fn run(test: &Test<'_>) -> Option<Verdict> {
-    if HAS_SERVED.load(Ordering::Relaxed) {
-        resume_unwind(Box::new(()));
-    }
-
     let number = EARLIER.with_borrow(Vec::len);
     let assignment = ASSIGNMENT.take().or_else(process::assignment);
 

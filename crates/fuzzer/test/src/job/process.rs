@@ -31,7 +31,7 @@ pub const POLL: Duration = Duration::from_millis(50);
 /// How much of the end of a job's standard error is kept.
 const TAIL_BYTES: usize = 8192;
 
-/// The time in which a job that has finished may run its test's destructors.
+/// The time in which a job that has finished may exit by itself.
 const GRACE_MILLISECONDS: u32 = 2000;
 
 /// Starts the jobs of one simulation.
@@ -222,10 +222,13 @@ fn fork(
     }
 }
 
-/// Makes this new process die with the thread that has started it.
+/// Gives this new process a group of its own, and makes it die with the thread that has started it.
 fn follow(parent: u32) {
-    // SAFETY: the call has no preconditions.
-    unsafe { libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL) };
+    // SAFETY: the calls have no preconditions.
+    unsafe {
+        libc::setpgid(0, 0);
+        libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
+    }
     if parent_id() != parent {
         serve::exit(1);
     }
@@ -314,7 +317,11 @@ impl Job {
                 0 => return,
                 ..0 if io::Error::last_os_error().kind() == io::ErrorKind::Interrupted => {}
                 // If the test ignores SIGCHLD, the status is lost.
-                _ => self.status = Some(ExitStatus::from_raw(status)),
+                _ => {
+                    self.status = Some(ExitStatus::from_raw(status));
+                    // SAFETY: the number is not reused while the job's group has members.
+                    unsafe { libc::kill(-self.id, libc::SIGKILL) };
+                }
             }
         }
     }

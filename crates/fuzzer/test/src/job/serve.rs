@@ -1,11 +1,9 @@
 //! Carries out an order in a job.
 
 use std::backtrace::Backtrace;
-use std::fs::File;
 use std::io::{self, Write};
-use std::os::fd::AsRawFd;
 use std::os::unix::net::UnixStream;
-use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind, resume_unwind};
+use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicPtr, Ordering};
 use std::{env, thread};
@@ -44,23 +42,13 @@ pub(super) fn serve(target: &dyn Target, assignment: Assignment, is_fork: bool) 
     }
 
     let _ = io::stdout().flush();
-    if is_fork || cfg!(panic = "abort") {
+    if is_fork {
         exit(0);
     }
 
-    // The test's destructors remove its temporary files. What the harness says about that is of no interest.
-    if let Ok(nothing) = File::create("/dev/null") {
-        for standard in [libc::STDOUT_FILENO, libc::STDERR_FILENO] {
-            // SAFETY: no Rust value owns a standard stream.
-            unsafe { libc::dup2(nothing.as_raw_fd(), standard) };
-        }
-    }
-    panics::handle_all_threads(Handlers {
-        modelfuzz: |_| exit(0),
-        system: Some(|_| exit(0)),
-    });
-    super::HAS_SERVED.store(true, Ordering::Relaxed);
-    resume_unwind(Box::new(()))
+    // The test's destructors could remove what the parent's test still needs. Exit handlers write coverage data.
+    // SAFETY: the function has no preconditions.
+    unsafe { libc::exit(0) }
 }
 
 fn work(target: &dyn Target, assignment: Assignment, is_fork: bool) {
