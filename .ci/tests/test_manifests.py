@@ -101,8 +101,8 @@ def test_no_library_of_ours_adds_edges_to_a_search():
     used = {line.split()[0] for line in lines if not line.startswith("modelfuzz")}
 
     hidden = (ROOT / "crates/fuzzer/runner/src/edges/libraries.txt").read_text().split()
-    # This one only finds the edges.
-    assert used - set(hidden) == {"rustc_demangle"}
+    # These only read the symbols, before the search.
+    assert used - set(hidden) == {"object", "rustc_demangle"}
 
 
 def test_plain_cargo_test_compiles_no_server_crate():

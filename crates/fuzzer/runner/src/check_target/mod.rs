@@ -20,10 +20,10 @@ use self::controls::check_control;
 pub(crate) use self::determinism::send_observations;
 use self::determinism::{Observations, check_other_process, check_repetition};
 use self::restarts::check_restarts;
-pub(crate) use self::restarts::send_restarts;
+pub(crate) use self::restarts::try_restarts;
 use self::spec::check_spec;
 use self::survey::survey;
-use crate::child::{Finished, Task, TaskRunner, executions};
+use crate::child::{Finished, Message, Task, TaskRunner, executions};
 use crate::coverage::Counts;
 use crate::json::{self, CheckEntry};
 use crate::random::RandomSchedules;
@@ -188,10 +188,14 @@ pub(super) fn run(
     drop(activity);
     report(vec![check_other_process(child, &observations)])?;
 
-    let activity = Activity::start("checking restarts");
-    let child = restarts()?;
-    drop(activity);
-    report(vec![check_restarts(child)])?;
+    let restarts = if may_overlap {
+        let mut child = restarts()?;
+        let is_result = |it: &mut Message| matches!(it, Message::Restarted(..));
+        child.messages.pop_if(is_result).ok_or(child)
+    } else {
+        Ok(try_restarts(target, &settings, &schedules)?)
+    };
+    report(vec![check_restarts(restarts)])?;
 
     let activity = Activity::start("checking the spec and settings");
     let mut runner = Runner::new(target, &settings.options)?;

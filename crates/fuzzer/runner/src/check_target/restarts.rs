@@ -8,8 +8,8 @@ use modelfuzz_engine::failure::{Failure, KnownFailures, LIVENESS};
 use modelfuzz_report::LoggedStep;
 
 use super::{CheckResult, run_logged};
-use crate::child::{Finished, Message, send};
-use crate::{CommandError, ExecutionLog, Runner, Settings};
+use crate::child::{Finished, Message};
+use crate::{Activity, CommandError, ExecutionLog, Runner, Settings};
 
 /// Events that complete calls. Only the first restart can complete calls that were already pending.
 const OUTCOMES: [&str; 3] = ["observe Returned", "observe Failed", "observe Unknown"];
@@ -17,13 +17,14 @@ const OUTCOMES: [&str; 3] = ["observe Returned", "observe Failed", "observe Unkn
 /// The number of choices that [`with_restarts`] adds.
 const ADDED_CHOICES: usize = 5;
 
-/// Carries out [`Task::Restart`](crate::child::Task::Restart) in the child process: crashes and restarts one node twice
-/// in the middle of every schedule, and compares the restarts.
-pub(crate) fn send_restarts(
+/// Crashes and restarts one node twice in the middle of every schedule, and compares the restarts. Returns a
+/// [`Message::Restarted`], since a child process may do this.
+pub(crate) fn try_restarts(
     target: &dyn Target,
     settings: &Settings,
     schedules: &[Schedule],
-) -> Result<(), CommandError> {
+) -> Result<Message, CommandError> {
+    let activity = Activity::for_schedules("checking restarts", schedules.len());
     let mut runner = Runner::new(target, &settings.options)?;
     let profile = runner.execution().profile().clone();
     let known = KnownFailures::of(&profile);
@@ -34,6 +35,8 @@ pub(crate) fn send_restarts(
     let is_compared = |name: &str| !is_server && !profile.ignored_events.contains(&name);
 
     for (run, schedule) in schedules.iter().enumerate() {
+        activity.set_count(run as u64);
+
         // The sizes take turns, and so do the nodes of each size.
         let turn = run / settings.options.sizes().len();
         let node = NodeId((turn % usize::from(runner.nodes_for(&schedule.0))) as u8);
@@ -58,22 +61,20 @@ pub(crate) fn send_restarts(
             problems.push(format!("{problem} (run {run})"));
         }
     }
-    send(&Message::Restarted(restarted, problems))
+    Ok(Message::Restarted(restarted, problems))
 }
 
-/// Reads the child's result.
-pub(super) fn check_restarts(mut child: Finished) -> CheckResult {
+/// Describes the result of [`try_restarts`], or the child that has ended without one.
+pub(super) fn check_restarts(outcome: Result<Message, Finished>) -> CheckResult {
     let mut result = CheckResult::new("restart", "nodes crashed and restarted twice".to_owned());
-    let mut messages = std::mem::take(&mut child.messages).into_iter();
-
-    match messages.rfind(|it| matches!(it, Message::Restarted(..))) {
-        Some(Message::Restarted(count, problems)) => {
+    match outcome {
+        Ok(Message::Restarted(count, problems)) => {
             (result.checked, result.problems) = (format!("{count} {}", result.checked), problems);
-            result
-                .notes
+            (result.notes)
                 .extend((count == 0).then(|| "no node could crash and restart".to_owned()));
         }
-        _ => result.add_ending(&child),
+        Ok(other) => unreachable!("{other:?} is not about restarts"),
+        Err(child) => result.add_ending(&child),
     }
     result
 }

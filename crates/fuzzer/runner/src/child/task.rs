@@ -15,7 +15,7 @@ use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::{Owner, Target};
 use serde::{Deserialize, Serialize};
 
-use super::{Event, Mailbox, Message, Supervisor, executions, has_parent, own_command};
+use super::{Event, Mailbox, Message, Supervisor, executions, has_parent, own_command, send};
 use crate::minimize::Turn;
 use crate::{
     CommandError, Console, Exit, Outcome, Settings, TaskArgs, check_target, files, stored_failure,
@@ -85,7 +85,7 @@ pub(crate) fn run_task(target: &dyn Target, args: &TaskArgs, console: &mut Conso
         }
         Task::Restart(schedules) => {
             let schedules = Vec::from_iter(schedules.into_iter().map(decode));
-            check_target::send_restarts(target, &settings, &schedules)?;
+            send(&check_target::try_restarts(target, &settings, &schedules)?)?;
         }
         Task::Minimize(turn) => turn.run(target, settings)?,
         Task::Recheck {
