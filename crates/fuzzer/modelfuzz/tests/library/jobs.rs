@@ -334,9 +334,12 @@ fn the_system_s_output_is_shown_once_and_no_job_outlives_its_test() {
         run(modelfuzz::test(&simulation).runs(u64::MAX).jobs(2)).unwrap();
     }
 
+    // Nothing else removes the temporary files of a test that is killed.
+    let scratch = tempdir().unwrap();
     let mut test = Command::new(env::current_exe().unwrap())
         .args(["--exact", thread::current().name().unwrap(), "--nocapture"])
         .env(INNER, "1")
+        .env("TMPDIR", scratch.path())
         .stdout(Stdio::piped())
         .spawn()
         .unwrap();

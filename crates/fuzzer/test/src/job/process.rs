@@ -175,9 +175,6 @@ fn start_again(
         .stdout(outputs[0].file.try_clone()?)
         .stderr(outputs[1].file.try_clone()?);
 
-    // With one thread, the harness would run the test on its main thread, which lacks the test's name.
-    command.env("RUST_TEST_THREADS", "2");
-
     let prepare = move || {
         follow(parent);
         for descriptor in descriptors {
