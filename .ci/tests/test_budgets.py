@@ -7,30 +7,7 @@ from pathlib import Path
 
 import pytest
 
-README = """# Title
-
-```sh
-code is free
-```
-
-| Kept | table |
-
-| System | Bug | Trigger |
-| --- | --- | --- |
-| bugs | are | free |
-
-End.
-"""
-
 BUDGETS = """
-[words]
-"README.md" = 8
-"docs" = 7
-"docs/a.md" = 4
-"docs/guides/b.md" = 3
-"targets/README.md" = 1
-"targets/servers/store" = 3
-
 [lines]
 "crates/fuzzer/core" = 3
 "crates/testkit" = 1
@@ -40,12 +17,6 @@ BUDGETS = """
 # Every file uses up its budget.
 FILES = {
     ".ci/data/budgets.toml": BUDGETS,
-    "README.md": README,
-    "docs/a.md": "```sh\ncode counts\n```\n",
-    "docs/guides/b.md": "one  two\tthree\n",
-    "targets/README.md": "one\n",
-    "targets/servers/store/README.md": "one\n",
-    "targets/servers/store/findings/REPORT.md": "two three\n",
     "crates/fuzzer/core/README.md": "not counted\n",
     "crates/fuzzer/core/src/lib.rs": "one\n\n",
     "crates/fuzzer/core/tests/main.rs": "three\n",
@@ -75,14 +46,9 @@ def test_a_count_may_equal_its_budget(tmp_path):
 @pytest.mark.parametrize(
     ("file", "text", "message"),
     [
-        ("README.md", README + "More.", "README.md has 9 words, but its budget is 8: shorten it"),
-        ("docs/a.md", "```sh\ncode counts too\n```\n", "docs/a.md has 5 words"),
-        ("docs/guides/b.md", "word " * 4, "docs has 8 words, but its budget is 7"),
-        ("targets/servers/store/FINDINGS.md", "four", "targets/servers/store has 4 words"),
         ("crates/fuzzer/core/build.rs", "four\n", "crates/fuzzer/core has 4 lines"),
-        ("docs/new.md", "one", 'no budget: add `"docs/new.md" = 10` under [words]'),
-        ("crates/tla/new/src/lib.rs", "one\n", 'add `"crates/tla/new" = 10` under [lines]'),
-        ("docs/a.md", None, "docs/a.md has a budget of 4 words, but no file"),
+        ("crates/tla/new/src/lib.rs", "one\n", 'add `"crates/tla/new" = 10`'),
+        ("src/main.rs", None, "src has a budget of 2 lines, but no file"),
     ],
 )
 def test_a_problem_is_reported(tmp_path, file, text, message):
@@ -91,14 +57,8 @@ def test_a_problem_is_reported(tmp_path, file, text, message):
 
 
 def test_an_update_leaves_a_small_margin(tmp_path):
-    done = run(tmp_path, {"docs/a.md": None, "docs/new.md": "word " * 1001}, "--update")
+    done = run(tmp_path, {"src/main.rs": "line\n" * 1001}, "--update")
     assert (done.returncode, done.stderr) == (0, "")
 
     budgets = tomllib.loads((tmp_path / ".ci/data/budgets.toml").read_text())
-    assert budgets["words"]["docs/new.md"] == 1030
-
-
-def test_no_budget_lets_the_book_exceed_its_limit(tmp_path):
-    budgets = BUDGETS.replace('"docs" = 7', '"docs" = 60000')
-    done = run(tmp_path, {".ci/data/budgets.toml": budgets, "docs/a.md": "word " * 49_998})
-    assert "docs has 50001 words, but the book's limit is 50000" in done.stderr
+    assert budgets["lines"]["src"] == 1030
